@@ -2,7 +2,7 @@
 
 use crate::{
     arguments::Arguments, client::Caller, error::CommandError, key_map::KeyLocation,
-    keyspace::Keyspace, reply::Reply, waiting::Wait,
+    keyspace::Keyspace, reply::ReplyWriter, waiting::Wait,
 };
 
 /// Context of a running command: its arguments, the client, the store and the reply writer.
@@ -11,7 +11,7 @@ pub(crate) struct Call<'c, 'a> {
     pub args: Arguments<'a>,
     /// Location of the command's first key in the store.
     pub at: KeyLocation,
-    pub reply: Reply<'c>,
+    pub reply: ReplyWriter<'c>,
     pub caller: &'c Caller,
     /// Name of the command, for error messages.
     pub name: &'static str,

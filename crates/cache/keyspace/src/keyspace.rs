@@ -16,7 +16,7 @@ use crate::{
     log::Effects,
     observers::{Class, EventSelection, KeyChange, Observers},
     pubsub::PubSub,
-    reply::Reply,
+    reply::ReplyWriter,
     segment::{Content, Entry, NEVER, Stored},
     trash::{self, Trash},
     usage::{Lookups, Usage},
@@ -259,7 +259,8 @@ impl Keyspace {
         if self.access.counts {
             self.access.chance = self.rng.next_u64() as u32;
         }
-        let reply = Reply::new(output, caller.protocol).within(caller.reply_room(command.is_write));
+        let reply =
+            ReplyWriter::new(output, caller.protocol).within(caller.reply_room(command.is_write));
         let mut call =
             Call { keyspace: self, args, at, reply, caller, name: command.name, wait: None };
         let result = call.run(command);
@@ -289,7 +290,7 @@ impl Keyspace {
         let wait = wait?;
         if caller.may_wait {
             if let Err(error) = waiting::check_size(args) {
-                Reply::new(output, caller.protocol).error(&error);
+                ReplyWriter::new(output, caller.protocol).error(&error);
                 return None;
             }
             return Some(Waiter { command, args: args.into(), caller: caller.clone(), wait });
@@ -601,7 +602,7 @@ impl Keyspace {
     pub fn refuse_waiting(&mut self, client: ClientId, error: &CommandError) {
         if let Some(waiter) = self.waiting.remove(client) {
             let mut reply = Vec::new();
-            Reply::new(&mut reply, waiter.caller.protocol).error(error);
+            ReplyWriter::new(&mut reply, waiter.caller.protocol).error(error);
             self.waiting.reply(client, reply);
         }
     }

@@ -62,7 +62,7 @@ pub use moves::SlotWriter;
 pub use observers::{EventSelection, KeyChange};
 pub use pubsub::{Message, PubSub, Subscription};
 pub use rdb::Dialect;
-pub use reply::{Protocol, Reply, ReplyRoom, SMALL_REPLY_BYTES_MAX, WRITE_OVERDRAFT_BYTES};
+pub use reply::{Protocol, ReplyRoom, ReplyWriter, SMALL_REPLY_BYTES_MAX, WRITE_OVERDRAFT_BYTES};
 pub use rights::{Rights, RuleError, Selector};
 pub use slots::{SLOTS, slot};
 pub use snapshot::{Loader, SnapshotWriter};

@@ -56,7 +56,7 @@ pub enum Protocol {
 
 /// Writes replies to the output buffer of one connection.
 #[derive(Debug)]
-pub struct Reply<'a> {
+pub struct ReplyWriter<'a> {
     output: &'a mut Vec<u8>,
     /// Start of this reply in `output`.
     start: usize,
@@ -65,7 +65,7 @@ pub struct Reply<'a> {
     room: Option<ReplyRoom<'a>>,
 }
 
-impl<'a> Reply<'a> {
+impl<'a> ReplyWriter<'a> {
     /// Creates a writer that appends to `output`.
     pub fn new(output: &'a mut Vec<u8>, protocol: Protocol) -> Self {
         Self { start: output.len(), output, protocol, room: None }
@@ -107,8 +107,8 @@ impl<'a> Reply<'a> {
     }
 
     /// Returns a writer that appends to the same buffer, but uses `protocol`.
-    pub fn with_protocol(&mut self, protocol: Protocol) -> Reply<'_> {
-        Reply { start: self.start, output: self.output, protocol, room: None }
+    pub fn with_protocol(&mut self, protocol: Protocol) -> ReplyWriter<'_> {
+        ReplyWriter { start: self.start, output: self.output, protocol, room: None }
     }
 
     /// Returns the output buffer, so that another command can write its reply there.

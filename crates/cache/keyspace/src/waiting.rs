@@ -12,7 +12,7 @@ use crate::{
     databases::{DATABASES, Database},
     error::CommandError,
     key_map::KeyLocation,
-    reply::Reply,
+    reply::ReplyWriter,
     value::{Collection, Value},
 };
 use base::{Duration, Instant, Reservation};
@@ -276,7 +276,7 @@ impl<'a> Call<'_, 'a> {
         timeout: Option<Duration>,
     ) {
         let mut timeout_reply = Vec::new();
-        Reply::new(&mut timeout_reply, self.reply.protocol()).null_array();
+        ReplyWriter::new(&mut timeout_reply, self.reply.protocol()).null_array();
         self.wait = Some(Wait {
             keys: keys.map(|(key, awaited)| (key.into(), awaited)).collect(),
             deadline: timeout.map(|timeout| self.keyspace.now.instant.after(timeout)),

@@ -14,7 +14,7 @@ use crate::{
     value_to_reply::ResultWriter,
 };
 use corosensei::Yielder;
-use keyspace::{Arguments, Protocol, Reply};
+use keyspace::{Arguments, Protocol, ReplyWriter};
 use mlua::{
     Function, HookTriggers, IntoLua, Lua, LuaOptions, RegistryKey, StdLib, Table, Value, VmState,
 };
@@ -197,7 +197,7 @@ impl Engine<'_> {
             },
         };
         let mut reply = Vec::new();
-        Reply::new(&mut reply, invocation.protocol).error(&text);
+        ReplyWriter::new(&mut reply, invocation.protocol).error(&text);
         reply
     }
 

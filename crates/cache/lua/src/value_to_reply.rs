@@ -4,7 +4,7 @@ use crate::{
     budget::{Budget, Buffer},
     registry::Registry,
 };
-use keyspace::{Protocol, Reply};
+use keyspace::{Protocol, ReplyWriter};
 use mlua::{Lua, LuaString, RegistryKey, Table, Value};
 
 /// Maximum nesting of a result. There must be a limit, because a table can contain itself.
@@ -25,9 +25,10 @@ pub(crate) struct ResultWriter<'l> {
 
 impl ResultWriter<'_> {
     /// Writes one reply, whose text has at most `len` bytes.
-    fn reply(&mut self, len: usize, write: impl FnOnce(&mut Reply<'_>)) -> mlua::Result<()> {
+    fn reply(&mut self, len: usize, write: impl FnOnce(&mut ReplyWriter<'_>)) -> mlua::Result<()> {
         let protocol = self.protocol;
-        self.output.write(FRAME_BYTES + len, |output| write(&mut Reply::new(output, protocol)))
+        self.output
+            .write(FRAME_BYTES + len, |output| write(&mut ReplyWriter::new(output, protocol)))
     }
 
     pub fn write(&mut self, value: &Value, depth: usize) -> mlua::Result<()> {

@@ -27,7 +27,8 @@ pub(crate) use config::{Overrides, configure};
 
 use crate::{session::Session, state::StoreState};
 use keyspace::{
-    Arguments, Caller, ClientId, CommandError, Database, Keyspace, OwnedArguments, Reply, Rights,
+    Arguments, Caller, ClientId, CommandError, Database, Keyspace, OwnedArguments, ReplyWriter,
+    Rights,
     command::{self as table, Command},
 };
 use std::{collections::BTreeMap, sync::LazyLock};
@@ -37,7 +38,7 @@ pub(crate) struct Context<'c, 'a> {
     pub session: &'c mut Session,
     pub state: &'c mut StoreState,
     pub args: Arguments<'a>,
-    pub reply: Reply<'c>,
+    pub reply: ReplyWriter<'c>,
 }
 
 pub(crate) type Handler = fn(&mut Context<'_, '_>) -> Result<(), CommandError>;

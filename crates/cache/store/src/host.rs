@@ -34,7 +34,7 @@ mod surface;
 mod worker;
 
 pub use full_sync::Encoding;
-pub use replies::{Part, Reply};
+pub use replies::{Part, ReplyBytes};
 pub use surface::{
     Input, Notice, Output, Persist, Settings, Setup, Source, StoreProbe, StoreStatus, ToNode,
 };

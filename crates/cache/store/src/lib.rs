@@ -59,7 +59,7 @@ pub use config_file::{CONFIG_FILE, check_config};
 pub use disk_space::DiskSpace;
 pub use host::{
     DiskJob, DiskOutput, DiskReport, DiskWorker, Encoding, Input, Notice, Output, Part, Persist,
-    Reply, Save, Settings, Setup, Source, StoreHost, StoreProbe, StoreStatus, ToNode,
+    ReplyBytes, Save, Settings, Setup, Source, StoreHost, StoreProbe, StoreStatus, ToNode,
 };
 pub use lua::LogLevel;
 pub use migration::{MigrationRequest, MigrationResult};

@@ -11,7 +11,7 @@ use crate::{
     session::Waits,
 };
 use base::Duration;
-use keyspace::{ClientId, CommandError, Database, Keyspace, Reply, command};
+use keyspace::{ClientId, CommandError, Database, Keyspace, ReplyWriter, command};
 use std::collections::BTreeSet;
 
 /// Maximum size of the encoded keys of one command.
@@ -184,7 +184,7 @@ struct Commands {
 
 impl Commands {
     fn add(&mut self, words: &[&[u8]]) {
-        let mut request = Reply::new(&mut self.bytes, keyspace::Protocol::V2);
+        let mut request = ReplyWriter::new(&mut self.bytes, keyspace::Protocol::V2);
         request.array(words.len());
         words.iter().for_each(|word| request.bulk(word));
         self.len += 1;
@@ -249,8 +249,8 @@ impl Store {
         self.step(client, |session, state, scratch, output| {
             let protocol = session.protocol();
             session.end_wait(output, |output| match error {
-                Some(error) => Reply::new(output, protocol).error(&error),
-                None => Reply::new(output, protocol).ok(),
+                Some(error) => ReplyWriter::new(output, protocol).error(&error),
+                None => ReplyWriter::new(output, protocol).ok(),
             });
             session.receive(&[], state, scratch, output);
         });

@@ -10,7 +10,9 @@ use crate::{
     state::StoreState,
     tracking::{ForgottenKeys, Invalidation},
 };
-use keyspace::{ClientId, Message, Protocol, Reply, SMALL_REPLY_BYTES_MAX, Subscription, Use};
+use keyspace::{
+    ClientId, Message, Protocol, ReplyWriter, SMALL_REPLY_BYTES_MAX, Subscription, Use,
+};
 use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
 /// A part of the output from this size on may belong to several clients; see [`Store::take_outgoing`].
@@ -117,7 +119,7 @@ impl Store {
         let new_bytes =
             if is_shared && known.is_none() { channel.len() + content.len() } else { 0 };
         let is_sent = self.push(message.client, turn, new_bytes, |session, output| {
-            let mut reply = Reply::new(output, session.protocol());
+            let mut reply = ReplyWriter::new(output, session.protocol());
             write_head(&message, &mut reply);
             if !is_shared {
                 write_rest(&message, &mut reply);
@@ -129,7 +131,7 @@ impl Store {
         let range = known.map_or_else(
             || {
                 let start = self.output.len();
-                write_rest(&message, &mut Reply::new(self.output.buffer(), Protocol::V2));
+                write_rest(&message, &mut ReplyWriter::new(self.output.buffer(), Protocol::V2));
                 start..self.output.len()
             },
             |(_, range)| range,
@@ -160,7 +162,7 @@ impl Store {
                 tracking.is_redirect_broken = true;
             }
             if session.protocol() == Protocol::V3 {
-                let mut reply = Reply::new(output, Protocol::V3);
+                let mut reply = ReplyWriter::new(output, Protocol::V3);
                 reply.push(2);
                 reply.bulk(b"tracking-redir-broken");
                 reply.integer(receiver.0 as i64);
@@ -184,7 +186,7 @@ fn write_invalidation(
     if keys.as_ref().is_some_and(Vec::is_empty) {
         return;
     }
-    let mut reply = Reply::new(output, session.protocol());
+    let mut reply = ReplyWriter::new(output, session.protocol());
     if session.protocol() == Protocol::V3 {
         reply.push(2);
         reply.bulk(b"invalidate");
@@ -205,7 +207,7 @@ fn write_invalidation(
 }
 
 /// Writes the part of a message that depends on the subscription.
-fn write_head(message: &Message, reply: &mut Reply<'_>) {
+fn write_head(message: &Message, reply: &mut ReplyWriter<'_>) {
     let (kind, pattern): (&[u8], _) = match message.kind {
         Subscription::Channel => (b"message", None),
         Subscription::Shard => (b"smessage", None),
@@ -219,7 +221,7 @@ fn write_head(message: &Message, reply: &mut Reply<'_>) {
 }
 
 /// Writes channel and content, which are the same in both protocols.
-fn write_rest(message: &Message, reply: &mut Reply<'_>) {
+fn write_rest(message: &Message, reply: &mut ReplyWriter<'_>) {
     let (channel, content) = &*message.content;
     reply.bulk(channel);
     reply.bulk(content);

@@ -12,7 +12,7 @@ use crate::{
 };
 use base::{Instant, Now, Reservation};
 use keyspace::{
-    Arguments, Caller, CommandError, KeyLocation, OwnedArguments, Protocol, Reply, ReplyRoom,
+    Arguments, Caller, CommandError, KeyLocation, OwnedArguments, Protocol, ReplyRoom, ReplyWriter,
     Subscription,
     command::{Command, Flag},
     request::{REQUEST_BYTES_MAX, RequestLimits},
@@ -229,7 +229,7 @@ impl Session {
     /// Sends an error and then closes the connection.
     pub fn fail(&mut self, error: &dyn fmt::Display, output: &mut Vec<u8>) {
         self.close();
-        Reply::new(output, self.protocol()).error(error);
+        ReplyWriter::new(output, self.protocol()).error(error);
     }
 
     /// Runs a request or queues it in the transaction.
@@ -283,7 +283,7 @@ impl Session {
                     state.audit.record_denial(self, access::Denial::NoCredential, command.name);
                 }
             }
-            Reply::new(output, self.protocol()).error(&error);
+            ReplyWriter::new(output, self.protocol()).error(&error);
         }
         state.errors.observe(&output[start..]);
         let origin = if self.transaction.is_some() { Origin::Transaction } else { Origin::Client };
@@ -341,7 +341,7 @@ impl Session {
             && !commands::runs_in_transaction(command.name)
         {
             transaction.queue(command, args.into())?;
-            Reply::new(output, self.protocol()).status("QUEUED");
+            ReplyWriter::new(output, self.protocol()).status("QUEUED");
             return Ok(());
         }
         // The position of a subcommand's key was unknown when the request was parsed.
@@ -416,7 +416,7 @@ impl Session {
         }
         if let Err(error) = result {
             output.truncate(start);
-            Reply::new(output, self.protocol()).error(&error);
+            ReplyWriter::new(output, self.protocol()).error(&error);
         }
         if self.waits == Some(Waits::Script)
             && let Some(starting) = state.scripts.starting_command()
@@ -486,8 +486,8 @@ impl Session {
             let start = output.len();
             // Most of these commands have effects, so their room is that of a write.
             let budget = state.clients.output_budget().clone();
-            let reply =
-                Reply::new(output, self.protocol()).within(Some(ReplyRoom::new(&budget, true)));
+            let reply = ReplyWriter::new(output, self.protocol())
+                .within(Some(ReplyRoom::new(&budget, true)));
             let mut context = Context { session: self, state, args, reply };
             let result = handler(&mut context).and(context.reply.finish());
             if is_audited {

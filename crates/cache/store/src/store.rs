@@ -13,7 +13,7 @@ use crate::{
 };
 use base::{Duration, Instant, Now, Rng};
 use edge::CacheStatus;
-use keyspace::{ClientId, EvictionPolicy, Reply, Rights};
+use keyspace::{ClientId, EvictionPolicy, ReplyWriter, Rights};
 use std::{collections::BTreeSet, rc::Rc};
 
 /// Age of a connection from which a pending password check no longer extends the time for its login.
@@ -333,7 +333,7 @@ impl Store {
         self.step(client, |session, state, scratch, output| {
             let protocol = session.protocol();
             session.end_wait(output, |output| {
-                let mut reply = Reply::new(output, protocol);
+                let mut reply = ReplyWriter::new(output, protocol);
                 if has_failed {
                     reply.error(&"ERR the file could not be written: see the log of Trine");
                 } else {

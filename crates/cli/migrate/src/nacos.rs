@@ -7,12 +7,12 @@
 
 mod accounts;
 mod address;
-mod answer;
 mod api;
 mod configs;
 mod connection;
 mod encryption;
 mod history;
+mod json;
 mod live;
 mod pages;
 mod services;
@@ -26,9 +26,9 @@ pub use services::health_checks;
 
 use crate::{Gap, Inventory};
 use access::{Namespace, PUBLIC_NAMESPACE, means_public};
-use answer::{LoginAnswer, NamespaceAnswer, StateAnswer};
 use api::{Api, Call, NAMESPACE, V1, V3};
-use connection::{Connections, Reply};
+use connection::{Connections, Response};
+use json::{LoginJson, NamespaceJson, StateJson};
 use std::{sync::Arc, time::Duration};
 
 /// User name and password for the source.
@@ -140,8 +140,8 @@ impl Source {
     }
 
     /// Lists the namespaces besides `public`.
-    async fn created_namespaces(&self) -> Result<Vec<NamespaceAnswer>, Error> {
-        let mut answers: Vec<NamespaceAnswer> = self.get(&self.api.namespaces, &[]).await?;
+    async fn created_namespaces(&self) -> Result<Vec<NamespaceJson>, Error> {
+        let mut answers: Vec<NamespaceJson> = self.get(&self.api.namespaces, &[]).await?;
         answers.retain(|answer| !means_public(&answer.namespace));
         Ok(answers)
     }
@@ -149,7 +149,7 @@ impl Source {
     /// Reads the description of a namespace. Nacos 1.x omits it from the list of namespaces.
     async fn namespace_description(&self, id: &str) -> Result<Arc<str>, Error> {
         let query = [("namespaceId", id)];
-        let answer = self.get_optional::<NamespaceAnswer>(&NAMESPACE, &query).await?;
+        let answer = self.get_optional::<NamespaceJson>(&NAMESPACE, &query).await?;
         Ok(answer.and_then(|answer| answer.description).unwrap_or_default())
     }
 
@@ -159,9 +159,9 @@ impl Source {
         call: &Call,
         query: &[(&str, &str)],
     ) -> Result<T, Error> {
-        let reply = self.reply(call, query).await?;
-        reply.require_success()?;
-        reply.data()
+        let response = self.response(call, query).await?;
+        response.require_success()?;
+        response.data()
     }
 
     /// Like `get`, for calls that compatible servers may lack. Returns `None` if the server refuses the call or answers
@@ -171,20 +171,20 @@ impl Source {
         call: &Call,
         query: &[(&str, &str)],
     ) -> Result<Option<T>, Error> {
-        let reply = self.reply(call, query).await?;
-        Ok(reply.data().ok().filter(|_| reply.status == 200))
+        let response = self.response(call, query).await?;
+        Ok(response.data().ok().filter(|_| response.status == 200))
     }
 
-    async fn reply(&self, call: &Call, query: &[(&str, &str)]) -> Result<Reply, Error> {
+    async fn response(&self, call: &Call, query: &[(&str, &str)]) -> Result<Response, Error> {
         let query: Vec<_> = call.query.iter().chain(query).copied().collect();
-        let reply = self.connections.get(call.path, &query).await?;
+        let response = self.connections.get(call.path, &query).await?;
         match &self.credentials {
             // The token may have expired, so logs in again and repeats the request.
-            Some(credentials) if matches!(reply.status, 401 | 403) => {
+            Some(credentials) if matches!(response.status, 401 | 403) => {
                 log_in(&self.connections, self.api, credentials).await?;
                 self.connections.get(call.path, &query).await
             }
-            _ => Ok(reply),
+            _ => Ok(response),
         }
     }
 }
@@ -195,19 +195,19 @@ async fn detect(
     connections: &Connections,
 ) -> Result<(&'static Api, Option<String>, Option<String>), Error> {
     for api in [&V3, &V1] {
-        let reply = connections.get(api.state.path, &[]).await?;
-        if reply.status == 200
-            && let Ok(StateAnswer { version: Some(version) }) = reply.data()
+        let response = connections.get(api.state.path, &[]).await?;
+        if response.status == 200
+            && let Ok(StateJson { version: Some(version) }) = response.data()
         {
-            return Ok((api, Some(version), reply.trine_node));
+            return Ok((api, Some(version), response.trine_node));
         }
     }
     // Some compatible servers report no version.
-    let reply = connections.get(V1.namespaces.path, &[]).await?;
-    if reply.status == 403 || reply.data::<Vec<NamespaceAnswer>>().is_ok() {
-        return Ok((&V1, None, reply.trine_node));
+    let response = connections.get(V1.namespaces.path, &[]).await?;
+    if response.status == 403 || response.data::<Vec<NamespaceJson>>().is_ok() {
+        return Ok((&V1, None, response.trine_node));
     }
-    Err(reply.unexpected("it is no answer of a Nacos server"))
+    Err(response.unexpected("it is no answer of a Nacos server"))
 }
 
 /// Logs in, and uses the new token for all further requests.
@@ -218,16 +218,16 @@ async fn log_in(
 ) -> Result<(), Error> {
     let Credentials { user, password } = credentials;
     let form = [("username", user.as_str()), ("password", password.as_str())];
-    let reply = connections.post(api.login, &form).await?;
+    let response = connections.post(api.login, &form).await?;
     // Some versions answer 500 to a wrong password.
-    if matches!(reply.status, 401 | 403 | 500) {
+    if matches!(response.status, 401 | 403 | 500) {
         return Err(Error::Denied {
-            location: reply.location,
+            location: response.location,
             why: format!("the login of {user} failed"),
         });
     }
-    reply.require_success()?;
-    let LoginAnswer { access_token } = reply.data()?;
+    response.require_success()?;
+    let LoginJson { access_token } = response.data()?;
     connections.set_token(access_token);
     Ok(())
 }

@@ -17,7 +17,7 @@ pub(crate) type Record = ResourceRecord<'static>;
 
 /// One record for the answer section. An SRV record comes with the A or AAAA record of its target,
 /// for the additional section.
-pub(crate) struct Answer {
+pub(crate) struct AnswerRecord {
     pub(crate) record: Record,
     pub(crate) additional: Option<Record>,
 }
@@ -31,7 +31,7 @@ impl Zone {
         kind: TYPE,
         service: &ServiceView,
         rng: &mut Rng,
-    ) -> Vec<Answer> {
+    ) -> Vec<AnswerRecord> {
         let selected = service.select(&[]);
         let mut usable: Vec<(IpAddr, &Instance)> = selected
             .callable()
@@ -56,12 +56,12 @@ impl Zone {
         chosen.map(answer).collect()
     }
 
-    pub(crate) fn address(&self, name: &Name<'static>, ip: IpAddr) -> Answer {
+    pub(crate) fn address(&self, name: &Name<'static>, ip: IpAddr) -> AnswerRecord {
         let data = match ip {
             IpAddr::V4(ip) => RData::A(ip.into()),
             IpAddr::V6(ip) => RData::AAAA(ip.into()),
         };
-        Answer { record: self.record(name, data), additional: None }
+        AnswerRecord { record: self.record(name, data), additional: None }
     }
 
     fn service_record(
@@ -70,12 +70,12 @@ impl Zone {
         ip: IpAddr,
         instance: &Instance,
         scale: f64,
-    ) -> Answer {
+    ) -> AnswerRecord {
         let target = self.name(Some(&target_label(ip)));
         let additional = Some(self.address(&target, ip).record);
         let weight = ((instance.weight * scale).round() as u16).max(1);
         let data = RData::SRV(SRV { priority: 0, weight, port: instance.port, target });
-        Answer { record: self.record(name, data), additional }
+        AnswerRecord { record: self.record(name, data), additional }
     }
 
     /// SOA record of the zone. Only its field `minimum` has an effect, because the zone has no secondary servers.

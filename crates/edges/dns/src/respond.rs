@@ -3,7 +3,7 @@
 use crate::{
     Registry, Zone,
     lookup::Target,
-    records::{Answer, address_type},
+    records::{AnswerRecord, address_type},
 };
 use base::Rng;
 use simple_dns::{
@@ -77,7 +77,7 @@ impl Zone {
         registry: &dyn Registry,
         question: &Question<'_>,
         rng: &mut Rng,
-    ) -> Result<Vec<Answer>, RCODE> {
+    ) -> Result<Vec<AnswerRecord>, RCODE> {
         let kind = match (question.qclass, question.qtype) {
             (QCLASS::CLASS(CLASS::IN), QTYPE::TYPE(kind)) => kind,
             // A query for ANY gets only the A records, which RFC 8482 §4.1 allows.
@@ -100,7 +100,7 @@ impl Zone {
             Target::Service(service) => self.instances(&name, kind, &service, rng),
             Target::Address(ip) if kind == address_type(ip) => vec![self.address(&name, ip)],
             Target::Apex if kind == TYPE::SOA => {
-                vec![Answer { record: self.start_of_authority(), additional: None }]
+                vec![AnswerRecord { record: self.start_of_authority(), additional: None }]
             }
             Target::Apex | Target::Group | Target::Address(_) => Vec::new(),
         })
@@ -128,8 +128,12 @@ fn check(query: &Packet<'_>, registry: &dyn Registry) -> Result<(), RCODE> {
 
 /// Encodes a response. If it must be truncated, it keeps as many answers as fit, because some resolvers cannot retry
 /// over TCP.
-fn encode(mut response: Packet<'_>, answers: Vec<Answer>, bytes_max: usize) -> Option<Vec<u8>> {
-    for Answer { record, additional } in answers {
+fn encode(
+    mut response: Packet<'_>,
+    answers: Vec<AnswerRecord>,
+    bytes_max: usize,
+) -> Option<Vec<u8>> {
+    for AnswerRecord { record, additional } in answers {
         response.answers.push(record);
         let is_new = |address: &_| !response.additional_records.contains(address);
         let additional = additional.filter(is_new);

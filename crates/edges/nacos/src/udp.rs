@@ -82,7 +82,7 @@ pub enum UdpInput {
         subscription: UdpSubscription,
     },
     /// The reply to a `UdpOutput::Ask`.
-    Answer { connection: ConnectionId, id: RequestId, answer: edge::Reply },
+    Reply { connection: ConnectionId, id: RequestId, reply: edge::Reply },
     /// A new view of a service to which this connection subscribes.
     Push { connection: ConnectionId, view: Arc<ServiceView> },
     Datagram {
@@ -98,7 +98,7 @@ pub enum UdpInput {
 pub enum UdpOutput {
     /// Opens the virtual connection that represents a new subscriber in the registry.
     Open(ConnectionId),
-    /// Request to the registry; exactly one `UdpInput::Answer` follows.
+    /// Request to the registry; exactly one `UdpInput::Reply` follows.
     Ask {
         connection: ConnectionId,
         /// Unique within the connection.
@@ -220,9 +220,7 @@ impl UdpSession {
             UdpInput::Subscribe { connection, subscription } => {
                 self.subscribe(now, views, connection, subscription);
             }
-            UdpInput::Answer { connection, id, answer } => {
-                self.handle_reply(connection, id, &answer)
-            }
+            UdpInput::Reply { connection, id, reply } => self.handle_reply(connection, id, &reply),
             UdpInput::Push { connection, view } => self.push(now, views, connection, &view),
             UdpInput::Datagram { from, bytes } => self.datagram(now, views, from, &bytes),
             UdpInput::Wake => {}

@@ -92,11 +92,11 @@ pub(crate) struct Call {
     pub(crate) written: Option<String>,
     /// Whether `every` has sent it.
     pub(crate) routine: bool,
-    pub(crate) answer: Option<(Time, Answer)>,
+    pub(crate) answer: Option<(Time, CallResult)>,
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Answer {
+pub(crate) struct CallResult {
     pub(crate) outcome: Outcome,
     pub(crate) text: Option<String>,
     /// The value that a read has returned.
@@ -105,7 +105,7 @@ pub(crate) struct Answer {
     pub(crate) dead_tried: usize,
 }
 
-impl Answer {
+impl CallResult {
     pub(crate) fn new(outcome: Outcome, text: impl Into<String>) -> Self {
         let text = Some(text.into()).filter(|text| !text.is_empty());
         Self { outcome, text, found: None, dead_tried: 0 }
@@ -290,7 +290,7 @@ impl Recorder {
         id
     }
 
-    pub(crate) fn answer(&mut self, id: usize, answer: Answer) {
+    pub(crate) fn answer(&mut self, id: usize, answer: CallResult) {
         let kind = EventKind::Answer { id, outcome: answer.outcome, text: answer.text.clone() };
         self.record(None, kind, self.calls[id].routine);
         self.calls[id].answer = Some((self.time(), answer));

@@ -11,7 +11,7 @@ mod reader;
 mod servers;
 mod udp;
 
-pub use self::reader::parse_level_answer;
+pub use self::reader::parse_level_response;
 pub(crate) use self::{
     beat::BeatClient,
     config::{ConfigClient, md5_of},
@@ -27,7 +27,7 @@ pub use self::{
     config::ConfigWorkload,
     lock::LockWorkload,
     naming::NamingWorkload,
-    reader::{LevelAnswer, LevelRead, LevelResult},
+    reader::{LevelRead, LevelResponse, LevelResult},
 };
 
 use crate::history::ClientEvent;

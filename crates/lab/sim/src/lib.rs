@@ -119,8 +119,8 @@ pub use cache::{
 };
 pub use check::{Counts, Coverage, Findings, check, violations};
 pub use clients::{
-    BeatWorkload, ConfigWorkload, LevelAnswer, LevelRead, LevelResult, LockWorkload,
-    NamingWorkload, parse_level_answer,
+    BeatWorkload, ConfigWorkload, LevelRead, LevelResponse, LevelResult, LockWorkload,
+    NamingWorkload, parse_level_response,
 };
 pub use faults::{DiskFile, Drill, Fault, NetworkFault, PlantedBug};
 pub use history::{

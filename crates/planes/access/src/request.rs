@@ -200,17 +200,17 @@ pub enum Outcome {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reply {
     Outcome(Outcome),
-    /// Answer to `Attempt`: check the password.
+    /// Reply to `Attempt`: check the password.
     Proceed,
-    /// Answer to `Attempt`: the same password was wrong before.
+    /// Reply to `Attempt`: the same password was wrong before.
     KnownWrong,
-    /// Answer to `Attempt`: the same password was right before.
+    /// Reply to `Attempt`: the same password was right before.
     KnownRight,
-    /// Answer to `Attempt`: too many passwords were wrong.
+    /// Reply to `Attempt`: too many passwords were wrong.
     TooManyFailures {
         retry_after: Duration,
     },
-    /// Answer to `Attempted`.
+    /// Reply to `Attempted`.
     Recorded,
     /// The change is malformed. The text explains why.
     Refused(String),

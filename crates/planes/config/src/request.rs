@@ -171,7 +171,7 @@ pub enum Outcome {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reply {
     Outcome(Outcome),
-    /// Answer to `Listen`, `Received` and `Unlisten`. For `Listen`: the keys whose md5 differs from the client's.
+    /// Reply to `Listen`, `Received` and `Unlisten`. For `Listen`: the keys whose md5 differs from the client's.
     Listening(Vec<ConfigKey>),
     /// Changes, newest first. Empty if there are no more.
     History(Vec<HistoryRow>),
@@ -181,19 +181,19 @@ pub enum Reply {
         count: usize,
         rows: Vec<HistoryRow>,
     },
-    /// Answer to `Deleted`.
+    /// Reply to `Deleted`.
     Deleted(Vec<crate::Deletion>),
-    /// Answer to `Watch` and `Unwatch`.
+    /// Reply to `Watch` and `Unwatch`.
     Watching,
     /// Listeners of a key, unordered.
     Listeners(Vec<KeyListener>),
     /// The running rollout of a config. If no rollout is running, the result of the most recent rollout.
     Rollout(Option<Arc<Rollout>>),
-    /// Answer to `CheckMany`: the outcome with which the changes would be refused, if any.
+    /// Reply to `CheckMany`: the outcome with which the changes would be refused, if any.
     Checked(Option<Outcome>),
     /// Newest first.
     ChangeRequests(Vec<Arc<ChangeRequest>>),
-    /// Answer to `ListenersAt`: the keys, each with the md5 of the content that the client holds. Contains at most
+    /// Reply to `ListenersAt`: the keys, each with the md5 of the content that the client holds. Contains at most
     /// `LISTENERS_SHOWN_MAX` keys. If several clients listen to a key, the md5 is that of the first client.
     ListenersAt(BTreeMap<ConfigKey, Arc<str>>),
     /// The request was refused and changed nothing.

@@ -30,7 +30,7 @@ pub enum Request {
     FinalizeUpgrade,
 }
 
-/// Answer to a [`Request`].
+/// Reply to a [`Request`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reply {
     Members(Arc<View>),

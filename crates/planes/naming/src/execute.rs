@@ -14,8 +14,8 @@ use std::sync::Arc;
 /// events.
 const REFUSED_PER_BATCH: usize = 10;
 
-/// Response to a request that this node executed.
-pub(crate) enum Response {
+/// What follows from a request that this node executed.
+pub(crate) enum Execution {
     /// The reply is known.
     Reply(Reply),
     /// The request must go through the Raft log.
@@ -24,13 +24,13 @@ pub(crate) enum Response {
     Later,
 }
 
-impl From<Reply> for Response {
+impl From<Reply> for Execution {
     fn from(reply: Reply) -> Self {
         Self::Reply(reply)
     }
 }
 
-impl From<Command> for Response {
+impl From<Command> for Execution {
     fn from(command: Command) -> Self {
         Self::Propose(command)
     }
@@ -85,13 +85,13 @@ impl Naming {
     /// Executes a request and responds to it.
     pub(crate) fn execute(&mut self, from: ConnectionId, id: RequestId, request: Request) {
         let registered = registered_instances(&request);
-        match self.response(from, id, request) {
-            Ok(Response::Reply(reply)) => self.reply(from, id, reply),
-            Ok(Response::Propose(command)) => {
+        match self.execution(from, id, request) {
+            Ok(Execution::Reply(reply)) => self.reply(from, id, reply),
+            Ok(Execution::Propose(command)) => {
                 self.publish_changed();
                 self.context.output(Output::Propose { to: from, id, command });
             }
-            Ok(Response::Later) => {}
+            Ok(Execution::Later) => {}
             Err(refusal) => {
                 if let Some((service, first, others)) = registered {
                     let kind = Kind::Refused(refusal.to_string().into());
@@ -110,12 +110,12 @@ impl Naming {
         self.context.output(Output::Reply { to, id, reply });
     }
 
-    fn response(
+    fn execution(
         &mut self,
         from: ConnectionId,
         id: RequestId,
         request: Request,
-    ) -> Result<Response, Refusal> {
+    ) -> Result<Execution, Refusal> {
         request.check_lengths(self.context.settings.metadata_chars_max)?;
         let (state, views) = (self.replicated.state(), &self.views);
         Ok(match request {

@@ -4,7 +4,7 @@
 
 use crate::{
     InstanceAddress, InstanceList, Naming, Refusal, Reply, Request, ServiceKey, ServiceView,
-    ViewUpdate, execute::Response, limits::REBUILD_WAITERS_MAX, service_ref::ServiceRef,
+    ViewUpdate, execute::Execution, limits::REBUILD_WAITERS_MAX, service_ref::ServiceRef,
 };
 use base::{ConnectionId, RequestId};
 use std::{
@@ -51,7 +51,7 @@ impl Naming {
         from: ConnectionId,
         id: RequestId,
         service: ServiceKey,
-    ) -> Result<Response, Refusal> {
+    ) -> Result<Execution, Refusal> {
         if !self.rebuild.is_unfinished(&service) {
             return Ok(Reply::Clusters(self.replicated.state().clusters_of(&service)).into());
         }
@@ -59,7 +59,7 @@ impl Naming {
             return Err(Refusal::Busy { limit: REBUILD_WAITERS_MAX });
         }
         self.rebuild.waiters.push((from, id, service));
-        Ok(Response::Later)
+        Ok(Execution::Later)
     }
 
     /// Retries the waiting requests, and marks one service, so that `publish_changed` builds the next piece of its list.

@@ -8,7 +8,7 @@ mod point;
 mod query;
 mod search;
 
-use crate::{call::Call, command::Handler, error::CommandError, reply::Reply};
+use crate::{call::Call, command::Handler, error::CommandError, reply::ReplyWriter};
 use point::Point;
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
@@ -32,11 +32,11 @@ fn parse_unit(call: &Call<'_, '_>, number: usize) -> Result<f64, CommandError> {
     unit.map(|(_, metres)| *metres).ok_or(error.into())
 }
 
-fn reply_distance(reply: &mut Reply<'_>, distance: f64) {
+fn reply_distance(reply: &mut ReplyWriter<'_>, distance: f64) {
     reply.bulk(format!("{distance:.4}").as_bytes());
 }
 
-fn reply_point(reply: &mut Reply<'_>, point: Point) {
+fn reply_point(reply: &mut ReplyWriter<'_>, point: Point) {
     reply.array(2);
     for degrees in [point.longitude, point.latitude] {
         reply.decimal(format!("{degrees:.17}").trim_end_matches('0').trim_end_matches('.'));

@@ -1,6 +1,6 @@
 //! Options that `SCAN`, `HSCAN`, `SSCAN` and `ZSCAN` have in common.
 
-use crate::{call::Call, error::CommandError, glob::Search, reply::Reply};
+use crate::{call::Call, error::CommandError, glob::Search, reply::ReplyWriter};
 
 /// Options that follow the cursor.
 #[derive(Debug)]
@@ -56,7 +56,7 @@ pub(super) fn parse_cursor(text: &[u8]) -> Result<u64, CommandError> {
     cursor.ok_or("ERR invalid cursor".into())
 }
 
-pub(super) fn reply(reply: &mut Reply<'_>, cursor: u64, found: &[&[u8]]) {
+pub(super) fn reply(reply: &mut ReplyWriter<'_>, cursor: u64, found: &[&[u8]]) {
     reply.array(2);
     reply.bulk(cursor.to_string().as_bytes());
     reply.array(found.len());

@@ -14,7 +14,7 @@ pub(super) use add::{AddOptions, add_members};
 use crate::{
     command::Handler,
     compact::Item,
-    reply::{Protocol, Reply},
+    reply::{Protocol, ReplyWriter},
 };
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
@@ -57,7 +57,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
 
 /// Replies with members. If the scores are included, RESP3 clients receive pairs, and RESP2 clients a flat array.
 fn reply_members<'a>(
-    reply: &mut Reply<'_>,
+    reply: &mut ReplyWriter<'_>,
     members: impl ExactSizeIterator<Item = (Item<'a>, f64)>,
     with_scores: bool,
 ) {

@@ -8,7 +8,7 @@ use crate::{
     arguments::{Arguments, OwnedArguments},
     command::Command,
     databases::Database,
-    reply::{Protocol, Reply},
+    reply::{Protocol, ReplyWriter},
 };
 use slots::SlotSet;
 use std::mem;
@@ -220,7 +220,7 @@ fn exported<'a, 'k>(
 
 /// Encodes a command as clients send it.
 pub fn write_command<'a>(log: &mut Vec<u8>, args: impl Iterator<Item = &'a [u8]> + Clone) {
-    let mut command = Reply::new(log, Protocol::V2);
+    let mut command = ReplyWriter::new(log, Protocol::V2);
     command.array(args.clone().count());
     args.for_each(|arg| command.bulk(arg));
 }

@@ -9,7 +9,7 @@ use crate::{
     double::format_double,
     libraries::Library,
     log::write_command,
-    reply::{Protocol, Reply},
+    reply::{Protocol, ReplyWriter},
     segment::{Entry, NEVER, Segment, Stored},
     table::{IntoSegments, ReadCursor, Table},
     trash::{Part, Trash},
@@ -164,7 +164,7 @@ fn write_elements(
     let has_more = value.visit(cursor, |element| {
         let mut write = |args: &[&[u8]]| {
             for arg in args {
-                Reply::new(log, Protocol::V2).bulk(arg);
+                ReplyWriter::new(log, Protocol::V2).bulk(arg);
                 count += 1;
                 bytes += ARGUMENT_BYTES + arg.len();
             }
@@ -187,7 +187,7 @@ fn write_elements(
     if count > 0 {
         // Only now is the number of arguments known, with which the command begins.
         let end = log.len();
-        let mut head = Reply::new(log, Protocol::V2);
+        let mut head = ReplyWriter::new(log, Protocol::V2);
         head.array(2 + count);
         head.bulk(name.as_bytes());
         head.bulk(key);

@@ -10,7 +10,7 @@ use crate::{
     state::StoreState,
 };
 use base::Revision;
-use keyspace::{ClientId, Reply, Rights};
+use keyspace::{ClientId, ReplyWriter, Rights};
 use std::{collections::BTreeMap, sync::Arc};
 
 const WRONG_PASSWORD: &str = "WRONGPASS invalid username-password pair or user is disabled.";
@@ -112,7 +112,7 @@ impl Session {
         output: &mut Vec<u8>,
     ) {
         let waits = self.waits.take();
-        let mut reply = Reply::new(output, self.protocol());
+        let mut reply = ReplyWriter::new(output, self.protocol());
         match (answer, waits) {
             (AccountReply::Right { user, revision }, waits) => {
                 let Some(rights) = rights_at_login(&state.accounts, &user, revision) else {

@@ -7,7 +7,7 @@ use crate::{
     role::Assignment,
 };
 use base::Instant;
-use keyspace::{ClientId, CommandError, Reply, Subscription};
+use keyspace::{ClientId, CommandError, ReplyWriter, Subscription};
 use slots::{Publication, SlotSet, StoreId, StoreReport};
 use std::sync::Arc;
 
@@ -151,7 +151,7 @@ impl Store {
             self.step(client, |session, state, _, output| {
                 state.keyspace.pubsub.unsubscribe(client, Subscription::Shard, channel);
                 session.subscriptions.remove(Subscription::Shard, channel);
-                let mut reply = Reply::new(output, session.protocol());
+                let mut reply = ReplyWriter::new(output, session.protocol());
                 reply.push(3);
                 reply.bulk(b"sunsubscribe");
                 reply.bulk(channel);

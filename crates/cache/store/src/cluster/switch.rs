@@ -51,7 +51,7 @@ pub(super) struct Switcher {
     /// The newest order of the node.
     order: Option<Order>,
     wants_report: bool,
-    answer: Option<Answer>,
+    answer: Option<SwitchReply>,
     login_check: Option<LoginCheck>,
 }
 
@@ -62,7 +62,7 @@ struct LoginCheck {
     result: Option<Result<(), Veto>>,
 }
 
-struct Answer {
+struct SwitchReply {
     switch: LogIndex,
     result: Result<Consent, Veto>,
     /// Position of the log that must be durable before the answer leaves.
@@ -154,7 +154,8 @@ impl Switcher {
         match self.check_bus(switch) {
             Ok(()) => self.seal(now, version),
             Err(veto) => {
-                self.answer = Some(Answer { switch: version, result: Err(veto), awaited: Some(0) });
+                self.answer =
+                    Some(SwitchReply { switch: version, result: Err(veto), awaited: Some(0) });
             }
         }
     }
@@ -412,7 +413,7 @@ impl Store {
             .map(|member| Consent { member, position: self.state.position() });
         let has_keys = result.as_ref().is_ok_and(|consent| consent.position.is_some());
         let end = if has_keys { sync() } else { 0 };
-        let answer = Answer { switch: switch.id, result, awaited: Some(end) };
+        let answer = SwitchReply { switch: switch.id, result, awaited: Some(end) };
         if let Some(switcher) = self.state.cluster.switcher_mut() {
             switcher.answer = Some(answer);
         }

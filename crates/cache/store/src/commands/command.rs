@@ -2,7 +2,7 @@
 
 use super::{Context, Handler, handler};
 use keyspace::{
-    Arguments, CommandError, Reply,
+    Arguments, CommandError, ReplyWriter,
     command::{self as table, Command, Flag},
 };
 
@@ -68,13 +68,13 @@ fn info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-fn words(reply: &mut Reply<'_>, words: &[&str], prefix: &str) {
+fn words(reply: &mut ReplyWriter<'_>, words: &[&str], prefix: &str) {
     reply.set(words.len());
     words.iter().for_each(|word| reply.status(&format!("{prefix}{word}")));
 }
 
 /// Writes the ten elements that describe a command.
-fn describe(command: &Command, reply: &mut Reply<'_>) {
+fn describe(command: &Command, reply: &mut ReplyWriter<'_>) {
     reply.array(10);
     reply.bulk(command.name.as_bytes());
     reply.integer(command.arity.into());

@@ -5,7 +5,7 @@ use crate::{
     session::{Session, Waits},
     state::StoreState,
 };
-use keyspace::{ClientId, CommandError, Protocol, Reply};
+use keyspace::{ClientId, CommandError, Protocol, ReplyWriter};
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[("hello", hello)];
 
@@ -66,7 +66,7 @@ pub(crate) struct Greeting {
 
 impl Greeting {
     /// Applies the changes, and writes the reply to `HELLO`.
-    pub fn accept(self, session: &mut Session, state: &StoreState, reply: &mut Reply<'_>) {
+    pub fn accept(self, session: &mut Session, state: &StoreState, reply: &mut ReplyWriter<'_>) {
         session.caller.protocol = self.protocol;
         if let Some(name) = self.name {
             session.name = name;
@@ -76,7 +76,7 @@ impl Greeting {
 }
 
 /// Writes the map that describes the server.
-fn show_server(client: ClientId, state: &StoreState, reply: &mut Reply<'_>) {
+fn show_server(client: ClientId, state: &StoreState, reply: &mut ReplyWriter<'_>) {
     reply.map(7);
     for (key, value) in [("server", "redis"), ("version", state.facts.redis_version)] {
         reply.bulk(key.as_bytes());

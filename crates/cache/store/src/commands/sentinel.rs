@@ -4,7 +4,7 @@
 //! Source: <https://redis.io/docs/latest/develop/reference/sentinel-clients/>.
 
 use super::{Context, Handler};
-use keyspace::{CommandError, Reply};
+use keyspace::{CommandError, ReplyWriter};
 use shards::StoreName;
 use slots::ShardNode;
 
@@ -104,7 +104,7 @@ fn named(context: &Context<'_, '_>) -> Result<Group, CommandError> {
     find(context)?.ok_or_else(|| "ERR No such master with that name".into())
 }
 
-fn write_fields(reply: &mut Reply<'_>, fields: &Fields) {
+fn write_fields(reply: &mut ReplyWriter<'_>, fields: &Fields) {
     reply.map(fields.len());
     for (name, value) in fields {
         reply.bulk(name.as_bytes());
@@ -112,7 +112,7 @@ fn write_fields(reply: &mut Reply<'_>, fields: &Fields) {
     }
 }
 
-fn write_list(reply: &mut Reply<'_>, list: &[Fields]) {
+fn write_list(reply: &mut ReplyWriter<'_>, list: &[Fields]) {
     reply.array(list.len());
     list.iter().for_each(|fields| write_fields(reply, fields));
 }

@@ -9,7 +9,7 @@ use crate::{
     subscriptions::{check_names, name_bytes},
 };
 use base::Instant;
-use keyspace::{CommandError, Reply, SMALL_REPLY_BYTES_MAX, WRITE_OVERDRAFT_BYTES};
+use keyspace::{CommandError, ReplyWriter, SMALL_REPLY_BYTES_MAX, WRITE_OVERDRAFT_BYTES};
 
 /// A reply of a transaction up to this size is always kept, because an error would not be shorter.
 const KEPT_REPLY_BYTES_MAX: usize = 128;
@@ -66,7 +66,7 @@ pub(crate) fn resume_exec(session: &mut Session, state: &mut StoreState, output:
         && let Err(error) = session.check_rest(state)
     {
         for _ in session.executing.drain(..) {
-            Reply::new(output, session.caller.protocol).error(&error);
+            ReplyWriter::new(output, session.caller.protocol).error(&error);
         }
     }
     continue_exec(session, state, output);
@@ -88,7 +88,7 @@ fn continue_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec
         let start = output.len();
         match check_limits(session, state, started) {
             Ok(()) => session.execute(command, args, at, state, output),
-            Err(error) => Reply::new(output, session.protocol()).error(&error),
+            Err(error) => ReplyWriter::new(output, session.protocol()).error(&error),
         }
         let size = output.len() - first;
         let overdraft = if command.is_write { WRITE_OVERDRAFT_BYTES } else { 0 };
@@ -99,7 +99,7 @@ fn continue_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec
             && (is_too_long || !room.try_resize(size, overdraft))
         {
             output.truncate(start);
-            Reply::new(output, session.protocol()).error(&CommandError::ReplyLost);
+            ReplyWriter::new(output, session.protocol()).error(&CommandError::ReplyLost);
         }
         state.errors.observe(&output[start..]);
         state.observe_denial(session, super::Origin::Transaction, &output[start..]);

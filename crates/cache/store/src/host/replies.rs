@@ -57,7 +57,7 @@ impl Part {
 }
 
 /// Bytes for a client. Most are borrowed from the turn's buffer, so a socket that accepts them at once causes no copy.
-pub struct Reply<'a>(Content<'a>);
+pub struct ReplyBytes<'a>(Content<'a>);
 
 enum Content<'a> {
     Borrowed { output: &'a [u8], range: Range<usize>, budget: &'a Budget, copies: &'a mut Copies },
@@ -67,7 +67,7 @@ enum Content<'a> {
 /// The long parts of the turn's output that were copied, by the start and end of their range.
 type Copies = BTreeMap<(usize, usize), Rc<Part>>;
 
-impl<'a> Reply<'a> {
+impl<'a> ReplyBytes<'a> {
     fn of(store: &'a Store, range: Range<usize>, copies: &'a mut Copies) -> Self {
         let budget = store.state.clients.output_budget();
         Self(Content::Borrowed { output: store.output.bytes(), range, budget, copies })
@@ -116,7 +116,7 @@ enum Released {
     Range(ClientId, Range<usize>),
     Part(ClientId, Rc<Part>),
     Abort(ClientId),
-    Answer(RequestId, CacheReply),
+    Reply(RequestId, CacheReply),
 }
 
 struct Held {
@@ -351,7 +351,7 @@ impl Replies {
             }
             *self.held.entry(client).or_default() += 1;
             let part = match outgoing {
-                Outgoing::Range(range) => Reply::of(store, range, &mut self.copies).keep(),
+                Outgoing::Range(range) => ReplyBytes::of(store, range, &mut self.copies).keep(),
                 Outgoing::Part(part) => part,
             };
             let queue = if is_barred { &mut self.behind_barrier } else { &mut self.log };
@@ -379,8 +379,8 @@ impl Replies {
         let is_incomplete = reply.end > disk.durable || reply.barrier > barrier.reached;
         let is_lost = is_incomplete || reply.confirms_write && !may_acknowledge;
         let released = match reply.receiver {
-            Receiver::Operator(id, _) if is_lost => Released::Answer(id, CacheReply::Unavailable),
-            Receiver::Operator(id, reply) => Released::Answer(id, reply),
+            Receiver::Operator(id, _) if is_lost => Released::Reply(id, CacheReply::Unavailable),
+            Receiver::Operator(id, reply) => Released::Reply(id, reply),
             Receiver::Client(client, part) => {
                 let held = self.held.get_mut(&client).expect("held replies are counted");
                 *held -= 1;
@@ -417,11 +417,11 @@ impl Replies {
             Released::Range(client, range) if range.is_empty() => Output::Close(client),
             Released::Part(client, part) if part.bytes.is_empty() => Output::Close(client),
             Released::Range(client, range) => {
-                Output::Send(client, Reply::of(store, range, &mut self.copies))
+                Output::Send(client, ReplyBytes::of(store, range, &mut self.copies))
             }
-            Released::Part(client, part) => Output::Send(client, Reply(Content::Kept(part))),
+            Released::Part(client, part) => Output::Send(client, ReplyBytes(Content::Kept(part))),
             Released::Abort(client) => Output::Abort(client),
-            Released::Answer(id, reply) => Output::Answer(id, reply),
+            Released::Reply(id, reply) => Output::Reply(id, reply),
         })
     }
 

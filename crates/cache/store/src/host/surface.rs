@@ -1,6 +1,6 @@
 //! Settings, inputs and outputs of a [`StoreHost`](super::StoreHost).
 
-use super::{DiskJob, DiskReport, DiskWorker, Encoding, Reply};
+use super::{DiskJob, DiskReport, DiskWorker, Encoding, ReplyBytes};
 use crate::{
     AccountReply, AccountRequest, BusOrder, Facts, LinkRequest, LogLevel, Membership,
     MigrationRequest, MigrationResult, PreferredEndpoint, ReplicationEvent, ReplicationStatus,
@@ -137,7 +137,7 @@ pub enum Input<'a> {
     Access(Arc<access::View>),
     /// Replaces the settings, after a reload.
     Settings(Settings),
-    /// Request of an operator, whose rights are checked. [`Output::Answer`] follows.
+    /// Request of an operator, whose rights are checked. [`Output::Reply`] follows.
     Request(RequestId, CacheRequest),
     /// Slot map, lease or role.
     Cluster(BusOrder),
@@ -167,7 +167,7 @@ impl Input<'_> {
 /// Output of a store. The caller drops outputs for connections that it has closed.
 pub enum Output<'a> {
     /// Send bytes to a client.
-    Send(ClientId, Reply<'a>),
+    Send(ClientId, ReplyBytes<'a>),
     /// Close a connection after its output is sent.
     Close(ClientId),
     /// Close a connection at once.
@@ -185,7 +185,7 @@ pub enum Output<'a> {
     /// Pass this to the plane `shards` of the node, in order.
     Node(ToNode),
     /// Answers [`Input::Request`].
-    Answer(RequestId, CacheReply),
+    Reply(RequestId, CacheReply),
     /// Send keys to another store.
     Migrate(MigrationRequest),
     /// The keys are loaded. Run this worker, on another thread.

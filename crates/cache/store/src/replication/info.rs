@@ -3,11 +3,11 @@
 use super::{Replica, ReplicaState, Replication};
 use crate::role::RoleState;
 use base::Instant;
-use keyspace::Reply;
+use keyspace::ReplyWriter;
 
 impl Replication {
     /// Writes the reply to `ROLE`.
-    pub fn write_role(&self, role: &RoleState, reply: &mut Reply<'_>) {
+    pub fn write_role(&self, role: &RoleState, reply: &mut ReplyWriter<'_>) {
         if let Some(link) = role.link_status() {
             let (host, port) = link.shown_address();
             reply.array(5);

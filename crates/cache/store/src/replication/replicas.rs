@@ -11,7 +11,7 @@ use crate::{
     state::StoreState,
 };
 use base::{Duration, Instant};
-use keyspace::{ClientId, Database, Dialect, Keyspace, Reply, SnapshotWriter};
+use keyspace::{ClientId, Database, Dialect, Keyspace, ReplyWriter, SnapshotWriter};
 use shards::StoreName;
 use std::mem;
 
@@ -129,7 +129,12 @@ impl ReplicaWait {
                 || replication.has_logged(self.stage, self.log_end, keyspace))
     }
 
-    pub fn reply(&self, replication: &Replication, keyspace: &Keyspace, reply: &mut Reply<'_>) {
+    pub fn reply(
+        &self,
+        replication: &Replication,
+        keyspace: &Keyspace,
+        reply: &mut ReplyWriter<'_>,
+    ) {
         if self.counts_disks {
             reply.array(2);
             reply.integer(replication.has_logged(LogStage::Durable, self.log_end, keyspace).into());
@@ -405,7 +410,7 @@ impl Store {
                     wait.reply(
                         &state.replication,
                         &state.keyspace,
-                        &mut Reply::new(output, protocol),
+                        &mut ReplyWriter::new(output, protocol),
                     )
                 });
                 session.receive(&[], state, scratch, output);

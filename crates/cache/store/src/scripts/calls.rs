@@ -8,7 +8,7 @@ use crate::{
     state::{NO_COMMIT, NO_REPLICAS, READ_ONLY, StoreState},
 };
 use keyspace::{
-    Arguments, CommandError, OwnedArguments, Protocol, Reply,
+    Arguments, CommandError, OwnedArguments, Protocol, ReplyWriter,
     command::{Command, Flag},
 };
 use lua::{Input, Output};
@@ -53,7 +53,7 @@ pub(crate) fn continue_script(
             Output::Failed => {
                 state.errors.end_script(&[]);
                 let error = state.scripts.end_after_crash();
-                return Reply::new(output, session.protocol()).error(&error);
+                return ReplyWriter::new(output, session.protocol()).error(&error);
             }
             Output::Defined(_) | Output::Loaded(..) | Output::Done | Output::Invalid(_) => {
                 panic!("the interpreter has not run the script")
@@ -92,7 +92,7 @@ fn call(
             if let Ok(command) = commands::resolve(args) {
                 state.timing.count_rejection(command);
             }
-            Reply::new(&mut output, protocol).error(&error);
+            ReplyWriter::new(&mut output, protocol).error(&error);
         }
     }
     if let Some(running) = &mut state.scripts.running {

@@ -4,7 +4,7 @@
 use super::Scripts;
 use crate::commands;
 use keyspace::{
-    Arguments, Caller, Database, Keyspace, Protocol, Reply, Subscription, read_command,
+    Arguments, Caller, Database, Keyspace, Protocol, ReplyWriter, Subscription, read_command,
     write_command,
 };
 use lua::{Input, Invocation, Output, ScriptId};
@@ -124,7 +124,7 @@ fn call(
             return Ok(format!(":{count}\r\n").into_bytes());
         }
         ("ping", 1) => return Ok(b"+PONG\r\n".to_vec()),
-        ("ping" | "echo", 2) => Reply::new(&mut reply, caller.protocol).bulk(&args[1]),
+        ("ping" | "echo", 2) => ReplyWriter::new(&mut reply, caller.protocol).bulk(&args[1]),
         // Its value does not matter, because the primary allows no write after it.
         ("time", 1) => write_command(&mut reply, [&b"0"[..]; 2].into_iter()),
         (name, _) if !command.is_built() => return Err(format!("its script calls '{name}'")),

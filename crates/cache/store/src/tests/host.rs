@@ -79,7 +79,7 @@ impl Machine {
                         Output::StartDisk(worker) => self.worker = Some(worker),
                         Output::Disk(job) => self.jobs.push(job),
                         Output::Primary(LinkRequest::Connect(..)) => self.dials += 1,
-                        Output::Answer(_, reply) => self.answer = Some(reply),
+                        Output::Reply(_, reply) => self.answer = Some(reply),
                         Output::Account(request) => self.account_request = Some(request),
                         Output::Anonymous(it) => self.anonymous_uses.push(it),
                         Output::ToPrimary(bytes) => self.to_primary.extend(bytes),

@@ -3,7 +3,7 @@
 use crate::{Facts, Store};
 use base::{Budget, Duration, Instant, Now, Rng};
 use edge::{CacheReply, CacheRequest};
-use keyspace::{ClientId, Protocol, Reply};
+use keyspace::{ClientId, Protocol, ReplyWriter};
 use std::{cell::Cell, collections::BTreeMap};
 
 const MIB: usize = 1 << 20;
@@ -33,7 +33,7 @@ impl Keyspace {
     /// Runs a command, whose words are separated by spaces, and leaves its reply in the output.
     fn send(&mut self, client: ClientId, command: &str) {
         let mut bytes = Vec::new();
-        let mut request = Reply::new(&mut bytes, Protocol::V2);
+        let mut request = ReplyWriter::new(&mut bytes, Protocol::V2);
         request.array(command.split(' ').count());
         command.split(' ').for_each(|word| request.bulk(word.as_bytes()));
         self.clients.resume(client);

@@ -1,9 +1,8 @@
 //! Reads users, roles and permissions.
 
 use super::{
-    Error, Source,
-    answer::{PermissionAnswer, RoleAnswer, UserAnswer},
-    gap_or_error,
+    Error, Source, gap_or_error,
+    json::{PermissionJson, RoleJson, UserJson},
 };
 use crate::{Gap, Grant, Inventory, RolePermission, User};
 use access::Permission;
@@ -12,7 +11,7 @@ use std::sync::Arc;
 impl Source {
     /// Reads users, roles and permissions into the inventory. Adds a gap for each list that the source refuses.
     pub(super) async fn accounts(&self, inventory: &mut Inventory) -> Result<(), Error> {
-        let users = self.pages::<UserAnswer>(&self.api.users, &[], |_, _| {}).await;
+        let users = self.pages::<UserJson>(&self.api.users, &[], |_, _| {}).await;
         let users = or_gap(inventory, "users", users)?;
         inventory.users.extend(users.into_iter().map(user));
         if inventory.users.values().any(|user| user.password_hash.is_none()) {
@@ -21,15 +20,14 @@ impl Source {
             let data = "passwords".to_owned();
             inventory.gaps.push(Gap { data, reason: reason.to_owned(), is_normal: true });
         }
-        let roles = self.pages::<RoleAnswer>(&self.api.roles, &[], |_, _| {}).await;
+        let roles = self.pages::<RoleJson>(&self.api.roles, &[], |_, _| {}).await;
         let roles = or_gap(inventory, "roles", roles)?;
-        let grant = |RoleAnswer { role, username: user }| Grant { user, role };
+        let grant = |RoleJson { role, username: user }| Grant { user, role };
         inventory.grants.extend(roles.into_iter().map(grant));
-        let permissions =
-            self.pages::<PermissionAnswer>(&self.api.permissions, &[], |_, _| {}).await;
+        let permissions = self.pages::<PermissionJson>(&self.api.permissions, &[], |_, _| {}).await;
         let permissions = or_gap(inventory, "permissions", permissions)?;
         inventory.permissions.extend(permissions.into_iter().map(|answer| {
-            let PermissionAnswer { role, resource, action } = answer;
+            let PermissionJson { role, resource, action } = answer;
             RolePermission { role, permission: Permission { resource, action } }
         }));
         Ok(())
@@ -49,7 +47,7 @@ fn or_gap<T>(
     })
 }
 
-fn user(answer: UserAnswer) -> (Arc<str>, User) {
+fn user(answer: UserJson) -> (Arc<str>, User) {
     // Accepts only a bcrypt hash, because some servers return a placeholder instead of the hash.
     let password_hash = answer.password.filter(|hash| hash.starts_with("$2"));
     (answer.username, User::with_hash(password_hash))

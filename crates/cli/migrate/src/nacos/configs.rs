@@ -2,8 +2,8 @@
 
 use super::{
     Error, Progress, Source,
-    answer::{BetaAnswer, ConfigAnswer, GrayRuleAnswer},
     encryption::check_stored,
+    json::{BetaJson, ConfigJson, GrayRuleJson},
 };
 use crate::{Config, Gap, GrayVersion, in_parallel};
 use access::PUBLIC_NAMESPACE;
@@ -21,7 +21,7 @@ impl Source {
     ) -> Result<BTreeMap<ConfigKey, Config>, Error> {
         let listed = self.all_configs(created, gaps, &mut *progress).await?;
         let total = listed.len();
-        let read = |(namespace, listed): (Arc<str>, ConfigAnswer)| {
+        let read = |(namespace, listed): (Arc<str>, ConfigJson)| {
             let source = Arc::clone(self);
             async move {
                 let key = key(&namespace, &listed);
@@ -44,12 +44,12 @@ impl Source {
         &self,
         namespaces: &[Arc<str>],
         progress: Progress<'_>,
-    ) -> Result<Vec<(Arc<str>, ConfigAnswer)>, Error> {
+    ) -> Result<Vec<(Arc<str>, ConfigJson)>, Error> {
         let mut listed = Vec::new();
         for namespace in namespaces {
             let query = [(self.api.namespace, self.config_namespace(namespace))];
             let progress = |done, total| progress("list of configs", done, total);
-            let found = self.pages::<ConfigAnswer>(&self.api.configs, &query, progress).await?;
+            let found = self.pages::<ConfigJson>(&self.api.configs, &query, progress).await?;
             listed.extend(found.into_iter().map(|config| (Arc::clone(namespace), config)));
         }
         Ok(listed)
@@ -64,29 +64,30 @@ impl Source {
     pub(super) async fn config(
         &self,
         key: &ConfigKey,
-        listed: ConfigAnswer,
+        listed: ConfigJson,
     ) -> Result<Result<Config, Gap>, Error> {
         let query = [
             ("dataId", &*key.data_id),
             (self.api.group, &*key.group),
             (self.api.namespace, self.config_namespace(&key.namespace)),
         ];
-        let reply = self.reply(&self.api.config, &query).await?;
+        let response = self.response(&self.api.config, &query).await?;
         // Some Nacos-compatible servers answer with the plain content instead of JSON. For them,
         // the entry in the config list already has all the details that they store.
         let is_bare =
-            listed.content.as_ref().is_some_and(|content| content.as_bytes() == reply.body);
-        if reply.status == 404 || (reply.body.is_empty() && !is_bare) {
+            listed.content.as_ref().is_some_and(|content| content.as_bytes() == response.body);
+        if response.status == 404 || (response.body.is_empty() && !is_bare) {
             return Ok(Err(Gap::of_removed(format!("config {key}"))));
         }
-        reply.require_success()?;
-        let full = match reply.data::<ConfigAnswer>() {
+        response.require_success()?;
+        let full = match response.data::<ConfigJson>() {
             Ok(full) if (&full.data_id, &full.group) == (&key.data_id, &key.group) => full,
             _ if is_bare => listed,
-            Ok(_) => return Err(reply.unexpected("the answer is another config")),
+            Ok(_) => return Err(response.unexpected("the answer is another config")),
             Err(error) => return Err(error),
         };
-        let content = full.content.clone().ok_or_else(|| reply.unexpected("it has no content"))?;
+        let content =
+            full.content.clone().ok_or_else(|| response.unexpected("it has no content"))?;
         let stored = (full.md5.as_deref(), full.encrypted_data_key.as_deref());
         let checked = check_stored(|| format!("config {key}"), &key.data_id, &content, stored);
         let beta = match checked.and(self.beta(key, &query, &content).await?) {
@@ -106,13 +107,13 @@ impl Source {
         query: &[(&str, &str)],
         formal: &str,
     ) -> Result<Result<Option<GrayVersion>, Gap>, Error> {
-        let reply = self.reply(&self.api.beta, query).await?;
+        let response = self.response(&self.api.beta, query).await?;
         // Servers without gray versions answer 404, or with the formal version.
-        if reply.status == 404 || reply.body == formal.as_bytes() {
+        if response.status == 404 || response.body == formal.as_bytes() {
             return Ok(Ok(None));
         }
-        reply.require_success()?;
-        let Some(answer) = reply.data::<Option<BetaAnswer>>()? else { return Ok(Ok(None)) };
+        response.require_success()?;
+        let Some(answer) = response.data::<Option<BetaJson>>()? else { return Ok(Ok(None)) };
         let rule = match (answer.beta_ips, answer.gray_rule) {
             (Some(ips), _) => Some(GrayRule::Beta(ips)),
             (None, Some(rule)) => gray_rule("beta", &rule),
@@ -126,13 +127,13 @@ impl Source {
                 let encrypted_data_key = answer.encrypted_data_key.unwrap_or_default();
                 Ok(checked.map(|()| Some(GrayVersion { rule, content, encrypted_data_key })))
             }
-            None => Err(reply.unexpected("a gray version has no known rule, or no content")),
+            None => Err(response.unexpected("a gray version has no known rule, or no content")),
         }
     }
 }
 
-pub(super) fn key(namespace: &Arc<str>, listed: &ConfigAnswer) -> ConfigKey {
-    let ConfigAnswer { group, data_id, .. } = listed.clone();
+pub(super) fn key(namespace: &Arc<str>, listed: &ConfigJson) -> ConfigKey {
+    let ConfigJson { group, data_id, .. } = listed.clone();
     ConfigKey { namespace: Arc::clone(namespace), group, data_id }
 }
 
@@ -149,14 +150,14 @@ pub(crate) fn content_type(data_id: &str, given: Option<&str>) -> &'static str {
 /// Parses the rule of a gray version from the version's name and the rule's JSON. `None` unless it
 /// is a beta or tag rule.
 pub(crate) fn gray_rule(name: &str, rule: &str) -> Option<GrayRule> {
-    let GrayRuleAnswer { expr } = serde_json::from_str(rule).ok()?;
+    let GrayRuleJson { expr } = serde_json::from_str(rule).ok()?;
     match name.strip_prefix("tag_") {
         Some(_) => Some(GrayRule::Tag(expr)),
         None => (name == "beta").then_some(GrayRule::Beta(expr)),
     }
 }
 
-fn details(data_id: &str, answer: &ConfigAnswer) -> Details {
+fn details(data_id: &str, answer: &ConfigJson) -> Details {
     let text = |value: &Option<Arc<str>>| value.clone().unwrap_or_default();
     Details {
         content_type: content_type(data_id, answer.content_type.as_deref()).into(),

@@ -57,9 +57,9 @@ pub enum Error {
     },
 }
 
-/// Reply of the source.
+/// Response of the source.
 #[derive(Debug)]
-pub(super) struct Reply {
+pub(super) struct Response {
     pub(super) location: String,
     pub(super) status: u16,
     pub(super) body: Bytes,
@@ -85,13 +85,13 @@ impl Connections {
         *self.token.lock().unwrap_or_else(PoisonError::into_inner) = Some(token);
     }
 
-    pub(super) async fn get(&self, path: &str, query: &[(&str, &str)]) -> Result<Reply, Error> {
+    pub(super) async fn get(&self, path: &str, query: &[(&str, &str)]) -> Result<Response, Error> {
         let target =
             if query.is_empty() { path.to_owned() } else { format!("{path}?{}", encode(query)) };
         self.exchange(Method::GET, &target, path, String::new()).await
     }
 
-    pub(super) async fn post(&self, path: &str, form: &[(&str, &str)]) -> Result<Reply, Error> {
+    pub(super) async fn post(&self, path: &str, form: &[(&str, &str)]) -> Result<Response, Error> {
         self.exchange(Method::POST, path, path, encode(form)).await
     }
 
@@ -102,21 +102,23 @@ impl Connections {
         target: &str,
         path: &str,
         form: String,
-    ) -> Result<Reply, Error> {
+    ) -> Result<Response, Error> {
         let location = format!("{method} {}{path} at {}", self.address.context, self.address);
         let exchange = async {
             // Tries an idle connection first. If that fails, uses a new connection, because the
             // server may have closed the idle one.
             let idle = self.idle().pop();
             if let Some(connection) = idle
-                && let Ok(reply) = self.send(connection, &method, target, form.clone()).await
+                && let Ok(response) = self.send(connection, &method, target, form.clone()).await
             {
-                return Ok(reply);
+                return Ok(response);
             }
             self.send(self.connect().await?, &method, target, form).await
         };
         match timeout(self.timeout, exchange).await {
-            Ok(Ok((status, body, trine_node))) => Ok(Reply { location, status, body, trine_node }),
+            Ok(Ok((status, body, trine_node))) => {
+                Ok(Response { location, status, body, trine_node })
+            }
             Ok(Err(why)) => Err(Error::Unreachable { location, why }),
             Err(_) => Err(Error::TimedOut { location, after: self.timeout }),
         }
@@ -169,7 +171,7 @@ fn encode(pairs: &[(&str, &str)]) -> String {
     form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish()
 }
 
-impl Reply {
+impl Response {
     /// Fails unless the status is 200.
     pub(super) fn require_success(&self) -> Result<(), Error> {
         match self.status {

@@ -2,9 +2,9 @@
 
 use super::{
     Error, Source,
-    answer::{HistoryAnswer, PastTime},
     encryption::check_stored,
     gap_or_error,
+    json::{HistoryJson, PastTime},
 };
 use crate::{
     Config, Gap,
@@ -28,7 +28,7 @@ impl Source {
             (self.api.group, &*key.group),
             (self.api.namespace, self.config_namespace(&key.namespace)),
         ];
-        let listed = match self.pages::<HistoryAnswer>(&self.api.history, &id, |_, _| {}).await {
+        let listed = match self.pages::<HistoryJson>(&self.api.history, &id, |_, _| {}).await {
             Ok(listed) => listed,
             Err(error) => {
                 return gap_or_error(format!("the history of config {key}"), error).map(Err);
@@ -36,22 +36,25 @@ impl Source {
         };
         let mut rows = Vec::new();
         let formal = listed.into_iter().filter(|row| row.kind.as_deref() != Some("gray"));
-        for HistoryAnswer { id: number, operation: text, time, old_time, user, ip, .. } in formal {
+        for HistoryJson { id: number, operation: text, time, old_time, user, ip, .. } in formal {
             let query = [id[0], id[1], id[2], ("nid", &*number)];
-            let reply = self.reply(&self.api.past_version, &query).await?;
+            let response = self.response(&self.api.past_version, &query).await?;
             // Skips a version that no longer exists, because the server can delete old versions at
             // any time.
-            if reply.status == 404 || reply.body.is_empty() {
+            if response.status == 404 || response.body.is_empty() {
                 continue;
             }
-            reply.require_success()?;
-            let Some(version) = reply.data::<Option<HistoryAnswer>>()? else { continue };
-            let content =
-                version.content.ok_or_else(|| reply.unexpected("a past version has no content"))?;
+            response.require_success()?;
+            let Some(version) = response.data::<Option<HistoryJson>>()? else { continue };
+            let content = version
+                .content
+                .ok_or_else(|| response.unexpected("a past version has no content"))?;
             let Some((operation, at_ms)) =
                 operation(&text).zip(time.or(old_time).as_ref().and_then(PastTime::unix_ms))
             else {
-                return Err(reply.unexpected("the time or the operation of a version is unknown"));
+                return Err(
+                    response.unexpected("the time or the operation of a version is unknown")
+                );
             };
             let author = Author { user: user.unwrap_or_default(), address: ip.unwrap_or_default() };
             let stored = (version.md5.as_deref(), version.encrypted_data_key.as_deref());

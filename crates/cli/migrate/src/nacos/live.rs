@@ -2,9 +2,9 @@
 
 use super::{
     Error, Source,
-    answer::{ConfigAnswer, ListenersAnswer, SubscriberAnswer},
     configs::key,
     gap_or_error,
+    json::{ConfigJson, ListenersJson, SubscriberJson},
 };
 use crate::{Config, Gap, Service, in_parallel};
 use access::PUBLIC_NAMESPACE;
@@ -48,7 +48,7 @@ impl Source {
     ) -> Result<BTreeSet<Arc<str>>, Error> {
         let namespaces = self.namespace_ids().await?;
         let configs = self.all_configs(&namespaces, gaps, &mut |_, _, _| {}).await?;
-        let read = |(namespace, config): (Arc<str>, ConfigAnswer)| {
+        let read = |(namespace, config): (Arc<str>, ConfigJson)| {
             let source = Arc::clone(self);
             async move {
                 let query = [
@@ -56,7 +56,7 @@ impl Source {
                     (source.api.group, &*config.group),
                     (source.api.namespace, source.config_namespace(&namespace)),
                 ];
-                let found: ListenersAnswer = source.get(&source.api.listeners, &query).await?;
+                let found: ListenersJson = source.get(&source.api.listeners, &query).await?;
                 Ok::<_, Error>(found.clients.into_keys())
             }
         };
@@ -84,14 +84,14 @@ impl Source {
         for (namespace, listed) in
             self.all_configs(&namespaces, &mut Vec::new(), &mut |_, _, _| {}).await?
         {
-            let ConfigAnswer { md5, content, .. } = listed.clone();
+            let ConfigJson { md5, content, .. } = listed.clone();
             let md5 = md5.or_else(|| Some(md5_hex(&content?).into()));
             let key = key(&namespace, &listed);
             if md5.is_none() || known.get(&key) != md5.as_ref() {
                 changed.push((key, listed));
             }
         }
-        let read = |(key, listed): (ConfigKey, ConfigAnswer)| {
+        let read = |(key, listed): (ConfigKey, ConfigJson)| {
             let source = Arc::clone(self);
             async move { source.config(&key, listed).await.map(|read| read.map(|config| (key, config))) }
         };
@@ -116,9 +116,8 @@ impl Source {
             ("groupName", &*service.group),
             ("serviceName", name),
         ];
-        let found =
-            self.pages::<SubscriberAnswer>(&self.api.subscribers, &query, |_, _| {}).await?;
-        let caller = |answer: SubscriberAnswer| {
+        let found = self.pages::<SubscriberJson>(&self.api.subscribers, &query, |_, _| {}).await?;
+        let caller = |answer: SubscriberJson| {
             let ip = answer.ip.or_else(|| Some(answer.address?.rsplit_once(':')?.0.into()))?;
             let is_known = |name: &Arc<str>| !name.is_empty() && &**name != "unknown";
             Some(Caller { ip, application: answer.application.filter(is_known) })

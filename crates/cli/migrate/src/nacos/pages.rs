@@ -1,6 +1,6 @@
 //! Reads lists, which the server returns in pages.
 
-use super::{Error, Source, answer::Page, api::Call, connection::Reply};
+use super::{Error, Source, api::Call, connection::Response, json::Page};
 use serde::de::DeserializeOwned;
 
 /// Requested number of items in a page. Servers may return fewer.
@@ -39,7 +39,7 @@ impl Source {
             let number = (list.pages + 1).to_string();
             let mut query = query.to_vec();
             query.extend([("pageNo", &*number), ("pageSize", &*page_size)]);
-            if list.add(&self.reply(call, &query).await?)? {
+            if list.add(&self.response(call, &query).await?)? {
                 return Ok(list.items);
             }
             let done = list.items.len();
@@ -56,38 +56,39 @@ impl<T: DeserializeOwned + PartialEq> List<T> {
     /// Adds the next page, and returns whether the list is complete. Usually, only an empty page
     /// shows that. A page with fewer items than requested need not be the last one, because servers
     /// limit the page size.
-    fn add(&mut self, reply: &Reply) -> Result<bool, Error> {
+    fn add(&mut self, response: &Response) -> Result<bool, Error> {
         let is_confirmed = self.total == Some(self.items.len());
         // Some versions answer a request for the page after the last one with an error or an empty body.
-        if self.pages > 0 && is_confirmed && (reply.status >= 500 || reply.body.is_empty()) {
+        if self.pages > 0 && is_confirmed && (response.status >= 500 || response.body.is_empty()) {
             return Ok(true);
         }
-        if self.pages > 0 && reply.status != 200 {
-            let why = format!("the list ends at page {} with status {}", self.pages, reply.status);
-            return Err(Error::Unreachable { location: reply.location.clone(), why });
+        if self.pages > 0 && response.status != 200 {
+            let why =
+                format!("the list ends at page {} with status {}", self.pages, response.status);
+            return Err(Error::Unreachable { location: response.location.clone(), why });
         }
-        reply.require_success()?;
-        let Page { total, items } = reply.data::<Page<T>>()?;
+        response.require_success()?;
+        let Page { total, items } = response.data::<Page<T>>()?;
         let page = items.unwrap_or_default();
         if page.is_empty() {
             let is_strange = self.pages == 0 && total > 0;
             let why = format!("the list has {total} items, but its first page has none");
-            return if is_strange { Err(reply.unexpected(&why)) } else { Ok(true) };
+            return if is_strange { Err(response.unexpected(&why)) } else { Ok(true) };
         }
         if page == self.items[self.newest_at..] {
             // The page repeats the previous one. For short lists, Nacos 1.x ignores the page number
             // and returns the whole list each time.
             let why = "the server returns the same page again, so the list is incomplete";
-            return if is_confirmed { Ok(true) } else { Err(reply.unexpected(why)) };
+            return if is_confirmed { Ok(true) } else { Err(response.unexpected(why)) };
         }
         self.newest_at = self.items.len();
         self.items.extend(page);
         self.total = Some(total).filter(|_| self.pages == 0 || self.total == Some(total));
         self.pages += 1;
-        self.bytes += reply.body.len();
+        self.bytes += response.body.len();
         if self.items.len() > LIST_ITEMS_MAX || self.bytes > LIST_BYTES_MAX {
             let limits = format!("{LIST_ITEMS_MAX} items and {} MiB", LIST_BYTES_MAX >> 20);
-            return Err(reply.unexpected(&format!("the list exceeds the limit of {limits}")));
+            return Err(response.unexpected(&format!("the list exceeds the limit of {limits}")));
         }
         let is_short = self.items.len() < SHORT_LIST_ITEMS;
         Ok(is_short && self.total == Some(self.items.len()))
@@ -106,7 +107,7 @@ mod tests {
         for page in 0.. {
             let items: Vec<usize> = (0..120).skip(page * cap).take(cap).collect();
             let body = json!({"totalCount": total(page, items.len()), "pageItems": items});
-            if list.add(&Reply::of(200, body.to_string()))? {
+            if list.add(&Response::of(200, body.to_string()))? {
                 return Ok((list.items.len(), page + 1));
             }
         }
@@ -127,7 +128,7 @@ mod tests {
     fn list_without_end_is_an_error() {
         let page = |first: usize| {
             let items: Vec<usize> = (first..first + 1_000).collect();
-            Reply::of(200, json!({"count": 1_000_000_000, "list": items}).to_string())
+            Response::of(200, json!({"count": 1_000_000_000, "list": items}).to_string())
         };
         let mut list = List::<usize>::new();
         let error = (0..).find_map(|number| list.add(&page(number * 1_000)).err());
@@ -141,15 +142,15 @@ mod tests {
     fn failure_behind_a_confirmed_end_is_no_error() {
         let page = |total: usize| {
             let items: Vec<usize> = (0..10).collect();
-            Reply::of(200, json!({"totalCount": total, "pageItems": items}).to_string())
+            Response::of(200, json!({"totalCount": total, "pageItems": items}).to_string())
         };
         for (total, is_complete) in [(10, true), (11, false)] {
             let mut list = List::<usize>::new();
             assert_eq!(list.add(&page(total)), Ok(false));
-            assert_eq!(list.add(&Reply::of(500, "")).is_ok(), is_complete);
+            assert_eq!(list.add(&Response::of(500, "")).is_ok(), is_complete);
         }
         let mut list = List::<usize>::new();
-        let empty = Reply::of(200, r#"{"totalCount": 3, "pageItems": []}"#);
+        let empty = Response::of(200, r#"{"totalCount": 3, "pageItems": []}"#);
         assert!(list.add(&empty).is_err(), "a list of three items is not empty");
     }
 }

@@ -2,8 +2,8 @@
 
 use super::{
     Error, Progress, Source,
-    answer::{ClusterAnswer, InstanceAnswer, ServiceAnswer, ServiceDetailAnswer},
     api::{INSTANCES, SERVICE, SERVICE_V3},
+    json::{ClusterJson, InstanceJson, ServiceDetailJson, ServiceJson},
 };
 use crate::{Gap, HealthCheck, Service, in_parallel};
 use naming::{Instance, InstanceAddress, ServiceKey};
@@ -25,7 +25,7 @@ impl Source {
         for namespace in namespaces {
             let query = [("namespaceId", &**namespace)];
             let progress = |done, total| progress("list of services", done, total);
-            let found = self.pages::<ServiceAnswer>(&self.api.services, &query, progress).await?;
+            let found = self.pages::<ServiceJson>(&self.api.services, &query, progress).await?;
             listed.extend(found.into_iter().map(|service| (Arc::clone(namespace), service)));
         }
         let total = listed.len();
@@ -48,7 +48,7 @@ impl Source {
     async fn service(
         &self,
         namespace: Arc<str>,
-        listed: ServiceAnswer,
+        listed: ServiceJson,
     ) -> Result<(ServiceKey, Option<Service>), Error> {
         let key = ServiceKey { namespace, group: listed.group_name, name: listed.name };
         let mut service = Service {
@@ -83,7 +83,7 @@ impl Source {
             ("groupName", &*key.group),
             ("serviceName", &*key.name),
         ];
-        let detail: ServiceAnswer = self.get(&SERVICE_V3, &query).await?;
+        let detail: ServiceJson = self.get(&SERVICE_V3, &query).await?;
         let clusters = detail.cluster_map.unwrap_or_default();
         Ok(clusters.into_iter().filter_map(|(name, cluster)| health_check(name, cluster)).collect())
     }
@@ -99,10 +99,10 @@ impl Source {
     ) -> Result<bool, Error> {
         let name = key.grouped_name();
         let query = [("namespaceId", &*key.namespace), ("serviceName", &*name)];
-        let reply = self.reply(&SERVICE, &query).await?;
-        let clusters: Vec<Arc<str>> = if !reply.is_not_found() {
-            reply.require_success()?;
-            let detail: ServiceDetailAnswer = reply.data()?;
+        let response = self.response(&SERVICE, &query).await?;
+        let clusters: Vec<Arc<str>> = if !response.is_not_found() {
+            response.require_success()?;
+            let detail: ServiceDetailJson = response.data()?;
             service.protect_threshold = detail.service.protect_threshold.unwrap_or(0.0);
             service.metadata = detail.service.metadata.0;
             let names = detail.clusters.iter().filter_map(|cluster| cluster.name.clone()).collect();
@@ -118,7 +118,7 @@ impl Source {
         let mut found = Vec::new();
         for cluster in clusters {
             let query = [query[0], query[1], ("clusterName", &*cluster)];
-            found.extend(self.pages::<InstanceAnswer>(&INSTANCES, &query, |_, _| {}).await?);
+            found.extend(self.pages::<InstanceJson>(&INSTANCES, &query, |_, _| {}).await?);
         }
         service.instances = instances(found);
         Ok(true)
@@ -129,17 +129,17 @@ impl Source {
 /// call, too. `None` if the answer has another format.
 #[must_use]
 pub fn health_checks(answer: &[u8]) -> Option<HealthChecks> {
-    let detail: ServiceDetailAnswer = serde_json::from_slice(answer).ok()?;
+    let detail: ServiceDetailJson = serde_json::from_slice(answer).ok()?;
     Some(named_health_checks(detail.clusters))
 }
 
-fn named_health_checks(clusters: Vec<ClusterAnswer>) -> HealthChecks {
+fn named_health_checks(clusters: Vec<ClusterJson>) -> HealthChecks {
     let named = clusters.into_iter().filter_map(|cluster| Some((cluster.name.clone()?, cluster)));
     named.filter_map(|(name, cluster)| health_check(name, cluster)).collect()
 }
 
 /// Health check of a cluster name, unless it is the default one: TCP at the port of each instance.
-fn health_check(name: Arc<str>, cluster: ClusterAnswer) -> Option<(Arc<str>, HealthCheck)> {
+fn health_check(name: Arc<str>, cluster: ClusterJson) -> Option<(Arc<str>, HealthCheck)> {
     let mut checker = cluster.health_checker?;
     checker.as_object_mut()?.retain(|_, value| !value.is_null());
     let uses_instance_port = cluster.uses_instance_port.unwrap_or(true);
@@ -149,13 +149,13 @@ fn health_check(name: Arc<str>, cluster: ClusterAnswer) -> Option<(Arc<str>, Hea
 }
 
 fn instances(
-    answers: impl IntoIterator<Item = InstanceAnswer>,
+    answers: impl IntoIterator<Item = InstanceJson>,
 ) -> BTreeMap<InstanceAddress, Instance> {
     let instances = answers.into_iter().map(instance);
     instances.map(|instance| (InstanceAddress::of(&instance), instance)).collect()
 }
 
-fn instance(answer: InstanceAnswer) -> Instance {
+fn instance(answer: InstanceJson) -> Instance {
     Instance {
         ip: answer.ip,
         port: answer.port,

@@ -3,8 +3,8 @@
 
 use super::{
     Error, Progress, Source,
-    answer::{ConfigAnswer, MetricsAnswer, Page},
     api::DATUMS,
+    json::{ConfigJson, MetricsJson, Page},
 };
 use crate::{Gap, Service};
 use access::means_public;
@@ -25,14 +25,14 @@ impl Source {
         created: &[Arc<str>],
         gaps: &mut Vec<Gap>,
         progress: Progress<'_>,
-    ) -> Result<Vec<(Arc<str>, ConfigAnswer)>, Error> {
+    ) -> Result<Vec<(Arc<str>, ConfigJson)>, Error> {
         let mut listed = self.listed_configs(created, &mut *progress).await?;
         let everywhere = [(self.api.namespace, "*")];
         match self.config_total(&everywhere).await? {
             Some(total) if total == listed.len() => {}
             Some(total) if total > listed.len() => {
                 let progress = |done, total| progress("list of all configs", done, total);
-                let all = self.pages::<ConfigAnswer>(&self.api.search, &everywhere, progress);
+                let all = self.pages::<ConfigJson>(&self.api.search, &everywhere, progress);
                 let all = all.await?;
                 let twins = self.gaps_of_public(&all);
                 let named = twins.len();
@@ -54,14 +54,14 @@ impl Source {
 
     /// Before version 3, a namespace with the id `public` is not the default namespace, whose id is empty. The target
     /// has only one namespace for both, so this function names the configs of the first.
-    fn gaps_of_public(&self, all: &[ConfigAnswer]) -> Vec<Gap> {
-        let is_separate = |config: &&ConfigAnswer| {
+    fn gaps_of_public(&self, all: &[ConfigJson]) -> Vec<Gap> {
+        let is_separate = |config: &&ConfigJson| {
             self.api.public.is_empty()
                 && self.trine_node.is_none()
                 && config.namespace.as_deref() == Some(access::PUBLIC_NAMESPACE)
         };
         let reason = "this server keeps it apart from the default namespace, but here both are the same: publish it by hand";
-        let gap = |ConfigAnswer { group, data_id, .. }: &ConfigAnswer| {
+        let gap = |ConfigJson { group, data_id, .. }: &ConfigJson| {
             Gap::failure(
                 format!("config {group}/{data_id} of the namespace with the id `public`"),
                 reason,
@@ -85,7 +85,7 @@ impl Source {
         progress: Progress<'_>,
     ) -> Result<BTreeMap<ServiceKey, Service>, Error> {
         let mut services = self.services(created, gaps, &mut *progress).await?;
-        let metrics = self.get_optional::<MetricsAnswer>(&self.api.metrics, &[]).await?;
+        let metrics = self.get_optional::<MetricsJson>(&self.api.metrics, &[]).await?;
         let total = metrics.and_then(|metrics| metrics.service_count);
         if total.is_some_and(|total| total > services.len()) {
             let mut others = self.namespaces_in_use().await?;

@@ -10,14 +10,14 @@ use std::{
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(7);
 
 #[derive(Debug)]
-pub struct Answer {
+pub struct Response {
     pub status: u16,
     /// In lower case.
     head: String,
     pub body: String,
 }
 
-impl Answer {
+impl Response {
     pub fn header(&self, name: &str) -> Option<&str> {
         self.head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
     }
@@ -41,16 +41,16 @@ impl Connection {
         self.0.get_mut().write_all(request.as_bytes()).ok()
     }
 
-    pub fn receive(&mut self) -> Option<Answer> {
+    pub fn receive(&mut self) -> Option<Response> {
         let mut head = String::new();
         while !head.ends_with("\r\n\r\n") {
             self.0.read_line(&mut head).ok().filter(|length| *length > 0)?;
         }
         let status = head.split(' ').nth(1)?.parse().ok()?;
-        let answer = Answer { status, head: head.to_ascii_lowercase(), body: String::new() };
+        let answer = Response { status, head: head.to_ascii_lowercase(), body: String::new() };
         let mut body = vec![0; answer.header("content-length")?.parse().ok()?];
         self.0.read_exact(&mut body).ok()?;
-        Some(Answer { body: String::from_utf8(body).ok()?, ..answer })
+        Some(Response { body: String::from_utf8(body).ok()?, ..answer })
     }
 
     pub fn request(
@@ -59,7 +59,7 @@ impl Connection {
         target: &str,
         headers: &str,
         body: &str,
-    ) -> Option<Answer> {
+    ) -> Option<Response> {
         self.send(verb, target, headers, body)?;
         self.receive()
     }
@@ -71,7 +71,7 @@ impl Connection {
 }
 
 /// Sends one request to a node that may be down, paused or cut off. `None` if there was no complete reply in time.
-pub fn exchange(to: SocketAddr, verb: &str, target: &str, form: &str) -> Option<Answer> {
+pub fn exchange(to: SocketAddr, verb: &str, target: &str, form: &str) -> Option<Response> {
     let stream = TcpStream::connect_timeout(&to, Duration::from_secs(1)).ok()?;
     stream.set_read_timeout(Some(ANSWER_TIMEOUT)).ok()?;
     let mut connection = Connection(BufReader::new(stream));

@@ -121,7 +121,7 @@ impl Server {
     }
 
     /// Sends a request on a new connection.
-    pub fn request(&self, verb: &str, target: &str, body: &str) -> http::Answer {
+    pub fn request(&self, verb: &str, target: &str, body: &str) -> http::Response {
         self.connect().request(verb, target, "", body).expect("an answer")
     }
 

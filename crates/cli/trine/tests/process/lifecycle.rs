@@ -3,7 +3,7 @@
 
 use crate::harness::{
     Home, Server,
-    http::{Answer, Connection},
+    http::{Connection, Response},
     wait_until,
 };
 use std::{
@@ -49,8 +49,8 @@ fn stop_signal_answers_polls_and_keeps_acknowledged_writes() {
         for value in 1_u64.. {
             let body = format!("dataId=k&group=g&content={value}");
             match writer.request("POST", "/nacos/v1/cs/configs", "", &body) {
-                Some(Answer { status: 200, .. }) => acknowledged = value,
-                Some(Answer { status, body, .. }) => assert_eq!(status, 503, "{body}"),
+                Some(Response { status: 200, .. }) => acknowledged = value,
+                Some(Response { status, body, .. }) => assert_eq!(status, 503, "{body}"),
                 None => break,
             }
         }
@@ -68,7 +68,7 @@ fn stop_signal_answers_polls_and_keeps_acknowledged_writes() {
     assert_eq!(server.process.finish().0, 0);
     assert!(started.elapsed() < Duration::from_secs(10), "{:?}", started.elapsed());
     let server = start(&home, arguments);
-    let Answer { status, body: value, .. } =
+    let Response { status, body: value, .. } =
         server.request("GET", "/nacos/v1/cs/configs?dataId=k&group=g", "");
     assert!(status == 200 && value.parse::<u64>().expect("a number") >= acknowledged, "{value}");
     server.stop();
@@ -133,7 +133,7 @@ fn dev_server_refuses_forwarded_requests() {
         |headers: &str| server.connect().request("GET", target, headers, "").expect("an answer");
     assert_eq!(request("").status, 404);
     for header in ["X-Forwarded-For: 127.0.0.1", "Forwarded: for=10.0.0.1", "X-Real-IP: ::1"] {
-        let Answer { status, body: text, .. } = request(&format!("{header}\r\n"));
+        let Response { status, body: text, .. } = request(&format!("{header}\r\n"));
         assert!(status == 403 && text.contains("`trine server --auth off`"), "{status} {text}");
     }
 }
@@ -239,7 +239,7 @@ fn log_and_disk_contain_no_secrets() {
         let body = format!("username=nacos&password={password}");
         server.request("POST", "/nacos/v1/auth/login", &body)
     };
-    let Answer { status, body: answer, .. } = login(PASSWORD);
+    let Response { status, body: answer, .. } = login(PASSWORD);
     assert_eq!(status, 200);
     let token = answer.split("accessToken\":\"").nth(1).and_then(|rest| rest.split('"').next());
     let token = token.expect("a token").to_owned();
@@ -316,7 +316,7 @@ fn ten_thousand_long_polls_use_bounded_memory() {
     let body = "dataId=watched&group=g&content=now";
     assert_eq!(server.request("POST", "/nacos/v1/cs/configs", body).status, 200);
     for poll in &mut polls {
-        let Answer { status, body: text, .. } = poll.receive().expect("an answer");
+        let Response { status, body: text, .. } = poll.receive().expect("an answer");
         assert!(status == 200 && text.starts_with("watched%02g"), "{status} {text}");
     }
     wait_until("no poll is held", || server.metric("trine_config_listeners") == [0.0]);

@@ -49,10 +49,10 @@ impl TestUdpSession {
                     },
                 }
             }
-            "answer" => UdpInput::Answer {
+            "answer" => UdpInput::Reply {
                 connection: connection(words[1].parse().unwrap()),
                 id: RequestId(words[2].trim_start_matches('q').parse().unwrap()),
-                answer: parse_reply(words[3]),
+                reply: parse_reply(words[3]),
             },
             "push" => UdpInput::Push {
                 connection: connection(words[1].parse().unwrap()),

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     play::{Played, Run},
-    recorder::{Answer, Call},
+    recorder::{Call, CallResult},
     trace::{EventKind, Fate, Message, Node, Outcome, Trace},
 };
 use base::Duration;
@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 const PAUSE_MIN: Duration = Duration::from_millis(80);
 
 /// The end of a call and its answer, if it has succeeded.
-fn success(call: &Call) -> Option<(Duration, &Answer)> {
+fn success(call: &Call) -> Option<(Duration, &CallResult)> {
     let (at, answer) = call.answer.as_ref()?;
     matches!(answer.outcome, Outcome::Ok | Outcome::Stale).then_some((at.0, answer))
 }

@@ -7,7 +7,7 @@ use super::{
     stores::set_values,
 };
 use crate::{
-    recorder::{Answer, Label, Weight},
+    recorder::{CallResult, Label, Weight},
     story::Setup,
     trace::{Client, EventKind, Health, Node, Outcome, Role},
 };
@@ -203,17 +203,20 @@ impl Cluster {
         let view = self.world.shards();
         let target = view.and_then(|view| Some(self.shard_of(&view, self.stores.number(to))?.0));
         let Some((server, shard)) = server.zip(target) else {
-            return self.recorder.answer(id, Answer::no_node());
+            return self.recorder.answer(id, CallResult::no_node());
         };
         let body = serde_json::json!({ "slots": [first, last], "to": shard });
         let request = http_request(http::Method::POST, "/v1/cache/moves", body.to_string());
         self.call(server.node, request, move |this, response| {
             let answer = match response {
-                Some(response) if response.status().is_success() => Answer::new(Outcome::Ok, ""),
-                Some(response) => {
-                    Answer::new(Outcome::Refused, json(&response)["code"].as_str().unwrap_or(""))
+                Some(response) if response.status().is_success() => {
+                    CallResult::new(Outcome::Ok, "")
                 }
-                None => Answer::new(Outcome::Unknown, ""),
+                Some(response) => CallResult::new(
+                    Outcome::Refused,
+                    json(&response)["code"].as_str().unwrap_or(""),
+                ),
+                None => CallResult::new(Outcome::Unknown, ""),
             };
             this.recorder.answer(id, answer);
         });

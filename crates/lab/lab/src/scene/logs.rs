@@ -2,7 +2,7 @@
 
 use super::cluster::{Cluster, LOOPBACK_TIME, escaped, http_request, json};
 use crate::{
-    recorder::{Answer, Label, Weight},
+    recorder::{CallResult, Label, Weight},
     story::{Detail, Setup},
     trace::{Client, EventKind, LogEntry, Node, Outcome, Protocol, Role, Time},
 };
@@ -220,7 +220,7 @@ impl Cluster {
         let text = format!("write {value}");
         let id =
             self.recorder.request(server.as_ref().unwrap_or(client), text, Some(value), routine);
-        let Some(server) = server else { return self.recorder.answer(id, Answer::no_node()) };
+        let Some(server) = server else { return self.recorder.answer(id, CallResult::no_node()) };
         let count = changes().count() as u64;
         for (number, (key, content)) in (0..).zip(changes()) {
             let op = ConfigOp::Publish { content: content.to_owned(), cas: None };
@@ -236,12 +236,12 @@ impl Cluster {
         self.call(server.node, request, move |this, response| {
             let (answer, outcome) = match response {
                 Some(response) if response.status() == StatusCode::OK => {
-                    (Answer::new(Outcome::Ok, ""), sim::Outcome::Done)
+                    (CallResult::new(Outcome::Ok, ""), sim::Outcome::Done)
                 }
                 Some(response) if response.status() != StatusCode::GATEWAY_TIMEOUT => {
                     refusal(&response)
                 }
-                Some(_) | None => (Answer::new(Outcome::Unknown, ""), sim::Outcome::Unknown),
+                Some(_) | None => (CallResult::new(Outcome::Unknown, ""), sim::Outcome::Unknown),
             };
             for number in 0..count {
                 this.add_history(
@@ -264,7 +264,7 @@ impl Cluster {
         let words = [Some("read"), Some(key).filter(|key| *key != self.logs.key), level];
         let text = words.into_iter().flatten().collect::<Vec<_>>().join(" ");
         let id = self.recorder.request(server.as_ref().unwrap_or(client), text, None, routine);
-        let Some(server) = server else { return self.recorder.answer(id, Answer::no_node()) };
+        let Some(server) = server else { return self.recorder.answer(id, CallResult::no_node()) };
         self.add_history(
             id,
             ClientEvent::ConfigSent { number: 0, key: key.to_owned(), op: ConfigOp::Query },
@@ -290,7 +290,7 @@ impl Cluster {
                     content(&response, demand.is_some())
                 }
                 Some(response) => refusal(&response),
-                None => (Answer::no_node(), sim::Outcome::Unknown),
+                None => (CallResult::no_node(), sim::Outcome::Unknown),
             };
             this.add_history(id, ClientEvent::ConfigReplied { number: 0, outcome });
             this.recorder.answer(id, answer);
@@ -304,12 +304,12 @@ impl Cluster {
     }
 }
 
-fn refusal(response: &http::Response<Bytes>) -> (Answer, sim::Outcome) {
+fn refusal(response: &http::Response<Bytes>) -> (CallResult, sim::Outcome) {
     let code = json(response)["code"].as_str().unwrap_or_default().to_owned();
-    (Answer::new(Outcome::Refused, code.clone()), sim::Outcome::Refused(code))
+    (CallResult::new(Outcome::Refused, code.clone()), sim::Outcome::Refused(code))
 }
 
-fn content(response: &http::Response<Bytes>, shows_level: bool) -> (Answer, sim::Outcome) {
+fn content(response: &http::Response<Bytes>, shows_level: bool) -> (CallResult, sim::Outcome) {
     let found = json(response)["content"].as_str().map(str::to_owned);
     let header = |name| response.headers().get(name).and_then(|value| value.to_str().ok());
     let level = header(edge::CONSISTENCY_HEADER).expect("each response names its level");
@@ -321,5 +321,5 @@ fn content(response: &http::Response<Bytes>, shows_level: bool) -> (Answer, sim:
     let outcome = if level == "stale" { Outcome::Stale } else { Outcome::Ok };
     let checked =
         if level == "linearizable" { sim::Outcome::Found } else { sim::Outcome::FoundStale };
-    (Answer { found: found.clone(), ..Answer::new(outcome, text) }, checked(found))
+    (CallResult { found: found.clone(), ..CallResult::new(outcome, text) }, checked(found))
 }

@@ -2,7 +2,7 @@
 
 use super::cluster::{Cluster, Timer, escaped, http_request, json};
 use crate::{
-    recorder::{Answer, Label, Weight},
+    recorder::{CallResult, Label, Weight},
     story::{Detail, Operation, Resilience},
     trace::{Client, EventKind, Listing, Node, Outcome, Protocol, Record, Role, Time, Version},
 };
@@ -71,9 +71,9 @@ impl Caller {
         list: Option<List>,
         means: Resilience,
         dead: &BTreeSet<String>,
-    ) -> Answer {
+    ) -> CallResult {
         self.cached = list.or(self.cached.take().filter(|_| means.cache));
-        let Some(list) = &self.cached else { return Answer::new(Outcome::Refused, "no list") };
+        let Some(list) = &self.cached else { return CallResult::new(Outcome::Refused, "no list") };
         self.avoided.retain(|_, until| *until > now);
         let mut candidates: Vec<&String> =
             list.keys().filter(|it| !self.avoided.contains_key(*it)).collect();
@@ -87,14 +87,14 @@ impl Caller {
             self.avoided.extend(failed.iter().map(|it| ((*it).clone(), now.after(BREAKER_TIME))));
         }
         let answer = match (rest.first(), failed.first()) {
-            (Some(instance), None) => Answer::new(Outcome::Ok, *instance),
+            (Some(instance), None) => CallResult::new(Outcome::Ok, *instance),
             (Some(instance), Some(failed)) => {
-                Answer::new(Outcome::Ok, format!("{failed} ✗ → {instance}"))
+                CallResult::new(Outcome::Ok, format!("{failed} ✗ → {instance}"))
             }
-            (None, Some(failed)) => Answer::new(Outcome::Refused, format!("{failed} ✗")),
-            (None, None) => Answer::new(Outcome::Refused, "no instance"),
+            (None, Some(failed)) => CallResult::new(Outcome::Refused, format!("{failed} ✗")),
+            (None, None) => CallResult::new(Outcome::Refused, "no instance"),
         };
-        Answer { dead_tried, ..answer }
+        CallResult { dead_tried, ..answer }
     }
 }
 
@@ -216,7 +216,7 @@ impl Cluster {
         let server = self.server_of(client);
         let id = self.recorder.request(server.as_ref().unwrap_or(client), text, value, routine);
         let Some(server) = server else {
-            self.recorder.answer(id, Answer::no_node());
+            self.recorder.answer(id, CallResult::no_node());
             return id;
         };
         self.call(
@@ -224,9 +224,9 @@ impl Cluster {
             http_request(method, &path, String::new()),
             move |this, response| {
                 let answer = match response.map(|response| response.status()) {
-                    Some(StatusCode::OK) => Answer::new(Outcome::Ok, ""),
-                    Some(status) => Answer::new(Outcome::Refused, status.as_str()),
-                    None => Answer::new(Outcome::Unknown, ""),
+                    Some(StatusCode::OK) => CallResult::new(Outcome::Ok, ""),
+                    Some(status) => CallResult::new(Outcome::Refused, status.as_str()),
+                    None => CallResult::new(Outcome::Unknown, ""),
                 };
                 this.recorder.answer(id, answer);
             },
@@ -255,7 +255,7 @@ impl Cluster {
         client: &Client,
         text: String,
         routine: bool,
-        answer: impl FnOnce(&mut Self, Option<List>) -> Answer + 'static,
+        answer: impl FnOnce(&mut Self, Option<List>) -> CallResult + 'static,
     ) {
         let server = self.server_of(client);
         let id = self.recorder.request(server.as_ref().unwrap_or(client), text, None, routine);
@@ -347,11 +347,14 @@ fn describe(instance: &str, value: Option<&String>) -> String {
 }
 
 /// The answer for a reader of all instances, or of one.
-fn listed(list: Option<List>, only: Option<&String>) -> Answer {
-    let Some(mut list) = list else { return Answer::new(Outcome::Refused, "no list") };
+fn listed(list: Option<List>, only: Option<&String>) -> CallResult {
+    let Some(mut list) = list else { return CallResult::new(Outcome::Refused, "no list") };
     list.retain(|instance, _| only.is_none_or(|only| only == instance));
     let words: Vec<String> =
         list.iter().map(|(instance, value)| describe(instance, value.as_ref())).collect();
     let text = if words.is_empty() { "nothing".to_owned() } else { words.join(" ") };
-    Answer { found: only.and_then(|only| list.remove(only)?), ..Answer::new(Outcome::Ok, text) }
+    CallResult {
+        found: only.and_then(|only| list.remove(only)?),
+        ..CallResult::new(Outcome::Ok, text)
+    }
 }

@@ -2,7 +2,7 @@
 
 use super::cluster::{Cluster, Timer};
 use crate::{
-    recorder::{Answer, Label, Weight},
+    recorder::{CallResult, Label, Weight},
     state::describe_ranges,
     story::{Detail, Operation},
     trace::{Client, EventKind, Health, Node, Outcome, Protocol, Role, Time},
@@ -112,26 +112,26 @@ impl Cluster {
         let reply = reply.map(|reply| String::from_utf8(reply).expect("keys and values are text"));
         let words: Vec<&str> = reply.iter().flat_map(|reply| reply.split_whitespace()).collect();
         let answer = match words[..] {
-            ["+OK"] => Answer::new(Outcome::Ok, ""),
-            ["$-1"] => Answer::new(Outcome::Ok, "nothing"),
+            ["+OK"] => CallResult::new(Outcome::Ok, ""),
+            ["$-1"] => CallResult::new(Outcome::Ok, "nothing"),
             [length, value] if length.starts_with('$') => {
-                Answer { found: Some(value.to_owned()), ..Answer::new(Outcome::Ok, value) }
+                CallResult { found: Some(value.to_owned()), ..CallResult::new(Outcome::Ok, value) }
             }
             ["-MOVED", slot, address] => {
                 let store =
                     self.setup.cache_layout().store_at(address.parse().expect("an address"));
                 let owner = self.stores.nodes[store];
                 self.recorder
-                    .answer(id, Answer::new(Outcome::Refused, format!("MOVED {slot} {owner}")));
+                    .answer(id, CallResult::new(Outcome::Refused, format!("MOVED {slot} {owner}")));
                 self.stores.owners.insert(route, owner);
                 if command.redirects < REDIRECTS_MAX {
                     self.send_command(Command { redirects: command.redirects + 1, ..command });
                 }
                 return;
             }
-            [error, ..] => Answer::new(Outcome::Refused, error.trim_start_matches('-')),
-            [] if command.written.is_some() => Answer::new(Outcome::Unknown, ""),
-            [] => Answer::new(Outcome::Refused, "no reply"),
+            [error, ..] => CallResult::new(Outcome::Refused, error.trim_start_matches('-')),
+            [] if command.written.is_some() => CallResult::new(Outcome::Unknown, ""),
+            [] => CallResult::new(Outcome::Refused, "no reply"),
         };
         // After a failure, a client asks for the owner again. It must not forget a newer one than it has tried.
         if answer.outcome != Outcome::Ok

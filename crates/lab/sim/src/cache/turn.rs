@@ -201,7 +201,7 @@ impl World {
                 self.start_store(store);
             }
             Output::Failed(error) => self.refuse_files(store, &error),
-            Output::Anonymous(_) | Output::Answer(..) | Output::Migrate(_) => {
+            Output::Anonymous(_) | Output::Reply(..) | Output::Migrate(_) => {
                 unreachable!("nobody has asked for it")
             }
         }

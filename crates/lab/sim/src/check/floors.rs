@@ -18,7 +18,7 @@ use super::{
     stale::is_explained,
 };
 use crate::{
-    clients::{LevelAnswer, LevelRead, LevelResult},
+    clients::{LevelRead, LevelResponse, LevelResult},
     history::{ClientEvent, Event},
 };
 use base::{Consistency, Demand, Duration, Instant};
@@ -63,7 +63,7 @@ fn over_budget(read: &LevelRead, ended: Instant) -> Option<String> {
 }
 
 /// Compares the result with the floor, by the headers of the answer alone.
-fn wrong_result(read: &LevelRead, answer: &LevelAnswer) -> Option<String> {
+fn wrong_result(read: &LevelRead, answer: &LevelResponse) -> Option<String> {
     let is_linearizable = answer.level == Consistency::Linearizable;
     let meets = |level| match level {
         Consistency::Stale => true,
@@ -84,12 +84,12 @@ fn wrong_result(read: &LevelRead, answer: &LevelAnswer) -> Option<String> {
         LevelResult::TooStale if !answer.has_reason => "is refused without a reason",
         LevelResult::Found(_) | LevelResult::TooStale | LevelResult::Starting => return None,
     };
-    let LevelAnswer { level, staleness, index, .. } = answer;
+    let LevelResponse { level, staleness, index, .. } = answer;
     Some(format!("{what}: {level}, staleness {staleness:?}, index {index}, seen {}", read.seen))
 }
 
 /// Describes an answer that a healthy cluster does not give.
-fn needs_fault(read: &LevelRead, answer: &LevelAnswer) -> Option<String> {
+fn needs_fault(read: &LevelRead, answer: &LevelResponse) -> Option<String> {
     let has_budget = matches!(read.demand, Demand::Auto { .. });
     match answer.result {
         LevelResult::TooStale if !has_budget => Some("is refused without a fault".to_owned()),
@@ -121,7 +121,7 @@ impl Log {
         self.0.get(self.0.partition_point(|(applied, _)| *applied <= index)).map(|(_, at)| *at)
     }
 
-    fn false_level(&self, read: &LevelRead, answer: &LevelAnswer) -> Option<String> {
+    fn false_level(&self, read: &LevelRead, answer: &LevelResponse) -> Option<String> {
         let (level, staleness, index) = (answer.level, answer.staleness?, answer.index);
         let claimed = if level == Consistency::Linearizable {
             read.arrived
@@ -135,7 +135,7 @@ impl Log {
         ))
     }
 
-    fn old_content(&self, answer: &LevelAnswer, writes: Option<&Epoch<'_>>) -> Option<String> {
+    fn old_content(&self, answer: &LevelResponse, writes: Option<&Epoch<'_>>) -> Option<String> {
         let LevelResult::Found(found) = &answer.result else { return None };
         // Every write that was acknowledged while the index was the newest one is a part of it.
         let current = self.outdated_at(answer.index).map_or(answer.at, |at| at.min(answer.at));

@@ -37,12 +37,12 @@ pub struct LevelRead {
     pub seen: u64,
     pub arrived: Instant,
     /// `None` if the client gave up before the host answered.
-    pub answer: Option<LevelAnswer>,
+    pub answer: Option<LevelResponse>,
 }
 
 /// The answer to a [`LevelRead`], with its freshness headers.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LevelAnswer {
+pub struct LevelResponse {
     /// Time at which it left the host.
     pub at: Instant,
     pub result: LevelResult,
@@ -192,7 +192,7 @@ impl Reader {
         if call != self.call {
             return;
         }
-        let Some(answer) = parse_level_answer(now, response) else {
+        let Some(answer) = parse_level_response(now, response) else {
             let what = format!("a read was answered with {response:?}");
             return self.events.push_back(ClientEvent::Contradiction(what));
         };
@@ -217,7 +217,7 @@ impl Reader {
     }
 
     /// Records the present read, once, if it has reached a host.
-    fn record(&mut self, answer: Option<LevelAnswer>) {
+    fn record(&mut self, answer: Option<LevelResponse>) {
         if let State::Reading { key, demand, arrived } = &mut self.state
             && let Some(arrived) = arrived.take()
         {
@@ -236,7 +236,10 @@ impl Reader {
 /// `None` if the response lacks a header, or is an error that no read should get.
 /// Reads the response to a read of `/v1/configs/…`. `None` if it is neither data nor a refusal for lack of freshness.
 #[must_use]
-pub fn parse_level_answer(at: Instant, response: &http::Response<Bytes>) -> Option<LevelAnswer> {
+pub fn parse_level_response(
+    at: Instant,
+    response: &http::Response<Bytes>,
+) -> Option<LevelResponse> {
     let header = |name| response.headers().get(name)?.to_str().ok();
     let [level, staleness, index, _] = FRESHNESS_HEADERS.map(header);
     let body: Value = serde_json::from_slice(response.body()).ok()?;
@@ -247,7 +250,7 @@ pub fn parse_level_answer(at: Instant, response: &http::Response<Bytes>) -> Opti
         (503, Some("starting")) => LevelResult::Starting,
         (_, _) => return None,
     };
-    Some(LevelAnswer {
+    Some(LevelResponse {
         at,
         result,
         level: level?.parse().ok()?,

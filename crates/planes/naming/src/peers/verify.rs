@@ -19,7 +19,7 @@ use crate::{
     ServiceKey,
     context::Context,
     digest::{differing_addresses, instance_digests, instances_of},
-    execute::Response,
+    execute::Execution,
     limits::{
         ADDRESSES_PER_DIFFERENCE_MAX, DIFFERENCES_PER_PEER_MAX, DIGESTS_PER_PAGE, VERIFICATIONS_MAX,
     },
@@ -256,10 +256,10 @@ impl Naming {
         to: ConnectionId,
         id: RequestId,
         after: Option<&ServiceKey>,
-    ) -> Result<Response, Refusal> {
+    ) -> Result<Execution, Refusal> {
         self.peers.verifications.start(&mut self.context, &self.views, to, id, after)?;
         self.reply_to_verifications();
-        Ok(Response::Later)
+        Ok(Execution::Later)
     }
 
     pub(super) fn receive_verify_reply(&mut self, from: NodeId, reply: VerifyReply) {

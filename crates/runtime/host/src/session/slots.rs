@@ -84,7 +84,7 @@ impl Slots {
             slot.post(SessionEvent::Reply { id, reply });
             ready.insert(to, slot);
         } else {
-            self.udp.post(UdpInput::Answer { connection: to, id, answer: reply });
+            self.udp.post(UdpInput::Reply { connection: to, id, reply });
         }
     }
 

@@ -147,8 +147,8 @@ impl Udp {
                 };
                 if self.lanes.try_push(input).is_err() {
                     self.counters.reject(limits::LANE);
-                    let answer = Reply::Unavailable(Unavailable::Overloaded);
-                    self.post(UdpInput::Answer { connection, id, answer });
+                    let reply = Reply::Unavailable(Unavailable::Overloaded);
+                    self.post(UdpInput::Reply { connection, id, reply });
                 }
             }
             UdpOutput::Acknowledged { connection, service, version } => {

@@ -8,7 +8,7 @@ use std::{
     io::{self, ErrorKind, Write},
     rc::Rc,
 };
-use store::{Part, Reply};
+use store::{Part, ReplyBytes};
 
 /// Maximum size of the replies that a client has not read yet. Replies of the current turn do not count. A client that
 /// exceeds the limit is disconnected.
@@ -77,7 +77,7 @@ impl Connection {
     }
 
     /// Sends output, after any earlier output that is still unsent. Returns false if the connection must be closed.
-    pub(super) fn send(&mut self, reply: Reply<'_>) -> bool {
+    pub(super) fn send(&mut self, reply: ReplyBytes<'_>) -> bool {
         self.is_replica = reply.is_for_replica();
         if self.unsent.is_empty() {
             match self.write(reply.bytes()) {

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     call::Call, compact::Item, double::format_double, error::CommandError, observers::Class,
-    reply::Reply, value::SortedSet,
+    reply::ReplyWriter, value::SortedSet,
 };
 
 struct Match<'a> {
@@ -108,7 +108,7 @@ fn search<'a>(set: &'a SortedSet, area: Area, query: &Query<'_>) -> Vec<Match<'a
     matches
 }
 
-fn reply_matches(reply: &mut Reply<'_>, matches: &[Match<'_>], query: &Query<'_>) {
+fn reply_matches(reply: &mut ReplyWriter<'_>, matches: &[Match<'_>], query: &Query<'_>) {
     reply.array(matches.len());
     for found in matches {
         if query.details() > 0 {

@@ -5,7 +5,7 @@ use crate::{
     call::Call,
     error::CommandError,
     observers::Class,
-    reply::Reply,
+    reply::ReplyWriter,
     segment::NEVER,
     value::{Element, Hash},
 };
@@ -86,7 +86,7 @@ pub(super) fn change(
     call: &mut Call<'_, '_>,
     names: Range<usize>,
     expires_at: u64,
-    mut answer: impl FnMut(&mut Reply<'_>, Option<Element<'_>>) -> bool,
+    mut answer: impl FnMut(&mut ReplyWriter<'_>, Option<Element<'_>>) -> bool,
 ) -> Result<(), CommandError> {
     if expires_at > call.keyspace.now.unix_ms && expires_at != NEVER {
         call.check_conversion()?;

@@ -4,7 +4,7 @@ use crate::{
     call::Call,
     error::CommandError,
     families::random::Count,
-    reply::{Protocol, Reply},
+    reply::{Protocol, ReplyWriter},
     value::Element,
 };
 
@@ -50,12 +50,12 @@ fn several(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 /// Begins the reply. With values, RESP3 clients receive an array of pairs, and RESP2 clients a flat array.
-fn start(reply: &mut Reply<'_>, len: usize, with_values: bool) {
+fn start(reply: &mut ReplyWriter<'_>, len: usize, with_values: bool) {
     let is_flat = with_values && reply.protocol() == Protocol::V2;
     reply.array(if is_flat { len * 2 } else { len });
 }
 
-fn write(reply: &mut Reply<'_>, field: Element<'_>, with_values: bool) {
+fn write(reply: &mut ReplyWriter<'_>, field: Element<'_>, with_values: bool) {
     if with_values && reply.protocol() == Protocol::V3 {
         reply.array(2);
     }

@@ -9,7 +9,7 @@ use super::{
 use crate::{
     call::Call,
     error::CommandError,
-    reply::Reply,
+    reply::ReplyWriter,
     value::stream::{ConsumerGroup, StreamEntries},
 };
 use rdb::{Scalar, StreamId};
@@ -93,7 +93,7 @@ impl Options {
         }
     }
 
-    fn write(&self, reply: &mut Reply<'_>, entries: &StreamEntries, ids: &[StreamId]) {
+    fn write(&self, reply: &mut ReplyWriter<'_>, entries: &StreamEntries, ids: &[StreamId]) {
         if self.omits_fields {
             write_ids(reply, ids);
         } else {
@@ -102,7 +102,7 @@ impl Options {
     }
 }
 
-fn write_ids(reply: &mut Reply<'_>, ids: &[StreamId]) {
+fn write_ids(reply: &mut ReplyWriter<'_>, ids: &[StreamId]) {
     reply.array(ids.len());
     ids.iter().for_each(|id| reply.bulk(&id.text()));
 }

@@ -9,7 +9,7 @@ use crate::{
     error::CommandError,
     key_map::KeyLocation,
     log::Effects,
-    reply::Reply,
+    reply::ReplyWriter,
     value::stream::{ConsumerGroup, Delivery, Stream, StreamEntries},
 };
 use rdb::StreamId;
@@ -85,7 +85,7 @@ impl<'a> Handout<'a> {
         mut self,
         call: &mut Call<'_, '_>,
         at: KeyLocation,
-        deliver: impl FnOnce(&mut Self, &StreamEntries, &mut ConsumerGroup, &mut Reply<'_>) -> R,
+        deliver: impl FnOnce(&mut Self, &StreamEntries, &mut ConsumerGroup, &mut ReplyWriter<'_>) -> R,
     ) -> Result<R, CommandError> {
         let (key, name, consumer) = (self.key, self.group, check_name(self.consumer)?);
         let (now, keyspace) = (call.clock_ms(), &mut *call.keyspace);

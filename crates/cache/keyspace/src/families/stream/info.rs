@@ -8,7 +8,7 @@ use super::{
 use crate::{
     call::Call,
     error::CommandError,
-    reply::Reply,
+    reply::ReplyWriter,
     value::stream::{Consumer, ConsumerGroup, Stream, StreamEntries},
 };
 use rdb::StreamId;
@@ -16,12 +16,12 @@ use rdb::StreamId;
 /// Length of the lists of `XINFO STREAM FULL` without `COUNT`.
 const COUNT_DEFAULT: usize = 10;
 
-fn text(reply: &mut Reply<'_>, name: &str, value: &[u8]) {
+fn text(reply: &mut ReplyWriter<'_>, name: &str, value: &[u8]) {
     reply.bulk(name.as_bytes());
     reply.bulk(value);
 }
 
-fn number(reply: &mut Reply<'_>, name: &str, value: impl Into<Option<i64>>) {
+fn number(reply: &mut ReplyWriter<'_>, name: &str, value: impl Into<Option<i64>>) {
     reply.bulk(name.as_bytes());
     match value.into() {
         Some(value) => reply.integer(value),
@@ -29,7 +29,7 @@ fn number(reply: &mut Reply<'_>, name: &str, value: impl Into<Option<i64>>) {
     }
 }
 
-fn write_position(reply: &mut Reply<'_>, entries: &StreamEntries, group: &ConsumerGroup) {
+fn write_position(reply: &mut ReplyWriter<'_>, entries: &StreamEntries, group: &ConsumerGroup) {
     text(reply, "last-delivered-id", &group.last_id.text());
     number(reply, "entries-read", group.entries_read);
     number(reply, "lag", entries.lag(group));
@@ -106,7 +106,7 @@ pub(super) fn stream(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn write_group(
-    reply: &mut Reply<'_>,
+    reply: &mut ReplyWriter<'_>,
     entries: &StreamEntries,
     group: &ConsumerGroup,
     count: usize,
@@ -127,7 +127,12 @@ fn write_group(
     write_array(reply, group.consumers.iter(), |reply, it| write_consumer(reply, group, it, count));
 }
 
-fn write_consumer(reply: &mut Reply<'_>, group: &ConsumerGroup, consumer: &Consumer, count: usize) {
+fn write_consumer(
+    reply: &mut ReplyWriter<'_>,
+    group: &ConsumerGroup,
+    consumer: &Consumer,
+    count: usize,
+) {
     reply.map(5);
     text(reply, "name", &consumer.name);
     number(reply, "seen-time", consumer.seen_at);

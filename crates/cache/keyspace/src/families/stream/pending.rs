@@ -4,7 +4,7 @@ use super::{ids, no_key_or_group, range::write_array};
 use crate::{
     call::Call,
     error::CommandError,
-    reply::Reply,
+    reply::ReplyWriter,
     value::stream::{ConsumerGroup, PendingEntry},
 };
 use rdb::StreamId;
@@ -49,7 +49,7 @@ impl<'a> Selection<'a> {
 
     fn write<'p>(
         &self,
-        reply: &mut Reply<'_>,
+        reply: &mut ReplyWriter<'_>,
         pending: impl Iterator<Item = &'p PendingEntry>,
         now: i64,
     ) {
@@ -83,7 +83,7 @@ pub(super) fn xpending(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-fn write_summary(reply: &mut Reply<'_>, group: &ConsumerGroup) {
+fn write_summary(reply: &mut ReplyWriter<'_>, group: &ConsumerGroup) {
     reply.array(4);
     reply.integer(group.pending.len() as i64);
     for end in [group.pending.at(0), group.pending.last()] {

@@ -4,11 +4,11 @@ use super::ids;
 use crate::{
     call::Call,
     error::CommandError,
-    reply::Reply,
+    reply::ReplyWriter,
     value::stream::{Stream, StreamEntry},
 };
 
-pub(super) fn write_entry(reply: &mut Reply<'_>, (id, fields): StreamEntry<'_>) {
+pub(super) fn write_entry(reply: &mut ReplyWriter<'_>, (id, fields): StreamEntry<'_>) {
     if reply.is_exceeded() {
         return;
     }
@@ -19,7 +19,11 @@ pub(super) fn write_entry(reply: &mut Reply<'_>, (id, fields): StreamEntry<'_>) 
 }
 
 /// Inserts a header at the position `start` of the output, once the number of its elements is known.
-pub(super) fn insert_head(reply: &mut Reply<'_>, start: usize, write: impl FnOnce(&mut Reply<'_>)) {
+pub(super) fn insert_head(
+    reply: &mut ReplyWriter<'_>,
+    start: usize,
+    write: impl FnOnce(&mut ReplyWriter<'_>),
+) {
     let end = reply.output().len();
     write(reply);
     reply.output()[start..].rotate_left(end - start);
@@ -27,9 +31,9 @@ pub(super) fn insert_head(reply: &mut Reply<'_>, start: usize, write: impl FnOnc
 
 /// Writes an array of unknown length. Stops early if the reply exceeds its budget.
 pub(super) fn write_array<T>(
-    reply: &mut Reply<'_>,
+    reply: &mut ReplyWriter<'_>,
     mut items: impl Iterator<Item = T>,
-    mut write: impl FnMut(&mut Reply<'_>, T),
+    mut write: impl FnMut(&mut ReplyWriter<'_>, T),
 ) {
     let (start, mut len) = (reply.output().len(), 0);
     while !reply.is_exceeded()

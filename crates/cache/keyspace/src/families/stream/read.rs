@@ -10,7 +10,7 @@ use crate::{
     arguments::Arguments,
     call::Call,
     error::CommandError,
-    reply::{Protocol, Reply},
+    reply::{Protocol, ReplyWriter},
     value::stream::{ConsumerGroup, StreamEntries},
     waiting::Awaited,
 };
@@ -125,7 +125,7 @@ fn parse_timeout(call: &Call<'_, '_>, number: usize) -> Result<u64, CommandError
     Ok(u64::try_from(ms).map_err(|_| "ERR timeout is negative")?)
 }
 
-fn write_key(reply: &mut Reply<'_>, key: &[u8]) {
+fn write_key(reply: &mut ReplyWriter<'_>, key: &[u8]) {
     if reply.protocol() == Protocol::V2 {
         reply.array(2);
     }
@@ -221,7 +221,7 @@ fn read_new(
     handout: &mut Handout<'_>,
     entries: &StreamEntries,
     group: &mut ConsumerGroup,
-    reply: &mut Reply<'_>,
+    reply: &mut ReplyWriter<'_>,
     options: &Options<'_>,
     room: usize,
 ) -> usize {
@@ -245,7 +245,7 @@ fn read_history(
     handout: &mut Handout<'_>,
     entries: &StreamEntries,
     group: &mut ConsumerGroup,
-    reply: &mut Reply<'_>,
+    reply: &mut ReplyWriter<'_>,
     first: StreamId,
     count: usize,
 ) -> usize {

@@ -7,7 +7,7 @@ use crate::{
 use access::View;
 use edge::UserAcl;
 use keyspace::{
-    CommandError, OwnedArguments, Reply, Rights, Selector,
+    CommandError, OwnedArguments, ReplyWriter, Rights, Selector,
     command::{self, CATEGORIES},
 };
 use std::sync::Arc;
@@ -170,7 +170,7 @@ fn describe(view: &View, name: &str) -> (UserAcl, Vec<Selector>) {
 }
 
 /// Writes a selector's rules as the map entries `commands`, `keys` and `channels`. The caller writes the header of the map.
-fn write_rules(selector: &Selector, reply: &mut Reply<'_>) {
+fn write_rules(selector: &Selector, reply: &mut ReplyWriter<'_>) {
     for (field, rules) in ["commands", "keys", "channels"].into_iter().zip(selector.rules()) {
         reply.bulk(field.as_bytes());
         reply.bulk(rules.as_bytes());

@@ -2,7 +2,7 @@
 
 use super::{Context, member, parse_id, single};
 use crate::cluster::{Member, PreferredEndpoint, ip};
-use keyspace::{CommandError, Reply};
+use keyspace::{CommandError, ReplyWriter};
 use slots::{ClusterInfo, MessageCount, NodeDescription, Shard, ShardNode};
 use std::fmt::Write as _;
 
@@ -131,7 +131,7 @@ pub(super) fn slots(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 }
 
 /// Writes one store for `CLUSTER SLOTS`: its preferred address, its port, its id, and its other addresses as metadata.
-fn show_endpoint(node: &ShardNode, preferred: PreferredEndpoint, reply: &mut Reply<'_>) {
+fn show_endpoint(node: &ShardNode, preferred: PreferredEndpoint, reply: &mut ReplyWriter<'_>) {
     reply.array(4);
     reply.optional(preferred.host(node).as_deref().map(str::as_bytes));
     reply.integer(node.address.port.into());
@@ -169,7 +169,7 @@ pub(super) fn shards(context: &mut Context<'_, '_>) -> Result<(), CommandError> 
     Ok(())
 }
 
-fn show_node(node: &ShardNode, endpoint: PreferredEndpoint, reply: &mut Reply<'_>) {
+fn show_node(node: &ShardNode, endpoint: PreferredEndpoint, reply: &mut ReplyWriter<'_>) {
     let health = match node {
         _ if node.failed => "fail",
         _ if node.is_loading => "loading",

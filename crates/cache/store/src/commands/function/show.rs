@@ -5,7 +5,7 @@ use crate::{
     commands::{Context, script, shown},
     scripts::Function,
 };
-use keyspace::{CommandError, Library, Owner, Reply};
+use keyspace::{CommandError, Library, Owner, ReplyWriter};
 
 const ENGINE: &[u8] = b"LUA";
 
@@ -80,7 +80,7 @@ pub(super) fn list(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-fn write_function(reply: &mut Reply<'_>, function: &Function) {
+fn write_function(reply: &mut ReplyWriter<'_>, function: &Function) {
     reply.map(3);
     reply.bulk(b"name");
     reply.bulk(function.name.as_bytes());

@@ -26,7 +26,7 @@ pub(crate) struct BypassOption {
 
 #[derive(Deserialize)]
 #[serde(untagged)]
-enum Response<T> {
+enum WriteResult<T> {
     Requested(Box<ChangeRequestSummary>),
     Written(T),
 }
@@ -40,8 +40,8 @@ impl ReviewOptions {
     ) -> Result<Option<T>, Failure> {
         let call = self.bypass.add_to(call).with("request", self.request.as_ref());
         match client.call(call).await? {
-            Response::Written(result) => Ok(Some(result)),
-            Response::Requested(request) => {
+            WriteResult::Written(result) => Ok(Some(result)),
+            WriteResult::Requested(request) => {
                 let id = request.id;
                 output::result(
                     &request,

@@ -2,7 +2,7 @@
 
 use crate::harness::{
     PATIENCE,
-    http::{Answer, exchange},
+    http::{Response, exchange},
 };
 use base::Instant;
 use sim::{ClientEvent, ConfigOp, Event, Outcome};
@@ -83,7 +83,7 @@ impl Client {
         &mut self,
         key: usize,
         ask: ConfigOp,
-        exchange: impl FnOnce() -> Option<Answer>,
+        exchange: impl FnOnce() -> Option<Response>,
     ) -> Outcome {
         self.next += 1;
         let number = self.next;

@@ -2,7 +2,7 @@
 
 use crate::harness::{
     Home, Server,
-    http::{Answer, Connection},
+    http::{Connection, Response},
 };
 use std::{
     collections::BTreeMap,
@@ -13,7 +13,7 @@ const KILLS: u32 = 100;
 /// Number of keys, written in turn.
 const KEYS: u64 = 16;
 
-fn publish(stream: &mut Connection, key: u64, value: u64) -> Option<Answer> {
+fn publish(stream: &mut Connection, key: u64, value: u64) -> Option<Response> {
     // Long enough for several disk sectors, so that a partial write would be visible.
     let content = format!("{value}-{}-{value}", "x".repeat(2000));
     let body = format!("dataId=k{key}&group=g&content={content}");
@@ -23,7 +23,7 @@ fn publish(stream: &mut Connection, key: u64, value: u64) -> Option<Answer> {
 /// Value of a key; 0 if the config does not exist.
 fn read(stream: &mut Connection, key: u64) -> u64 {
     let target = format!("/nacos/v1/cs/configs?dataId=k{key}&group=g");
-    let Answer { status, body, .. } =
+    let Response { status, body, .. } =
         stream.request("GET", &target, "", "").expect("the node serves");
     if status == 404 {
         return 0;
@@ -62,7 +62,7 @@ fn acknowledged_publishes_survive_many_kills() {
                 value += 1;
                 let key = value % KEYS;
                 match publish(&mut stream, key, value) {
-                    Some(Answer { status: 200, body, .. }) if body == "true" => {
+                    Some(Response { status: 200, body, .. }) if body == "true" => {
                         writes.push((key, value, true))
                     }
                     Some(other) => panic!("refused: {other:?}"),

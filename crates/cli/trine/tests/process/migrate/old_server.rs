@@ -61,7 +61,7 @@ pub struct OldServer {
 }
 
 type Params = BTreeMap<String, String>;
-type Answer = (u16, Value);
+type Response = (u16, Value);
 
 impl OldServer {
     pub fn start(version: Version, size: Size) -> Self {
@@ -142,7 +142,7 @@ fn serve(
     }
 }
 
-fn answer(data: Data<'_>, path: &str, is_logged_in: bool) -> Answer {
+fn answer(data: Data<'_>, path: &str, is_logged_in: bool) -> Response {
     let path = path.strip_prefix("/nacos").unwrap_or("");
     let is_open = matches!(
         path,
@@ -178,7 +178,7 @@ impl Data<'_> {
         self.params.get(name).map_or("", |value| value)
     }
 
-    fn answer_v2(&self, path: &str) -> Option<Answer> {
+    fn answer_v2(&self, path: &str) -> Option<Response> {
         Some((
             200,
             match path {
@@ -244,7 +244,7 @@ impl Data<'_> {
         ))
     }
 
-    fn answer_v3(&self, path: &str) -> Option<Answer> {
+    fn answer_v3(&self, path: &str) -> Option<Response> {
         let data = match path {
             "/v3/admin/core/state" => json!({"version": "3.0.3", "auth_enabled": "true"}),
             "/v3/auth/user/login" => return Some(self.login()),
@@ -299,7 +299,7 @@ impl Data<'_> {
         Some((200, json!({"code": 0, "message": "success", "data": data})))
     }
 
-    fn login(&self) -> Answer {
+    fn login(&self) -> Response {
         if (self.param("username"), self.param("password")) == ("nacos", PASSWORD) {
             let ttl = 18_000;
             return (

@@ -7,7 +7,7 @@ use crate::check::test_history::{at, configs};
 fn violations(demand: &str, answer: &str, faults: &[(Instant, Event)]) -> Vec<String> {
     let words: Vec<&str> = answer.split(' ').collect();
     let millis = |word: &str| word.parse().ok().map(Duration::from_millis);
-    let answer = LevelAnswer {
+    let answer = LevelResponse {
         at: at(30).after(millis(words[4]).expect("a time")),
         result: match words[0] {
             "503" => LevelResult::TooStale,

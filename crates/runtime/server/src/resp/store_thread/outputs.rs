@@ -54,7 +54,7 @@ impl Loop {
                         node.send(mail);
                     }
                 }
-                Output::Answer(id, reply) => {
+                Output::Reply(id, reply) => {
                     if let Some(operator) = self.operators.remove(&id) {
                         drop(operator.send(reply));
                     }

@@ -1,12 +1,12 @@
 //! Config archives: an export that is imported again, and malicious ones.
 
 use super::{
-    raw_client::{Reply, connect, read_reply},
+    raw_client::{Response, connect, read_response},
     setup::{Target, soon},
 };
 use tokio::io::AsyncWriteExt;
 
-async fn import(target: &Target, headers: &str, archive: &[u8]) -> Reply {
+async fn import(target: &Target, headers: &str, archive: &[u8]) -> Response {
     let head = "--x\r\ncontent-disposition: form-data; name=\"file\"; filename=\"a.zip\"\r\n\r\n";
     let body = [head.as_bytes(), archive, b"\r\n--x--\r\n"].concat();
     let request = format!(
@@ -17,7 +17,7 @@ async fn import(target: &Target, headers: &str, archive: &[u8]) -> Reply {
     let mut socket = connect(target.api).await;
     socket.write_all(request.as_bytes()).await.expect("sent");
     socket.write_all(&body).await.expect("sent");
-    soon("an answer", read_reply(&mut socket)).await.expect("an answer")
+    soon("an answer", read_response(&mut socket)).await.expect("an answer")
 }
 
 fn archive(files: &[(&str, &str)]) -> Vec<u8> {

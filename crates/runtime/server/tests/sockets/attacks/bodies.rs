@@ -2,7 +2,7 @@
 
 use super::{
     grpc_client::{Client, STREAM, UNARY, message},
-    raw_client::{ask, connect, read_reply, read_to_end, request},
+    raw_client::{ask, connect, read_response, read_to_end, request},
     setup::{PASSWORD, SHORT, Target, soon},
 };
 use serde_json::json;
@@ -33,8 +33,8 @@ async fn answer_while_sending(socket: TcpStream, piece: Vec<u8>) -> u16 {
     let sending = async { while writer.write_all(&piece).await.is_ok() {} };
     tokio::select! {
         biased;
-        reply = soon("an answer", read_reply(&mut reader)) => reply.expect("an answer").status,
-        () = sending => read_reply(&mut reader).await.expect("an answer, even if late").status,
+        reply = soon("an answer", read_response(&mut reader)) => reply.expect("an answer").status,
+        () = sending => read_response(&mut reader).await.expect("an answer, even if late").status,
     }
 }
 
@@ -46,12 +46,12 @@ async fn oversized_body_is_refused_before_it_is_read() {
         let mut socket = connect(address).await;
         let announced = head(&target, &format!("content-length: {OVER}\r\n"));
         socket.write_all(announced.as_bytes()).await.expect("sent");
-        assert_eq!(read_reply(&mut socket).await.expect("an answer").status, 413);
+        assert_eq!(read_response(&mut socket).await.expect("an answer").status, 413);
         // The client sends `Expect: 100-continue`, and gets 413 instead of `100 Continue`.
         let mut socket = connect(address).await;
         let asked = head(&target, &format!("content-length: {OVER}\r\nexpect: 100-continue\r\n"));
         socket.write_all(asked.as_bytes()).await.expect("sent");
-        assert_eq!(read_reply(&mut socket).await.expect("an answer").status, 413);
+        assert_eq!(read_response(&mut socket).await.expect("an answer").status, 413);
         // The length is announced, and the body is sent.
         let mut socket = connect(address).await;
         socket.write_all(announced.as_bytes()).await.expect("sent");
@@ -88,7 +88,7 @@ async fn slow_body_gets_408() {
             }
         };
         soon("an answer", trickle).await;
-        assert_eq!(read_reply(&mut socket).await.expect("an answer").status, 408);
+        assert_eq!(read_response(&mut socket).await.expect("an answer").status, 408);
     }
     assert_eq!(target.config("big").await.status, 404);
     assert!(target.rejected(server::limits::BODY_TIMEOUT).await >= 2);
@@ -106,7 +106,7 @@ async fn body_at_minimum_rate_is_accepted() {
         socket.write_all(&[*byte]).await.expect("sent");
         tokio::time::sleep(SHORT / 12).await;
     }
-    let reply = soon("an answer", read_reply(&mut socket)).await.expect("an answer");
+    let reply = soon("an answer", read_response(&mut socket)).await.expect("an answer");
     assert_eq!(reply.status, 200);
     drop(socket);
     target.check_and_stop().await;
@@ -159,7 +159,7 @@ async fn stalled_anonymous_bodies_block_nobody() {
     let mut socket = connect(target.api).await;
     for body in [format!("{token}&group=g&dataId=a&content=a"), format!("{form}&{token}")] {
         socket.write_all(request("POST", path, "", &body).as_bytes()).await.expect("sent");
-        assert_eq!(read_reply(&mut socket).await.expect("an answer").status, 200);
+        assert_eq!(read_response(&mut socket).await.expect("an answer").status, 200);
     }
     let client = Client::connect(target.grpc, &target.token).await;
     let stream = client.set_up().await;

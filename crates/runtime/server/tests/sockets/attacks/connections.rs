@@ -1,7 +1,7 @@
 //! Too many connections at the same time.
 
 use super::{
-    raw_client::{connect, read_reply, read_to_end, request},
+    raw_client::{connect, read_response, read_to_end, request},
     setup::{SHORT, Target, soon},
 };
 use server::Limits;
@@ -89,7 +89,7 @@ async fn thousands_of_polls_are_answered_on_change() {
     until_listeners(&target, many).await;
     target.publish("watched", "now").await;
     for socket in &mut polls {
-        let reply = soon("an answer", read_reply(socket)).await.expect("an answer");
+        let reply = soon("an answer", read_response(socket)).await.expect("an answer");
         assert_eq!(reply.status, 200);
         assert!(reply.text().starts_with("watched%02g"), "{}", reply.text());
     }
@@ -148,7 +148,7 @@ async fn probes_and_metrics_work_without_free_connections() {
         for (path, status) in [("/livez", 200), ("/v1/status", 503)] {
             let request = format!("GET {path} HTTP/1.1\r\nhost: localhost\r\n\r\n");
             socket.write_all(request.as_bytes()).await.expect("sent");
-            assert_eq!(read_reply(&mut socket).await.expect("a reply").status, status);
+            assert_eq!(read_response(&mut socket).await.expect("a reply").status, status);
         }
         drop((held, socket));
         target.until_connections(0).await;

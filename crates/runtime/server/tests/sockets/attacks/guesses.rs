@@ -3,7 +3,7 @@
 use super::{
     cache,
     logins::{from, log_in},
-    raw_client::{read_reply, request},
+    raw_client::{read_response, request},
     setup::{PASSWORD, Target},
 };
 use base64::{Engine, engine::general_purpose::STANDARD};
@@ -36,7 +36,7 @@ async fn try_everywhere(target: &Target, last: u8, password: &str) -> Vec<String
     ] {
         let mut socket = from(last, target.api).await;
         socket.write_all(request.as_bytes()).await.expect("sent");
-        replies.push(read_reply(&mut socket).await.expect("a reply").text());
+        replies.push(read_response(&mut socket).await.expect("a reply").text());
     }
     for command in ["auth", "hello 3 auth"] {
         let mut socket = from(last, target.running.redis().expect("open")).await;
@@ -107,7 +107,7 @@ async fn fleet_logs_in_at_once_from_new_addresses() {
             .expect("sent");
     }
     for mut pod in pods {
-        assert_eq!(read_reply(&mut pod).await.expect("a reply").status, 200);
+        assert_eq!(read_response(&mut pod).await.expect("a reply").status, 200);
     }
     target.check_and_stop().await;
 }

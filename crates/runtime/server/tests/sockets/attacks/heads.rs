@@ -1,7 +1,7 @@
 //! Heads of HTTP/1.1 requests: slow, endless, or too large.
 
 use super::{
-    raw_client::{ask_with, connect, read_reply, read_to_end, request},
+    raw_client::{ask_with, connect, read_response, read_to_end, request},
     setup::{SHORT, Target, soon},
 };
 use server::Limits;
@@ -33,7 +33,7 @@ async fn idle_connection_is_closed() {
     let mut socket = connect(target.api).await;
     let ask = request("GET", "/nacos/v1/console/health/liveness", "", "");
     socket.write_all(ask.as_bytes()).await.expect("sent");
-    assert_eq!(read_reply(&mut socket).await.expect("an answer").status, 200);
+    assert_eq!(read_response(&mut socket).await.expect("an answer").status, 200);
     assert_eq!(read_to_end(&mut socket).await, b"");
     target.check_and_stop().await;
 }
@@ -46,7 +46,7 @@ async fn kept_connection_outlives_head_timeout() {
     let ask = request("GET", "/nacos/v1/console/health/liveness", "", "");
     for _ in 0..2 {
         socket.write_all(ask.as_bytes()).await.expect("sent");
-        assert_eq!(read_reply(&mut socket).await.expect("an answer").status, 200);
+        assert_eq!(read_response(&mut socket).await.expect("an answer").status, 200);
         tokio::time::sleep(2 * SHORT).await;
     }
     drop(socket);

@@ -3,7 +3,7 @@
 
 use super::{
     grpc_client::{Client, UNARY, message},
-    raw_client::{ask_with, connect, read_reply, read_to_end, request},
+    raw_client::{ask_with, connect, read_response, read_to_end, request},
     setup::{SHORT, Target, soon},
 };
 use serde_json::json;
@@ -250,7 +250,7 @@ async fn metrics_page_has_documented_names() {
     let mut socket = connect(target.api).await;
     let asked = request("GET", "/nacos/v1/cs/configs?dataId=a&group=g", "", "");
     socket.write_all(asked.as_bytes()).await.expect("sent");
-    assert_eq!(soon("an answer", read_reply(&mut socket)).await.expect("one").status, 403);
+    assert_eq!(soon("an answer", read_response(&mut socket)).await.expect("one").status, 403);
     let page = target.normal("GET", "/metrics", "").await;
     assert!(
         page.head.contains("content-type: application/openmetrics-text; version=1.0.0"),

@@ -1,7 +1,7 @@
 //! Attempts to guess passwords.
 
 use super::{
-    raw_client::{Reply, ask, ask_with, connect, read_reply, request},
+    raw_client::{Response, ask, ask_with, connect, read_response, request},
     setup::{PASSWORD, Target},
 };
 use std::net::SocketAddr;
@@ -42,11 +42,11 @@ pub(super) async fn from(last: u8, address: SocketAddr) -> TcpStream {
     socket.connect(address).await.expect("the port is open")
 }
 
-pub(super) async fn log_in(socket: &mut TcpStream, user: &str, password: &str) -> Reply {
+pub(super) async fn log_in(socket: &mut TcpStream, user: &str, password: &str) -> Response {
     let body = format!("username={user}&password={password}");
     let request = request("POST", LOGIN, "", &body);
     socket.write_all(request.as_bytes()).await.expect("sent");
-    read_reply(socket).await.expect("an answer")
+    read_response(socket).await.expect("an answer")
 }
 
 #[tokio::test]

@@ -1,7 +1,7 @@
 //! Requests with all parameters in the query string, as the Python SDK 1.x sends them.
 
 use super::{
-    raw_client::{ask_with, connect, read_reply, request},
+    raw_client::{ask_with, connect, read_response, request},
     setup::{SHORT, Target, soon},
 };
 use server::Limits;
@@ -26,7 +26,7 @@ async fn long_query_of_a_publish_is_stored() {
             let short = request("GET", "/nacos/v1/console/health/liveness", "", "");
             socket.write_all(format!("{long}{short}{long}").as_bytes()).await.expect("sent");
             for expected in ["true", "OK", "true"] {
-                let reply = soon("an answer", read_reply(&mut socket)).await.expect("an answer");
+                let reply = soon("an answer", read_response(&mut socket)).await.expect("an answer");
                 assert_eq!((reply.status, reply.text()), (200, expected.to_owned()));
             }
             let reply = target.config(data_id).await;
@@ -38,7 +38,10 @@ async fn long_query_of_a_publish_is_stored() {
             publish("c", &content)
         );
         socket.write_all(bare.as_bytes()).await.expect("sent");
-        assert_eq!(soon("an answer", read_reply(&mut socket)).await.expect("one").text(), "true");
+        assert_eq!(
+            soon("an answer", read_response(&mut socket)).await.expect("one").text(),
+            "true"
+        );
         let query = format!("/nacos/v1/cs/configs?content={content}");
         let reply = ask_with(address, "POST", &query, &token, "group=g&dataId=d").await;
         assert_eq!((reply.status, reply.text()), (200, "true".to_owned()));
@@ -49,7 +52,7 @@ async fn long_query_of_a_publish_is_stored() {
             1,
         );
         socket.write_all(head.as_bytes()).await.expect("sent");
-        assert_eq!(soon("an answer", read_reply(&mut socket)).await.expect("one").status, 414);
+        assert_eq!(soon("an answer", read_response(&mut socket)).await.expect("one").status, 414);
     }
     target.check_and_stop().await;
 }
@@ -107,7 +110,7 @@ async fn slow_long_query_gets_408() {
         }
     };
     soon("an answer", trickle).await;
-    assert_eq!(read_reply(&mut socket).await.expect("an answer").status, 408);
+    assert_eq!(read_response(&mut socket).await.expect("an answer").status, 408);
     drop(socket);
     assert_eq!(target.config("x").await.status, 404);
     target.check_and_stop().await;

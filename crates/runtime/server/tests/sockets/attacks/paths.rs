@@ -1,7 +1,7 @@
 //! Attempts to bypass authentication with unusual paths.
 
 use super::{
-    raw_client::{connect, read_reply},
+    raw_client::{connect, read_response},
     setup::{SHORT, Target, soon},
 };
 use server::Limits;
@@ -135,7 +135,7 @@ async fn statuses(address: SocketAddr, requests: &[(String, String)]) -> Vec<u16
             reply = if verb == "HEAD" {
                 head_only(&mut socket).await
             } else {
-                soon("an answer", read_reply(&mut socket)).await
+                soon("an answer", read_response(&mut socket)).await
             };
         }
         let ends = reply.as_ref().is_none_or(|reply| reply.status == 400 || closes(&reply.head));
@@ -152,14 +152,14 @@ fn closes(head: &str) -> bool {
     head.contains("connection: close")
 }
 
-async fn head_only(socket: &mut tokio::net::TcpStream) -> Option<super::raw_client::Reply> {
+async fn head_only(socket: &mut tokio::net::TcpStream) -> Option<super::raw_client::Response> {
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
         head.push(tokio::io::AsyncReadExt::read_u8(socket).await.ok()?);
     }
     let head = String::from_utf8_lossy(&head).to_ascii_lowercase();
     let status = head.split(' ').nth(1)?.parse().ok()?;
-    Some(super::raw_client::Reply { status, head, body: Vec::new() })
+    Some(super::raw_client::Response { status, head, body: Vec::new() })
 }
 
 #[tokio::test]

@@ -8,13 +8,13 @@ use tokio::{
 };
 
 #[derive(Debug, Default)]
-pub struct Reply {
+pub struct Response {
     pub status: u16,
     pub head: String,
     pub body: Vec<u8>,
 }
 
-impl Reply {
+impl Response {
     pub fn text(&self) -> String {
         String::from_utf8_lossy(&self.body).into_owned()
     }
@@ -27,7 +27,7 @@ pub async fn connect(address: SocketAddr) -> TcpStream {
 }
 
 /// Sends one request on a new connection.
-pub async fn ask(address: SocketAddr, verb: &str, target: &str, body: &str) -> Reply {
+pub async fn ask(address: SocketAddr, verb: &str, target: &str, body: &str) -> Response {
     ask_with(address, verb, target, "", body).await
 }
 
@@ -37,11 +37,11 @@ pub async fn ask_with(
     target: &str,
     headers: &str,
     body: &str,
-) -> Reply {
+) -> Response {
     let mut socket = connect(address).await;
     let request = request(verb, target, headers, body);
     socket.write_all(request.as_bytes()).await.expect("sent");
-    soon("an answer", read_reply(&mut socket)).await.expect("an answer")
+    soon("an answer", read_response(&mut socket)).await.expect("an answer")
 }
 
 pub fn request(verb: &str, target: &str, headers: &str, body: &str) -> String {
@@ -53,7 +53,7 @@ pub fn request(verb: &str, target: &str, headers: &str, body: &str) -> String {
 }
 
 /// Reads the next response; `None` if the connection ends first.
-pub async fn read_reply(socket: &mut TcpStream) -> Option<Reply> {
+pub async fn read_response(socket: &mut TcpStream) -> Option<Response> {
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
         head.push(socket.read_u8().await.ok()?);
@@ -63,7 +63,7 @@ pub async fn read_reply(socket: &mut TcpStream) -> Option<Reply> {
     let length = head.lines().find_map(|line| line.strip_prefix("content-length: "));
     let mut body = vec![0; length.map_or(0, |length| length.parse().expect("a length"))];
     socket.read_exact(&mut body).await.ok()?;
-    Some(Reply { status, head, body })
+    Some(Response { status, head, body })
 }
 
 /// Reads until the other side closes or resets the connection.

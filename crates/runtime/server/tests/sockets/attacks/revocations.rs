@@ -3,7 +3,7 @@
 use super::{
     cache,
     grpc_client::{Client, OpenStream, kind},
-    raw_client::{ask_with, connect, read_reply, read_to_end},
+    raw_client::{ask_with, connect, read_response, read_to_end},
     setup::{PASSWORD, Target, soon},
 };
 use serde_json::{Value, json};
@@ -18,7 +18,7 @@ const SERVICES: [&str; 2] = ["orders", "billing"];
 async fn call(target: &Target, token: &str, line: &str, body: Value) -> Value {
     let body = if body.is_null() { String::new() } else { body.to_string() };
     let mut socket = send(target, token, line, &body).await;
-    let reply = soon(line, read_reply(&mut socket)).await.expect("a reply");
+    let reply = soon(line, read_response(&mut socket)).await.expect("a reply");
     assert_eq!(reply.status, 200, "{line}: {}", reply.text());
     serde_json::from_slice(&reply.body).expect("JSON")
 }

@@ -1,6 +1,6 @@
 //! Setup of the attacked server and of a normal client, which must not be affected.
 
-use super::raw_client::{Reply, ask, ask_with};
+use super::raw_client::{Response, ask, ask_with};
 use base::Limit;
 use server::{Limits, RunningServer, Settings};
 use std::{net::SocketAddr, time::Duration};
@@ -53,12 +53,12 @@ impl Target {
     }
 
     /// Sends a request of the normal client.
-    pub async fn normal(&self, verb: &str, target: &str, body: &str) -> Reply {
+    pub async fn normal(&self, verb: &str, target: &str, body: &str) -> Response {
         let token = format!("accessToken: {}\r\n", self.token);
         ask_with(self.api, verb, target, &token, body).await
     }
 
-    pub async fn config(&self, data_id: &str) -> Reply {
+    pub async fn config(&self, data_id: &str) -> Response {
         self.normal("GET", &format!("/nacos/v1/cs/configs?group=g&dataId={data_id}"), "").await
     }
 

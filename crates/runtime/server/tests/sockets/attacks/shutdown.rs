@@ -3,7 +3,7 @@
 use super::{
     connections,
     grpc_client::{Client, OpenStream, kind},
-    raw_client::read_reply,
+    raw_client::read_response,
     setup::{Target, soon},
 };
 
@@ -22,7 +22,7 @@ async fn stopping_server_disconnects_clients_and_answers_polls() {
     target.until_connections(51).await;
     let api = target.api;
     let stopping = tokio::spawn(target.running.stop());
-    let reply = soon("an answer", read_reply(&mut poll)).await.expect("an answer");
+    let reply = soon("an answer", read_response(&mut poll)).await.expect("an answer");
     assert_eq!((reply.status, reply.text()), (200, String::new()));
     for (client, mut stream) in clients {
         let asked = async {

@@ -1,7 +1,7 @@
 //! Foreign web pages that send requests through the browser of a user with access to the server.
 
 use super::{
-    raw_client::{Reply, connect, read_reply},
+    raw_client::{Response, connect, read_response},
     setup::{PASSWORD, Target, soon},
 };
 use server::{Auth, Limits, Settings};
@@ -17,12 +17,12 @@ async fn start(auth: Auth) -> Target {
     Box::pin(Target::with_settings(Settings { auth, allowed_origins, ..settings })).await
 }
 
-async fn ask(target: &Target, verb: &str, path: &str, headers: &str) -> Reply {
+async fn ask(target: &Target, verb: &str, path: &str, headers: &str) -> Response {
     let mut socket = connect(target.api).await;
     let host = if headers.contains("host: ") { "" } else { "host: 127.0.0.1\r\n" };
     let request = format!("{verb} {path} HTTP/1.1\r\n{host}{headers}content-length: 0\r\n\r\n");
     socket.write_all(request.as_bytes()).await.expect("sent");
-    soon("an answer", read_reply(&mut socket)).await.expect("an answer")
+    soon("an answer", read_response(&mut socket)).await.expect("an answer")
 }
 
 #[tokio::test]

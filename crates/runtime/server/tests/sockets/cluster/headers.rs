@@ -1,7 +1,7 @@
 //! Every HTTP response has freshness headers: consistency level, maximum age, applied log index, and node. gRPC
 //! responses only contain them if the requested level was not reached, because SDKs do not read them.
 
-use super::setup::{Cluster, Reply};
+use super::setup::{Cluster, Response};
 use std::collections::BTreeSet;
 
 /// Query string with the required parameters of every operation.
@@ -10,7 +10,7 @@ const SAMPLE: &str = "serviceName=s&groupName=G&ip=1.1.1.1&port=1&dataId=a&group
     &count=9&connectionId=c&clientId=c&Listening-Configs=a%02G%02wrong%01&limit=9&owner=o&address=1.1.1.1:1";
 
 /// Name of the first freshness header that is missing or invalid, if any.
-fn missing(reply: &Reply) -> Option<&'static str> {
+fn missing(reply: &Response) -> Option<&'static str> {
     let value = |name: &str| reply.header(&format!("x-trine-{name}"));
     let consistency = value("consistency");
     let level = |text: &str| text.parse::<base::Consistency>().is_ok();

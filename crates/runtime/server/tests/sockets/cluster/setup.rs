@@ -199,7 +199,7 @@ impl Cluster {
         target: &str,
         lines: &str,
         body: &str,
-    ) -> Reply {
+    ) -> Response {
         let mut stream = TcpStream::connect(self.api(node)).await.expect("it listens");
         let request = format!(
             "{verb} {target} HTTP/1.1\r\nhost: a\r\nconnection: close\r\ncontent-length: {}\r\n\
@@ -214,18 +214,18 @@ impl Cluster {
         let reply = String::from_utf8_lossy(&reply);
         let (head, text) = reply.split_once("\r\n\r\n").expect("a head");
         let status = head.split(' ').nth(1).expect("a status").parse().expect("a number");
-        Reply { status, head: head.to_owned(), text: text.to_owned() }
+        Response { status, head: head.to_owned(), text: text.to_owned() }
     }
 }
 
 /// An HTTP response.
-pub struct Reply {
+pub struct Response {
     pub status: u16,
     head: String,
     pub text: String,
 }
 
-impl Reply {
+impl Response {
     /// Value of a header. The name is case-insensitive.
     pub fn header(&self, name: &str) -> Option<&str> {
         let lines = self.head.lines().filter_map(|line| line.split_once(": "));

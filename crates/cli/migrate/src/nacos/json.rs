@@ -1,7 +1,7 @@
 //! JSON answers of Nacos. Each type covers both generations of the API: a field that one generation
 //! lacks is optional, and a field with different names has aliases.
 
-use super::connection::{Error, Reply};
+use super::connection::{Error, Response};
 use serde::{
     Deserialize,
     de::{DeserializeOwned, IgnoredAny},
@@ -9,7 +9,7 @@ use serde::{
 use serde_json::{Map, Value};
 use std::{collections::BTreeMap, sync::Arc};
 
-impl Reply {
+impl Response {
     /// Parses the body. Some calls wrap their data in `{"code": …, "message": …, "data": …}`. That
     /// `code` can report an error even if the HTTP status is 200.
     pub(super) fn data<T: DeserializeOwned>(&self) -> Result<T, Error> {
@@ -36,18 +36,18 @@ fn is_envelope(fields: &Map<String, Value>) -> bool {
 }
 
 #[derive(Debug, Deserialize)]
-pub(super) struct StateAnswer {
+pub(super) struct StateJson {
     pub(super) version: Option<String>,
 }
 
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct LoginAnswer {
+pub(super) struct LoginJson {
     pub(super) access_token: String,
 }
 
 #[derive(Debug, Deserialize)]
-pub(super) struct NamespaceAnswer {
+pub(super) struct NamespaceJson {
     pub(super) namespace: Arc<str>,
     #[serde(rename = "namespaceShowName")]
     pub(super) name: Option<Arc<str>>,
@@ -67,7 +67,7 @@ pub(super) struct Page<T> {
 /// Config, as an item of a list or as a single answer.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct ConfigAnswer {
+pub(super) struct ConfigJson {
     /// Empty or missing for the default namespace.
     #[serde(rename = "tenant", alias = "namespaceId")]
     pub(super) namespace: Option<Arc<str>>,
@@ -91,14 +91,14 @@ pub(super) struct ConfigAnswer {
 
 /// Clients that listen to a config, by address.
 #[derive(Debug, Deserialize)]
-pub(super) struct ListenersAnswer {
+pub(super) struct ListenersJson {
     #[serde(rename = "listenersStatus", alias = "lisentersGroupkeyStatus")]
     pub(super) clients: BTreeMap<Arc<str>, IgnoredAny>,
 }
 
 /// Number of services in all namespaces.
 #[derive(Debug, Deserialize)]
-pub(super) struct MetricsAnswer {
+pub(super) struct MetricsJson {
     #[serde(rename = "serviceCount")]
     pub(super) service_count: Option<usize>,
 }
@@ -106,7 +106,7 @@ pub(super) struct MetricsAnswer {
 /// Past version of a config, as an item of a list or as a single answer.
 #[derive(Debug, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct HistoryAnswer {
+pub(super) struct HistoryJson {
     pub(super) id: Arc<str>,
     #[serde(rename = "opType")]
     pub(super) operation: String,
@@ -164,7 +164,7 @@ fn unix_ms(text: &str) -> Option<u64> {
 /// Beta version: a gray version for clients with certain IP addresses.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct BetaAnswer {
+pub(super) struct BetaJson {
     /// Never read. It is required so that other JSON objects fail to parse as this type, whose other fields are all
     /// optional.
     #[serde(rename = "dataId")]
@@ -179,14 +179,14 @@ pub(super) struct BetaAnswer {
 }
 
 #[derive(Debug, Deserialize)]
-pub(super) struct GrayRuleAnswer {
+pub(super) struct GrayRuleJson {
     pub(super) expr: Arc<str>,
 }
 
 /// Service in a list.
 #[derive(Debug, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct ServiceAnswer {
+pub(super) struct ServiceJson {
     #[serde(alias = "serviceName")]
     pub(super) name: Arc<str>,
     pub(super) group_name: Arc<str>,
@@ -194,16 +194,16 @@ pub(super) struct ServiceAnswer {
     #[serde(default)]
     pub(super) metadata: Metadata,
     /// Clusters with their instances. Only in version 3.
-    pub(super) cluster_map: Option<BTreeMap<Arc<str>, ClusterAnswer>>,
+    pub(super) cluster_map: Option<BTreeMap<Arc<str>, ClusterJson>>,
 }
 
 /// One cluster of a service, in the Nacos sense. In version 3, it includes its instances.
 #[derive(Debug, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct ClusterAnswer {
+pub(super) struct ClusterJson {
     /// Missing in version 3, where the name is the key in `cluster_map`.
     pub(super) name: Option<Arc<str>>,
-    pub(super) hosts: Option<Vec<InstanceAnswer>>,
+    pub(super) hosts: Option<Vec<InstanceJson>>,
     /// Missing in service lists; only the details of a single service contain it.
     pub(super) health_checker: Option<Value>,
     #[serde(rename = "healthyCheckPort", alias = "defaultCheckPort")]
@@ -214,14 +214,14 @@ pub(super) struct ClusterAnswer {
 
 /// Service with its settings, in version 1 and 2.
 #[derive(Debug, Deserialize)]
-pub(super) struct ServiceDetailAnswer {
-    pub(super) service: SettingsAnswer,
-    pub(super) clusters: Vec<ClusterAnswer>,
+pub(super) struct ServiceDetailJson {
+    pub(super) service: SettingsJson,
+    pub(super) clusters: Vec<ClusterJson>,
 }
 
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct SettingsAnswer {
+pub(super) struct SettingsJson {
     pub(super) protect_threshold: Option<f64>,
     #[serde(default)]
     pub(super) metadata: Metadata,
@@ -247,7 +247,7 @@ impl TryFrom<Option<Value>> for Metadata {
 
 #[derive(Debug, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct InstanceAnswer {
+pub(super) struct InstanceJson {
     pub(super) ip: Arc<str>,
     pub(super) port: u16,
     pub(super) weight: f64,
@@ -260,7 +260,7 @@ pub(super) struct InstanceAnswer {
 
 /// Client that subscribes to a service.
 #[derive(Debug, PartialEq, Deserialize)]
-pub(super) struct SubscriberAnswer {
+pub(super) struct SubscriberJson {
     pub(super) ip: Option<Arc<str>>,
     /// Address with its port.
     #[serde(rename = "addrStr", alias = "address")]
@@ -270,20 +270,20 @@ pub(super) struct SubscriberAnswer {
 }
 
 #[derive(PartialEq, Deserialize)]
-pub(super) struct UserAnswer {
+pub(super) struct UserJson {
     pub(super) username: Arc<str>,
     /// bcrypt hash. Some servers leave it out.
     pub(super) password: Option<Arc<str>>,
 }
 
 #[derive(Debug, PartialEq, Deserialize)]
-pub(super) struct RoleAnswer {
+pub(super) struct RoleJson {
     pub(super) role: Arc<str>,
     pub(super) username: Arc<str>,
 }
 
 #[derive(Debug, PartialEq, Deserialize)]
-pub(super) struct PermissionAnswer {
+pub(super) struct PermissionJson {
     pub(super) role: Arc<str>,
     pub(super) resource: Arc<str>,
     pub(super) action: Arc<str>,

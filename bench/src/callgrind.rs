@@ -1,4 +1,5 @@
-//! Counts the instructions of real servers with Valgrind. Unlike times, they do not depend on the load of the machine.
+//! Counts the instructions of real servers with Valgrind. Unlike times, they do not depend on the
+//! load of the machine.
 
 use crate::{
     problem::{Problem, WrongReply},
@@ -6,7 +7,8 @@ use crate::{
 };
 use std::{cell::RefCell, fs, io, os::unix::fs::PermissionsExt, path::PathBuf, process::Command};
 
-/// The function in which the host holds the lock of the node, as rustc's two mangling schemes name it.
+/// The function in which the host holds the lock of the node, as rustc's two mangling schemes name
+/// it.
 const STEP: [&str; 2] = ["host::driver::Driver::drive", "<host::driver::Driver>::drive"];
 
 pub(crate) struct Callgrind {

@@ -1,4 +1,5 @@
-//! Charts as SVG: the cost of the first server beside another one, and the size of a server over time.
+//! Charts as SVG: the cost of the first server beside another one, and the size of a server over
+//! time.
 
 use crate::row::{self, Row};
 use std::time::Duration;
@@ -8,7 +9,8 @@ const LINE: usize = 22;
 const TIE: f64 = 640.0;
 const DOUBLING: f64 = 55.0;
 
-/// One bar for each workload that both servers have run. The scale is logarithmic, so gains and losses look equally large.
+/// One bar for each workload that both servers have run. The scale is logarithmic, so gains and
+/// losses look equally large.
 pub(crate) fn beside(rows: &[Row], peer: &str) -> String {
     let (mut body, mut y) = (String::new(), 2 * LINE);
     for (own, other, ratio) in row::pairs(rows, peer) {

@@ -9,13 +9,13 @@
 //!
 //! # Method
 //!
-//! One thread sends gRPC (HTTP/2), HTTP/1.1 and RESP requests over loopback; the server uses the other
-//! cores. Each workload starts a new server on free ports with an empty folder, unless a running
-//! one is given. Every reply is verified. Wrong replies are counted, the first one is shown, and
-//! the run fails. Time and number of operations are limited.
+//! One thread sends gRPC (HTTP/2), HTTP/1.1 and RESP requests over loopback; the server uses the
+//! other cores. Each workload starts a new server on free ports with an empty folder, unless a
+//! running one is given. Every reply is verified. Wrong replies are counted, the first one is
+//! shown, and the run fails. Time and number of operations are limited.
 //!
-//! Workloads with three nodes start a cluster on loopback. They report the cost of all its nodes, and the time until
-//! clients see an effect. All nodes and clients run on one machine.
+//! Workloads with three nodes start a cluster on loopback. They report the cost of all its nodes,
+//! and the time until clients see an effect. All nodes and clients run on one machine.
 //!
 //! # Left out
 //!

@@ -67,7 +67,8 @@ impl Row {
         }
     }
 
-    /// Fails the run if this row costs more than `ratio_max` times the `other` one, or if either was not measured.
+    /// Fails the run if this row costs more than `ratio_max` times the `other` one, or if either
+    /// was not measured.
     pub(crate) fn check_ratio(&mut self, other: &Self, ratio_max: f64) {
         let ratio = self.cost_beside(other);
         if ratio.is_none_or(|ratio| ratio > ratio_max) {
@@ -130,7 +131,8 @@ pub(crate) fn by_workload(rows: &[Row]) -> Vec<Vec<&Row>> {
     groups
 }
 
-/// For each workload that both have run: the row of the first server, that of `peer`, and the ratio of their costs.
+/// For each workload that both have run: the row of the first server, that of `peer`, and the ratio
+/// of their costs.
 pub(crate) fn pairs<'a>(rows: &'a [Row], peer: &str) -> Vec<(&'a Row, &'a Row, f64)> {
     let pair = |group: Vec<&'a Row>| {
         let other = *group[1..].iter().find(|row| row.server == peer)?;
@@ -156,7 +158,8 @@ pub(crate) fn summary(rows: &[Row], peer: &str) -> Vec<String> {
     categories.into_iter().map(line).collect()
 }
 
-/// Formats all rows as a table. `ratio` is the cost of the first server relative to that of the row.
+/// Formats all rows as a table. `ratio` is the cost of the first server relative to that of the
+/// row.
 pub(crate) fn table(rows: &[Row]) -> Table {
     let mut table = Table::new();
     table.load_style(comfy_table::presets::NOTHING);

@@ -164,7 +164,8 @@ impl Server {
         Self { kind, api, grpc: if has_one_port { api } else { grpc }, pid, process }
     }
 
-    /// Stops the process in order, and starts it again with its data. Does not wait until it is ready.
+    /// Stops the process in order, and starts it again with its data. Does not wait until it is
+    /// ready.
     pub(crate) async fn restart(&mut self) -> Result<(), Problem> {
         let failed = |source| Problem::System { what: "the restart", source };
         let process = self.process.as_mut().ok_or(Problem::NoCluster)?;
@@ -189,9 +190,11 @@ impl Server {
         }
     }
 
-    /// Kills a process started by this program, without an orderly stop. Returns the time of the signal.
+    /// Kills a process started by this program, without an orderly stop. Returns the time of the
+    /// signal.
     ///
-    /// Neither waits for its end nor deletes its files, because that can take longer than the failover that is measured.
+    /// Neither waits for its end nor deletes its files, because that can take longer than the
+    /// failover that is measured.
     pub(crate) fn kill(&mut self) -> Result<Instant, Problem> {
         let process = self.process.as_mut().ok_or(Problem::NoCluster)?;
         let at = Instant::now();
@@ -200,7 +203,8 @@ impl Server {
         Ok(at)
     }
 
-    /// Disk space of the server's data, in bytes. `None` unless this program has started the server.
+    /// Disk space of the server's data, in bytes. `None` unless this program has started the
+    /// server.
     pub(crate) fn disk_bytes(&self) -> Result<Option<u64>, Problem> {
         let bytes = self.process.as_ref().map(|it| allocated_bytes(&it.data.path().join("data")));
         bytes.transpose().map_err(|source| Problem::System { what: "the data folder", source })

@@ -63,7 +63,8 @@ pub(crate) enum Workload {
     Instructions,
     /// Instructions of the longest steps of a node, against the aim of 10 million; needs valgrind
     Steps,
-    /// Three nodes with 100 000 configs and 10 000 connections; one is restarted, and another one killed
+    /// Three nodes with 100 000 configs and 10 000 connections; one is restarted, and another one
+    /// killed
     Scale,
     /// Nacos HTTP API v3 against v1, for instances and configs; fails if v3 needs clearly more CPU
     V3Twins,
@@ -98,7 +99,8 @@ pub(crate) enum Workload {
     ThreePush,
     /// Three nodes: memory, CPU and traffic between them with 100 000 idle instances
     ThreeIdle,
-    /// Three nodes: write downtime after the leader is killed; checks acknowledged writes; also with etcd
+    /// Three nodes: write downtime after the leader is killed; checks acknowledged writes; also
+    /// with etcd
     ThreeLeaderLost,
     /// Three nodes: time until the instances of a killed node and its clients are gone
     ThreeNodeLost,

@@ -1,6 +1,8 @@
-//! Regenerates the checked-in files that follow from the source: `cargo xtask codegen [rust] [manual] [web]`.
+//! Regenerates the checked-in files that follow from the source:
+//! `cargo xtask codegen [rust] [manual] [web]`.
 //!
-//! Recorded test output is left alone. It states what is expected, so each change of it needs a decision.
+//! Recorded test output is left alone. It states what is expected, so each change of it needs a
+//! decision.
 
 use crate::command::{cargo_in, output, run_command, target_directory};
 use crate::tiers::Tier;

@@ -11,8 +11,8 @@ pub fn target_directory(root: &Path) -> PathBuf {
     root.join(env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
 }
 
-/// Cargo, without the variables that `cargo run` has set for this program. The build script of `ring` watches them, so they
-/// would rebuild it and everything above it.
+/// Cargo, without the variables that `cargo run` has set for this program. The build script of
+/// `ring` watches them, so they would rebuild it and everything above it.
 pub fn cargo_in(root: &Path) -> Command {
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     for (name, _) in env::vars_os() {

@@ -1,8 +1,9 @@
-//! Tests the checkers: `cargo xtask mutate [NAME…]` plants each bug of [`mutations`] in a scratch checkout of the shipped
-//! code, and runs the test that must find it.
+//! Tests the checkers: `cargo xtask mutate [NAME…]` plants each bug of [`mutations`] in a scratch
+//! checkout of the shipped code, and runs the test that must find it.
 //!
-//! A mutation counts as found only if its test passes without it, the changed code compiles, and the test then fails with the
-//! expected text. So a typing error or an unrelated failure is never taken for a proof.
+//! A mutation counts as found only if its test passes without it, the changed code compiles, and
+//! the test then fails with the expected text. So a typing error or an unrelated failure is never
+//! taken for a proof.
 
 mod consensus;
 mod linearizable;
@@ -22,7 +23,8 @@ use std::{
 /// A bug that can be planted.
 pub struct Mutation {
     pub name: &'static str,
-    /// The first edit plants the bug. Further ones remove checks that would stop it, which the faulty system did not have.
+    /// The first edit plants the bug. Further ones remove checks that would stop it, which the
+    /// faulty system did not have.
     pub edits: &'static [Edit],
     pub test: Test,
     /// Part of the output of the failed test.
@@ -135,7 +137,8 @@ pub fn run(root: &Path, names: &[&str]) -> Result<(), String> {
     if missed == 0 { Ok(()) } else { Err("a planted bug was not found".to_owned()) }
 }
 
-/// Disables `check_invariants` in a source file. It would stop many bugs before they reach the checker under test.
+/// Disables `check_invariants` in a source file. It would stop many bugs before they reach the
+/// checker under test.
 fn without_invariants(content: Vec<u8>) -> Vec<u8> {
     const HEAD: &str = "fn check_invariants(&self) {";
     match String::from_utf8(content) {

@@ -1,7 +1,8 @@
 //! `cargo xtask search MINUTES` looks for new failures with fresh seeds.
 //!
-//! A *sweep* is a test that loops over `testkit::seeds`. The first round runs all tests of the deterministic tiers, and the
-//! sweeps among them identify themselves. Further rounds run only the sweeps. A failure does not end the search.
+//! A *sweep* is a test that loops over `testkit::seeds`. The first round runs all tests of the
+//! deterministic tiers, and the sweeps among them identify themselves. Further rounds run only the
+//! sweeps. A failure does not end the search.
 #![expect(
     clippy::disallowed_methods,
     reason = "a search takes real time, and must differ from the last one"

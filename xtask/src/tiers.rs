@@ -1,4 +1,5 @@
-//! The tiers of tests. A test belongs to the tier of its cargo target; CONTRIBUTING.md says what goes where.
+//! The tiers of tests. A test belongs to the tier of its cargo target; CONTRIBUTING.md says what
+//! goes where.
 
 use crate::command::{cargo_in, output, run_command};
 use std::{path::Path, process::Command, thread};
@@ -36,7 +37,8 @@ impl Tier {
         cargo
     }
 
-    /// Runs the tests. `arguments` are filters and options of the test runner, such as `kill::` or `--ignored`.
+    /// Runs the tests. `arguments` are filters and options of the test runner, such as `kill::` or
+    /// `--ignored`.
     ///
     /// # Errors
     /// If a test fails, or if the arguments select none.

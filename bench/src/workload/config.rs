@@ -88,7 +88,8 @@ pub(crate) async fn read_http(
     if reply == content { Ok(()) } else { Err(WrongReply::expected("the content", &reply)) }
 }
 
-/// Sends the queries of an operator: the listeners of a config, those at the address of this program, and the history.
+/// Sends the queries of an operator: the listeners of a config, those at the address of this
+/// program, and the history.
 pub(crate) async fn inspect(client: &mut Http, data_id: &str) -> Result<(), WrongReply> {
     let key = format!("dataId={data_id}&group=DEFAULT_GROUP");
     for path in [

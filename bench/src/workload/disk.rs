@@ -1,4 +1,5 @@
-//! Bytes that a node writes to its disk, and keeps in its state tables, for each byte of new configs.
+//! Bytes that a node writes to its disk, and keeps in its state tables, for each byte of new
+//! configs.
 
 use super::config;
 use crate::{grpc::Grpc, problem::Problem, process, row::Row, server::Server};

@@ -1,4 +1,5 @@
-//! The memory of a config listener, for configs that all clients share and for those of a single client.
+//! The memory of a config listener, for configs that all clients share and for those of a single
+//! client.
 
 use super::config;
 use crate::{grpc::Grpc, problem::Problem, process, row::Row, server::Server};

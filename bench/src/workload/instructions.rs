@@ -20,7 +20,8 @@ use std::time::{Duration, Instant};
 const SETTLE: Duration = Duration::from_secs(7);
 const PUSH_TIMEOUT: Duration = Duration::from_secs(120);
 const PUBLISH_TRIES_MAX: u32 = 3;
-/// The largest config in a cluster. Valgrind is so slow that a larger one would run into the timeouts between the nodes.
+/// The largest config in a cluster. Valgrind is so slow that a larger one would run into the
+/// timeouts between the nodes.
 const REPLICATED_BYTES_MAX: usize = 500_000;
 /// Number of instances or listeners with which steps are counted.
 const LARGE: usize = 10_000;
@@ -31,7 +32,8 @@ const STEP_AIM: u64 = 10_000_000;
 /// Instructions of a step above which the run fails.
 const STEP_MAX: u64 = 5 * STEP_AIM;
 
-/// Reports the longest steps with large services, configs and audiences, and compares them with the aim.
+/// Reports the longest steps with large services, configs and audiences, and compares them with the
+/// aim.
 pub(crate) async fn of_steps(source: &ServerSource) -> Result<Vec<Row>, Problem> {
     let counter = &Callgrind::new(source, true)?;
     let source = &counter.source;
@@ -67,7 +69,8 @@ fn longest(counter: &Callgrind, what: &str, steps: &[u64]) -> Result<Row, Proble
     Ok(row)
 }
 
-/// An instance is registered, pushed, lost with its connection, and the service is written to the warm-start snapshot.
+/// An instance is registered, pushed, lost with its connection, and the service is written to the
+/// warm-start snapshot.
 async fn service(counter: &Callgrind, hosts: u16, subscribers: usize) -> Result<Vec<u64>, Problem> {
     let server = counter.source.server().await?;
     let (_owners, mut clients) = (naming::fill(server.grpc, "pushed", hosts).await?, Vec::new());
@@ -157,12 +160,14 @@ async fn gray(counter: &Callgrind, bytes: usize) -> Result<Vec<u64>, Problem> {
     counter.count(&[server.pid], work).await
 }
 
-/// A config is published three times, at the nodes in turn. The last time, it is unchanged. Then it is inspected.
+/// A config is published three times, at the nodes in turn. The last time, it is unchanged. Then it
+/// is inspected.
 async fn content(counter: &Callgrind, nodes: &[Server], bytes: usize) -> Result<Vec<u64>, Problem> {
     let work = async {
         for (node, number) in nodes.iter().cycle().zip([1, 2, 2]) {
             let content = config::plain(number, bytes);
-            // Under Valgrind, a write can take longer than the node waits for its outcome, or meet an election.
+            // Under Valgrind, a write can take longer than the node waits for its outcome, or meet
+            // an election.
             for _ in 0..PUBLISH_TRIES_MAX {
                 let mut publisher = Http::open(node.api).await?;
                 if config::publish_http(&mut publisher, "large", &content).await.is_ok() {

@@ -112,7 +112,8 @@ pub(crate) async fn register_batch(
     client.ask("BatchInstanceRequest", &json, "BatchInstanceResponse").await.map(drop)
 }
 
-/// Fills a service with 10 instances, or a multiple of 100. They exist as long as the returned connections.
+/// Fills a service with 10 instances, or a multiple of 100. They exist as long as the returned
+/// connections.
 pub(crate) async fn fill(
     grpc: SocketAddr,
     service: &str,

@@ -101,7 +101,8 @@ async fn measure<W: 'static>(
     Ok(row)
 }
 
-/// New instances join and leave one service. Subscribers receive its whole list, so their cost grows with it.
+/// New instances join and leave one service. Subscribers receive its whole list, so their cost
+/// grows with it.
 pub(crate) async fn in_large_service(
     source: &ServerSource,
     length: Duration,

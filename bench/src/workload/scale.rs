@@ -1,7 +1,9 @@
-//! Three nodes with many instances, configs and connections. One node is restarted, and another one killed.
+//! Three nodes with many instances, configs and connections. One node is restarted, and another one
+//! killed.
 //!
-//! The run fails if an acknowledged config is lost, if a list is incomplete at the end, or if the restarted node is ready before it
-//! lists what the others do. With 100 000 instances, it also fails if a ready node ever lacks one.
+//! The run fails if an acknowledged config is lost, if a list is incomplete at the end, or if the
+//! restarted node is ready before it lists what the others do. With 100 000 instances, it also
+//! fails if a ready node ever lacks one.
 
 mod clients;
 

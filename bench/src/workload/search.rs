@@ -66,7 +66,8 @@ async fn publish(client: &mut Http) -> Result<(), WrongReply> {
     Ok(())
 }
 
-/// Repeating a publish changes nothing, so a slow machine may miss a deadline during the preparation.
+/// Repeating a publish changes nothing, so a slow machine may miss a deadline during the
+/// preparation.
 async fn publish_batch(client: &mut Http, body: &str) -> Result<(), WrongReply> {
     // The last line of a content is cut off, and may then repeat a key.
     let path = "/v1/configs?allow_invalid=true";

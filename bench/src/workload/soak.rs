@@ -1,5 +1,6 @@
-//! Clients come and go, each with a service, a config and a lock whose names are never used again. Afterwards there is no live
-//! data, so whatever memory and disk space remain are history, caches or leaks.
+//! Clients come and go, each with a service, a config and a lock whose names are never used again.
+//! Afterwards there is no live data, so whatever memory and disk space remain are history, caches
+//! or leaks.
 
 use super::{config, naming};
 use crate::{

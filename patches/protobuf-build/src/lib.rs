@@ -1,10 +1,12 @@
 //! Generates the protobuf message types of the `raft` crate without `protoc`.
 //!
-//! The build script of `raft-proto` uses `protobuf-build` from crates.io. The published crate runs a prebuilt
-//! `protoc` 3, and panics on platforms without such a binary, such as macOS on Apple silicon. The `[patch]` section of
-//! the workspace substitutes this local crate, which parses the same `.proto` file with `protobuf-codegen-pure`.
+//! The build script of `raft-proto` uses `protobuf-build` from crates.io. The published crate runs
+//! a prebuilt `protoc` 3, and panics on platforms without such a binary, such as macOS on Apple
+//! silicon. The `[patch]` section of the workspace substitutes this local crate, which parses the
+//! same `.proto` file with `protobuf-codegen-pure`.
 //!
-//! Only the methods that `raft-proto` 0.7 calls exist. Delete this crate when `raft` no longer needs `protoc`.
+//! Only the methods that `raft-proto` 0.7 calls exist. Delete this crate when `raft` no longer
+//! needs `protoc`.
 #![forbid(unsafe_code)]
 
 use std::{
@@ -42,7 +44,8 @@ impl Builder {
         self
     }
 
-    /// Writes one module for each input file to `$OUT_DIR/protos`, and a `mod.rs` that declares them.
+    /// Writes one module for each input file to `$OUT_DIR/protos`, and a `mod.rs` that declares
+    /// them.
     ///
     /// # Panics
     /// Outside a build script, or if a file cannot be read, parsed or written.

@@ -41,7 +41,8 @@ impl ModelDisk {
                 });
                 Some(DiskDone::Loaded { id, rows })
             }
-            // There are no rows to restore, because all data of the first start is still in the log.
+            // There are no rows to restore, because all data of the first start is still in the
+            // log.
             QueuedJob::Node(node::DiskJob::Restore { .. }) => {
                 Some(DiskDone::Piece { rows: Vec::new(), next: None })
             }

@@ -4,9 +4,10 @@ use crate::records;
 use base::{Duration, Engine, NodeId, Now, ProposalId, RecoveredLog};
 use node::consensus::{Consensus, Input, Message, Output, Settings, format_byte};
 
-/// Plays an input on the first of three voters. Record kind 0 waits, 1 proposes, 2 and 3 are messages of these nodes without
-/// their first byte, and 4 restarts the node. The node must not panic, and must start again from what it has written.
-/// Kind 5 first replaces a record on its disk, which the node may then refuse.
+/// Plays an input on the first of three voters. Record kind 0 waits, 1 proposes, 2 and 3 are
+/// messages of these nodes without their first byte, and 4 restarts the node. The node must not
+/// panic, and must start again from what it has written. Kind 5 first replaces a record on its
+/// disk, which the node may then refuse.
 pub fn play_engine(engine: Engine, data: &[u8]) {
     let settings = Settings { engine, ..Settings::new(NodeId(1), [1, 2, 3].map(NodeId).into(), 7) };
     let (mut now, mut disk, mut is_damaged) = (Now::START, RecoveredLog::default(), false);

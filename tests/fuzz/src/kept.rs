@@ -52,7 +52,8 @@ fn played(data: &[u8], play: impl FnOnce(&mut Machine)) -> Machine {
     machine
 }
 
-/// Adds a panic hook that writes the inputs and then calls the existing hook, which ends the process.
+/// Adds a panic hook that writes the inputs and then calls the existing hook, which ends the
+/// process.
 fn write_inputs_on_panic() {
     let abort = panic::take_hook();
     panic::set_hook(Box::new(move |info| {

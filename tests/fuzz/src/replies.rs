@@ -3,7 +3,8 @@
 /// Splits output for a Redis client into replies.
 ///
 /// # Panics
-/// If the output is not well-formed, because then a client would take a part of one reply for the next.
+/// If the output is not well-formed, because then a client would take a part of one reply for the
+/// next.
 #[must_use]
 pub fn replies(mut output: &[u8]) -> Vec<&[u8]> {
     let mut found = Vec::new();

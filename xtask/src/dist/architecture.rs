@@ -12,7 +12,8 @@ pub(super) enum Architecture {
 impl Architecture {
     const ALL: [Self; 2] = [Self::X86_64, Self::Aarch64];
 
-    /// Takes `--arch NAME` from the front of the arguments. The default is the processor of this machine.
+    /// Takes `--arch NAME` from the front of the arguments. The default is the processor of this
+    /// machine.
     pub(super) fn parse<'a>(arguments: &'a [&'a str]) -> Result<(Self, &'a [&'a str]), String> {
         let (name, rest) = match arguments {
             ["--arch", name, rest @ ..] => (*name, rest),

@@ -66,7 +66,8 @@ impl Format {
 }
 
 fn sbom(release: &Release) -> Result<(), String> {
-    // Runs on a copy of the sources, because `cargo-cyclonedx` writes into the folder of every crate.
+    // Runs on a copy of the sources, because `cargo-cyclonedx` writes into the folder of every
+    // crate.
     let copy = release.target.join("sbom");
     let _ = fs::remove_dir_all(&copy);
     let prefix = format!("--prefix={}/", copy.display());
@@ -121,7 +122,8 @@ fn image(release: &Release) -> Result<(), String> {
     fs::remove_dir_all(&storage).map_err(|error| format!("{}: {error}", storage.display()))
 }
 
-/// A chart package is an archive of the chart's folder. Unlike `helm package`, `tar` makes it reproducible.
+/// A chart package is an archive of the chart's folder. Unlike `helm package`, `tar` makes it
+/// reproducible.
 fn chart(release: &Release) -> Result<(), String> {
     let package = release.dist.join(format!("trine-{}.tgz", env!("CARGO_PKG_VERSION")));
     pack(&release.tree().join("deploy/helm"), "trine", &package)

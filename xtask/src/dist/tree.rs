@@ -17,7 +17,8 @@ const FILES: &[&str] = &[
     "deploy/trine.toml",
 ];
 
-/// Git path patterns of the files that keep their paths in the archive, because the manual refers to these paths.
+/// Git path patterns of the files that keep their paths in the archive, because the manual refers
+/// to these paths.
 const TREES: &[&str] = &[
     "CHANGELOG.md",
     "SECURITY.md",

@@ -1,4 +1,5 @@
-//! Known bugs of Multi-Paxos and ZAB. The exhaustive search must find each as a violation of safety.
+//! Known bugs of Multi-Paxos and ZAB. The exhaustive search must find each as a violation of
+//! safety.
 
 use super::{Edit, Mutation, Test::Search};
 
@@ -15,7 +16,8 @@ const DIFFERENT_VALUES: &str = "one value per index:";
 const LOST_ENTRY: &str = "committed entries survive:";
 
 pub const PAXOS: &[Mutation] = &[
-    // The ambiguity of "Paxos Made Simple": the acceptor takes the value in its ballot, and keeps its old promise.
+    // The ambiguity of "Paxos Made Simple": the acceptor takes the value in its ballot, and keeps
+    // its old promise.
     Mutation {
         name: "paxos-accept-keeps-promise",
         edits: &[
@@ -198,7 +200,8 @@ pub const ZAB: &[Mutation] = &[
         test: Search("zab", "commit_of_the_initial_history"),
         finding: LOST_ENTRY,
     },
-    // `NEWLEADER` overtakes the proposals of the history. ZooKeeper did this after `SNAP`; here it follows `DIFF`, too.
+    // `NEWLEADER` overtakes the proposals of the history. ZooKeeper did this after `SNAP`; here it
+    // follows `DIFF`, too.
     Mutation {
         name: "zab-3104-newleader-before-history",
         edits: &[

@@ -3,7 +3,8 @@
 use super::{Edit, Mutation, Test::Sim};
 
 const ANOMALY: &str = "not linearizable";
-/// The shard finds no copy that it may use, and waits for an operator instead of giving wrong answers.
+/// The shard finds no copy that it may use, and waits for an operator instead of giving wrong
+/// answers.
 const STAYS_DOWN: &str = "not within 60s: the stores agree";
 
 pub const MUTATIONS: &[Mutation] = &[

@@ -1,4 +1,5 @@
-//! Each rule of the leases and of the failover in the cache mode `auto`, left out. A test of `shards` must find each.
+//! Each rule of the leases and of the failover in the cache mode `auto`, left out. A test of
+//! `shards` must find each.
 
 use super::{Edit, Mutation, Test::Shards};
 

@@ -1,4 +1,5 @@
-//! Bugs for checks that tolerate a harmless case. Each shows that its check still finds the harmful one.
+//! Bugs for checks that tolerate a harmless case. Each shows that its check still finds the harmful
+//! one.
 
 use super::{
     Edit, Mutation,
@@ -50,7 +51,8 @@ pub const MUTATIONS: &[Mutation] = &[
         test: Sim("preservation", "deploy_during_a_partition_brings_no_instance_back"),
         finding: "an instance is back after healing",
     },
-    // A follower may lack entries that it acknowledged in an earlier term, but not in the current one.
+    // A follower may lack entries that it acknowledged in an earlier term, but not in the current
+    // one.
     Mutation {
         name: "lost-entries-ignored",
         edits: &[Edit {

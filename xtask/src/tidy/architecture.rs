@@ -102,7 +102,8 @@ fn path_exists(workspace: &Workspace, path: &str) -> bool {
             parts.len() == wanted.len()
                 && parts.iter().zip(&wanted).all(|(part, wanted)| part_matches(part, wanted))
         };
-        // `wanted` matches either the start of a path (a folder or a file), or the end of a file's path.
+        // `wanted` matches either the start of a path (a folder or a file), or the end of a file's
+        // path.
         (parts.len() >= wanted.len() && matches(&parts[..wanted.len()]))
             || (parts.len() > wanted.len() && matches(&parts[parts.len() - wanted.len()..]))
     })

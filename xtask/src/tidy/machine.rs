@@ -89,7 +89,8 @@ fn folder(line: &str) -> Option<&'static str> {
     None
 }
 
-/// Hosts of all URLs on this line. Requires the scheme, because `://` alone also occurs in other texts.
+/// Hosts of all URLs on this line. Requires the scheme, because `://` alone also occurs in other
+/// texts.
 fn hosts(line: &str) -> impl Iterator<Item = &str> {
     let after = line.match_indices("://").filter(|(at, _)| {
         ["http", "https", "ftp"].iter().any(|scheme| line[..*at].ends_with(scheme))

@@ -1,4 +1,5 @@
-//! Keeps the planted bugs in step with the code. `cargo xtask mutate` runs rarely, so it would notice a change too late.
+//! Keeps the planted bugs in step with the code. `cargo xtask mutate` runs rarely, so it would
+//! notice a change too late.
 
 use super::{Finding, workspace::Workspace};
 use crate::mutate::{Mutation, mutations};

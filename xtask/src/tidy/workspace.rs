@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 pub struct Workspace {
     /// Text of every tracked file, by its path from the root.
     pub files: BTreeMap<String, String>,
-    /// Manifests of all packages of this workspace. The suites under `tests/conformance` are separate
-    /// projects.
+    /// Manifests of all packages of this workspace. The suites under `tests/conformance` are
+    /// separate projects.
     pub manifests: Vec<Manifest>,
     /// Rust files of these packages.
     pub sources: Vec<Source>,

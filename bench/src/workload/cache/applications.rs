@@ -1,4 +1,5 @@
-//! Real client libraries. Their programs are part of the conformance suites, which pin their versions.
+//! Real client libraries. Their programs are part of the conformance suites, which pin their
+//! versions.
 
 use super::{CPU, SCRIPTS, store::Store};
 use crate::{problem::Problem, process, row::Row};

@@ -31,7 +31,8 @@ pub(super) async fn idle_connections(store: &Store, rest: Duration) -> Result<Ve
     Ok(vec![Row::of("memory of an idle connection", each, "B")])
 }
 
-/// Each phase writes twice the limit. Evicted values leave holes that are too small for the new ones.
+/// Each phase writes twice the limit. Evicted values leave holes that are too small for the new
+/// ones.
 pub(super) async fn growing_values(store: &Store, policy: &str) -> Result<Vec<Row>, Problem> {
     let settings = format!("CONFIG SET maxmemory {MAX_MEMORY} maxmemory-policy {policy}");
     store.connect().await?.execute(&settings).await?;

@@ -1,4 +1,5 @@
-//! Values that look random, but follow from a number. So each reply can be verified without a copy of the data.
+//! Values that look random, but follow from a number. So each reply can be verified without a copy
+//! of the data.
 
 use std::fmt::Display;
 

@@ -14,7 +14,8 @@ use std::time::{Duration, Instant};
 /// Time within which the checks of all instances have failed.
 const CHECKS_TIMEOUT: Duration = Duration::from_secs(900);
 
-/// An operator lists the clients of a large service and the subscribers of a small one, and compares the nodes.
+/// An operator lists the clients of a large service and the subscribers of a small one, and
+/// compares the nodes.
 pub(super) async fn queries(counter: &Callgrind, hosts: usize) -> Result<Vec<u64>, Problem> {
     let server = counter.source.server().await?;
     let _owners = naming::fill(server.grpc, "large", hosts as u16).await?;
@@ -41,7 +42,8 @@ pub(super) async fn queries(counter: &Callgrind, hosts: usize) -> Result<Vec<u64
     counter.count(&[server.pid], work).await
 }
 
-/// The checks of all persistent instances have failed. An operator removes the checker, so they become healthy.
+/// The checks of all persistent instances have failed. An operator removes the checker, so they
+/// become healthy.
 pub(super) async fn checker(counter: &Callgrind, hosts: usize) -> Result<Vec<u64>, Problem> {
     let server = counter.source.server().await?;
     let http = &mut Http::open(server.api).await?;

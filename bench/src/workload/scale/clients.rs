@@ -1,4 +1,5 @@
-//! Clients that go on at another node when theirs stops, as SDKs do, and the probes that watch the nodes.
+//! Clients that go on at another node when theirs stops, as SDKs do, and the probes that watch the
+//! nodes.
 
 use super::{POLL_INTERVAL, config, naming};
 use crate::{
@@ -23,7 +24,8 @@ use tokio::{
 pub(super) const CONNECTIONS: u64 = 10_000;
 pub(super) const SERVICES: u64 = 10_000;
 const SERVICES_EACH: u64 = 10;
-/// One thread plays all clients. If more of them registered at once, it would miss its own timeouts.
+/// One thread plays all clients. If more of them registered at once, it would miss its own
+/// timeouts.
 const REGISTERING_MAX: usize = 64;
 
 pub(super) fn service(number: u64) -> String {
@@ -109,7 +111,8 @@ impl Clients {
         }
     }
 
-    /// Publishes new configs up to this number. The wait of each includes its attempts at other nodes.
+    /// Publishes new configs up to this number. The wait of each includes its attempts at other
+    /// nodes.
     pub(super) async fn publish(self: Rc<Self>, count: u64, pause: Duration) {
         let mut client = None;
         while self.next_config.get() < count {

@@ -24,8 +24,8 @@ const ROUNDS: u32 = 5;
 const WRITERS_EACH: usize = 2;
 /// Duration of the writes before the kill.
 const BEFORE: Duration = Duration::from_secs(1);
-/// Timeout of one call. It is short, because etcd does not repeat a write that it has forwarded to the dead leader. The 3 s of
-/// an SDK would hide when it has a new one.
+/// Timeout of one call. It is short, because etcd does not repeat a write that it has forwarded to
+/// the dead leader. The 3 s of an SDK would hide when it has a new one.
 const WRITE_TIMEOUT: Duration = Duration::from_millis(200);
 const RETRY: Duration = Duration::from_millis(10);
 /// Maximum time until a writer succeeds again.

@@ -1,14 +1,15 @@
 //! Archives of configs in the format of Nacos's console: a zip file with one file per config.
 //!
-//! An uploaded archive is untrusted. [`Archive::inspect`] checks all of it in one pass and writes nothing to the disk.
-//! Afterwards, files are decompressed one at a time, so an archive needs little more memory than its own bytes.
+//! An uploaded archive is untrusted. [`Archive::inspect`] checks all of it in one pass and writes
+//! nothing to the disk. Afterwards, files are decompressed one at a time, so an archive needs
+//! little more memory than its own bytes.
 //!
-//! `rawzip` reads and writes the format. It returns the entries of the directory unchanged, so duplicate names,
-//! overlapping files and false sizes can be detected here. It does not decompress, so this module decompresses the
-//! files itself, with limits.
+//! `rawzip` reads and writes the format. It returns the entries of the directory unchanged, so
+//! duplicate names, overlapping files and false sizes can be detected here. It does not decompress,
+//! so this module decompresses the files itself, with limits.
 //!
-//! Files must be stored or deflated, with names in UTF-8. Encryption, links and nested archives are refused.
-//! Directories are skipped.
+//! Files must be stored or deflated, with names in UTF-8. Encryption, links and nested archives are
+//! refused. Directories are skipped.
 #![forbid(unsafe_code)]
 
 use bytes::Bytes;
@@ -34,13 +35,13 @@ pub const ARCHIVE_RATIO_MAX: usize = 200;
 
 /// Files up to this size have no maximum ratio, because short repetitive texts compress well.
 const RATIO_FREE_BYTES: usize = 64 << 10;
-/// Size of the pieces in which [`pack`] compresses a file that would exceed the maximum ratio. The flush after each piece
-/// writes at least four bytes.
+/// Size of the pieces in which [`pack`] compresses a file that would exceed the maximum ratio. The
+/// flush after each piece writes at least four bytes.
 const FLUSHED_BYTES: usize = 4 * ARCHIVE_RATIO_MAX;
 /// Size of the buffer for decompression.
 const CHUNK_BYTES: usize = 16 << 10;
-/// Modification time of all files: 1980-01-01, the first day that the format supports. The default of `rawzip` is an
-/// invalid date.
+/// Modification time of all files: 1980-01-01, the first day that the format supports. The default
+/// of `rawzip` is an invalid date.
 const FIRST_DAY_UNIX_SECONDS: i64 = 315_532_800;
 
 /// Error of [`Archive::inspect`].
@@ -70,8 +71,8 @@ pub enum ArchiveError {
     },
 }
 
-/// Maximum size of the data descriptor that can follow a file's content. A local file header is longer, so no file can
-/// hide in a gap of this size.
+/// Maximum size of the data descriptor that can follow a file's content. A local file header is
+/// longer, so no file can hide in a gap of this size.
 const DATA_DESCRIPTOR_BYTES_MAX: u64 = 24;
 
 use ArchiveError::{Malformed, TooLarge, Unsupported};
@@ -101,7 +102,8 @@ impl std::fmt::Debug for Archive {
 }
 
 impl Archive {
-    /// Checks a whole archive and decompresses each file once. The time depends on the decompressed size.
+    /// Checks a whole archive and decompresses each file once. The time depends on the decompressed
+    /// size.
     ///
     /// # Errors
     /// Any part of the archive is invalid, unsupported or too large.
@@ -126,7 +128,8 @@ impl Archive {
         Some(self.files.get(index)?.expected.uncompressed_size)
     }
 
-    /// Content of the file at this index; `None` if there is no such file, or the content is not UTF-8.
+    /// Content of the file at this index; `None` if there is no such file, or the content is not
+    /// UTF-8.
     #[must_use]
     pub fn content(&self, index: usize) -> Option<String> {
         let file = self.files.get(index)?;
@@ -135,8 +138,8 @@ impl Archive {
         String::from_utf8(content).ok()
     }
 
-    /// Creates an archive of the same files with other names, without decompressing them. A file is omitted if `rename`
-    /// returns `None`. The caller must choose valid, unique names.
+    /// Creates an archive of the same files with other names, without decompressing them. A file is
+    /// omitted if `rename` returns `None`. The caller must choose valid, unique names.
     ///
     /// # Errors
     /// A new name is longer than 65 535 bytes.
@@ -186,8 +189,8 @@ fn list(bytes: &[u8]) -> Result<Vec<File>, ArchiveError> {
     if ranges.windows(2).any(|pair| pair[0].end > pair[1].start) {
         return Err(Malformed("its files overlap"));
     }
-    // Rejects gaps between files. A gap could hide a file that the directory omits, but that a program finds when it
-    // reads the archive from its start.
+    // Rejects gaps between files. A gap could hide a file that the directory omits, but that a
+    // program finds when it reads the archive from its start.
     let ends = [0].into_iter().chain(ranges.iter().map(|range| range.end));
     let starts = ranges.iter().map(|range| range.start).chain([zip.directory_offset()]);
     if ends.zip(starts).any(|(end, start)| start.saturating_sub(end) > DATA_DESCRIPTOR_BYTES_MAX) {
@@ -196,7 +199,8 @@ fn list(bytes: &[u8]) -> Result<Vec<File>, ArchiveError> {
     Ok(files)
 }
 
-/// Checks one entry of the directory. Returns the file, and the range of its header and content in the archive.
+/// Checks one entry of the directory. Returns the file, and the range of its header and content in
+/// the archive.
 fn entry(
     zip: &ZipSliceArchive<&[u8]>,
     record: &ZipFileHeaderRecord<'_>,
@@ -205,8 +209,8 @@ fn entry(
     let name = name(path.as_bytes())?;
     let of_unix = record.version_made_by().creator_system() == CreatorSystem::UNIX;
     let kind = record.external_attributes() >> 16 & 0o170_000;
-    // Only archives made on Unix can contain links. Their attributes include the file type: unknown (0), file and
-    // directory are accepted.
+    // Only archives made on Unix can contain links. Their attributes include the file type: unknown
+    // (0), file and directory are accepted.
     if of_unix && ![0, 0o100_000, 0o040_000].contains(&kind) {
         return Err(invalid_file(&name, "it is a link or a device"));
     }
@@ -234,8 +238,9 @@ fn entry(
     Ok((file, record.local_header_offset()..end))
 }
 
-/// Compares the local header of a file with its entry in the directory. Programs that read an archive from its start
-/// use only the local header, and must get the same files. `after` is the archive after the content of the file.
+/// Compares the local header of a file with its entry in the directory. Programs that read an
+/// archive from its start use only the local header, and must get the same files. `after` is the
+/// archive after the content of the file.
 fn contradiction(
     record: &ZipFileHeaderRecord<'_>,
     found: &ZipSliceEntry<'_>,
@@ -272,8 +277,9 @@ fn contradiction(
 
 /// Whether `bytes` start with a data descriptor of these values (APPNOTE 4.3.9).
 ///
-/// The signature is optional, and the sizes have 4 or 8 bytes. `rawzip` infers their width from the directory, but
-/// Python can write 8 bytes although the directory does not indicate zip64. So both widths are accepted.
+/// The signature is optional, and the sizes have 4 or 8 bytes. `rawzip` infers their width from the
+/// directory, but Python can write 8 bytes although the directory does not indicate zip64. So both
+/// widths are accepted.
 fn starts_with_descriptor(bytes: &[u8], [crc, packed, size]: [u64; 3]) -> bool {
     let matches = |fields: &[u8], width: usize| {
         let number = |range: Range<usize>| {
@@ -293,7 +299,8 @@ fn is_encrypted(flags: EntryFlags) -> bool {
 
 /// Checks that a name is a relative path within the archive.
 ///
-/// Some tools write `./` before every name, and as the name of the packed folder. This prefix is removed.
+/// Some tools write `./` before every name, and as the name of the packed folder. This prefix is
+/// removed.
 fn name(bytes: &[u8]) -> Result<Arc<str>, ArchiveError> {
     let Ok(written) = std::str::from_utf8(bytes) else {
         return Err(invalid_file(&String::from_utf8_lossy(bytes), "its name is not UTF-8"));
@@ -329,7 +336,8 @@ fn inflated_bytes_max(packed_bytes: usize) -> usize {
     packed_bytes.saturating_mul(ARCHIVE_RATIO_MAX).max(RATIO_FREE_BYTES)
 }
 
-/// Decompresses a file to check its size, checksum and ratio. Returns its size, which must be at most `room`.
+/// Decompresses a file to check its size, checksum and ratio. Returns its size, which must be at
+/// most `room`.
 fn check(file: &File, bytes: &[u8], room: usize) -> Result<usize, ArchiveError> {
     let allowed = inflated_bytes_max(file.packed.len());
     let (mut counted, mut crc, mut first) = (0_usize, Crc::new(), [0; 4]);
@@ -371,8 +379,8 @@ fn inflate(file: &File, bytes: &[u8], take: &mut dyn FnMut(&[u8])) {
     });
 }
 
-/// Decompresses a file in chunks until `take` returns false. Returns whether the compressed data was complete, with no
-/// bytes after its end.
+/// Decompresses a file in chunks until `take` returns false. Returns whether the compressed data
+/// was complete, with no bytes after its end.
 fn inflate_while(file: &File, bytes: &[u8], take: &mut dyn FnMut(&[u8]) -> bool) -> bool {
     let packed = &bytes[file.packed.clone()];
     if !file.deflated {
@@ -389,8 +397,9 @@ fn inflate_while(file: &File, bytes: &[u8], take: &mut dyn FnMut(&[u8]) -> bool)
     }
 }
 
-/// Creates an archive of these names and contents. The names are written unchanged, so the caller must choose valid
-/// ones. No file exceeds [`ARCHIVE_RATIO_MAX`], so that an export can be imported again.
+/// Creates an archive of these names and contents. The names are written unchanged, so the caller
+/// must choose valid ones. No file exceeds [`ARCHIVE_RATIO_MAX`], so that an export can be imported
+/// again.
 ///
 /// # Panics
 /// If there are more than [`ARCHIVE_FILES_MAX`] files, or a name is longer than 65 535 bytes.
@@ -466,14 +475,14 @@ fn copy(
     Ok(())
 }
 
-/// Begins a deflated file. `rawzip` writes sizes after the content, and Java's `ZipInputStream` accepts this layout
-/// only for deflated files.
+/// Begins a deflated file. `rawzip` writes sizes after the content, and Java's `ZipInputStream`
+/// accepts this layout only for deflated files.
 fn new_file<'archive, 'name>(
     archive: &'archive mut ZipArchiveWriter<Vec<u8>>,
     name: &'name str,
 ) -> ZipFileBuilder<'archive, 'name, Vec<u8>> {
-    // `rawzip` marks a name as UTF-8 only if it also normalizes the name. That would change some names: for example, it
-    // treats the part of a data id before a `:` as a drive.
+    // `rawzip` marks a name as UTF-8 only if it also normalizes the name. That would change some
+    // names: for example, it treats the part of a data id before a `:` as a drive.
     let is_normal =
         !name.contains([':', '\\']) && name.split('/').all(|part| !matches!(part, "" | "." | ".."));
     let path =

@@ -180,7 +180,8 @@ fn links_and_devices_are_refused() {
 fn overlapping_files_are_refused() {
     let zeros = vec![0; 1 << 20];
     let kernel = file("G/0", &zeros);
-    // All directory entries point to the local header of the first file, which contains another name than theirs.
+    // All directory entries point to the local header of the first file, which contains another
+    // name than theirs.
     let shares = (1..1_000).map(|n| Forged {
         name: format!("G/{n}").into(),
         shares: Some(0),
@@ -191,7 +192,8 @@ fn overlapping_files_are_refused() {
         refusal(&files),
         r#"the file "G/1" in the archive is invalid: its local header and the directory state different names"#
     );
-    // In another form of the bomb, the names match: the content of each file contains the next file with its header.
+    // In another form of the bomb, the names match: the content of each file contains the next file
+    // with its header.
     let inner = forge(&[file("G/b", b"x")]);
     let inner_record = inner[..30 + 3 + file("G/b", b"x").packed.len() + 16].to_vec();
     let mut outer = file("G/a", b"");
@@ -366,8 +368,8 @@ fn zip64_archive_is_accepted_unless_inconsistent() {
     damage(&good, &["content", "more"]);
 }
 
-/// The same files, packed by Java's `ZipOutputStream` and by Python's `zipfile`. Java, and therefore Nacos, writes the
-/// sizes after the content.
+/// The same files, packed by Java's `ZipOutputStream` and by Python's `zipfile`. Java, and
+/// therefore Nacos, writes the sizes after the content.
 const BY_JAVA: &str = "504b0304140008080800f278755d00000000000000000000000008000000472f612e79616d6c4bb45230e40200504b0708691923e30700\
     000005000000504b0304140008080800f278755d0000000000000000000000000d0000002e6d657461646174612e796d6ccb4d2d494c49\
     2c49b4e2d25500d19e29560a897a9589b9395c0a0ae945f9a505560aee4066496541aa9502581c00504b070876afc16e2e000000330000\
@@ -416,7 +418,8 @@ fn local_header_that_contradicts_directory_is_refused() {
     assert_eq!(Archive::inspect(bytes.into()), Err(invalid_file("G/a.yaml", sizes)));
 }
 
-/// Python's `zipfile` on a pipe with `force_zip64`: the data descriptor has sizes of 8 bytes, the directory of 4.
+/// Python's `zipfile` on a pipe with `force_zip64`: the data descriptor has sizes of 8 bytes, the
+/// directory of 4.
 const STREAMED_ZIP64: &str = "504b03042d00080008000000210000000000ffffffffffffffff03001400472f610100100000000000000000000000000000\
     0000004bcecf2b49cd2b0100504b0708a930c5fe09000000000000000700000000000000504b01022d032d000800080000002100a930c5\
     fe0900000007000000030000000000000000000000800100000000472f61504b0506000000000100010031000000560000000000";

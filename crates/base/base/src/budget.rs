@@ -88,8 +88,9 @@ impl Reservation {
         self.bytes = bytes;
     }
 
-    /// Changes the size, unless the budget would then be exceeded by more than `overdraft`. Any size fits while the other
-    /// reservations take at most a quarter of the budget. So an item that is larger than the budget is possible, one at a time.
+    /// Changes the size, unless the budget would then be exceeded by more than `overdraft`. Any
+    /// size fits while the other reservations take at most a quarter of the budget. So an item that
+    /// is larger than the budget is possible, one at a time.
     #[must_use]
     pub fn try_resize(&mut self, bytes: usize, overdraft: usize) -> bool {
         let (own, Budget { max, used }) = (self.bytes, &self.budget);

@@ -4,8 +4,9 @@ use alloc::sync::Arc;
 use core::fmt;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// A value that the thread which needs it computes, such as the encoding of a large config. So the step of the node, for which
-/// all requests wait, only passes pointers on. The computation must be pure: then this prints, compares and encodes like its value.
+/// A value that the thread which needs it computes, such as the encoding of a large config. So the
+/// step of the node, for which all requests wait, only passes pointers on. The computation must be
+/// pure: then this prints, compares and encodes like its value.
 #[derive(Clone)]
 pub struct Deferred<T>(State<T>);
 

@@ -3,8 +3,8 @@
 use core::{fmt, str::FromStr};
 use serde::{Deserialize, Serialize};
 
-/// Protocol that replicates the log of a cluster. It is fixed when the cluster forms. The order of the variants is part
-/// of the formats on disk and between nodes.
+/// Protocol that replicates the log of a cluster. It is fixed when the cluster forms. The order of
+/// the variants is part of the formats on disk and between nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Engine {

@@ -25,11 +25,13 @@ pub enum Consistency {
 /// The consistency that a read asks for, and the lowest level that it accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Demand {
-    /// This level if possible, or else the local state. It is the default of an operation; readers cannot name it.
+    /// This level if possible, or else the local state. It is the default of an operation; readers
+    /// cannot name it.
     Prefer(Consistency),
     /// This level or a refusal.
     AtLeast(Consistency),
-    /// A linearizable read if it can be confirmed within the budget, or else the floor, or else a refusal.
+    /// A linearizable read if it can be confirmed within the budget, or else the floor, or else a
+    /// refusal.
     Auto {
         /// Maximum staleness. `None` accepts any.
         bound: Option<Duration>,
@@ -123,8 +125,8 @@ impl Freshness {
         Some(u64::try_from(ms).unwrap_or(u64::MAX))
     }
 
-    /// Returns this freshness with the level that it achieves, or `None` if it does not satisfy `wanted`. `seen` is the
-    /// last log entry the reader knows.
+    /// Returns this freshness with the level that it achieves, or `None` if it does not satisfy
+    /// `wanted`. `seen` is the last log entry the reader knows.
     #[must_use]
     pub fn satisfy(self, wanted: Consistency, seen: LogIndex) -> Option<Self> {
         let level = match wanted {

@@ -6,9 +6,9 @@
 //! clock shows the next century would advance the clocks of all others. Hybrid clocks are persisted
 //! and never go back, so the cluster would show wrong times until that century.
 //!
-//! * The limit is one day, because common mistakes are smaller: a clock set to local time is up to 14 hours off, and a
-//!   wrong date often one day. Accepting them is harmless: the hybrid times of all nodes are up to a day ahead until
-//!   the wall clocks catch up.
+//! * The limit is one day, because common mistakes are smaller: a clock set to local time is up to
+//!   14 hours off, and a wrong date often one day. Accepting them is harmless: the hybrid times of
+//!   all nodes are up to a day ahead until the wall clocks catch up.
 //! * If a received time is beyond the limit, it is rejected, and the events of sender and receiver
 //!   are no longer ordered. Clamping the time to the limit would not order them either, and would
 //!   advance the receiver's clock with every message. [`HybridClock::observe`] returns `false`, so
@@ -65,7 +65,8 @@ impl FromStr for HybridTime {
     }
 }
 
-/// Issues hybrid times. Each one is greater than all times that the clock has issued or accepted before.
+/// Issues hybrid times. Each one is greater than all times that the clock has issued or accepted
+/// before.
 #[derive(Clone, Debug, Default)]
 pub struct HybridClock {
     last: HybridTime,
@@ -85,16 +86,16 @@ impl HybridClock {
         self.last
     }
 
-    /// Whether the clock accepts a received time: it is at most [`CLOCK_SKEW_MAX`] ahead of the wall clock, or the
-    /// clock has already reached it.
+    /// Whether the clock accepts a received time: it is at most [`CLOCK_SKEW_MAX`] ahead of the
+    /// wall clock, or the clock has already reached it.
     #[must_use]
     pub fn accepts(&self, now: Now, other: HybridTime) -> bool {
         let limit = now.unix_ms.saturating_add(CLOCK_SKEW_MAX.as_millis() as u64);
         other <= self.last || other.unix_ms() <= limit
     }
 
-    /// Accepts a received time, so that all times issued later are greater. Returns `false` without a change if it is
-    /// too far ahead of the wall clock.
+    /// Accepts a received time, so that all times issued later are greater. Returns `false` without
+    /// a change if it is too far ahead of the wall clock.
     pub fn observe(&mut self, now: Now, other: HybridTime) -> bool {
         let accepts = self.accepts(now, other);
         if accepts {
@@ -103,8 +104,8 @@ impl HybridClock {
         accepts
     }
 
-    /// Advances the clock to a time that this node issued itself, for example before a restart. Unlike a received time,
-    /// it may be any distance ahead of the wall clock.
+    /// Advances the clock to a time that this node issued itself, for example before a restart.
+    /// Unlike a received time, it may be any distance ahead of the wall clock.
     pub fn raise(&mut self, own: HybridTime) {
         self.last = self.last.max(own);
     }

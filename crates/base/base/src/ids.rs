@@ -61,8 +61,8 @@ impl From<LogIndex> for Revision {
 
 /// Identifies a session or a UDP subscription. A connection has one session per edge.
 ///
-/// The id contains the node and its start time, so it is unique in the cluster and never reused. It is also the client
-/// id of a gRPC client.
+/// The id contains the node and its start time, so it is unique in the cluster and never reused. It
+/// is also the client id of a gRPC client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ConnectionId {
     /// The node that issued the id.

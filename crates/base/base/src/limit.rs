@@ -2,8 +2,9 @@
 
 /// A limit, as counted by `trine_rejected_total{limit="…"}`.
 ///
-/// The crate that enforces a limit defines it in its module `limits`, as a constant named like the label. `server` lists
-/// all limits for its metrics, and `cargo tidy` checks that this list is complete.
+/// The crate that enforces a limit defines it in its module `limits`, as a constant named like the
+/// label. `server` lists all limits for its metrics, and `cargo tidy` checks that this list is
+/// complete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limit {
     label: &'static str,

@@ -1,4 +1,5 @@
-//! Changes of the Raft members, as `membership` decides them and `consensus` writes them to the log.
+//! Changes of the Raft members, as `membership` decides them and `consensus` writes them to the
+//! log.
 
 use crate::NodeId;
 use serde::{Deserialize, Serialize};

@@ -5,8 +5,8 @@ use rand_chacha::{
     rand_core::{RngCore, SeedableRng},
 };
 
-/// A ChaCha generator, suitable for tokens and passwords. The 32-byte seed comes from the operating system, or in `sim`
-/// from the seed of the run, so that runs are repeatable.
+/// A ChaCha generator, suitable for tokens and passwords. The 32-byte seed comes from the operating
+/// system, or in `sim` from the seed of the run, so that runs are repeatable.
 #[derive(Clone, Debug)]
 pub struct Rng(ChaCha12Rng);
 

@@ -2,8 +2,8 @@
 
 use core::{fmt, time::Duration};
 
-/// The current time. Timeouts use `instant`. `unix_ms` is for times that are displayed, stored or compared between
-/// nodes, such as the expiry of a token.
+/// The current time. Timeouts use `instant`. `unix_ms` is for times that are displayed, stored or
+/// compared between nodes, such as the expiry of a token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Now {
     /// Monotonic time since the node started.

@@ -1,4 +1,5 @@
-//! Durations and sizes as operators write them in settings and on the command line: a whole number and a unit.
+//! Durations and sizes as operators write them in settings and on the command line: a whole number
+//! and a unit.
 
 use core::time::Duration;
 
@@ -7,13 +8,15 @@ const TIME_UNITS_MS: &[(&str, u64)] =
 const SIZE_UNITS: &[(&str, u64)] =
     &[("B", 1), ("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30)];
 
-/// Parses `500ms`, `10s`, `2m`, `1h`, `30d` or `0`. `None` for other text, and beyond `u64::MAX` milliseconds.
+/// Parses `500ms`, `10s`, `2m`, `1h`, `30d` or `0`. `None` for other text, and beyond `u64::MAX`
+/// milliseconds.
 #[must_use]
 pub fn parse_duration(text: &str) -> Option<Duration> {
     parse(text, TIME_UNITS_MS).map(Duration::from_millis)
 }
 
-/// Parses `10B`, `64KiB`, `512MiB`, `2GiB` or `0` into bytes. `None` for other text, and on overflow.
+/// Parses `10B`, `64KiB`, `512MiB`, `2GiB` or `0` into bytes. `None` for other text, and on
+/// overflow.
 #[must_use]
 pub fn parse_size(text: &str) -> Option<u64> {
     parse(text, SIZE_UNITS)

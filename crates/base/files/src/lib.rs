@@ -117,7 +117,8 @@ mod tests {
             let problem = read(path).expect_err("refused").to_string();
             assert_eq!(problem, format!("it is {kind}, but must be a regular file"));
         }
-        // Opening a FIFO for both reading and writing never blocks, but everything written to it would be lost.
+        // Opening a FIFO for both reading and writing never blocks, but everything written to it
+        // would be lost.
         let mut options = OpenOptions::new();
         assert!(open_unlinked(&fifo, options.read(true).write(true)).is_err());
     }

@@ -17,11 +17,13 @@ pub struct NewFile {
 }
 
 impl NewFile {
-    /// Creates a file that only its owner can read, where the system [allows that](crate::CAN_RESTRICT_ACCESS).
+    /// Creates a file that only its owner can read, where the system
+    /// [allows that](crate::CAN_RESTRICT_ACCESS).
     ///
     /// # Errors
-    /// If the directory is not writable, or `path` is a device, a symbolic link or anything else but a regular file.
-    /// Such a path is refused because [`Self::publish`] would replace the device or link.
+    /// If the directory is not writable, or `path` is a device, a symbolic link or anything else
+    /// but a regular file. Such a path is refused because [`Self::publish`] would replace the
+    /// device or link.
     pub fn create(path: &Path) -> io::Result<Self> {
         match fs::symlink_metadata(path) {
             Ok(found) if !found.is_file() => return Err(not_regular(kind(found.file_type()))),

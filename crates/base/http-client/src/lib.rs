@@ -33,7 +33,8 @@ impl Error {
         Self::Transport(error.to_string())
     }
 
-    /// With TLS 1.3, a client learns only during its first request that its certificate was rejected.
+    /// With TLS 1.3, a client learns only during its first request that its certificate was
+    /// rejected.
     fn of_request(error: hyper::Error) -> Self {
         let mut cause: &(dyn std::error::Error + 'static) = &error;
         while let Some(source) = cause.source() {
@@ -70,12 +71,14 @@ impl Connection {
     ) -> Result<Self, Error> {
         let (sender, driver) =
             http1::handshake(TokioIo::new(stream)).await.map_err(Error::transport)?;
-        // The result of the task is not needed, because the request or the body reports the same errors.
+        // The result of the task is not needed, because the request or the body reports the same
+        // errors.
         tokio::spawn(driver);
         Ok(Self(sender))
     }
 
-    /// Sends a request, and waits for the head of the reply. The body stays readable after the connection is dropped.
+    /// Sends a request, and waits for the head of the reply. The body stays readable after the
+    /// connection is dropped.
     ///
     /// # Errors
     /// If the connection breaks. The server may have carried out the request.
@@ -83,7 +86,8 @@ impl Connection {
         self.0.send_request(request.map(Full::new)).await.map_err(Error::of_request)
     }
 
-    /// Waits for the end of the last exchange. Returns whether the connection can carry another request.
+    /// Waits for the end of the last exchange. Returns whether the connection can carry another
+    /// request.
     pub async fn is_reusable(&mut self) -> bool {
         self.0.ready().await.is_ok()
     }

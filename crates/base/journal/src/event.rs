@@ -102,8 +102,8 @@ pub enum Kind {
     BecameHealthy,
     /// The instance missed its beats and was removed.
     Expired,
-    /// The instance lost its owner node. It stays listed for 15 s, or 45 s with a slow SDK, so that its client can
-    /// contact another node.
+    /// The instance lost its owner node. It stays listed for 15 s, or 45 s with a slow SDK, so that
+    /// its client can contact another node.
     Orphaned,
     /// This node became the owner of the instance. Either the client reconnected here after losing
     /// its node, or a stopping node handed the instance over.

@@ -1,4 +1,5 @@
-//! Events of a shard of the cache in the mode `auto`. Stores and nodes appear by the names that they had at the time.
+//! Events of a shard of the cache in the mode `auto`. Stores and nodes appear by the names that
+//! they had at the time.
 
 use alloc::{string::String, vec::Vec};
 use serde::{Deserialize, Serialize};
@@ -16,10 +17,12 @@ pub enum ShardEvent {
         former: Option<String>,
         /// Reason for the promotion.
         cause: Promotion,
-        /// The voters that reported the former primary as failed, as far as the recording node knew.
+        /// The voters that reported the former primary as failed, as far as the recording node
+        /// knew.
         reported_by: Vec<String>,
     },
-    /// The new primary has begun to write. It lacks everything that its predecessor wrote after `offset`.
+    /// The new primary has begun to write. It lacks everything that its predecessor wrote after
+    /// `offset`.
     Continued {
         /// The new primary.
         primary: String,

@@ -7,7 +7,8 @@ pub enum OwnerCause {
     Assignment,
     /// The store has replaced its primary.
     Failover,
-    /// The store has replaced its primary because of `CLUSTER FAILOVER`. Other stores see a `Failover`.
+    /// The store has replaced its primary because of `CLUSTER FAILOVER`. Other stores see a
+    /// `Failover`.
     ManualFailover,
     /// `CLUSTER SETSLOT` has moved the slot.
     Migration,

@@ -1,13 +1,14 @@
 //! Syntax checks for the formats of configs.
 //!
-//! Contents are untrusted. Libraries parse them, and this crate bounds the time, memory and stack that they may use. A
-//! content beyond these bounds is an error, because it has not been checked.
+//! Contents are untrusted. Libraries parse them, and this crate bounds the time, memory and stack
+//! that they may use. A content beyond these bounds is an error, because it has not been checked.
 //!
 //! Two rules go beyond the specifications:
 //!
-//! * A key must not be repeated, even where the format tolerates it, because one of the values would be ignored.
-//! * In JSON, TOML and XML, a `${…}` placeholder may stand for any value. YAML and properties must be valid as they are,
-//!   because Spring parses them before it replaces placeholders.
+//! * A key must not be repeated, even where the format tolerates it, because one of the values
+//!   would be ignored.
+//! * In JSON, TOML and XML, a `${…}` placeholder may stand for any value. YAML and properties must
+//!   be valid as they are, because Spring parses them before it replaces placeholders.
 #![forbid(unsafe_code)]
 
 mod json;
@@ -25,7 +26,8 @@ use std::fmt::{self, Display};
 pub const DEPTH_MAX: usize = 64;
 /// Maximum number of tokens, nodes or keys that a parser holds in memory for one content.
 pub const ITEMS_MAX: usize = 250_000;
-/// Maximum length of a YAML `%TAG` directive or an XML namespace URI. Parsers copy or compare it at every use.
+/// Maximum length of a YAML `%TAG` directive or an XML namespace URI. Parsers copy or compare it at
+/// every use.
 const URI_BYTES_MAX: usize = 256;
 /// Maximum length of an error's reason, which can quote the content.
 const REASON_CHARS_MAX: usize = 200;

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 /// Maximum length of a placeholder. Its replacement must fit into a floating-point number.
 const PLACEHOLDER_BYTES_MAX: usize = 300;
 
-/// Replaces each placeholder by a number, which is valid wherever a value is. The number has as many characters as the
-/// placeholder, so errors keep their positions. Returns `None` if there is no placeholder.
+/// Replaces each placeholder by a number, which is valid wherever a value is. The number has as
+/// many characters as the placeholder, so errors keep their positions. Returns `None` if there is
+/// no placeholder.
 pub(crate) fn replace(text: &str) -> Option<String> {
     // Different placeholders get different numbers, because they may be keys.
     let mut numbers = BTreeMap::new();
@@ -31,8 +32,8 @@ pub(crate) fn replace(text: &str) -> Option<String> {
     (!numbers.is_empty()).then(|| replaced + rest)
 }
 
-/// Length in bytes of the placeholder at the start of the text, including nested ones. A quote ends the search, so that an
-/// unclosed placeholder in a string does not swallow the end of that string.
+/// Length in bytes of the placeholder at the start of the text, including nested ones. A quote ends
+/// the search, so that an unclosed placeholder in a string does not swallow the end of that string.
 fn length(text: &str) -> Option<usize> {
     let mut depth = 0;
     for (at, byte) in text.bytes().enumerate().take(PLACEHOLDER_BYTES_MAX) {

@@ -1,4 +1,5 @@
-//! The format of `java.util.Properties`. As in Spring, a line `#---` or `!---` begins another document.
+//! The format of `java.util.Properties`. As in Spring, a line `#---` or `!---` begins another
+//! document.
 
 use crate::{Error, ITEMS_MAX, Reason};
 use std::collections::BTreeSet;

@@ -10,8 +10,9 @@ pub(crate) fn check(text: &str) -> Result<(), Error> {
     })
 }
 
-/// Counts the tokens, and checks that the text can be parsed safely. The parser has separate depth limits for brackets,
-/// dotted keys and table headers. A content that combines all three can still overflow its stack.
+/// Counts the tokens, and checks that the text can be parsed safely. The parser has separate depth
+/// limits for brackets, dotted keys and table headers. A content that combines all three can still
+/// overflow its stack.
 ///
 /// # Errors
 /// If the text is too large or too deep, or if it closes a bracket that is not open.

@@ -3,8 +3,8 @@
 use crate::{DEPTH_MAX, Error, ITEMS_MAX, Reason, URI_BYTES_MAX};
 use roxmltree::{Document, Node, ParsingOptions};
 
-/// Maximum number of entity declarations, of namespace declarations, and of one element's attributes. The parser searches
-/// each of these lists linearly.
+/// Maximum number of entity declarations, of namespace declarations, and of one element's
+/// attributes. The parser searches each of these lists linearly.
 const NAMES_MAX: usize = 256;
 /// Entities may expand to the length of the content plus this many bytes.
 const EXPANSION_BYTES_MAX: usize = 256 << 10;

@@ -1,5 +1,5 @@
-//! YAML. An alias shares the node of its anchor, so parsing expands nothing. The limits apply to the expanded documents,
-//! which callers can therefore walk recursively.
+//! YAML. An alias shares the node of its anchor, so parsing expands nothing. The limits apply to
+//! the expanded documents, which callers can therefore walk recursively.
 
 use crate::{DEPTH_MAX, Error, ITEMS_MAX, Reason, URI_BYTES_MAX};
 use saphyr_parser::{Event, Marker, Parser, ScalarStyle, StrInput};
@@ -10,11 +10,13 @@ use std::{
     rc::Rc,
 };
 
-/// Maximum length of all keys together, as a multiple of the text's length. Aliases can repeat a long key.
+/// Maximum length of all keys together, as a multiple of the text's length. Aliases can repeat a
+/// long key.
 const KEY_EXPANSION_MAX: usize = 4;
 /// The key that merges another mapping into its own. It may be repeated.
 const MERGE_KEY: &str = "<<";
-/// Characters that can begin a token within brackets, where the parser may buffer all tokens before its next event.
+/// Characters that can begin a token within brackets, where the parser may buffer all tokens before
+/// its next event.
 const INDICATORS: [char; 12] = [',', ':', '?', '[', '{', '"', '\'', '&', '*', '!', '#', '-'];
 
 /// A value in a document.
@@ -81,7 +83,8 @@ fn check_directives(text: &str) -> Result<(), Error> {
     Ok(())
 }
 
-/// Like Spring, also accepts a closing bracket in the column of its key, which the specification forbids.
+/// Like Spring, also accepts a closing bracket in the column of its key, which the specification
+/// forbids.
 pub(crate) fn check(text: &str) -> Result<(), Error> {
     let closes = |line: &str| line.trim_start().starts_with([']', '}']);
     let is_at_bracket =
@@ -111,7 +114,8 @@ struct Tree<'a> {
 
 struct Reader<'a> {
     parser: Parser<'a, StrInput<'a>>,
-    /// The complete nodes of the current document that have an anchor, by the parser's number for it.
+    /// The complete nodes of the current document that have an anchor, by the parser's number for
+    /// it.
     anchors: BTreeMap<usize, Tree<'a>>,
     /// Number of nodes so far, with aliases expanded.
     nodes: usize,

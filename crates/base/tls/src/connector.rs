@@ -53,11 +53,12 @@ impl TlsClient {
         Arc::clone(self.0.config())
     }
 
-    /// Performs the handshake. The certificate of the server must be valid for `host`, a name or an IP address.
+    /// Performs the handshake. The certificate of the server must be valid for `host`, a name or an
+    /// IP address.
     ///
     /// # Errors
-    /// If the certificate of the server is not trusted, the server does not accept the certificate of this client, or
-    /// the connection is lost.
+    /// If the certificate of the server is not trusted, the server does not accept the certificate
+    /// of this client, or the connection is lost.
     pub async fn connect(&self, socket: TcpStream, host: &str) -> io::Result<TlsStream<TcpStream>> {
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
         self.0.connect(name, socket).await

@@ -20,7 +20,8 @@ pub enum TlsError {
         /// Description of the error.
         problem: String,
     },
-    /// The TLS library rejects the configuration, for example because key and certificate do not belong together.
+    /// The TLS library rejects the configuration, for example because key and certificate do not
+    /// belong together.
     #[error("{0}")]
     Config(#[from] rustls::Error),
 }

@@ -6,8 +6,8 @@ use crate::{
 };
 use keyspace::SnapshotWriter;
 
-/// The file is synced each time this many bytes were written. Otherwise, the whole file would pile up in the page
-/// cache, and the next sync of the log would wait until it is flushed.
+/// The file is synced each time this many bytes were written. Otherwise, the whole file would pile
+/// up in the page cache, and the next sync of the log would wait until it is flushed.
 const SYNC_BYTES: u64 = 8 << 20;
 
 /// Temporary path of `dump.rdb` while it is being written.
@@ -115,8 +115,8 @@ impl BaseWriter {
         directory.rename(&self.path, DUMP).map_err(Error::io(DUMP))
     }
 
-    /// Writes the remaining parts. Returns the number of the first log that is newer than the snapshot, and the length
-    /// of the file in bytes.
+    /// Writes the remaining parts. Returns the number of the first log that is newer than the
+    /// snapshot, and the length of the file in bytes.
     pub(crate) fn end(mut self) -> Result<(u64, u64), Error> {
         self.complete()?;
         Ok((self.first_log, self.length))

@@ -11,8 +11,9 @@
 //! because a power failure cannot have caused it. Each checksum includes the file's random salt, so
 //! that a cached value that looks like a block is never mistaken for one.
 //!
-//! The content of a block can end with the line `#mark TEXT`. The text belongs to the caller, and describes the keys
-//! after this block. It shares the checksum with the commands, so a recovery finds both or neither.
+//! The content of a block can end with the line `#mark TEXT`. The text belongs to the caller, and
+//! describes the keys after this block. It shares the checksum with the commands, so a recovery
+//! finds both or neither.
 
 use std::fmt::Write as _;
 
@@ -35,7 +36,8 @@ pub(crate) fn header(salt: u32) -> String {
     format!("#trine-log 1 salt={salt:08x} crc={:08x}\n", crc32fast::hash(&salt.to_le_bytes()))
 }
 
-/// Parses the first line of a log and returns its salt. `None` if the line is not a valid `#trine-log` header.
+/// Parses the first line of a log and returns its salt. `None` if the line is not a valid
+/// `#trine-log` header.
 pub(crate) fn parse_header(line: &[u8]) -> Option<u32> {
     let line = std::str::from_utf8(line).ok()?;
     let digits = line.strip_prefix("#trine-log 1 salt=")?.get(..8)?;

@@ -27,8 +27,8 @@ pub trait Directory: Send + Sync {
     /// If it cannot be changed.
     fn truncate(&self, path: &str, length: u64) -> io::Result<()>;
 
-    /// Renames a file, and replaces an existing one. Waits until this and all earlier changes of the directory are
-    /// durable.
+    /// Renames a file, and replaces an existing one. Waits until this and all earlier changes of
+    /// the directory are durable.
     ///
     /// # Errors
     /// If it cannot be renamed.
@@ -40,7 +40,8 @@ pub trait Directory: Send + Sync {
     /// If it cannot be removed.
     fn remove(&self, path: &str) -> io::Result<()>;
 
-    /// Gives a file a second name, and creates the directories for it. A file system without hard links gets a copy.
+    /// Gives a file a second name, and creates the directories for it. A file system without hard
+    /// links gets a copy.
     ///
     /// # Errors
     /// If the name exists or cannot be created.
@@ -73,7 +74,8 @@ pub trait LogFile: Send {
     /// If the disk is full or fails. A part of the bytes may be written.
     fn append(&mut self, bytes: &[u8]) -> io::Result<()>;
 
-    /// Replaces the content by `bytes`, which must not be shorter. Not for files that are appended to.
+    /// Replaces the content by `bytes`, which must not be shorter. Not for files that are appended
+    /// to.
     ///
     /// # Errors
     /// If the disk is full or fails.
@@ -86,7 +88,8 @@ pub trait LogFile: Send {
     fn sync(&mut self) -> io::Result<()>;
 }
 
-/// A directory of the file system. Only its owner may access it, because cached values can contain secrets.
+/// A directory of the file system. Only its owner may access it, because cached values can contain
+/// secrets.
 #[derive(Clone, Debug)]
 pub struct RealDirectory(PathBuf);
 
@@ -143,7 +146,8 @@ impl Directory for RealDirectory {
     fn link(&self, from: &str, to: &str) -> io::Result<()> {
         let to = self.0.join(to);
         create_private_directory(&to.with_file_name(""))?;
-        // File systems report missing support with various errors. Any other cause makes the copy fail too.
+        // File systems report missing support with various errors. Any other cause makes the copy
+        // fail too.
         if fs::hard_link(self.0.join(from), &to).is_ok() {
             return Ok(());
         }

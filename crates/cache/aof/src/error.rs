@@ -89,8 +89,8 @@ pub enum Error {
         /// Length that it must have at least.
         synced: u64,
     },
-    /// A log is damaged in a way that recovery does not repair. Recovery only truncates an incomplete end of the last
-    /// log.
+    /// A log is damaged in a way that recovery does not repair. Recovery only truncates an
+    /// incomplete end of the last log.
     #[error("{file} is damaged at byte {offset}: {reason}")]
     Damaged {
         /// Path in the directory of the store.

@@ -8,10 +8,11 @@
 //!  dump.rdb                                    all keys when BGSAVE was last called
 //! ```
 //!
-//! Redis 7 and Valkey can load these files, and [`Recovery`] can load the files of Redis and Valkey. In addition, the
-//! logs that [`LogWriter`] writes have checksums, in lines that Redis skips as comments. The checksums distinguish the
-//! effects of a power failure from other damage. After a power failure, recovery removes the incomplete end of the log.
-//! Recovery refuses a log with any other damage, and one that is shorter than the manifest or the watermark says.
+//! Redis 7 and Valkey can load these files, and [`Recovery`] can load the files of Redis and
+//! Valkey. In addition, the logs that [`LogWriter`] writes have checksums, in lines that Redis
+//! skips as comments. The checksums distinguish the effects of a power failure from other damage.
+//! After a power failure, recovery removes the incomplete end of the log. Recovery refuses a log
+//! with any other damage, and one that is shorter than the manifest or the watermark says.
 //!
 //! The crate has no threads and no clock. The caller decides when to call [`LogWriter::sync`]. To
 //! rewrite the log, the caller writes a new base file with [`BaseWriter`], while commands are still
@@ -49,7 +50,8 @@ use std::{
 pub const DUMP: &str = "dump.rdb";
 /// Single append-only file of Redis before version 7.
 const OLD_LOG: &str = "appendonly.aof";
-/// Path of the manifest. The names of the other files in its directory also begin with `appendonly.aof`.
+/// Path of the manifest. The names of the other files in its directory also begin with
+/// `appendonly.aof`.
 const MANIFEST: &str = "appendonlydir/appendonly.aof.manifest";
 
 /// Whether the directory of a store has files from which [`Recovery`] would load keys.
@@ -58,7 +60,8 @@ pub fn has_files(directory: &Path) -> bool {
     [MANIFEST, OLD_LOG, DUMP].iter().any(|name| directory.join(name).exists())
 }
 
-/// Whether the directory of a store has a snapshot, or a log with any command. A file that cannot be read counts, too.
+/// Whether the directory of a store has a snapshot, or a log with any command. A file that cannot
+/// be read counts, too.
 #[must_use]
 pub fn has_writes(directory: &Path) -> bool {
     let has_commands = |path: PathBuf| {

@@ -1,7 +1,8 @@
 //! Reads one file of the append-only directory, and applies it to a store.
 //!
-//! A file can begin with an RDB snapshot, which starts with `REDIS` or `VALKEY`. The rest is a log. The log can mix
-//! checksummed blocks with plain commands, because Redis appends plain commands to a log that Trine has begun.
+//! A file can begin with an RDB snapshot, which starts with `REDIS` or `VALKEY`. The rest is a log.
+//! The log can mix checksummed blocks with plain commands, because Redis appends plain commands to
+//! a log that Trine has begun.
 
 use crate::{
     Directory, Error,
@@ -174,15 +175,16 @@ impl FileReader {
         Ok(Step::More)
     }
 
-    /// Returns the line at the current position with its line feed. `None` if it is incomplete or too long.
+    /// Returns the line at the current position with its line feed. `None` if it is incomplete or
+    /// too long.
     fn line(&mut self) -> Result<Option<Vec<u8>>, Error> {
         self.fill(LINE_BYTES_MAX)?;
         let end = self.buffer.iter().take(LINE_BYTES_MAX).position(|byte| *byte == b'\n');
         Ok(end.map(|end| self.buffer[..=end].to_vec()))
     }
 
-    /// Parses the header line of a block and verifies the checksum. Returns the header, and the position in `buffer` at
-    /// which the block ends. `None` if the block is damaged or incomplete.
+    /// Parses the header line of a block and verifies the checksum. Returns the header, and the
+    /// position in `buffer` at which the block ends. `None` if the block is damaged or incomplete.
     fn find_block(&mut self, salt: u32, line: &[u8]) -> Result<Option<(BlockLine, usize)>, Error> {
         let Some(block) = BlockLine::parse(line) else { return Ok(None) };
         let left = self.length.saturating_sub(self.offset + line.len() as u64);
@@ -295,8 +297,9 @@ impl FileReader {
         }
     }
 
-    /// Whether an intact block begins here and its `synced` length reaches into the invalid data. Such a block proves
-    /// that the invalid data was already durable, so a power failure cannot explain the damage.
+    /// Whether an intact block begins here and its `synced` length reaches into the invalid data.
+    /// Such a block proves that the invalid data was already durable, so a power failure cannot
+    /// explain the damage.
     fn is_later_block(&mut self, salt: u32) -> Result<bool, Error> {
         let Some(line) = self.line()? else { return Ok(false) };
         let block = self.find_block(salt, &line)?;

@@ -1,7 +1,9 @@
-//! `lost+found`: keeps files that are about to be replaced, although they may be the last copy of some writes.
+//! `lost+found`: keeps files that are about to be replaced, although they may be the last copy of
+//! some writes.
 //!
-//! A copy consists of hard links, so the store keeps its files until a new manifest replaces them, and can crash at any
-//! point. A restarted store does not change the keys of the copy, because each start begins a new log.
+//! A copy consists of hard links, so the store keeps its files until a new manifest replaces them,
+//! and can crash at any point. A restarted store does not change the keys of the copy, because each
+//! start begins a new log.
 
 use crate::{
     Directory, Error, MANIFEST,
@@ -27,8 +29,9 @@ impl SetAside {
     /// Beginning of the name of every copy.
     pub const PREFIX: &str = "keys-";
 
-    /// Makes the copy durable and returns its path, or `None` if the store has no files. Does nothing if the copy exists,
-    /// so it can be repeated after an error. The caller syncs the current log before, and never appends to it again.
+    /// Makes the copy durable and returns its path, or `None` if the store has no files. Does
+    /// nothing if the copy exists, so it can be repeated after an error. The caller syncs the
+    /// current log before, and never appends to it again.
     ///
     /// # Errors
     /// If protected copies leave no room, or the disk fails.
@@ -50,8 +53,8 @@ impl SetAside {
         Ok(Some(path))
     }
 
-    /// Deletes the copies that are not protected. Other entries stay: if the store has a volume of its own, the file system
-    /// uses this directory too.
+    /// Deletes the copies that are not protected. Other entries stay: if the store has a volume of
+    /// its own, the file system uses this directory too.
     fn make_room(&self, directory: &dyn Directory, names: &[String]) -> Result<(), Error> {
         let mut kept = 0;
         for name in names {

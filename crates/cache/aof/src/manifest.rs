@@ -1,10 +1,11 @@
 //! The manifest: the list of the current base file and logs.
 //!
-//! Files that it does not list are deleted, so it must be complete. Trine therefore begins it with a checksum, in a line that
-//! Redis skips as a comment. A manifest without this line, from Redis or from an operator, is compared with the directory.
+//! Files that it does not list are deleted, so it must be complete. Trine therefore begins it with
+//! a checksum, in a line that Redis skips as a comment. A manifest without this line, from Redis or
+//! from an operator, is compared with the directory.
 //!
-//! The line of a log ends with `synced LENGTH`, which Redis ignores. These lengths count only below a checksum, so an operator
-//! accepts a shorter log by deleting the first line.
+//! The line of a log ends with `synced LENGTH`, which Redis ignores. These lengths count only below
+//! a checksum, so an operator accepts a shorter log by deleting the first line.
 
 use crate::{Directory, Error, MANIFEST, listed};
 use std::{
@@ -177,7 +178,8 @@ impl Manifest {
         written.and_then(|()| directory.rename(&new, MANIFEST)).map_err(Error::io(MANIFEST))
     }
 
-    /// Removes the files that the manifest does not list: those that were replaced, and bases that were not completed.
+    /// Removes the files that the manifest does not list: those that were replaced, and bases that
+    /// were not completed.
     pub fn remove_others(&self, directory: &dyn Directory) -> Result<(), Error> {
         let names = directory.names("appendonlydir").map_err(Error::io("appendonlydir"))?;
         for name in names.iter().filter(|name| parse_name(name).is_some()) {
@@ -218,8 +220,8 @@ fn parse_name(name: &str) -> Option<(u64, &str)> {
 
 /// Names of the base files and logs that can hold keys.
 pub(crate) fn files_with_content(directory: &dyn Directory) -> Result<Vec<String>, Error> {
-    // An interrupted start can leave a log with only its header line. So short a file holds no keys: even a Redis log, which
-    // has no header line, is longer once it contains one.
+    // An interrupted start can leave a log with only its header line. So short a file holds no
+    // keys: even a Redis log, which has no header line, is longer once it contains one.
     let empty_bytes = crate::block::header(0).len() as u64;
     let mut found = Vec::new();
     for name in directory.names("appendonlydir").map_err(Error::io("appendonlydir"))? {

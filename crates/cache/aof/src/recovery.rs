@@ -45,8 +45,8 @@ pub struct Progress {
 }
 
 impl Recovery {
-    /// Finds the files of a store: an append-only directory, or else `appendonly.aof` of Redis before version 7, or
-    /// else `dump.rdb`.
+    /// Finds the files of a store: an append-only directory, or else `appendonly.aof` of Redis
+    /// before version 7, or else `dump.rdb`.
     ///
     /// # Errors
     /// If the directory cannot be read, or its manifest is damaged.
@@ -100,12 +100,12 @@ impl Recovery {
         })
     }
 
-    /// Reads the next part. Returns false when all keys are restored. `keyspace` must be loading, see
-    /// [`Keyspace::is_loading`].
+    /// Reads the next part. Returns false when all keys are restored. `keyspace` must be loading,
+    /// see [`Keyspace::is_loading`].
     ///
     /// # Errors
-    /// If a file is damaged, or contains something that the cache does not support. Nothing is skipped, and no file is
-    /// changed.
+    /// If a file is damaged, or contains something that the cache does not support. Nothing is
+    /// skipped, and no file is changed.
     pub fn step(&mut self, keyspace: &mut Keyspace) -> Result<bool, Error> {
         let Some(reader) = &mut self.current else {
             let Some(path) = self.paths.pop_front() else { return Ok(false) };
@@ -179,8 +179,8 @@ impl Recovery {
         Progress { done: self.done + current, total: self.total }
     }
 
-    /// Number of bytes that were removed from the end of the last log, because they were not completely written when
-    /// the last run ended.
+    /// Number of bytes that were removed from the end of the last log, because they were not
+    /// completely written when the last run ended.
     #[must_use]
     pub fn cut_bytes(&self) -> u64 {
         self.cut
@@ -209,8 +209,8 @@ impl Recovery {
     /// # Errors
     /// If the files cannot be written.
     pub fn finish(mut self, salt: u32) -> Result<LogWriter, Error> {
-        // After a killed process, the end of this log is only in the page cache. It must be durable before another log
-        // follows it, or a power failure leaves a hole between the two.
+        // After a killed process, the end of this log is only in the page cache. It must be durable
+        // before another log follows it, or a power failure leaves a hole between the two.
         if let Some((path, length)) = &self.last_log {
             self.directory.truncate(path, *length).map_err(Error::io(path))?;
         }
@@ -237,7 +237,8 @@ fn check_unlisted(directory: &dyn Directory, has_import: bool) -> Result<(), Err
     }
 }
 
-/// Copies the first `length` bytes of a file. The original stays, because another server may still need it.
+/// Copies the first `length` bytes of a file. The original stays, because another server may still
+/// need it.
 fn copy(directory: &dyn Directory, from: &str, to: &str, length: u64) -> Result<(), Error> {
     let mut source = directory.open(from).map_err(Error::io(from))?.0.take(length);
     let mut target = directory.create(to).map_err(Error::io(to))?;

@@ -153,8 +153,8 @@ impl LogWriter {
         self.append(&commands)
     }
 
-    /// Keeps a line of text in the manifest. [`crate::Recovery::note`] returns it, unless an operator has repaired the files, or
-    /// another program has continued them.
+    /// Keeps a line of text in the manifest. [`crate::Recovery::note`] returns it, unless an
+    /// operator has repaired the files, or another program has continued them.
     ///
     /// # Errors
     /// If the disk is full or fails.
@@ -177,8 +177,8 @@ impl LogWriter {
         Ok(())
     }
 
-    /// Ends the log with an empty block, which records that everything before it is durable. Later damage is then not
-    /// mistaken for the effect of a power failure.
+    /// Ends the log with an empty block, which records that everything before it is durable. Later
+    /// damage is then not mistaken for the effect of a power failure.
     ///
     /// # Errors
     /// If the disk fails.
@@ -207,8 +207,8 @@ impl LogWriter {
         self.base_length
     }
 
-    /// Whether a new base should replace the logs, because they are too many, or have reached both 64 MiB and the size
-    /// of the present base.
+    /// Whether a new base should replace the logs, because they are too many, or have reached both
+    /// 64 MiB and the size of the present base.
     #[must_use]
     pub fn needs_base(&self) -> bool {
         self.length() >= REWRITE_BYTES_MIN.max(self.base_length)

@@ -1,16 +1,20 @@
 //! The use of a key, for the LRU and LFU eviction policies.
 //!
-//! Each key has a [`Stamp`], and the key with the earliest one is evicted first. Under LRU, the stamp is the time of the
-//! last access. Under LFU, it is the time at which the key's access counter will have decayed to zero.
+//! Each key has a [`Stamp`], and the key with the earliest one is evicted first. Under LRU, the
+//! stamp is the time of the last access. Under LFU, it is the time at which the key's access
+//! counter will have decayed to zero.
 //!
-//! A segment stores each stamp in 16 bits, as its distance from the segment's [`Horizon`]. Distances do not change as
-//! time passes, so they never wrap around, and idle keys need no maintenance.
+//! A segment stores each stamp in 16 bits, as its distance from the segment's [`Horizon`].
+//! Distances do not change as time passes, so they never wrap around, and idle keys need no
+//! maintenance.
 
 use base::Instant;
 
-/// Initial access counter of a new key. It is above 0, so that a new key is not evicted before it can be used again.
+/// Initial access counter of a new key. It is above 0, so that a new key is not evicted before it
+/// can be used again.
 const FIRST_COUNT: u8 = 5;
-/// An access increments a counter with the probability `1 / ((counter - FIRST_COUNT) * COUNT_FACTOR + 1)`.
+/// An access increments a counter with the probability
+/// `1 / ((counter - FIRST_COUNT) * COUNT_FACTOR + 1)`.
 const COUNT_FACTOR: u32 = 10;
 /// A counter decreases by one in this time.
 const DECAY_SECONDS: u32 = 60;

@@ -72,7 +72,8 @@ impl Index<usize> for Arguments<'_> {
     }
 }
 
-/// A command that must outlive the receive buffer of its connection, such as a command inside `MULTI`.
+/// A command that must outlive the receive buffer of its connection, such as a command inside
+/// `MULTI`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OwnedArguments {
     bytes: Vec<u8>,

@@ -20,7 +20,8 @@ pub(crate) struct Call<'c, 'a> {
 }
 
 impl<'a> Call<'_, 'a> {
-    /// Returns an argument. Mandatory arguments always exist, because their number was checked before.
+    /// Returns an argument. Mandatory arguments always exist, because their number was checked
+    /// before.
     pub fn arg(&self, number: usize) -> Result<&'a [u8], CommandError> {
         self.args.get(number).ok_or(CommandError::Syntax)
     }
@@ -65,7 +66,8 @@ pub fn parse_integer(text: &[u8]) -> Option<i64> {
     if canonical { std::str::from_utf8(text).ok()?.parse().ok() } else { None }
 }
 
-/// Reads a floating point number. Accepts `inf`, but not `nan` or numbers that are out of range for an `f64`.
+/// Reads a floating point number. Accepts `inf`, but not `nan` or numbers that are out of range for
+/// an `f64`.
 pub(crate) fn parse_float(text: &[u8]) -> Option<f64> {
     let number: f64 = std::str::from_utf8(text).ok()?.parse().ok()?;
     let mantissa = text.split(|byte| matches!(byte, b'e' | b'E')).next()?;

@@ -15,7 +15,8 @@ pub struct ClientId(pub u64);
 /// The way a command uses a key: reading, writing, or both.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Use {
-    /// Whether the command returns, copies or compares the key's data (flag `access` in Redis). False for `STRLEN` or `TYPE`.
+    /// Whether the command returns, copies or compares the key's data (flag `access` in Redis).
+    /// False for `STRLEN` or `TYPE`.
     pub reads: bool,
     /// Whether the command can change the key or its value.
     pub writes: bool,
@@ -44,19 +45,22 @@ pub struct Caller {
     pub database: Database,
     /// Protocol version for the reply.
     pub protocol: Protocol,
-    /// Rights of the user. They are checked for each key when the command runs, also in transactions and scripts.
+    /// Rights of the user. They are checked for each key when the command runs, also in
+    /// transactions and scripts.
     pub rights: Arc<Rights>,
     /// Whether the command may block until a key has elements. False in transactions and scripts.
     pub may_wait: bool,
     /// Whether a script calls the command.
     pub is_script: bool,
-    /// Whether the command runs even if the memory is full. True in a transaction, and in a script that has already
-    /// written, because they must not stop halfway. They may exceed the limit only by a fixed overdraft.
+    /// Whether the command runs even if the memory is full. True in a transaction, and in a script
+    /// that has already written, because they must not stop halfway. They may exceed the limit only
+    /// by a fixed overdraft.
     pub ignores_memory_limit: bool,
     /// Whether commands leave the LRU time or LFU counter of a key unchanged. True after
     /// `CLIENT NO-TOUCH`, and for commands that are replayed from a log.
     pub keeps_access: bool,
-    /// Budget in which long replies reserve room. `None` for commands of a log, whose replies nobody reads.
+    /// Budget in which long replies reserve room. `None` for commands of a log, whose replies
+    /// nobody reads.
     pub output_budget: Option<Budget>,
 }
 

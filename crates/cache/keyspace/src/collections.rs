@@ -9,7 +9,8 @@ use crate::{
 };
 
 impl Keyspace {
-    /// Reports that elements were removed from a collection. If no element is left, also reports that its key was removed.
+    /// Reports that elements were removed from a collection. If no element is left, also reports
+    /// that its key was removed.
     pub(crate) fn removed_elements(
         &mut self,
         at: KeyLocation,
@@ -23,8 +24,8 @@ impl Keyspace {
         }
     }
 
-    /// Stores a collection under a key, replacing any former value, and reports the change. If the collection is empty,
-    /// removes the key.
+    /// Stores a collection under a key, replacing any former value, and reports the change. If the
+    /// collection is empty, removes the key.
     pub(crate) fn set_collection<C: Collection>(
         &mut self,
         at: KeyLocation,

@@ -1,8 +1,9 @@
 //! The table of all commands.
 //!
-//! `commands.tsv` has one line for each command of Redis 7.2, and for some newer commands. The columns are: name, group,
-//! number of arguments, flags, key positions, categories, tips and key specifications. The table is the source for `COMMAND`,
-//! for the checks before a command runs, and for the manual.
+//! `commands.tsv` has one line for each command of Redis 7.2, and for some newer commands. The
+//! columns are: name, group, number of arguments, flags, key positions, categories, tips and key
+//! specifications. The table is the source for `COMMAND`, for the checks before a command runs, and
+//! for the manual.
 
 mod flags;
 
@@ -47,13 +48,15 @@ pub struct Command {
     key_specs: Vec<KeySpec>,
     /// Whether the command has subcommands.
     pub is_container: bool,
-    /// Whether this is a subcommand, such as `config|get`. Clients send the two parts of the name as two arguments.
+    /// Whether this is a subcommand, such as `config|get`. Clients send the two parts of the name
+    /// as two arguments.
     pub is_subcommand: bool,
     /// Whether the command changes keys.
     pub is_write: bool,
     /// Whether the command is fast: with few arguments, it runs in about a microsecond.
     pub is_short: bool,
-    /// Whether the command can increase memory use, and is therefore refused when the memory is full (flag `denyoom`).
+    /// Whether the command can increase memory use, and is therefore refused when the memory is
+    /// full (flag `denyoom`).
     pub denies_oom: bool,
     /// Whether the command always has one key, which is the first argument.
     pub has_one_key: bool,
@@ -134,7 +137,8 @@ impl Command {
         if self.name == "migrate" {
             return migrate_keys(args).map(|number| (number, Use::BOTH)).collect();
         }
-        // Unlike in Redis 7, it needs the right to write, because it takes entries from other consumers.
+        // Unlike in Redis 7, it needs the right to write, because it takes entries from other
+        // consumers.
         if self.name == "xreadgroup" {
             return families::group_read_keys(args).map(|number| (number, Use::BOTH)).collect();
         }
@@ -215,7 +219,8 @@ pub fn all() -> &'static [Command] {
     &COMMANDS
 }
 
-/// Lookup table for commands whose names have at most 16 bytes. Each name is packed into an integer for fast comparison.
+/// Lookup table for commands whose names have at most 16 bytes. Each name is packed into an integer
+/// for fast comparison.
 type ShortNames = Vec<(u128, &'static Command)>;
 
 /// Finds a command by its name in any letter case.
@@ -275,7 +280,8 @@ pub const CATEGORIES: [&str; 21] = [
     "scripting",
 ];
 
-/// Converts a name to lower case and packs it into one integer. Returns `None` if the name has more than 16 bytes.
+/// Converts a name to lower case and packs it into one integer. Returns `None` if the name has more
+/// than 16 bytes.
 fn short_name(name: &[u8]) -> Option<u128> {
     let mut bytes = [0; 16];
     bytes.get_mut(..name.len())?.copy_from_slice(name);

@@ -1,7 +1,8 @@
 //! Building blocks for small collections that take a single allocation.
 //!
-//! A [`Block`] holds columns: [`Integers`] or [`Strings`]. A column is read through a view of its bytes, and changed by
-//! functions that take the block and the column's offset in it. These encodings exist only in memory, never in files.
+//! A [`Block`] holds columns: [`Integers`] or [`Strings`]. A column is read through a view of its
+//! bytes, and changed by functions that take the block and the column's offset in it. These
+//! encodings exist only in memory, never in files.
 
 mod block;
 mod integers;

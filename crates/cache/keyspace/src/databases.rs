@@ -1,7 +1,8 @@
 //! The numbered databases of a store.
 //!
-//! All other code sees only the *selected* database, in `Keyspace::keys`. That is database 0, except within
-//! [`Keyspace::in_database`]. So commands know nothing about databases, and those in database 0 pay one comparison.
+//! All other code sees only the *selected* database, in `Keyspace::keys`. That is database 0,
+//! except within [`Keyspace::in_database`]. So commands know nothing about databases, and those in
+//! database 0 pay one comparison.
 
 use crate::{
     CommandError, Keyspace,
@@ -56,7 +57,8 @@ impl fmt::Display for Database {
 pub(crate) struct Databases {
     pub selected: Database,
     others: BTreeMap<Database, (KeyMap, Sweep)>,
-    /// Memory of their keys and values. Their empty tables do not count, or a small store would be full without a key.
+    /// Memory of their keys and values. Their empty tables do not count, or a small store would be
+    /// full without a key.
     pub heap_size: usize,
 }
 
@@ -67,7 +69,8 @@ impl Databases {
 }
 
 impl Keyspace {
-    /// Runs `work` on another database. Functions with a key, such as [`Self::contains`], otherwise mean database 0.
+    /// Runs `work` on another database. Functions with a key, such as [`Self::contains`], otherwise
+    /// mean database 0.
     #[inline]
     pub fn in_database<R>(&mut self, database: Database, work: impl FnOnce(&mut Self) -> R) -> R {
         let former = self.databases.selected;
@@ -98,7 +101,8 @@ impl Keyspace {
             (database, database, database);
     }
 
-    /// Puts the keys of another database in the place of the selected ones. The caller stores the result in `others`.
+    /// Puts the keys of another database in the place of the selected ones. The caller stores the
+    /// result in `others`.
     fn exchange(&mut self, database: Database) -> (KeyMap, Sweep) {
         // With the same hash function, locations and values stay valid in each database.
         let unused = || (KeyMap::with_hasher(self.keys.hasher()), Sweep::default());
@@ -142,8 +146,9 @@ impl Keyspace {
         [(self.databases.selected, &self.keys)].into_iter().chain(others)
     }
 
-    /// Checks that a key may be created outside of database 0. Once a store has reported that it has no such keys, its cache
-    /// can become sharded at any moment, and a new one would be out of reach.
+    /// Checks that a key may be created outside of database 0. Once a store has reported that it
+    /// has no such keys, its cache can become sharded at any moment, and a new one would be out of
+    /// reach.
     pub(crate) fn check_other_databases(&self) -> Result<(), CommandError> {
         let is_replay = self.is_loading || self.is_replica;
         if self.awaits_sharding
@@ -161,7 +166,8 @@ impl Keyspace {
         used.map(|(database, keys)| (database, keys.len(), keys.expiring()))
     }
 
-    /// Estimates the mean time to live of the expiring keys of a database, in milliseconds. 0 if the sample has none.
+    /// Estimates the mean time to live of the expiring keys of a database, in milliseconds. 0 if
+    /// the sample has none.
     #[must_use]
     pub fn mean_lifetime(&self, database: Database) -> u64 {
         let (mut sum, mut count) = (0, 0);
@@ -176,7 +182,8 @@ impl Keyspace {
         sum.checked_div(count).unwrap_or(0) as u64
     }
 
-    /// Makes the log name the database of its next write, because a reader begins there, or comes from another log.
+    /// Makes the log name the database of its next write, because a reader begins there, or comes
+    /// from another log.
     pub fn reselect_in_log(&mut self) {
         if !self.is_in_cluster || !self.databases.others.is_empty() {
             self.effects.reselect();

@@ -1,4 +1,5 @@
-//! Errors of commands. The texts are those of Redis, because clients compare the first word or even the whole text.
+//! Errors of commands. The texts are those of Redis, because clients compare the first word or even
+//! the whole text.
 
 use std::borrow::Cow;
 use thiserror::Error;
@@ -76,7 +77,8 @@ impl CommandError {
         Self::no_right("channels", channel)
     }
 
-    /// Reads an encoded `NOPERM` reply: whether it denies a `command`, a `key` or a `channel`, and which one.
+    /// Reads an encoded `NOPERM` reply: whether it denies a `command`, a `key` or a `channel`, and
+    /// which one.
     #[must_use]
     #[inline]
     pub fn denied_object(reply: &[u8]) -> Option<(&'static str, &[u8])> {

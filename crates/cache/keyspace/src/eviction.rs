@@ -23,8 +23,9 @@ const BACKLOG_BYTES_MAX: usize = OVERDRAFT_BYTES / 4;
 /// Maximum number of keys that one turn evicts in the background.
 const VICTIMS_PER_TURN: usize = 128;
 
-/// Eviction examines random segments until it has seen this many keys and `Keyspace::eviction_samples`, or `COMPARED_SEGMENTS` segments.
-/// The random policies examine only one segment.
+/// Eviction examines random segments until it has seen this many keys and
+/// `Keyspace::eviction_samples`, or `COMPARED_SEGMENTS` segments. The random policies examine only
+/// one segment.
 const COMPARED_KEYS: usize = 16;
 const COMPARED_SEGMENTS: usize = 16;
 
@@ -111,8 +112,8 @@ impl EvictionPolicy {
 }
 
 impl Keyspace {
-    /// Limits the memory of keys and values, in bytes. `None` removes the limit. If the store already uses more memory, it
-    /// evicts keys in the next turns.
+    /// Limits the memory of keys and values, in bytes. `None` removes the limit. If the store
+    /// already uses more memory, it evicts keys in the next turns.
     pub fn limit_memory(&mut self, max_memory: Option<usize>, policy: EvictionPolicy) {
         self.max_memory = max_memory.unwrap_or(usize::MAX);
         self.eviction = policy;
@@ -166,8 +167,8 @@ impl Keyspace {
         }
     }
 
-    /// Sets the LRU time or LFU counter of a restored key. LRU policies use `idle`, the seconds since the last access.
-    /// LFU policies use `frequency`, the access counter.
+    /// Sets the LRU time or LFU counter of a restored key. LRU policies use `idle`, the seconds
+    /// since the last access. LFU policies use `frequency`, the access counter.
     pub(crate) fn restore_access(
         &self,
         at: KeyLocation,
@@ -188,8 +189,8 @@ impl Keyspace {
 
     /// Evicts keys until `needed` more bytes fit into the memory limit.
     pub(crate) fn ensure_memory(&mut self, needed: usize) -> Result<(), CommandError> {
-        // A store that loads its log or follows a primary replays writes that have already succeeded.
-        // Evicting keys now would change the results of later writes.
+        // A store that loads its log or follows a primary replays writes that have already
+        // succeeded. Evicting keys now would change the results of later writes.
         if self.is_loading || self.is_replica {
             return Ok(());
         }

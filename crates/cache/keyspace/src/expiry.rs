@@ -1,7 +1,7 @@
 //! Removal of expired keys, even if no client accesses them.
 //!
-//! A sweep visits all slots and segments that have expired keys. One sweep can take several iterations (turns) of the thread's
-//! event loop. A short pause separates two sweeps.
+//! A sweep visits all slots and segments that have expired keys. One sweep can take several
+//! iterations (turns) of the thread's event loop. A short pause separates two sweeps.
 
 use crate::{
     key_map::{Cursor, KeyLocation, KeyMap},
@@ -44,7 +44,8 @@ impl Sweep {
 }
 
 impl Keyspace {
-    /// Whether expired keys stay stored: until the primary sends their removal, or until a pause ends.
+    /// Whether expired keys stay stored: until the primary sends their removal, or until a pause
+    /// ends.
     pub(crate) fn keeps_expired(&self) -> bool {
         self.is_replica || self.is_paused && !self.is_writing && !self.commits_expiry
     }
@@ -75,7 +76,8 @@ impl Keyspace {
         })
     }
 
-    /// Removes what has expired of a key that a command uses. Fields of a large hash can remain, if they may be hidden.
+    /// Removes what has expired of a key that a command uses. Fields of a large hash can remain, if
+    /// they may be hidden.
     pub(crate) fn expire_on_access(&mut self, at: KeyLocation, key: &[u8]) {
         self.expire_part(at, key);
         while self.must_remove_expired()
@@ -109,8 +111,8 @@ impl Keyspace {
         self.keeps_expired() && expires_at.is_some_and(|time| time <= self.now.unix_ms)
     }
 
-    /// Removes the key if it has expired. Otherwise removes a limited number of its expired hash fields.
-    /// Returns the number of removals. Does nothing while the store keeps expired keys.
+    /// Removes the key if it has expired. Otherwise removes a limited number of its expired hash
+    /// fields. Returns the number of removals. Does nothing while the store keeps expired keys.
     pub(crate) fn expire_part(&mut self, at: KeyLocation, key: &[u8]) -> usize {
         if self.keeps_expired() {
             return 0;
@@ -158,7 +160,8 @@ impl Keyspace {
         self.changed(key, Class::Generic, "persist");
     }
 
-    /// Time at which the store must wake up to remove expired keys, even if no client sends a command.
+    /// Time at which the store must wake up to remove expired keys, even if no client sends a
+    /// command.
     pub(crate) fn expiry_deadline(&self) -> Option<Instant> {
         if !self.may_sweep() {
             return None;
@@ -168,8 +171,8 @@ impl Keyspace {
         others.chain(self.sweep.deadline(&self.keys, self.now)).min()
     }
 
-    /// Removes some expired keys. The work per turn grows with the number of changes since the last turn,
-    /// so expired keys do not pile up.
+    /// Removes some expired keys. The work per turn grows with the number of changes since the last
+    /// turn, so expired keys do not pile up.
     pub(crate) fn sweep(&mut self) {
         let mut steps = STEPS_MIN + 2 * (self.changes - self.sweep.changes);
         self.sweep.changes = self.changes;
@@ -197,7 +200,8 @@ impl Keyspace {
         Some(Cursor::slot_start(slot))
     }
 
-    /// Removes the expired keys of a segment, and a limited number of expired hash fields. Returns the number of removals.
+    /// Removes the expired keys of a segment, and a limited number of expired hash fields. Returns
+    /// the number of removals.
     fn sweep_segment(&mut self, from: Cursor) -> u64 {
         let found = self.keys.segment_from(from);
         let Some((_, segment, next)) = found.filter(|(slot, ..)| usize::from(*slot) == from.slot())

@@ -5,7 +5,8 @@ use std::cell::Cell;
 
 /// Maximum length of a pattern in bytes.
 pub const PATTERN_BYTES_MAX: usize = 1024;
-/// Steps of one search: this many, and for each name `BYTE_STEPS` per byte, but at most `NAME_STEPS_MAX` and two per byte.
+/// Steps of one search: this many, and for each name `BYTE_STEPS` per byte, but at most
+/// `NAME_STEPS_MAX` and two per byte.
 const SEARCH_STEPS: usize = 1 << 25;
 const BYTE_STEPS: usize = 16;
 const NAME_STEPS_MAX: usize = 2048;
@@ -53,8 +54,9 @@ impl<'a> Search<'a> {
 
 /// Whether the pattern matches the whole text.
 ///
-/// After a mismatch, the most recent `*` takes one more byte, and matching resumes there. Earlier stars need no retry, because
-/// the most recent one can take any extra bytes instead. The cost is therefore at most `pattern × text` steps.
+/// After a mismatch, the most recent `*` takes one more byte, and matching resumes there. Earlier
+/// stars need no retry, because the most recent one can take any extra bytes instead. The cost is
+/// therefore at most `pattern × text` steps.
 #[must_use]
 pub fn matches(pattern: &[u8], text: &[u8]) -> bool {
     let mut steps = usize::MAX;
@@ -64,7 +66,8 @@ pub fn matches(pattern: &[u8], text: &[u8]) -> bool {
 /// Like [`matches`]. `None` if the result needs more than `steps` steps.
 pub(crate) fn matches_within(pattern: &[u8], text: &[u8], steps: &mut usize) -> Option<bool> {
     let (mut rest, mut at) = (pattern, 0);
-    // The resume point after a mismatch: the pattern after the most recent `*`, and the position in `text` where that `*` ends.
+    // The resume point after a mismatch: the pattern after the most recent `*`, and the position in
+    // `text` where that `*` ends.
     let mut star: Option<(&[u8], usize)> = None;
     while at < text.len() {
         if rest == b"*" {
@@ -101,8 +104,8 @@ fn match_one(pattern: &[u8], byte: u8) -> (bool, &[u8]) {
     }
 }
 
-/// Matches one byte against a set such as `[a-z]`. `set` begins after the `[`. A set without a `]` reaches to the end
-/// of the pattern.
+/// Matches one byte against a set such as `[a-z]`. `set` begins after the `[`. A set without a `]`
+/// reaches to the end of the pattern.
 fn match_set(set: &[u8], byte: u8) -> (bool, &[u8]) {
     let (mut rest, negated) = set.strip_prefix(b"^").map_or((set, false), |rest| (rest, true));
     let mut found = false;

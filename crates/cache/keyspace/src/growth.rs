@@ -1,7 +1,7 @@
 //! Checks before a command makes the store grow: the memory limit, and the length of keys.
 //!
-//! They never reject a command of the store's files or of its primary. So data from before a limit still loads,
-//! and clients can read and delete it.
+//! They never reject a command of the store's files or of its primary. So data from before a limit
+//! still loads, and clients can read and delete it.
 
 mod forecast;
 
@@ -14,12 +14,13 @@ use crate::{
 
 /// Default of [`Keyspace::key_bytes_max`](crate::Keyspace::key_bytes_max).
 pub const KEY_BYTES_DEFAULT: usize = 64 << 10;
-/// Size by which all transactions and scripts together may exceed the memory limit, so that it does not interrupt them.
-/// One script can produce half as much.
+/// Size by which all transactions and scripts together may exceed the memory limit, so that it does
+/// not interrupt them. One script can produce half as much.
 pub(crate) const OVERDRAFT_BYTES: usize = 128 << 20;
 /// Size by which changes of encoding may exceed the memory limit.
 const CONVERSION_OVERDRAFT_BYTES: usize = OVERDRAFT_BYTES / 2;
-/// A larger result of a script's command gets no overdraft, because it would use up most of what the script may produce.
+/// A larger result of a script's command gets no overdraft, because it would use up most of what
+/// the script may produce.
 const SCRIPT_RESULT_BYTES_MAX: usize = OVERDRAFT_BYTES / 4;
 
 impl Keyspace {
@@ -57,8 +58,8 @@ impl Call<'_, '_> {
         self.ensure_growth(self.args.size())
     }
 
-    /// Checks a command that moves data from one key to another. It needs memory only if it creates the destination:
-    /// `bytes` for that key. Can evict keys, so it must precede all lookups.
+    /// Checks a command that moves data from one key to another. It needs memory only if it creates
+    /// the destination: `bytes` for that key. Can evict keys, so it must precede all lookups.
     pub fn check_transfer(
         &mut self,
         from: &[u8],
@@ -74,8 +75,9 @@ impl Call<'_, '_> {
         Ok(())
     }
 
-    /// Checks a command that adds no data, but can make a value leave its compact encoding. As in Redis, it works in a full
-    /// store, but only within an overdraft. Can evict keys, so it must precede all lookups.
+    /// Checks a command that adds no data, but can make a value leave its compact encoding. As in
+    /// Redis, it works in a full store, but only within an overdraft. Can evict keys, so it must
+    /// precede all lookups.
     pub fn check_conversion(&mut self) -> Result<(), CommandError> {
         if self.keyspace.excess_bytes() < CONVERSION_OVERDRAFT_BYTES {
             return Ok(());
@@ -97,8 +99,8 @@ impl Call<'_, '_> {
         self.keyspace.ensure_memory(bytes)
     }
 
-    /// Like [`Self::ensure_growth`], for a result that can be far larger than the command. This also applies to a log that
-    /// a primary imports, such as a backup.
+    /// Like [`Self::ensure_growth`], for a result that can be far larger than the command. This
+    /// also applies to a log that a primary imports, such as a backup.
     pub fn ensure_result(&mut self, bytes: usize) -> Result<(), CommandError> {
         if self.is_replayed() || self.caller.is_script && bytes > SCRIPT_RESULT_BYTES_MAX {
             return self.keyspace.ensure_memory(bytes);
@@ -106,7 +108,8 @@ impl Call<'_, '_> {
         self.ensure_growth(bytes)
     }
 
-    /// Makes room for the string at the command's first key to grow to `len` bytes. That key itself can be evicted.
+    /// Makes room for the string at the command's first key to grow to `len` bytes. That key itself
+    /// can be evicted.
     pub fn ensure_string(&mut self, key: &[u8], len: usize) -> Result<(), CommandError> {
         if len > VALUE_BYTES_MAX {
             return Err(CommandError::TooLong);

@@ -18,12 +18,14 @@ use slots::SLOTS;
 const SHOWN_BYTES_MAX: usize = 4096;
 /// A key is listed only up to this length, in bytes.
 const LISTED_BYTES_MAX: usize = 1024;
-/// Approximate number of elements in a page. A small hash or set has no cursor, and is always one page.
+/// Approximate number of elements in a page. A small hash or set has no cursor, and is always one
+/// page.
 const PAGE_LEN: usize = 100;
 /// An element, or its value, is shown only up to this length, in bytes.
 const ELEMENT_BYTES_MAX: usize = 256;
 
-/// A field and its value, an index and the item of a list, a member and its score, or a member of a set.
+/// A field and its value, an index and the item of a list, a member and its score, or a member of a
+/// set.
 type Element = (Vec<u8>, Option<Vec<u8>>);
 
 fn ttl_ms(expires_at: u64, now_ms: u64) -> Option<u64> {
@@ -49,8 +51,8 @@ fn fields_text(fields: rdb::EntryFields<'_>) -> Vec<u8> {
     text
 }
 
-/// The elements of a collection from a cursor on, and the next cursor. For a list or a sorted set, it is the rank.
-/// For a stream, it is the rank of a node.
+/// The elements of a collection from a cursor on, and the next cursor. For a list or a sorted set,
+/// it is the rank. For a stream, it is the rank of a node.
 fn page(value: &Value, cursor: u64, hasher: KeyHasher, now: u64) -> (Vec<Element>, Option<u64>) {
     let mut elements = Vec::new();
     let mut add = |name: &[u8], value: Option<&[u8]>| {
@@ -107,7 +109,8 @@ pub struct KeyView {
     pub bytes: usize,
     /// The beginning of a string. `None` for collections.
     pub value: Option<Vec<u8>>,
-    /// One page of a collection: fields with values, indexes with items, members with scores, ids with fields, or members alone.
+    /// One page of a collection: fields with values, indexes with items, members with scores, ids
+    /// with fields, or members alone.
     pub elements: Vec<Element>,
     /// Cursor of the next page.
     pub next: Option<u64>,
@@ -127,7 +130,8 @@ pub struct ListedKey {
 }
 
 impl Keyspace {
-    /// Describes a key and its value. The first page of a collection has the cursor 0. Returns `None` if the key does not exist.
+    /// Describes a key and its value. The first page of a collection has the cursor 0. Returns
+    /// `None` if the key does not exist.
     pub fn view_key(&mut self, key: &[u8], cursor: u64) -> Option<KeyView> {
         let (now_ms, hasher) = (self.now.unix_ms, self.keys.hasher());
         let entry = self.peek(self.locate(key), key)?;
@@ -150,8 +154,8 @@ impl Keyspace {
         })
     }
 
-    /// Examines about `limit` keys, beginning at a cursor. Returns the keys that match a pattern, and the next cursor.
-    /// A long key is cut off, and ends with `…`.
+    /// Examines about `limit` keys, beginning at a cursor. Returns the keys that match a pattern,
+    /// and the next cursor. A long key is cut off, and ends with `…`.
     ///
     /// # Errors
     /// If the pattern is too long, or takes too many steps.
@@ -175,7 +179,8 @@ impl Keyspace {
         search.finish().map(|()| (found, next.map(Cursor::number)))
     }
 
-    /// Returns the number of sampled commands, and up to `limit` keys that these commands used most often.
+    /// Returns the number of sampled commands, and up to `limit` keys that these commands used most
+    /// often.
     #[must_use]
     pub fn hot_keys(&self, limit: usize) -> (usize, Vec<HotKey>) {
         self.usage.hot_keys(limit)

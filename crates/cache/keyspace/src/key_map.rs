@@ -144,7 +144,8 @@ impl KeyMap {
         KeyLocation { slot: slots::slot(key), at: self.hasher.locate(key) }
     }
 
-    /// The hash function that all tables share. Redis hashes and sets also use it for their elements.
+    /// The hash function that all tables share. Redis hashes and sets also use it for their
+    /// elements.
     pub fn hasher(&self) -> KeyHasher {
         self.hasher
     }
@@ -173,8 +174,8 @@ impl KeyMap {
         self.table(at.slot).find(at.at, key)
     }
 
-    /// Stores a value. Returns `None` if the key is new. Otherwise, the inner option contains the former value, unless that
-    /// value was stored inline (a short string under a short key).
+    /// Stores a value. Returns `None` if the key is new. Otherwise, the inner option contains the
+    /// former value, unless that value was stored inline (a short string under a short key).
     pub fn set(
         &mut self,
         at: KeyLocation,
@@ -228,27 +229,29 @@ impl KeyMap {
         Some(result)
     }
 
-    /// Removes a key. Returns `None` if the key does not exist. Otherwise, the inner option contains the value, unless it was
-    /// stored inline (a short string under a short key).
+    /// Removes a key. Returns `None` if the key does not exist. Otherwise, the inner option
+    /// contains the value, unless it was stored inline (a short string under a short key).
     pub fn remove(&mut self, at: KeyLocation, key: &[u8]) -> Option<Option<Value>> {
         let former = self.update(at.slot, |table, _| table.remove(at.at, key))?;
         self.expansion.replace(at.slot, former.as_ref().map_or(0, Value::expansion), 0);
         Some(former)
     }
 
-    /// Returns a copy-on-write snapshot of all tables, in slot order. Takes constant time and memory.
+    /// Returns a copy-on-write snapshot of all tables, in slot order. Takes constant time and
+    /// memory.
     pub fn tables(&self) -> Vec<Tables> {
         self.groups.iter().map(|group| group.tables.clone()).collect()
     }
 
-    /// Prefetches the keys at these locations into the processor's caches, before the commands read them. Loads for different
-    /// keys are independent, so their cache misses overlap instead of delaying each command in turn.
+    /// Prefetches the keys at these locations into the processor's caches, before the commands read
+    /// them. Loads for different keys are independent, so their cache misses overlap instead of
+    /// delaying each command in turn.
     pub fn touch(&self, locations: &[KeyLocation]) {
         locations.chunks(TOUCHED).for_each(|locations| self.touch_some(locations));
     }
 
-    /// Prefetches one batch. Each loop does one step of the lookup for all keys, so that the processor can overlap their cache
-    /// misses.
+    /// Prefetches one batch. Each loop does one step of the lookup for all keys, so that the
+    /// processor can overlap their cache misses.
     fn touch_some(&self, locations: &[KeyLocation]) {
         let mut segments = [None; TOUCHED];
         for (segment, at) in segments.iter_mut().zip(locations) {
@@ -299,8 +302,8 @@ mod tests {
         }
     }
 
-    /// Covers short and long keys and values, with and without expiry, in one slot and in many, while the keyspace
-    /// grows and shrinks.
+    /// Covers short and long keys and values, with and without expiry, in one slot and in many,
+    /// while the keyspace grows and shrinks.
     #[test]
     fn keyspace_behaves_like_a_map() {
         let mut rng = Rng::from_seed([5; 32]);

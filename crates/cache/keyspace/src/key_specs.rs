@@ -1,10 +1,12 @@
 //! Finds the keys among the arguments of a command, by the key specifications of Redis.
 //!
-//! In `commands.tsv`, a specification is `FLAGS:`, then `BEGIN`, then `FIND`. Example: `RO,access:STREAMS@1..-1/1/2`.
+//! In `commands.tsv`, a specification is `FLAGS:`, then `BEGIN`, then `FIND`. Example:
+//! `RO,access:STREAMS@1..-1/1/2`.
 //!
 //! - `BEGIN` locates the first argument to examine. It is either a position, or `WORD@START` for
 //!   the argument after `WORD`. The search for `WORD` begins at position `START`.
-//! - `FIND` is `..LAST/STEP/LIMIT` for a range of keys, or `#COUNT/FIRST/STEP` if an argument contains the number of keys.
+//! - `FIND` is `..LAST/STEP/LIMIT` for a range of keys, or `#COUNT/FIRST/STEP` if an argument
+//!   contains the number of keys.
 //! - `?` means that the positions cannot be derived from the arguments.
 
 use crate::{arguments::Arguments, client::Use};
@@ -22,8 +24,9 @@ pub(crate) struct KeySpec {
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Begin {
     Index(usize),
-    /// The keys follow this word, such as `STREAMS`. The search for the word begins at the given argument position.
-    /// A negative position counts from the end, and the search then runs backwards.
+    /// The keys follow this word, such as `STREAMS`. The search for the word begins at the given
+    /// argument position. A negative position counts from the end, and the search then runs
+    /// backwards.
     Word(&'static str, i32),
 }
 
@@ -69,7 +72,8 @@ impl KeySpec {
             Find::Range { last, step, limit } => {
                 let end = match last {
                     0.. => begin + last as usize + 1,
-                    // Only the first `1 / limit` of the remaining arguments are keys. For `XREAD`, that is the first half.
+                    // Only the first `1 / limit` of the remaining arguments are keys. For `XREAD`,
+                    // that is the first half.
                     -1 if limit > 1 => begin + (args.len() - begin) / limit,
                     last => (args.len() + 1).saturating_sub(last.unsigned_abs() as usize),
                 };
@@ -109,8 +113,8 @@ impl Begin {
     }
 }
 
-/// Returns the positions of the keys of `MIGRATE`. The key specification only searches for the word `KEYS`, so it would
-/// mistake a key or a password with that text for the `KEYS` option.
+/// Returns the positions of the keys of `MIGRATE`. The key specification only searches for the word
+/// `KEYS`, so it would mistake a key or a password with that text for the `KEYS` option.
 #[must_use]
 pub fn migrate_keys(args: Arguments<'_>) -> Range<usize> {
     let mut number = 6;
@@ -127,8 +131,8 @@ pub fn migrate_keys(args: Arguments<'_>) -> Range<usize> {
     3..args.len().min(4)
 }
 
-/// Returns the key permissions that this call needs, if it needs fewer than the key specification lists.
-/// For example, `SET` without `GET` or `IFEQ` needs only write access.
+/// Returns the key permissions that this call needs, if it needs fewer than the key specification
+/// lists. For example, `SET` without `GET` or `IFEQ` needs only write access.
 pub(crate) fn narrower_use(command: &str, args: Arguments<'_>) -> Option<Use> {
     let has_any = |first: usize, words: &[&[u8]]| {
         args.iter_from(first).any(|arg| words.iter().any(|word| arg.eq_ignore_ascii_case(word)))

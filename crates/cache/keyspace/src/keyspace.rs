@@ -26,7 +26,8 @@ use crate::{
 use base::{Instant, Now, Rng};
 use slots::SlotSet;
 
-/// Removed values are freed gradually, in parts of up to 128 entries. One turn frees at most this many parts.
+/// Removed values are freed gradually, in parts of up to 128 entries. One turn frees at most this
+/// many parts.
 const FREED_PARTS: usize = 64;
 
 /// Keys and values of one thread, and the commands that use them.
@@ -51,21 +52,25 @@ pub struct Keyspace {
     pub(crate) effects: Effects,
     /// Whether the store is loading its keys from a file or a log. No key expires during loading.
     pub is_loading: bool,
-    /// Whether the store is a replica. A replica does not remove expired keys itself, but waits for the primary to send
-    /// the removal. In the meantime, commands treat the key as missing.
+    /// Whether the store is a replica. A replica does not remove expired keys itself, but waits for
+    /// the primary to send the removal. In the meantime, commands treat the key as missing.
     pub is_replica: bool,
-    /// Whether writes are paused. Reads then treat expired keys as missing without removing them, and background expiry and
-    /// eviction wait. A write that still runs, such as the rest of a transaction, removes keys as usual.
+    /// Whether writes are paused. Reads then treat expired keys as missing without removing them,
+    /// and background expiry and eviction wait. A write that still runs, such as the rest of a
+    /// transaction, removes keys as usual.
     pub is_paused: bool,
-    /// Whether a primary must log the removal of an expired key or field before it treats it as missing. Otherwise, a
-    /// successor whose clock is behind would show it again. This overrides `is_paused`, so the caller delays such reads.
+    /// Whether a primary must log the removal of an expired key or field before it treats it as
+    /// missing. Otherwise, a successor whose clock is behind would show it again. This overrides
+    /// `is_paused`, so the caller delays such reads.
     pub commits_expiry: bool,
-    /// Slots for which the target of a move may already accept writes. Only set with `commits_expiry`. The sweep waits
-    /// meanwhile, because the target may have extended the life of their keys.
+    /// Slots for which the target of a move may already accept writes. Only set with
+    /// `commits_expiry`. The sweep waits meanwhile, because the target may have extended the life
+    /// of their keys.
     pub paused_slots: Option<Box<SlotSet>>,
     /// Whether a write command is running.
     pub(crate) is_writing: bool,
-    /// Whether the store has only the keys of some slots. `SORT` then refuses patterns, because they can name keys of any slot.
+    /// Whether the store has only the keys of some slots. `SORT` then refuses patterns, because
+    /// they can name keys of any slot.
     pub is_in_cluster: bool,
     /// Whether the cache may become sharded as soon as only database 0 has keys.
     pub awaits_sharding: bool,
@@ -139,9 +144,9 @@ impl Keyspace {
         keyspace
     }
 
-    /// Begins a turn, which is one iteration of the thread's event loop. Sets the time for its commands, and replies to
-    /// waiting clients whose timeout has passed. Also does a part of the background work: frees memory and removes
-    /// expired keys.
+    /// Begins a turn, which is one iteration of the thread's event loop. Sets the time for its
+    /// commands, and replies to waiting clients whose timeout has passed. Also does a part of the
+    /// background work: frees memory and removes expired keys.
     pub fn begin_turn(&mut self, now: Now) {
         self.now = now;
         self.clock_ms = now.unix_ms;
@@ -149,8 +154,9 @@ impl Keyspace {
         if !self.waiting.is_empty() {
             self.waiting.end_overdue(now.instant);
         }
-        // While loading its own files, the store frees all removed values at once. A replica frees them gradually even while it
-        // loads: a full synchronisation removes all its old keys, and freeing them at once would stall the store.
+        // While loading its own files, the store frees all removed values at once. A replica frees
+        // them gradually even while it loads: a full synchronisation removes all its old keys, and
+        // freeing them at once would stall the store.
         let frees_all = self.is_loading && !self.is_replica;
         self.trash.free(if frees_all { usize::MAX } else { FREED_PARTS });
         if !self.is_loading {
@@ -199,8 +205,8 @@ impl Keyspace {
         self.heap_size() + self.key_maps().map(|(_, keys)| keys.expansion()).sum::<usize>()
     }
 
-    /// Computes the location of a key from its hash. The caller can use the result twice: to prefetch the key, and to run the
-    /// command.
+    /// Computes the location of a key from its hash. The caller can use the result twice: to
+    /// prefetch the key, and to run the command.
     #[must_use]
     pub fn locate(&self, key: &[u8]) -> KeyLocation {
         self.keys.locate(key)
@@ -218,8 +224,8 @@ impl Keyspace {
         self.keys.touch(locations);
     }
 
-    /// Runs a command, and appends its reply to `output`. Returns true if the client has to wait: [`Self::take_reply`]
-    /// then returns the reply later. `at` is the location of the first key.
+    /// Runs a command, and appends its reply to `output`. Returns true if the client has to wait:
+    /// [`Self::take_reply`] then returns the reply later. `at` is the location of the first key.
     pub fn run(
         &mut self,
         command: &'static Command,
@@ -309,7 +315,8 @@ impl Keyspace {
         }
     }
 
-    /// Frees the trash at once if new values need its memory. Commands can remove values much faster than turns free them.
+    /// Frees the trash at once if new values need its memory. Commands can remove values much
+    /// faster than turns free them.
     fn limit_trash(&mut self) {
         let bytes_max = self.max_memory.saturating_add(trash::OVERDRAFT_BYTES);
         if !self.trash.is_empty() && self.heap_size() + self.trash.bytes > bytes_max {
@@ -317,8 +324,8 @@ impl Keyspace {
         }
     }
 
-    /// Serves the clients that wait for keys which now have elements. Must be called after each command and after each
-    /// transaction.
+    /// Serves the clients that wait for keys which now have elements. Must be called after each
+    /// command and after each transaction.
     pub fn serve_waiting(&mut self) {
         self.effects.end_group();
         while let Some((database, key)) = self.waiting.take_ready() {
@@ -361,7 +368,8 @@ impl Keyspace {
         let mut output = Vec::new();
         if self.attempt(command, args, at, &caller, &mut output).is_none() {
             self.waiting.remove(client);
-            // `BLMOVE` can pass one element on to any number of clients, before the first reply is taken.
+            // `BLMOVE` can pass one element on to any number of clients, before the first reply is
+            // taken.
             let reservation = caller.output_budget.map(|budget| budget.count(output.len()));
             self.waiting.reply_counted(client, output, reservation);
         }
@@ -372,7 +380,8 @@ impl Keyspace {
         self.waiting.take_reply()
     }
 
-    /// Starts or stops recording writes in the log. Replication, persistence and slot migration read this log.
+    /// Starts or stops recording writes in the log. Replication, persistence and slot migration
+    /// read this log.
     pub fn record_log(&mut self, has_reader: bool) {
         self.effects.has_reader = has_reader;
     }
@@ -389,7 +398,8 @@ impl Keyspace {
         self.effects.group_bytes()
     }
 
-    /// Moves the writes recorded since the last call to the end of `log`. Only whole commands and transactions are moved.
+    /// Moves the writes recorded since the last call to the end of `log`. Only whole commands and
+    /// transactions are moved.
     pub fn take_log(&mut self, log: &mut Vec<u8>) {
         self.effects.take(log);
     }
@@ -438,8 +448,8 @@ impl Keyspace {
         }
     }
 
-    /// Changes a collection. Creates it if the key does not exist, and removes the key if no element is left. The caller
-    /// reports the change with [`Self::changed`].
+    /// Changes a collection. Creates it if the key does not exist, and removes the key if no
+    /// element is left. The caller reports the change with [`Self::changed`].
     pub(crate) fn update<C: Collection, R>(
         &mut self,
         at: KeyLocation,
@@ -505,7 +515,8 @@ impl Keyspace {
         self.count_flush();
     }
 
-    /// Removes all keys of the selected database. The caller reports that with [`Self::count_flush`].
+    /// Removes all keys of the selected database. The caller reports that with
+    /// [`Self::count_flush`].
     pub(crate) fn remove_all(&mut self) {
         if self.keys.len() > 0 {
             self.touch_all();
@@ -534,14 +545,16 @@ impl Keyspace {
         self.notify(key, class, event);
     }
 
-    /// Counts a change of a key without publishing a keyspace event. Only `WATCH` and client-side caching are notified.
+    /// Counts a change of a key without publishing a keyspace event. Only `WATCH` and client-side
+    /// caching are notified.
     pub(crate) fn changed_quietly(&mut self, key: &[u8]) {
         self.changes += 1;
         self.observers.touch(key);
         self.observers.record(Some(key), true);
     }
 
-    /// Sends notifications about a change of a key. Call it directly only for a change without a command, such as an expiry.
+    /// Sends notifications about a change of a key. Call it directly only for a change without a
+    /// command, such as an expiry.
     pub(crate) fn notify(&mut self, key: &[u8], class: Class, event: &'static str) {
         if !self.observers.is_idle() && !self.is_loading && !self.keys.is_foreign(key) {
             self.observers.touch(key);
@@ -565,8 +578,8 @@ impl Keyspace {
         self.now
     }
 
-    /// Ends the wait of a client, either with the reply for a timeout or with an error. Returns false if the client was
-    /// not waiting.
+    /// Ends the wait of a client, either with the reply for a timeout or with an error. Returns
+    /// false if the client was not waiting.
     pub fn end_waiting(&mut self, client: ClientId, with_error: bool) -> bool {
         let Some(waiter) = self.waiting.remove(client) else { return false };
         let reply = if with_error {
@@ -583,7 +596,8 @@ impl Keyspace {
         self.waiting.first_keys()
     }
 
-    /// Returns the number of keys that clients wait for, and of those that they wait for with `XREADGROUP`.
+    /// Returns the number of keys that clients wait for, and of those that they wait for with
+    /// `XREADGROUP`.
     #[must_use]
     pub fn count_awaited_keys(&self) -> (usize, usize) {
         (

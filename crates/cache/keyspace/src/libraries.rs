@@ -1,7 +1,7 @@
 //! Function libraries as data. Like keys, they are part of snapshots, logs, backups and slot moves.
 //!
-//! Nothing here runs Lua. A store compiles a library when a client needs it, so no code can keep a file from loading, or a
-//! replica from following its primary.
+//! Nothing here runs Lua. A store compiles a library when a client needs it, so no code can keep a
+//! file from loading, or a replica from following its primary.
 
 mod library;
 
@@ -11,7 +11,8 @@ use crate::{Arguments, CommandError, Keyspace, command, write_command};
 use slots::SlotSet;
 use std::{collections::BTreeMap, sync::Arc};
 
-/// `OFFERLIBRARIES TEXT...` carries all libraries of the source of a slot move. It occurs only between the two stores.
+/// `OFFERLIBRARIES TEXT...` carries all libraries of the source of a slot move. It occurs only
+/// between the two stores.
 pub(crate) const OFFER_LIBRARIES: &[u8] = b"OFFERLIBRARIES";
 
 /// The libraries of a store. They belong to no database, and `FLUSHALL` keeps them.
@@ -101,7 +102,8 @@ impl Keyspace {
         }
     }
 
-    /// Applies a `FUNCTION` command of a log. Its writer has already checked permissions and conflicts.
+    /// Applies a `FUNCTION` command of a log. Its writer has already checked permissions and
+    /// conflicts.
     pub(crate) fn replay_function(&mut self, args: Arguments<'_>) -> Result<(), CommandError> {
         let command = command::find_for(args).filter(|command| command.accepts(args.len()));
         match command.ok_or(CommandError::Syntax)?.name {
@@ -122,8 +124,9 @@ impl Keyspace {
         Ok(())
     }
 
-    /// Applies [`OFFER_LIBRARIES`]. A shard without slots replaces its libraries. Any other shard ignores the offer: clients
-    /// send it their changes themselves, and may have reached it before the source.
+    /// Applies [`OFFER_LIBRARIES`]. A shard without slots replaces its libraries. Any other shard
+    /// ignores the offer: clients send it their changes themselves, and may have reached it before
+    /// the source.
     pub(crate) fn accept_libraries(&mut self, args: Arguments<'_>) -> Result<(), CommandError> {
         if self.keys.foreign != SlotSet::all() {
             return Ok(());

@@ -8,7 +8,8 @@ use std::hash::Hasher;
 /// for the slot. It must stay below 2^53, so that JavaScript clients can represent it exactly.
 pub(crate) const POSITION_BITS: u32 = 38;
 
-/// Hash function with a random secret. Clients cannot find colliding keys, because they do not know the secret.
+/// Hash function with a random secret. Clients cannot find colliding keys, because they do not know
+/// the secret.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct KeyHasher(u64, u64);
 
@@ -30,6 +31,7 @@ impl KeyHasher {
 pub struct Location {
     /// High bits of the hash. They select the segment of the table that holds the key.
     pub(crate) position: u64,
-    /// Lowest byte of the hash. A lookup compares it first, and compares the whole key only if this byte matches.
+    /// Lowest byte of the hash. A lookup compares it first, and compares the whole key only if this
+    /// byte matches.
     pub(crate) tag: u8,
 }

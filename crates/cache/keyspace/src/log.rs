@@ -1,4 +1,5 @@
-//! The log of a store: the effects of its commands, in the format that Redis uses for replicas and append-only files.
+//! The log of a store: the effects of its commands, in the format that Redis uses for replicas and
+//! append-only files.
 //!
 //! An effect is a command that reproduces a change. It is replayed on a replica, after a restart,
 //! or on the new owner of a slot. Expiry times in effects are absolute. If one command, script or

@@ -1,7 +1,7 @@
 //! Floating point numbers of `INCRBYFLOAT` and `HINCRBYFLOAT`.
 //!
-//! Redis adds them as `long double` with 64 bits of mantissa and prints 17 decimals. With an `f64`, the last digit of
-//! `0.1 + 0.2` would differ from Redis.
+//! Redis adds them as `long double` with 64 bits of mantissa and prints 17 decimals. With an `f64`,
+//! the last digit of `0.1 + 0.2` would differ from Redis.
 
 use crate::error::CommandError;
 use num_bigint::{BigInt, BigUint, Sign};
@@ -80,7 +80,8 @@ impl LongDouble {
 
     /// Rounds `numerator / denominator` to the nearest number with a 64-bit mantissa.
     fn round(sign: Sign, numerator: &BigUint, denominator: &BigUint) -> Self {
-        // With this shift, the quotient has `MANTISSA_BITS` bits or one more. An extra bit is removed below.
+        // With this shift, the quotient has `MANTISSA_BITS` bits or one more. An extra bit is
+        // removed below.
         let mut shift = MANTISSA_BITS - (numerator.bits() as i64 - denominator.bits() as i64);
         let mut mantissa = divide(numerator, denominator, shift);
         if mantissa.bits() as i64 > MANTISSA_BITS {
@@ -117,7 +118,8 @@ impl std::fmt::Display for LongDouble {
     }
 }
 
-/// Returns `numerator × 2^shift / denominator`, rounded to the nearest integer. Ties are rounded to the even integer.
+/// Returns `numerator × 2^shift / denominator`, rounded to the nearest integer. Ties are rounded to
+/// the even integer.
 fn divide(numerator: &BigUint, denominator: &BigUint, shift: i64) -> BigUint {
     let numerator = numerator << shift.max(0);
     let denominator = denominator << (-shift).max(0);

@@ -1,7 +1,9 @@
-//! Slots that move between stores: the keys that are not this store's own, and the copy for the next owner.
+//! Slots that move between stores: the keys that are not this store's own, and the copy for the
+//! next owner.
 //!
-//! A store can have keys of *foreign* slots: those that it is importing, or has just lost. Only a log changes them. They
-//! are not listed, cause no events, and neither expire nor are evicted, because a later `RPUSH` would create half a value.
+//! A store can have keys of *foreign* slots: those that it is importing, or has just lost. Only a
+//! log changes them. They are not listed, cause no events, and neither expire nor are evicted,
+//! because a later `RPUSH` would create half a value.
 
 mod stream;
 mod writer;
@@ -37,8 +39,8 @@ impl Keyspace {
         self.keys.foreign.iter().filter(|slot| self.keys.slot_len(*slot) > 0).collect()
     }
 
-    /// Removes all keys of slots, in a time that does not depend on their number. `version` is that of the map in which
-    /// they belong to another store.
+    /// Removes all keys of slots, in a time that does not depend on their number. `version` is that
+    /// of the map in which they belong to another store.
     pub fn drop_slots(&mut self, slots: &SlotSet, version: u64) {
         for slot in slots.iter() {
             let table = self.keys.take_slot(slot);
@@ -63,7 +65,8 @@ impl Keyspace {
         Some(())
     }
 
-    /// Version of the newest map for which slots were dropped. A replica with an older map may lack keys that it expects.
+    /// Version of the newest map for which slots were dropped. A replica with an older map may lack
+    /// keys that it expects.
     #[must_use]
     pub fn dropped_version(&self) -> u64 {
         self.dropped_version
@@ -75,13 +78,15 @@ impl Keyspace {
         self.flushes
     }
 
-    /// Returns the present keys of slots, and records all their later effects for [`Self::exported`].
+    /// Returns the present keys of slots, and records all their later effects for
+    /// [`Self::exported`].
     pub fn begin_export(&mut self, slots: &SlotSet) -> SlotWriter {
         self.effects.export = Some(Box::new((slots.clone(), Vec::new())));
         SlotWriter::new(&self.keys.slot_tables(slots))
     }
 
-    /// Returns the function libraries and the present keys of slots. The keys of each database after the first follow a `SELECT`.
+    /// Returns the function libraries and the present keys of slots. The keys of each database
+    /// after the first follow a `SELECT`.
     #[must_use]
     pub fn copy_slots(&self, slots: &SlotSet) -> SlotWriter {
         let mut writer = SlotWriter::new(&self.keys.slot_tables(slots));

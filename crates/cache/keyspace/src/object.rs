@@ -1,11 +1,12 @@
-//! Values with their own allocations: collections and long strings. Short strings are stored in the buffer of a segment.
-//! A segment is a part of a table, see `segment.rs`.
+//! Values with their own allocations: collections and long strings. Short strings are stored in the
+//! buffer of a segment. A segment is a part of a table, see `segment.rs`.
 
 use crate::{segment::NEVER, trash::Trash};
 
 /// A value that has its own heap allocations: a collection or a long string.
 ///
-/// Clones must be cheap and share memory, because copying a segment for a snapshot clones all objects in the segment.
+/// Clones must be cheap and share memory, because copying a segment for a snapshot clones all
+/// objects in the segment.
 pub(crate) trait Object: Clone {
     /// Creates an object from a value that is too long for the buffer of a segment.
     fn from_bytes(bytes: &[u8]) -> Self;
@@ -25,7 +26,8 @@ pub(crate) trait Object: Clone {
     fn discard(self, _trash: &mut Trash) {}
 }
 
-/// Bytes that an allocation of `len` bytes occupies. The allocator has four size classes for each power of two.
+/// Bytes that an allocation of `len` bytes occupies. The allocator has four size classes for each
+/// power of two.
 pub(crate) fn block_size(len: usize) -> usize {
     /// Larger blocks have pages of their own, and those that are never written take no memory.
     const CLASS_MAX: usize = 512 * 1024;

@@ -1,4 +1,5 @@
-//! Recipients of key changes: transactions that watch keys, clients that cache keys, and subscribers of key events.
+//! Recipients of key changes: transactions that watch keys, clients that cache keys, and
+//! subscribers of key events.
 
 use crate::{
     client::ClientId,
@@ -38,7 +39,8 @@ pub(crate) enum Class {
     Miss = 4096,
 }
 
-/// The setting `notify-keyspace-events`. It selects the key events to publish and the channels to publish them on.
+/// The setting `notify-keyspace-events`. It selects the key events to publish and the channels to
+/// publish them on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EventSelection {
     /// `K`: publish on `__keyspace@DATABASE__:KEY`.
@@ -49,8 +51,8 @@ pub struct EventSelection {
     pub(crate) classes: u16,
 }
 
-/// Each event class with its letter in `notify-keyspace-events` and its bit. The letter `A` selects all classes except `n` and `m`.
-/// `d` selects the events of modules, so it has no effect.
+/// Each event class with its letter in `notify-keyspace-events` and its bit. The letter `A` selects
+/// all classes except `n` and `m`. `d` selects the events of modules, so it has no effect.
 const LETTERS: [(u8, u16); 12] = [
     (b'g', 1),
     (b'$', 2),
@@ -107,7 +109,8 @@ impl EventSelection {
 pub struct KeyChange {
     /// The key. `None` if all keys were removed.
     pub key: Option<Box<[u8]>>,
-    /// Whether a command of a client has caused the change. Otherwise the key has expired, or was evicted.
+    /// Whether a command of a client has caused the change. Otherwise the key has expired, or was
+    /// evicted.
     pub is_by_command: bool,
 }
 
@@ -117,7 +120,8 @@ type Key = Box<[u8]>;
 #[derive(Debug, Default)]
 struct Watchers {
     all: BTreeSet<ClientId>,
-    /// Those that have begun after its last change. A change visits only these, so each watch is visited once.
+    /// Those that have begun after its last change. A change visits only these, so each watch is
+    /// visited once.
     untouched: BTreeSet<ClientId>,
 }
 
@@ -132,7 +136,8 @@ pub(crate) struct Observers {
     /// Clients whose transaction must fail, because a watched key has changed.
     touched: BTreeSet<ClientId>,
     pub events: EventSelection,
-    /// For each client, the Unix time in milliseconds at which the first of its watched keys expires.
+    /// For each client, the Unix time in milliseconds at which the first of its watched keys
+    /// expires.
     pub watch_expiries: BTreeMap<ClientId, u64>,
     /// Unix time in milliseconds since which a client watches a hash with expiring fields.
     pub watches_fields_since: BTreeMap<ClientId, u64>,
@@ -144,7 +149,8 @@ pub(crate) struct Observers {
 }
 
 impl Observers {
-    /// Whether `WATCH`, keyspace events and client-side caching are all unused. Checked for every write.
+    /// Whether `WATCH`, keyspace events and client-side caching are all unused. Checked for every
+    /// write.
     pub fn is_idle(&self) -> bool {
         self.watched_by.is_empty() && self.events.classes == 0 && !self.records_changes
     }

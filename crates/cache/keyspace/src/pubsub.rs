@@ -8,7 +8,8 @@ use std::{
 
 /// Size of the messages that wait to be sent, from which publishers should pause.
 const QUEUE_BYTES_CROWDED: usize = 4 << 20;
-/// Maximum size of the messages that wait to be sent. Only a single command or transaction can reach it.
+/// Maximum size of the messages that wait to be sent. Only a single command or transaction can
+/// reach it.
 const QUEUE_BYTES_MAX: usize = 64 << 20;
 /// Steps for matching a channel, which all patterns share equally.
 const MATCH_STEPS: usize = 1 << 25;
@@ -81,9 +82,11 @@ impl PubSub {
         removed
     }
 
-    /// Sends a message to all subscribers of a channel or shard channel. Returns the number of subscribers that receive it.
+    /// Sends a message to all subscribers of a channel or shard channel. Returns the number of
+    /// subscribers that receive it.
     ///
-    /// A subscriber misses the message if the queue is full, or if its pattern takes too many steps; see [`Self::take_lost`].
+    /// A subscriber misses the message if the queue is full, or if its pattern takes too many
+    /// steps; see [`Self::take_lost`].
     pub fn publish(&mut self, kind: Subscription, channel: &[u8], content: &[u8]) -> usize {
         let Queue { messages, bytes, lost } = &mut self.queue;
         let (before, is_full) = (messages.len(), *bytes > QUEUE_BYTES_MAX);
@@ -129,7 +132,8 @@ impl PubSub {
         self.queue.bytes > QUEUE_BYTES_CROWDED
     }
 
-    /// Takes the subscribers that have missed a message. They must be disconnected, so that they notice the loss.
+    /// Takes the subscribers that have missed a message. They must be disconnected, so that they
+    /// notice the loss.
     pub fn take_lost(&mut self) -> BTreeSet<ClientId> {
         std::mem::take(&mut self.queue.lost)
     }

@@ -1,6 +1,7 @@
 //! Limit for commands that read a whole value each time they name its key.
 //!
-//! Without repeated keys, such a command reads at most the stored data. With them, the client chooses a factor.
+//! Without repeated keys, such a command reads at most the stored data. With them, the client
+//! chooses a factor.
 
 use crate::{
     call::Call,
@@ -11,16 +12,18 @@ use std::collections::BTreeMap;
 
 /// Groups of the commands that combine the values of several keys.
 const GROUPS: [&str; 4] = ["set", "sorted-set", "bitmap", "hyperloglog"];
-/// A key can be named this often without counting, for example as the destination and as two sources.
+/// A key can be named this often without counting, for example as the destination and as two
+/// sources.
 const FREE_MENTIONS: usize = 3;
 /// Maximum size of the values that one command reads again, in bytes.
 const REPEATED_BYTES_MAX: usize = 64 << 20;
-/// Size that a value counts at least, because even a sparse HyperLogLog stands for this many registers.
+/// Size that a value counts at least, because even a sparse HyperLogLog stands for this many
+/// registers.
 const VALUE_BYTES_MIN: usize = 16 * 1024;
 
 impl Call<'_, '_> {
-    /// Refuses a command that would read the same values too often. A command of a log is never refused, because it has run
-    /// before.
+    /// Refuses a command that would read the same values too often. A command of a log is never
+    /// refused, because it has run before.
     pub(crate) fn check_repeats(&mut self, command: &Command) -> Result<(), CommandError> {
         if self.args.len() <= FREE_MENTIONS + 1
             || !GROUPS.contains(&command.group)

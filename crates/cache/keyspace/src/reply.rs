@@ -1,16 +1,20 @@
 //! Replies in the Redis protocol.
 //!
-//! Commands write replies directly into the output buffer of the connection, so a value is copied only once.
+//! Commands write replies directly into the output buffer of the connection, so a value is copied
+//! only once.
 
 use crate::{double::format_double, error::CommandError, request::BULK_BYTES_MAX};
 use base::{Budget, Reservation};
 use std::fmt::{self, Write as _};
 
-/// A reply up to this size needs no room in the output budget. A longer one reserves room in steps of this size.
+/// A reply up to this size needs no room in the output budget. A longer one reserves room in steps
+/// of this size.
 pub const SMALL_REPLY_BYTES_MAX: usize = 64 * 1024;
-/// Maximum size of the reply to a read, unless the output budget is larger: a value of the largest size, with its frame.
+/// Maximum size of the reply to a read, unless the output budget is larger: a value of the largest
+/// size, with its frame.
 const REPLY_BYTES_MAX: usize = BULK_BYTES_MAX + SMALL_REPLY_BYTES_MAX;
-/// Replies to writes may exceed the output budget by this size. They cannot be refused, and may contain removed elements.
+/// Replies to writes may exceed the output budget by this size. They cannot be refused, and may
+/// contain removed elements.
 pub const WRITE_OVERDRAFT_BYTES: usize = REPLY_BYTES_MAX;
 
 /// The part of the node's output budget that one reply has reserved.
@@ -77,10 +81,12 @@ impl<'a> ReplyWriter<'a> {
         Self { room, ..self }
     }
 
-    /// Ends a reply with a limit. Its room returns to the budget, so the owner of the buffer must count the bytes from now on.
+    /// Ends a reply with a limit. Its room returns to the budget, so the owner of the buffer must
+    /// count the bytes from now on.
     ///
     /// # Errors
-    /// If the reply is incomplete, because it did not fit. The caller must replace it with the error.
+    /// If the reply is incomplete, because it did not fit. The caller must replace it with the
+    /// error.
     pub fn finish(&mut self) -> Result<(), CommandError> {
         match self.room.take() {
             Some(room) if room.is_exceeded && room.is_write => Err(CommandError::ReplyLost),
@@ -121,8 +127,9 @@ impl<'a> ReplyWriter<'a> {
         self.output.truncate(self.start);
     }
 
-    /// Checks the size of a reply that repeats stored data as often as the client wants, for example of `MGET`. Such a reply
-    /// may take half of the output budget. Call this after each repetition.
+    /// Checks the size of a reply that repeats stored data as often as the client wants, for
+    /// example of `MGET`. Such a reply may take half of the output budget. Call this after each
+    /// repetition.
     ///
     /// # Errors
     /// If the reply is too long, or there is no room for it.
@@ -130,7 +137,8 @@ impl<'a> ReplyWriter<'a> {
         self.check_repeated(0)
     }
 
-    /// Like [`Self::check_size`], for a command that has collected `bytes` more bytes, and not written them yet.
+    /// Like [`Self::check_size`], for a command that has collected `bytes` more bytes, and not
+    /// written them yet.
     pub(crate) fn check_repeated(&mut self, bytes: usize) -> Result<(), CommandError> {
         let size = self.output.len() - self.start + bytes;
         if size <= SMALL_REPLY_BYTES_MAX {
@@ -222,7 +230,8 @@ impl<'a> ReplyWriter<'a> {
         }
     }
 
-    /// A verbatim string. `format` is a three-letter name such as `txt`. RESP2 clients receive only `text`, as a string.
+    /// A verbatim string. `format` is a three-letter name such as `txt`. RESP2 clients receive only
+    /// `text`, as a string.
     pub fn verbatim_as(&mut self, format: &[u8], text: &[u8]) {
         match self.protocol {
             Protocol::V2 => self.bulk(text),

@@ -1,7 +1,7 @@
 //! Parser for requests: arrays of bulk strings, and inline commands.
 //!
-//! The parser does not copy arguments; it returns their positions in the input. It can stop at any byte and continue later, so
-//! a request that arrives in many pieces is parsed only once.
+//! The parser does not copy arguments; it returns their positions in the input. It can stop at any
+//! byte and continue later, so a request that arrives in many pieces is parsed only once.
 
 use crate::arguments::Span;
 use thiserror::Error;
@@ -10,13 +10,14 @@ use thiserror::Error;
 pub const ARGUMENTS_MAX: usize = 1024 * 1024;
 /// Maximum length of an argument in bytes.
 pub const BULK_BYTES_MAX: usize = 512 * 1024 * 1024;
-/// Maximum size of one request in bytes. Also limits the total size of the commands that a transaction queues.
+/// Maximum size of one request in bytes. Also limits the total size of the commands that a
+/// transaction queues.
 pub const REQUEST_BYTES_MAX: usize = 1024 * 1024 * 1024;
 /// Maximum length of an inline command, in bytes.
 pub const LINE_BYTES_MAX: usize = 64 * 1024;
 
-/// A request that violates the protocol. The connection cannot continue, because the start of the next request is
-/// unknown.
+/// A request that violates the protocol. The connection cannot continue, because the start of the
+/// next request is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum ProtocolError {
     /// The number of arguments is malformed or greater than `ARGUMENTS_MAX`.
@@ -60,10 +61,12 @@ impl RequestLimits {
     /// Limits of a client that is logged in.
     pub const USER: Self =
         Self { arguments: ARGUMENTS_MAX, bulk_bytes: BULK_BYTES_MAX, bytes: REQUEST_BYTES_MAX };
-    /// Limits before the login. They are low, so that an anonymous client cannot make the server allocate much memory.
+    /// Limits before the login. They are low, so that an anonymous client cannot make the server
+    /// allocate much memory.
     pub const ANONYMOUS: Self = Self { arguments: 10, bulk_bytes: 16 * 1024, ..Self::USER };
-    /// Limits for commands in the log of a store. They are higher than for clients, because an effect can be longer
-    /// than its command. The size must still fit into the 32 bits of a [`Span`].
+    /// Limits for commands in the log of a store. They are higher than for clients, because an
+    /// effect can be longer than its command. The size must still fit into the 32 bits of a
+    /// [`Span`].
     pub const LOG: Self = Self { arguments: 1 << 28, bytes: u32::MAX as usize, ..Self::USER };
 }
 
@@ -72,7 +75,8 @@ impl RequestLimits {
 pub struct Progress {
     /// Number of bytes that are parsed.
     pub parsed: usize,
-    /// Number of arguments that remain to be parsed. `None` until the line with the argument count is parsed.
+    /// Number of arguments that remain to be parsed. `None` until the line with the argument count
+    /// is parsed.
     missing: Option<usize>,
     /// The request has at least this many bytes, according to the argument lengths read so far.
     pub expected: usize,
@@ -175,7 +179,8 @@ fn bulk_length(
     Ok(Some((length, start)))
 }
 
-/// Reads a decimal number and the end of its line. Returns the number and the position after the line.
+/// Reads a decimal number and the end of its line. Returns the number and the position after the
+/// line.
 fn number(
     input: &[u8],
     start: usize,

@@ -1,4 +1,5 @@
-//! Rights of a user to commands, keys and channels, modelled on the access control lists (ACL) of Redis 7.0.
+//! Rights of a user to commands, keys and channels, modelled on the access control lists (ACL) of
+//! Redis 7.0.
 
 mod commands;
 mod selector;
@@ -19,8 +20,9 @@ use std::sync::Arc;
 /// commands could expose other accounts, and the same accounts give access to the registry and the
 /// config center.
 ///
-/// `MONITOR` shows the data of all users. The `ACL` commands read or change accounts. The other commands can make the store connect to a new primary. The store
-/// would send that primary the password of the replication account (setting `primary_user`).
+/// `MONITOR` shows the data of all users. The `ACL` commands read or change accounts. The other
+/// commands can make the store connect to a new primary. The store would send that primary the
+/// password of the replication account (setting `primary_user`).
 const ADMINISTRATOR_COMMANDS: [&str; 13] = [
     "failover",
     "acl|log",
@@ -44,7 +46,8 @@ pub struct Rights {
     pub user: Box<str>,
     /// Whether the user may run every command on every key.
     pub is_administrator: bool,
-    /// Sets of ACL rules. A command may run if a single selector allows the command and every key or channel that it uses.
+    /// Sets of ACL rules. A command may run if a single selector allows the command and every key
+    /// or channel that it uses.
     pub selectors: Vec<Selector>,
 }
 

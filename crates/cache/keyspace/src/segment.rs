@@ -7,8 +7,8 @@
 //!  objects  keys and values that are too long for `bytes`, and values that are collections
 //! ```
 //!
-//! A small entry needs no allocation of its own. If a snapshot still refers to a segment, the first change copies the
-//! segment. This costs only a few kilobytes, however large the table is.
+//! A small entry needs no allocation of its own. If a snapshot still refers to a segment, the first
+//! change copies the segment. This costs only a few kilobytes, however large the table is.
 
 use crate::{
     access::{Access, Horizon, Stamp},
@@ -19,12 +19,14 @@ use std::sync::atomic::{AtomicU16, AtomicU32, Ordering};
 use triomphe::ThinArc;
 
 pub(crate) const ENTRIES_MAX: usize = 128;
-/// Maximum length of a key or value that is stored in `bytes`. Longer keys and values are stored in `objects`.
+/// Maximum length of a key or value that is stored in `bytes`. Longer keys and values are stored in
+/// `objects`.
 pub(crate) const INLINE_MAX: usize = u8::MAX as usize;
 /// Maximum length of the buffer `bytes`. Offsets into the buffer must fit in a `u16`.
 const BYTES_MAX: usize = u16::MAX as usize;
 const HEAD: usize = 3;
-/// Typical size of a small entry. To prefetch an entry, `touch_bytes` reads its first byte and the byte at this offset.
+/// Typical size of a small entry. To prefetch an entry, `touch_bytes` reads its first byte and the
+/// byte at this offset.
 const TOUCHED_BYTES: usize = 32;
 const EXPIRY: usize = size_of::<u64>();
 /// Estimated allocator overhead per segment, in bytes: 16 for each of its four heap allocations.
@@ -34,13 +36,15 @@ pub(crate) const NEVER: u64 = u64::MAX;
 
 /// Flag of an entry that has an expiry.
 const EXPIRES: u8 = 1;
-/// Flag: the entry's value is in `objects`. The entry then stores an index into `objects` instead of the value length.
+/// Flag: the entry's value is in `objects`. The entry then stores an index into `objects` instead
+/// of the value length.
 const IS_OBJECT: u8 = 2;
 
 #[derive(Debug)]
 struct IndexEntry {
     offset: u16,
-    /// The encoded stamp of the entry. It may change even while a snapshot shares the segment, because snapshots do not use it.
+    /// The encoded stamp of the entry. It may change even while a snapshot shares the segment,
+    /// because snapshots do not use it.
     access: AtomicU16,
 }
 
@@ -86,7 +90,8 @@ impl<V> Slot<V> {
 
 #[derive(Clone, Debug)]
 pub(crate) struct Segment<V> {
-    /// One byte of each key's hash. Only the first `len` bytes are used. Stored inline, because every search reads it first.
+    /// One byte of each key's hash. Only the first `len` bytes are used. Stored inline, because
+    /// every search reads it first.
     tags: [u8; ENTRIES_MAX],
     len: u32,
     horizon: HorizonCell,
@@ -279,20 +284,22 @@ impl<V: Object> Segment<V> {
         self.places.len() + self.tags[0] as usize + self.tags[ENTRIES_MAX / 2] as usize
     }
 
-    /// Returns the indexes of the first and the last entry with this tag, or `[0, 0]` if no entry has it. The first match alone
-    /// is not enough for prefetching, because about one key in five shares its tag with another key.
+    /// Returns the indexes of the first and the last entry with this tag, or `[0, 0]` if no entry
+    /// has it. The first match alone is not enough for prefetching, because about one key in five
+    /// shares its tag with another key.
     pub fn candidates(&self, tag: u8) -> [usize; 2] {
         [memchr::memchr(tag, self.tags()), memchr::memrchr(tag, self.tags())]
             .map(|it| it.unwrap_or(0))
     }
 
-    /// Loads the offset of an entry into the processor's caches. Returns the offset, or 0 if there is no such entry.
+    /// Loads the offset of an entry into the processor's caches. Returns the offset, or 0 if there
+    /// is no such entry.
     pub fn touch_index(&self, number: usize) -> usize {
         self.places.get(number).map_or(0, |place| place.offset as usize)
     }
 
-    /// Loads the entry at `offset` into the processor's caches. Reads two separate bytes, because an entry can span two
-    /// cache lines.
+    /// Loads the entry at `offset` into the processor's caches. Reads two separate bytes, because
+    /// an entry can span two cache lines.
     pub fn touch_bytes(&self, offset: usize) -> usize {
         let byte = |offset: usize| self.bytes.get(offset).map_or(0, |byte| *byte as usize);
         byte(offset) + byte(offset + TOUCHED_BYTES)
@@ -345,7 +352,8 @@ impl<V: Object> Segment<V> {
     pub fn set_access(&self, number: usize, access: Access) {
         let before = self.access(number);
         let after = access.again(before);
-        // Skips an unnecessary write, because it would slow down another thread that reads this segment for a snapshot.
+        // Skips an unnecessary write, because it would slow down another thread that reads this
+        // segment for a snapshot.
         if before != after {
             self.restore_access(number, after);
         }
@@ -356,7 +364,8 @@ impl<V: Object> Segment<V> {
         self.places[number].access.store(self.encode_stamp(access), Ordering::Relaxed);
     }
 
-    /// Encodes a stamp. Every few hours, that advances the horizon, and so changes the bits of all entries.
+    /// Encodes a stamp. Every few hours, that advances the horizon, and so changes the bits of all
+    /// entries.
     fn encode_stamp(&self, stamp: Stamp) -> u16 {
         let old = self.horizon.get();
         let new = old.max(Horizon::covering(stamp));
@@ -375,7 +384,8 @@ impl<V: Object> Segment<V> {
         self.len() >= ENTRIES_MAX || !self.has_room()
     }
 
-    /// Whether `bytes` has room for one more entry of maximum length. Otherwise the segment must be split first.
+    /// Whether `bytes` has room for one more entry of maximum length. Otherwise the segment must be
+    /// split first.
     pub fn has_room(&self) -> bool {
         self.bytes.len() - self.dead as usize + HEAD + EXPIRY + 2 * INLINE_MAX <= BYTES_MAX
     }
@@ -426,7 +436,8 @@ impl<V: Object> Segment<V> {
             self.compact();
         }
         if self.bytes.len() + size > self.bytes.capacity() {
-            // Grows the buffer by only an eighth, because doubling it would waste much memory per key.
+            // Grows the buffer by only an eighth, because doubling it would waste much memory per
+            // key.
             self.bytes.reserve_exact(size.max(self.bytes.len() / 8).max(32));
         }
     }
@@ -446,7 +457,8 @@ impl<V: Object> Segment<V> {
         offset
     }
 
-    /// Changes the expiry of an entry. `has_room` must be true, because adding or removing an expiry writes the entry again.
+    /// Changes the expiry of an entry. `has_room` must be true, because adding or removing an
+    /// expiry writes the entry again.
     pub fn set_expiry(&mut self, number: usize, expires_at: u64) {
         let old = self.expires_at(number);
         if old == expires_at {
@@ -504,7 +516,8 @@ impl<V: Object> Segment<V> {
         Some(slot.value)
     }
 
-    /// Replaces the value and the expiry of an entry. This can reorder the entries. Returns the old value if it was in `objects`.
+    /// Replaces the value and the expiry of an entry. This can reorder the entries. Returns the old
+    /// value if it was in `objects`.
     pub fn replace(
         &mut self,
         number: usize,
@@ -543,7 +556,8 @@ impl<V: Object> Segment<V> {
         }
     }
 
-    /// Removes an entry and moves the last entry into its place. Returns the removed value if it was in `objects`.
+    /// Removes an entry and moves the last entry into its place. Returns the removed value if it
+    /// was in `objects`.
     pub fn remove(&mut self, number: usize) -> Option<V> {
         let head = self.head(number);
         let object = self.drop_object(&head);
@@ -561,7 +575,8 @@ impl<V: Object> Segment<V> {
         }
     }
 
-    /// Removes the unused gaps between the entries in `bytes`, and computes the earliest expiry again.
+    /// Removes the unused gaps between the entries in `bytes`, and computes the earliest expiry
+    /// again.
     pub fn compact(&mut self) {
         let old = std::mem::take(&mut self.bytes);
         self.bytes.reserve_exact(old.len() - self.dead as usize);
@@ -578,15 +593,16 @@ impl<V: Object> Segment<V> {
         }
     }
 
-    /// Splits the segment at the median hash position of its keys. Returns the lowest position in the upper half, and the upper
-    /// half as a new segment.
+    /// Splits the segment at the median hash position of its keys. Returns the lowest position in
+    /// the upper half, and the upper half as a new segment.
     pub fn split(&mut self, hasher: &KeyHasher) -> (u64, Self) {
         let positions: Vec<u64> =
             (0..self.len()).map(|number| hasher.locate(self.key(number)).position).collect();
         let mut sorted = positions.clone();
         sorted.sort_unstable();
         let middle = sorted[sorted.len() / 2];
-        // If the median is also the lowest position, the lower half would be empty. The next greater position is used then.
+        // If the median is also the lowest position, the lower half would be empty. The next
+        // greater position is used then.
         let bound = if middle > sorted[0] {
             Some(middle)
         } else {

@@ -1,8 +1,8 @@
 //! An ordered sequence of strings, stored in parts of limited size. Lists and sorted sets use it.
 //!
-//! Small elements are packed into parts of at most 128 elements and 4 KiB. The parts are the leaves of a tree. Each branch
-//! counts its elements, so an access by index visits only one path of the tree. Snapshots share the parts with the sequence.
-//! A shared part is copied before it is changed.
+//! Small elements are packed into parts of at most 128 elements and 4 KiB. The parts are the leaves
+//! of a tree. Each branch counts its elements, so an access by index visits only one path of the
+//! tree. Snapshots share the parts with the sequence. A shared part is copied before it is changed.
 
 mod part;
 mod parts;
@@ -14,13 +14,15 @@ use part::Part;
 use std::ops::Range;
 use tree::{Node, Subtree};
 
-/// Converts an index to a position in a sequence of `len` elements. Negative indexes count from the end.
+/// Converts an index to a position in a sequence of `len` elements. Negative indexes count from the
+/// end.
 pub(crate) fn resolve_index(index: i64, len: usize) -> Option<usize> {
     let index = if index < 0 { index.checked_add_unsigned(len as u64)? } else { index };
     usize::try_from(index).ok().filter(|index| *index < len)
 }
 
-/// Returns the range from the first to the last index, both included. Negative indexes count from the end.
+/// Returns the range from the first to the last index, both included. Negative indexes count from
+/// the end.
 pub(crate) fn resolve_range(first: i64, last: i64, len: usize) -> Range<usize> {
     let resolve = |index: i64| if index < 0 { index + len as i64 } else { index };
     let first = resolve(first).max(0) as usize;

@@ -1,4 +1,5 @@
-//! Writes and loads snapshots: RDB files with all keys of a store. They are saved to disk, or sent to replicas and other servers.
+//! Writes and loads snapshots: RDB files with all keys of a store. They are saved to disk, or sent
+//! to replicas and other servers.
 
 mod loader;
 mod writer;

@@ -50,8 +50,8 @@ impl Keyspace {
         }
     }
 
-    /// Changes a string, in place if it is long. A missing key counts as an empty string. The expiry stays the same.
-    /// The caller reports the change with [`Self::changed`].
+    /// Changes a string, in place if it is long. A missing key counts as an empty string. The
+    /// expiry stays the same. The caller reports the change with [`Self::changed`].
     pub(crate) fn edit_string<R>(
         &mut self,
         at: KeyLocation,

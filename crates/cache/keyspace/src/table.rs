@@ -1,4 +1,5 @@
-//! A hash table that is split into segments of limited size. The segments form a tree, ordered by the hash of the keys.
+//! A hash table that is split into segments of limited size. The segments form a tree, ordered by
+//! the hash of the keys.
 //!
 //! Each operation visits only one path of the tree, so its cost grows only logarithmically. A
 //! snapshot shares the segments and branches with the table. The table copies a shared segment or
@@ -38,7 +39,8 @@ struct Branch<V> {
 
 #[derive(Clone, Debug)]
 struct Child<V> {
-    /// Start of the range of hash positions that this child covers. The first child of a branch also covers all lower positions.
+    /// Start of the range of hash positions that this child covers. The first child of a branch
+    /// also covers all lower positions.
     first: u64,
     node: Node<V>,
 }
@@ -122,7 +124,8 @@ impl<V: Object> Node<V> {
         }
     }
 
-    /// Splits the segment that contains `position`. If this node is split as a result, returns its new right neighbour.
+    /// Splits the segment that contains `position`. If this node is split as a result, returns its
+    /// new right neighbour.
     fn split(
         &mut self,
         position: u64,
@@ -215,7 +218,8 @@ impl<V: Object> Table<V> {
         self.root.as_ref().map(|root| root.segment(at.position))
     }
 
-    /// Runs `change` on the segment that contains `position`. Updates the table's heap size and its count of expiring keys.
+    /// Runs `change` on the segment that contains `position`. Updates the table's heap size and its
+    /// count of expiring keys.
     fn update<R>(&mut self, position: u64, change: impl FnOnce(&mut Segment<V>) -> R) -> R {
         let segment =
             self.root.get_or_insert_with(|| Node::Leaf(Arc::default())).segment_mut(position);
@@ -226,8 +230,8 @@ impl<V: Object> Table<V> {
         result
     }
 
-    /// Stores a value. Returns `None` if the key is new, `Some(Some(object))` if an object was replaced, and `Some(None)` if
-    /// inline bytes were replaced.
+    /// Stores a value. Returns `None` if the key is new, `Some(Some(object))` if an object was
+    /// replaced, and `Some(None)` if inline bytes were replaced.
     pub fn set(
         &mut self,
         at: Location,
@@ -304,7 +308,8 @@ impl<V: Object> Table<V> {
         })
     }
 
-    /// Changes an object in place. Returns `None` if the key is missing, or if its value is not an object.
+    /// Changes an object in place. Returns `None` if the key is missing, or if its value is not an
+    /// object.
     pub fn change<R>(
         &mut self,
         at: Location,
@@ -323,8 +328,8 @@ impl<V: Object> Table<V> {
         })
     }
 
-    /// Removes a key. Returns `None` if the key does not exist. The inner option is the former value, if it was an
-    /// object.
+    /// Removes a key. Returns `None` if the key does not exist. The inner option is the former
+    /// value, if it was an object.
     pub fn remove(&mut self, at: Location, key: &[u8]) -> Option<Option<V>> {
         self.find(at, key)?;
         let (object, left) = self.update(at.position, |segment| {

@@ -9,15 +9,16 @@ pub(crate) const OVERDRAFT_BYTES: usize = 64 << 20;
 
 /// A part of a removed value.
 pub(crate) trait Part: Send {
-    /// Frees a limited amount of memory, and adds the rest of this part to `trash`. Memory that a snapshot still uses is
-    /// freed later, by the snapshot.
+    /// Frees a limited amount of memory, and adds the rest of this part to `trash`. Memory that a
+    /// snapshot still uses is freed later, by the snapshot.
     fn free(self: Box<Self>, trash: &mut Trash);
 }
 
 #[derive(Default)]
 pub(crate) struct Trash {
     parts: Vec<Box<dyn Part>>,
-    /// Size of all that was added since the trash was empty. Parts do not know their size, so it does not fall before then.
+    /// Size of all that was added since the trash was empty. Parts do not know their size, so it
+    /// does not fall before then.
     pub bytes: usize,
 }
 

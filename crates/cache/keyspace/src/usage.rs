@@ -1,4 +1,5 @@
-//! Statistics about the use of keys: counts of hits and misses, and samples from which the most used keys are estimated.
+//! Statistics about the use of keys: counts of hits and misses, and samples from which the most
+//! used keys are estimated.
 
 use crate::{arguments::Arguments, command::Command};
 use base::Rng;
@@ -58,7 +59,8 @@ impl Usage {
 
     #[cold]
     fn sample(&mut self, command: &Command, args: Arguments<'_>, foreign: &SlotSet, rng: &mut Rng) {
-        // The interval is random. With a fixed interval, a repeating sequence of commands could always yield the same sample.
+        // The interval is random. With a fixed interval, a repeating sequence of commands could
+        // always yield the same sample.
         self.countdown = rng.below(2 * SAMPLE_INTERVAL - 1);
         let counts =
             |key: &&[u8]| key.len() <= KEY_BYTES_MAX && !foreign.contains(slots::slot(key));

@@ -1,4 +1,5 @@
-//! Long strings and collections. Unlike short strings, these values have their own heap allocations.
+//! Long strings and collections. Unlike short strings, these values have their own heap
+//! allocations.
 
 mod dictionary;
 mod hash;
@@ -29,7 +30,8 @@ use crate::{
 use stream::Stream;
 use triomphe::Arc;
 
-/// A long string or a collection. Clones share memory, and a change copies only the parts that it touches.
+/// A long string or a collection. Clones share memory, and a change copies only the parts that it
+/// touches.
 #[derive(Clone, Debug)]
 pub(crate) enum Value {
     /// A string that is too long for the buffer of a segment.
@@ -41,7 +43,8 @@ pub(crate) enum Value {
     Stream(Arc<Stream>),
 }
 
-/// A value that consists of elements, such as a list. When its last element is removed, its key is removed too.
+/// A value that consists of elements, such as a list. When its last element is removed, its key is
+/// removed too.
 pub(crate) trait Collection: Clone + Default {
     fn wrap(self) -> Value;
     fn from_value(value: &Value) -> Option<&Self>;
@@ -50,8 +53,8 @@ pub(crate) trait Collection: Clone + Default {
     fn len(&self) -> usize;
 }
 
-/// Implements `Collection` for a type. With the keyword `shared`, the type is wrapped in an `Arc`. Other types need no
-/// `Arc`, because their clones already share memory.
+/// Implements `Collection` for a type. With the keyword `shared`, the type is wrapped in an `Arc`.
+/// Other types need no `Arc`, because their clones already share memory.
 macro_rules! collection {
     (shared $type:ident) => {
         collection!($type, Arc::new, Arc::make_mut);
@@ -94,7 +97,8 @@ impl Value {
         }
     }
 
-    /// Bytes by which the value can be larger in an RDB file than in memory, where its numbers are compact. Takes constant time.
+    /// Bytes by which the value can be larger in an RDB file than in memory, where its numbers are
+    /// compact. Takes constant time.
     pub fn expansion(&self) -> usize {
         match self {
             Self::Set(Set::Compact(block)) | Self::List(List::Compact(block)) => {

@@ -1,8 +1,9 @@
 //! Clients that wait for elements in a key, for example with `BLPOP`.
 //!
-//! The store keeps the command of each waiting client. When one of the command's keys changes, the store examines only that
-//! key, and runs the command again only if it will reply. So a wait costs linear time, however many of its keys change.
-//! Clients are served in the order in which they began to wait, until the key is empty again.
+//! The store keeps the command of each waiting client. When one of the command's keys changes, the
+//! store examines only that key, and runs the command again only if it will reply. So a wait costs
+//! linear time, however many of its keys change. Clients are served in the order in which they
+//! began to wait, until the key is empty again.
 
 use crate::{
     arguments::{Arguments, OwnedArguments},
@@ -28,7 +29,8 @@ const WAITER_BYTES_MAX: usize = 64 << 20;
 /// Memory for one key of a waiting command, besides its copies.
 const KEY_BYTES: usize = 640;
 
-/// Memory for a waiting command. Its keys are in its arguments, in its `Wait`, and in the queues by key.
+/// Memory for a waiting command. Its keys are in its arguments, in its `Wait`, and in the queues by
+/// key.
 fn waiter_bytes(args: Arguments<'_>) -> usize {
     3 * args.size() + args.len() * KEY_BYTES
 }
@@ -48,7 +50,8 @@ pub(crate) enum Awaited {
     SortedSet,
     /// A stream with an entry after this id. `$` keeps the meaning that it had at first.
     EntryAfter(StreamId),
-    /// An entry that this consumer group has not received. The loss of the group ends the wait with an error.
+    /// An entry that this consumer group has not received. The loss of the group ends the wait with
+    /// an error.
     EntryFor(Arc<[u8]>),
 }
 
@@ -110,14 +113,16 @@ pub(crate) struct Waiting {
     deadlines: BTreeSet<(Instant, ClientId)>,
     /// Keys that have changed, and may have elements now.
     ready: VecDeque<(Database, Box<[u8]>)>,
-    /// The changed key for which the command of a waiting client is running again. `None` at all other times.
+    /// The changed key for which the command of a waiting client is running again. `None` at all
+    /// other times.
     served: Option<Box<[u8]>>,
     /// Replies for clients that have stopped waiting.
     replies: VecDeque<(ClientId, Vec<u8>, Option<Reservation>)>,
 }
 
 impl Waiting {
-    /// For each key that clients wait for, whether one of them reads it as a member of a consumer group.
+    /// For each key that clients wait for, whether one of them reads it as a member of a consumer
+    /// group.
     pub fn group_readers(&self) -> impl Iterator<Item = bool> {
         let queues = self.by_key.iter().flat_map(BTreeMap::values);
         queues.map(|queue| queue.clients.values().any(|(_, it)| matches!(it, Awaited::EntryFor(_))))
@@ -184,7 +189,8 @@ impl Waiting {
         Some((database, key))
     }
 
-    /// Returns the client with the lowest ticket above `after` whose wait ends if `key` has this value.
+    /// Returns the client with the lowest ticket above `after` whose wait ends if `key` has this
+    /// value.
     pub fn next_ready(
         &self,
         key: &[u8],
@@ -215,7 +221,8 @@ impl Waiting {
         waiters.filter_map(|(client, (_, waiter))| Some((*client, &*waiter.wait.keys.first()?.0)))
     }
 
-    /// Sets the key for which the command of a waiting client runs again. Must be reset to `None` afterwards.
+    /// Sets the key for which the command of a waiting client runs again. Must be reset to `None`
+    /// afterwards.
     pub fn serve(&mut self, key: Option<Box<[u8]>>) {
         self.served = key;
     }
@@ -250,8 +257,9 @@ impl Waiting {
 }
 
 impl<'a> Call<'_, 'a> {
-    /// Returns the first key that has elements, for a blocking command. When the command runs again for a waiting client, only
-    /// the changed key is examined. In that case, a value of the wrong type is ignored instead of causing an error.
+    /// Returns the first key that has elements, for a blocking command. When the command runs again
+    /// for a waiting client, only the changed key is examined. In that case, a value of the wrong
+    /// type is ignored instead of causing an error.
     pub fn find_elements<C: Collection>(
         &mut self,
         keys: impl Iterator<Item = &'a [u8]>,
@@ -284,7 +292,8 @@ impl<'a> Call<'_, 'a> {
         });
     }
 
-    /// Parses the argument at index `number` as a timeout in seconds. Returns `None` for zero, which means no timeout.
+    /// Parses the argument at index `number` as a timeout in seconds. Returns `None` for zero,
+    /// which means no timeout.
     pub fn timeout(&self, number: usize) -> Result<Option<Duration>, CommandError> {
         let invalid = "ERR timeout is not a float or out of range";
         let seconds = parse_float(self.arg(number)?).ok_or(invalid)?;

@@ -1,10 +1,11 @@
-//! `WATCH`. The expiry of a key or hash field counts as a change, even before the sweep has removed it.
+//! `WATCH`. The expiry of a key or hash field counts as a change, even before the sweep has removed
+//! it.
 
 use crate::{client::ClientId, key_map::KeyMap, keyspace::Keyspace, segment::Stored, value::Value};
 
 impl Keyspace {
-    /// Makes the next transaction of this client fail if the key changes before the transaction runs. Returns false if
-    /// the client watches the key already.
+    /// Makes the next transaction of this client fail if the key changes before the transaction
+    /// runs. Returns false if the client watches the key already.
     pub fn watch(&mut self, client: ClientId, key: &[u8]) -> bool {
         if let Some(found) = self.keys.find(self.locate(key), key) {
             let expires_at = found.entry().expires_at;
@@ -19,7 +20,8 @@ impl Keyspace {
         self.observers.watch(client, key)
     }
 
-    /// Ends all watches of a client. Returns whether one of the watched keys has changed or expired.
+    /// Ends all watches of a client. Returns whether one of the watched keys has changed or
+    /// expired.
     pub fn unwatch(&mut self, client: ClientId) -> bool {
         let has_expired = self.has_expired_watch(client);
         self.observers.unwatch(client) || has_expired
@@ -69,7 +71,8 @@ impl Keyspace {
 fn has_expired_field(keys: &KeyMap, key: &[u8], since: u64, now: u64) -> bool {
     let Some(found) = keys.find(keys.locate(key), key) else { return false };
     let Stored::Object(Value::Hash(hash)) = found.entry().value else { return false };
-    // The earliest expiry is only a lower bound: its field may have been removed or made persistent.
+    // The earliest expiry is only a lower bound: its field may have been removed or made
+    // persistent.
     found.first_expiry() <= now
         && hash.iter().any(|field| since < field.expires_at && field.expires_at <= now)
 }

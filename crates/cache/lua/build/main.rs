@@ -7,9 +7,9 @@
 //! | `lapi.c` | a C function without upvalues is allocated only once | each value that Rust passes to Lua leaves two closures as garbage |
 //! | `lbaselib.c` | `tonumber` with a base uses `unsigned long long` and `strtoull` | it reads only 32 bits on Windows |
 //!
-//! A hash with a secret key would also help, but `pairs` and `cjson.encode` would then not have the order that they have in
-//! Redis. The `external` feature of `mlua-sys` leaves the build to this script. Switch to its `vendored` feature when `mlua`
-//! can interrupt the growth of a table.
+//! A hash with a secret key would also help, but `pairs` and `cjson.encode` would then not have the
+//! order that they have in Redis. The `external` feature of `mlua-sys` leaves the build to this
+//! script. Switch to its `vendored` feature when `mlua` can interrupt the growth of a table.
 #![allow(clippy::disallowed_methods)] // a build script works with files and the environment
 
 use std::{
@@ -23,13 +23,15 @@ use std::{
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
-/// Must equal the version in the workspace's `Cargo.toml`, which makes cargo download and verify the crate.
+/// Must equal the version in the workspace's `Cargo.toml`, which makes cargo download and verify
+/// the crate.
 const LUA_SRC_VERSION: &str = "551.1.1";
 
 /// Inserts text into one of Lua's files.
 struct Insertion {
     file: &'static str,
-    /// Must occur exactly once in the file. Otherwise the build fails, so a change is never silently left out.
+    /// Must occur exactly once in the file. Otherwise the build fails, so a change is never
+    /// silently left out.
     before: &'static str,
     text: &'static str,
 }
@@ -91,7 +93,8 @@ fn main() -> Result<()> {
         compiler.define("LUA_ANSI", None);
     }
     compiler.flag_if_supported("-fno-semantic-interposition");
-    // The linker reads this crate before `mlua-sys`, when it does not yet know which functions are needed.
+    // The linker reads this crate before `mlua-sys`, when it does not yet know which functions are
+    // needed.
     compiler.link_lib_modifier("+whole-archive");
     compiler.warnings(false).include(published).file(all).try_compile("lua5.1")?;
     Ok(())
@@ -99,7 +102,8 @@ fn main() -> Result<()> {
 
 /// Asks cargo for the directory of `lua-src`, which the crate itself does not reveal.
 ///
-/// The query uses a package with this one dependency. For the workspace, cargo would need the dependencies of all tests too.
+/// The query uses a package with this one dependency. For the workspace, cargo would need the
+/// dependencies of all tests too.
 fn locate_lua_src(scratch: &Path) -> Result<PathBuf> {
     let manifest = scratch.join("Cargo.toml");
     let package = format!(

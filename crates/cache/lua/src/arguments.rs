@@ -7,7 +7,8 @@ use mlua::{Lua, MultiValue, Value};
 /// Memory of an argument besides its text. Also enough for the digits of a number.
 const ARGUMENT_BYTES: usize = 40;
 
-/// Converts the arguments of `redis.call`, or returns why they are no command. Numbers keep all their significant digits.
+/// Converts the arguments of `redis.call`, or returns why they are no command. Numbers keep all
+/// their significant digits.
 ///
 /// # Errors
 /// If the budget has no room for a copy of `values`, or the script must end.

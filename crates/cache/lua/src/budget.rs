@@ -1,8 +1,8 @@
 //! The time and memory that one run of a script may use outside of Lua's own heap.
 //!
-//! Lua counts its instructions, and the functions in Rust count their *steps*, each about as long as an instruction. Both
-//! report to [`Budget::spend`], which pauses the script, or ends it. All bytes that a script produces are in a [`Buffer`], or
-//! are counted with [`Budget::keep`].
+//! Lua counts its instructions, and the functions in Rust count their *steps*, each about as long
+//! as an instruction. Both report to [`Budget::spend`], which pauses the script, or ends it. All
+//! bytes that a script produces are in a [`Buffer`], or are counted with [`Budget::keep`].
 
 use crate::{error::ScriptError, registry::Registered, surface::Clock};
 use base::{Duration, Instant};
@@ -25,17 +25,19 @@ pub fn is_limit_error(reply: &[u8]) -> bool {
         && texts.iter().any(|it| memchr::memmem::find(reply, it.as_bytes()).is_some())
 }
 
-/// Maximum size of all that a script has produced and that is still in memory: its reply, strings and encodings under
-/// construction, arguments and replies of commands, log lines, and effects.
+/// Maximum size of all that a script has produced and that is still in memory: its reply, strings
+/// and encodings under construction, arguments and replies of commands, log lines, and effects.
 const OUTPUT_BYTES_MAX: usize = 64 << 20;
-/// Number of steps between two readings of the clock. It is small, because one instruction can compare or copy many megabytes.
+/// Number of steps between two readings of the clock. It is small, because one instruction can
+/// compare or copy many megabytes.
 pub(crate) const CHECK_STEPS: usize = 64;
 /// A script pauses after this many steps, or after [`SLICE_TIME`].
 const SLICE_STEPS: usize = 100_000;
 const SLICE_TIME: Duration = Duration::from_millis(1);
 /// Number of bytes that one step copies or compares.
 const STEP_BYTES: usize = 32;
-/// A pause is a call, so it fails while the call stack is full. After this many failures in a row, the script ends.
+/// A pause is a call, so it fails while the call stack is full. After this many failures in a row,
+/// the script ends.
 const FAILED_PAUSES_MAX: usize = 100;
 /// Initial capacity of a [`Buffer`], which is enough for most keys and replies.
 const BUFFER_BYTES: usize = 64;
@@ -55,7 +57,8 @@ pub(crate) struct Budget {
     failed_pauses: Cell<usize>,
     output_bytes: Cell<usize>,
     garbage_bytes: Cell<usize>,
-    /// Error reply of a script that must end. Every later step raises it again, so the script cannot catch it.
+    /// Error reply of a script that must end. Every later step raises it again, so the script
+    /// cannot catch it.
     abort: RefCell<Option<String>>,
 }
 
@@ -175,7 +178,8 @@ impl Budget {
         self.output_bytes.set(self.output_bytes.get().saturating_add(len));
     }
 
-    /// Counts the size of an error that was caught. Lua frees it with its garbage, but does not know its size.
+    /// Counts the size of an error that was caught. Lua frees it with its garbage, but does not
+    /// know its size.
     pub fn add_garbage(&self, lua: &Lua, len: usize) {
         self.garbage_bytes.set(self.garbage_bytes.get() + len);
         if self.garbage_bytes.get() > GARBAGE_BYTES_MAX && lua.gc_collect().is_ok() {

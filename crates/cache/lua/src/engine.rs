@@ -22,15 +22,16 @@ use std::{cell::Cell, collections::BTreeMap, fmt::Display, rc::Rc};
 
 /// Maximum memory by which one run, or one compilation, may grow the Lua state.
 const MEMORY_BYTES_MAX: usize = 64 << 20;
-/// Growth of the Lua state that is tolerated between runs, besides a quarter of its size. Beyond it, garbage is collected.
+/// Growth of the Lua state that is tolerated between runs, besides a quarter of its size. Beyond
+/// it, garbage is collected.
 const GARBAGE_BYTES_MAX: usize = 4 << 20;
 
 pub(crate) struct Engine<'e> {
     lua: &'e Lua,
     host: &'e Host<'e>,
     sandbox: Sandbox,
-    /// Compiled scripts, and the functions of each library, by id. They are in Lua's registry, because Rust can hold references
-    /// to only a few thousand Lua values.
+    /// Compiled scripts, and the functions of each library, by id. They are in Lua's registry,
+    /// because Rust can hold references to only a few thousand Lua values.
     scripts: BTreeMap<ScriptId, RegistryKey>,
     /// Gives each run its own seed for `math.random`.
     seeds: Random48,
@@ -239,7 +240,8 @@ impl Engine<'_> {
     fn list(&self, arguments: Arguments<'_>) -> mlua::Result<Table> {
         create_list(self.lua, arguments.len(), |offset| {
             let argument = &arguments[offset];
-            // Strings can be chosen to collide in Lua's table of strings, which makes each one slow.
+            // Strings can be chosen to collide in Lua's table of strings, which makes each one
+            // slow.
             self.host.budget.spend_bytes(self.lua, argument.len())?;
             self.lua.create_string(argument).map(Value::String)
         })

@@ -4,7 +4,8 @@ use crate::{budget::Budget, sandbox::SANDBOX};
 use mlua::{Lua, Value};
 use thiserror::Error;
 
-/// Maximum length of an error message that Rust handles. Longer ones are cut, because they can repeat the input of a script.
+/// Maximum length of an error message that Rust handles. Longer ones are cut, because they can
+/// repeat the input of a script.
 const MESSAGE_BYTES_MAX: usize = 64 * 1024;
 /// Registry key of the value of [`ScriptError::Thrown`].
 const THROWN: &str = "thrown";
@@ -37,7 +38,8 @@ pub(crate) fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(&bytes[..bytes.len().min(MESSAGE_BYTES_MAX)]).into_owned()
 }
 
-/// Raises an error whose message names the line of the script, like the errors of Lua's own functions.
+/// Raises an error whose message names the line of the script, like the errors of Lua's own
+/// functions.
 pub(crate) fn raise<T>(lua: &Lua, message: impl Into<String>) -> mlua::Result<T> {
     let place_at = |level| {
         lua.inspect_stack(level, |caller| {
@@ -51,13 +53,15 @@ pub(crate) fn raise<T>(lua: &Lua, message: impl Into<String>) -> mlua::Result<T>
     Err(ScriptError::Text(place + &text(message.into().as_bytes())).into())
 }
 
-/// Raises a value of Lua again. It waits in the registry, because an error of Rust cannot contain it.
+/// Raises a value of Lua again. It waits in the registry, because an error of Rust cannot contain
+/// it.
 pub(crate) fn throw<T>(lua: &Lua, value: Value) -> mlua::Result<T> {
     lua.set_named_registry_value(THROWN, to_lua(lua, value)?)?;
     Err(ScriptError::Thrown.into())
 }
 
-/// Converts an error of a Rust function to the value that the script catches. Other values stay as they are.
+/// Converts an error of a Rust function to the value that the script catches. Other values stay as
+/// they are.
 ///
 /// # Errors
 /// If the script must end.
@@ -105,8 +109,8 @@ pub(crate) fn error_table(lua: &Lua, text: &[u8]) -> mlua::Result<mlua::Table> {
     Ok(table)
 }
 
-/// Normalizes the text of an error reply so that it begins with a code: `-CODE text` loses the `-`, and any other text
-/// gets the code `ERR`.
+/// Normalizes the text of an error reply so that it begins with a code: `-CODE text` loses the `-`,
+/// and any other text gets the code `ERR`.
 pub(crate) fn complete(error: &[u8]) -> Vec<u8> {
     let error = error.trim_ascii_end();
     match error.strip_prefix(b"-") {

@@ -28,8 +28,8 @@ pub(crate) struct Host<'y> {
 }
 
 impl Host<'_> {
-    /// Suspends the script, and passes `output` to the caller. Returns the reply with which the caller resumes the
-    /// script.
+    /// Suspends the script, and passes `output` to the caller. Returns the reply with which the
+    /// caller resumes the script.
     fn request(&self, output: Output) -> mlua::Result<Vec<u8>> {
         self.budget.check_abort()?;
         let error = match self.yielder.suspend(output) {
@@ -115,7 +115,8 @@ impl Host<'_> {
         Ok(())
     }
 
-    /// `redis.set_repl` only checks its argument. Every write is logged, because a later command could not be replayed without it.
+    /// `redis.set_repl` only checks its argument. Every write is logged, because a later command
+    /// could not be replayed without it.
     fn check_replication(lua: &Lua, values: &MultiValue) -> mlua::Result<()> {
         if values.len() != 1 {
             return Err(reply_error("redis.set_repl() requires two arguments."));
@@ -191,7 +192,8 @@ fn sha1hex(lua: &Lua, values: &MultiValue) -> mlua::Result<mlua::LuaString> {
     lua.create_string(id.as_bytes())
 }
 
-/// Creates the functions that access the running script. `sandbox.lua` puts them into the tables that scripts see.
+/// Creates the functions that access the running script. `sandbox.lua` puts them into the tables
+/// that scripts see.
 pub(crate) fn register<'s>(
     lua: &Lua,
     scope: &'s Scope<'s, '_>,

@@ -11,7 +11,8 @@ use std::{
     rc::Rc,
 };
 
-/// Virtual memory for the stack of the coroutine. It is enough for the deepest nesting of calls that Lua allows.
+/// Virtual memory for the stack of the coroutine. It is enough for the deepest nesting of calls
+/// that Lua allows.
 const STACK_BYTES: usize = 32 * 1024 * 1024;
 
 type Routine = Coroutine<Option<Input>, Output, ()>;
@@ -40,12 +41,14 @@ impl Interpreter {
         Self { routine, budget, is_running: false }
     }
 
-    /// Counts memory that a command of the running script has left behind, such as its effects in the log.
+    /// Counts memory that a command of the running script has left behind, such as its effects in
+    /// the log.
     pub fn count_effects(&self, bytes: usize) {
         self.budget.keep(bytes);
     }
 
-    /// Memory that has survived the last garbage collection between runs. Functions can keep data in local variables.
+    /// Memory that has survived the last garbage collection between runs. Functions can keep data
+    /// in local variables.
     #[must_use]
     pub fn live_bytes(&self) -> usize {
         self.budget.live_bytes.get()
@@ -54,7 +57,8 @@ impl Interpreter {
     /// Runs the interpreter with an input until it returns the next output.
     ///
     /// # Panics
-    /// If the input starts or changes a script while one is running, or continues a script while none is running.
+    /// If the input starts or changes a script while one is running, or continues a script while
+    /// none is running.
     pub fn resume(&mut self, input: Input) -> Output {
         assert!(
             self.is_running

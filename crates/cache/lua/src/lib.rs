@@ -1,12 +1,14 @@
 //! Interpreter for the Lua scripts of Redis clients.
 //!
-//! A script runs on its own stack. [`Interpreter::resume`] returns when the script calls a command, and regularly while
-//! the script computes. The caller runs the command and resumes the script with the reply, or first serves other
-//! clients. So a script needs no thread, and the store needs no callback.
+//! A script runs on its own stack. [`Interpreter::resume`] returns when the script calls a command,
+//! and regularly while the script computes. The caller runs the command and resumes the script with
+//! the reply, or first serves other clients. So a script needs no thread, and the store needs no
+//! callback.
 //!
-//! Parser and virtual machine are those of Lua 5.1, in C. Scripts see only the names that `sandbox.lua` lists. Library
-//! functions that the input of a script could make unsafe, or slower than one copy of a string, are written in Rust (`libraries`), and
-//! count their time and memory (`budget`). `tests/reachable.txt` lists all that a script can reach.
+//! Parser and virtual machine are those of Lua 5.1, in C. Scripts see only the names that
+//! `sandbox.lua` lists. Library functions that the input of a script could make unsafe, or slower
+//! than one copy of a string, are written in Rust (`libraries`), and count their time and memory
+//! (`budget`). `tests/reachable.txt` lists all that a script can reach.
 #![forbid(unsafe_code)]
 
 mod arguments;

@@ -1,5 +1,6 @@
-//! Libraries for scripts: `string`, `table`, some basic functions, `bit`, `cjson`, `cmsgpack` and `struct`. They are written
-//! in Rust, and behave like the C libraries in Redis 7.0. Each loop counts its steps in the budget of the script.
+//! Libraries for scripts: `string`, `table`, some basic functions, `bit`, `cjson`, `cmsgpack` and
+//! `struct`. They are written in Rust, and behave like the C libraries in Redis 7.0. Each loop
+//! counts its steps in the budget of the script.
 
 mod basic;
 mod bit;

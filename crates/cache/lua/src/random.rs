@@ -1,4 +1,5 @@
-//! Random numbers of scripts: the POSIX generator `drand48`, so that a seed gives the same numbers as in Redis.
+//! Random numbers of scripts: the POSIX generator `drand48`, so that a seed gives the same numbers
+//! as in Redis.
 
 /// State of the generator.
 #[derive(Clone, Copy, Debug)]

@@ -6,7 +6,8 @@ use mlua::{Lua, MultiValue, Table, Value};
 /// Maximum length of a function's name.
 const NAME_BYTES_MAX: usize = 4096;
 
-/// The functions of the library that is being loaded. It is in the application data of the Lua state only during that time.
+/// The functions of the library that is being loaded. It is in the application data of the Lua
+/// state only during that time.
 pub(crate) struct Registration {
     /// The functions by name.
     pub callbacks: Table,
@@ -82,7 +83,8 @@ fn wrong_type(field: &str, expected: &str) -> mlua::Error {
     reply_error(&format!("{field} argument given to redis.register_function must be a {expected}"))
 }
 
-/// Copies strings out of Lua within the budget. Lua stores a string once, however often a library names it.
+/// Copies strings out of Lua within the budget. Lua stores a string once, however often a library
+/// names it.
 struct Copier<'l> {
     lua: &'l Lua,
     bytes: usize,

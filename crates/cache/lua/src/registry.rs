@@ -1,7 +1,8 @@
 //! Lua values that Rust needs again and again.
 //!
-//! Each string that Rust creates, and each field that it sets, costs a protected call, because Lua may reach its memory limit.
-//! So frequent names are created once. They are in Lua's registry, which scripts cannot reach.
+//! Each string that Rust creates, and each field that it sets, costs a protected call, because Lua
+//! may reach its memory limit. So frequent names are created once. They are in Lua's registry,
+//! which scripts cannot reach.
 
 use crate::tables::Constructors;
 use mlua::{Function, Lua, RegistryKey, Table};

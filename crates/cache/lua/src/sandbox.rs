@@ -17,7 +17,8 @@ pub(crate) const SCRIPT: &str = "@user_script";
 pub(crate) const LIBRARY: &str = "@user_function";
 /// Registry key of the table that `getmetatable` returns for all read-only tables.
 const LOCKED: &str = "locked";
-/// Number of stack levels that are searched for the line of an error. Each tail call counts as a level.
+/// Number of stack levels that are searched for the line of an error. Each tail call counts as a
+/// level.
 const LEVELS_MAX: usize = 1000;
 
 pub(crate) struct Sandbox {
@@ -25,7 +26,8 @@ pub(crate) struct Sandbox {
     pub globals: Table,
     /// Global variables for [`Globals::Restricted`](crate::Globals::Restricted).
     pub loading_globals: Table,
-    /// Runs a library, or a function with its keys and arguments. Returns true and the result, or false and an error from [`explain`].
+    /// Runs a library, or a function with its keys and arguments. Returns true and the result, or
+    /// false and an error from [`explain`].
     pub run: Function,
     /// Like `run`, but passes keys and arguments in `KEYS` and `ARGV`.
     pub run_script: Function,
@@ -95,7 +97,8 @@ pub(crate) fn call(
     try_call(lua, function, arguments)?.or_else(|reason| error::throw(lua, reason))
 }
 
-/// Error handler: returns a table with the error reply, and with the line of the script that caused the error.
+/// Error handler: returns a table with the error reply, and with the line of the script that caused
+/// the error.
 fn explain(lua: &Lua, reason: Value) -> mlua::Result<Table> {
     let message = match error::to_lua(lua, reason) {
         Ok(Value::Table(table)) => {
@@ -119,8 +122,8 @@ pub(crate) fn text(lua: &Lua, value: Value) -> mlua::Result<Option<String>> {
     Ok(lua.coerce_string(value)?.map(|text| error::text(&text.as_bytes())))
 }
 
-/// Source and line of the innermost function that belongs to a script. The search starts at level 1 of the Lua call
-/// stack, because level 0 is the error handler `explain`.
+/// Source and line of the innermost function that belongs to a script. The search starts at level 1
+/// of the Lua call stack, because level 0 is the error handler `explain`.
 fn script_line(lua: &Lua) -> Option<String> {
     for level in 1..LEVELS_MAX {
         let found = lua.inspect_stack(level, |function| {

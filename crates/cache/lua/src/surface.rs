@@ -80,17 +80,19 @@ pub struct Declaration {
 pub enum Globals {
     /// Those of scripts.
     All,
-    /// Those that Redis provides while it loads a library. The functions keep them, so this only serves to check a library.
+    /// Those that Redis provides while it loads a library. The functions keep them, so this only
+    /// serves to check a library.
     Restricted,
 }
 
 /// Requests to the interpreter.
 #[derive(Debug)]
 pub enum Input {
-    /// Compile a script. If the caller has removed a `#!` line, its line break must remain, so that errors name the
-    /// right line.
+    /// Compile a script. If the caller has removed a `#!` line, its line break must remain, so that
+    /// errors name the right line.
     Define(ScriptId, Vec<u8>),
-    /// Like `Define`, for a function library. It then runs like a script, to register its functions.
+    /// Like `Define`, for a function library. It then runs like a script, to register its
+    /// functions.
     Load(ScriptId, Vec<u8>, Globals),
     /// Forget a script or library.
     Forget(ScriptId),
@@ -139,14 +141,16 @@ pub enum Output {
         /// Protocol version of the reply.
         protocol: Protocol,
     },
-    /// The script checks whether the user may run a command (`redis.acl_check_cmd`). Resume with an encoded reply: 1 if
-    /// allowed, 0 if denied, or an error.
+    /// The script checks whether the user may run a command (`redis.acl_check_cmd`). Resume with an
+    /// encoded reply: 1 if allowed, 0 if denied, or an error.
     CheckRights(OwnedArguments),
     /// The script writes a line to the log.
     Log(LogLevel, String),
-    /// The script, or its compilation, has run for a while. The caller can serve other clients before it continues.
+    /// The script, or its compilation, has run for a while. The caller can serve other clients
+    /// before it continues.
     Pause,
-    /// The interpreter has panicked and cannot continue. Create a new interpreter, and define the scripts again.
+    /// The interpreter has panicked and cannot continue. Create a new interpreter, and define the
+    /// scripts again.
     Failed,
     /// The script has ended. Contains the reply to the client.
     Result(Vec<u8>),

@@ -1,7 +1,7 @@
 //! Builds tables with few calls into Lua.
 //!
-//! Setting one field from Rust costs about as much as calling a Lua function that sets many. The batches are small, because
-//! Rust can hold references to only a few thousand Lua values.
+//! Setting one field from Rust costs about as much as calling a Lua function that sets many. The
+//! batches are small, because Rust can hold references to only a few thousand Lua values.
 
 use crate::{registry::Registry, sandbox::SANDBOX};
 use mlua::{Function, Lua, Table, Value, Variadic};
@@ -10,7 +10,8 @@ use mlua::{Function, Lua, Table, Value, Variadic};
 const SHORT_LIST_LEN: usize = 64;
 /// Number of fields that `fill` in `tables.lua` accepts.
 const BATCH_FIELDS: usize = 8;
-/// Tables that are nested deeper get their fields one by one, because each level holds on to its batch.
+/// Tables that are nested deeper get their fields one by one, because each level holds on to its
+/// batch.
 const BATCH_DEPTH_MAX: usize = 8;
 
 /// The functions of `tables.lua`.
@@ -46,7 +47,8 @@ pub(crate) fn create_list(
     Ok(list)
 }
 
-/// Builds a table that grows field by field, as in Redis. Its growth determines the order of `pairs`.
+/// Builds a table that grows field by field, as in Redis. Its growth determines the order of
+/// `pairs`.
 pub(crate) struct TableBuilder<'c> {
     constructors: &'c Constructors,
     table: Option<Table>,
@@ -68,7 +70,8 @@ impl<'c> TableBuilder<'c> {
         if matches!(key, Value::Nil | Value::Boolean(false))
             || key.as_number().is_some_and(f64::is_nan)
         {
-            // `fill` would take nil and false for the end of the batch, and its error for NaN would name its own line.
+            // `fill` would take nil and false for the end of the batch, and its error for NaN would
+            // name its own line.
             return self.flush()?.raw_set(key, value);
         }
         self.batch.extend([key, value]);

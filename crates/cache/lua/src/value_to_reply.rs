@@ -51,7 +51,8 @@ impl ResultWriter<'_> {
         }
     }
 
-    /// Writes a table. A field such as `ok`, `err` or `map` selects the type of the reply; any other table is an array.
+    /// Writes a table. A field such as `ok`, `err` or `map` selects the type of the reply; any
+    /// other table is an array.
     fn write_table(&mut self, table: &Table, depth: usize) -> mlua::Result<()> {
         let names = &Registry::of(self.output.lua).names;
         let field = |name: &RegistryKey| table.raw_get::<Value>(name);
@@ -105,8 +106,8 @@ impl ResultWriter<'_> {
     }
 }
 
-/// Copies keys and values into a list. A weak table can lose entries while they are written, after the header has announced
-/// their number.
+/// Copies keys and values into a list. A weak table can lose entries while they are written, after
+/// the header has announced their number.
 fn fixed_pairs(lua: &Lua, table: &Table) -> mlua::Result<Table> {
     let (list, budget) = (lua.create_table()?, Budget::of(lua));
     table.for_each(|key: Value, value: Value| {

@@ -5,8 +5,8 @@ use crate::{
     value::{Element, Kind},
 };
 
-/// Target server of the written data, Redis or Valkey. Determines the encoding of hashes with expiring fields, and the
-/// header of files. All other values are written the same way.
+/// Target server of the written data, Redis or Valkey. Determines the encoding of hashes with
+/// expiring fields, and the header of files. All other values are written the same way.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Dialect {
     /// Redis 7.4 and newer.
@@ -21,14 +21,16 @@ pub enum Dialect {
 pub enum Form {
     /// Any value without expiring fields.
     Plain(Kind),
-    /// A hash with expiring fields, for Redis. Contains a Unix time in milliseconds before which no field expires.
+    /// A hash with expiring fields, for Redis. Contains a Unix time in milliseconds before which no
+    /// field expires.
     ExpiringSince(u64),
     /// A hash with expiring fields, for Valkey.
     Expiring,
 }
 
 impl Form {
-    /// Returns the form of a hash. `earliest_expiry` is a time before which no field expires, or `None` if none expires.
+    /// Returns the form of a hash. `earliest_expiry` is a time before which no field expires, or
+    /// `None` if none expires.
     #[must_use]
     pub fn hash(earliest_expiry: Option<u64>, dialect: Dialect) -> Self {
         match (earliest_expiry, dialect) {
@@ -53,7 +55,8 @@ impl Form {
         }
     }
 
-    /// RDB version that a `DUMP` payload with this encoding declares. Servers with an older version refuse it.
+    /// RDB version that a `DUMP` payload with this encoding declares. Servers with an older version
+    /// refuse it.
     pub(crate) fn version(self) -> u16 {
         match self {
             Self::Plain(_) => 10,
@@ -62,8 +65,8 @@ impl Form {
         }
     }
 
-    /// Writes the header of a value: the earliest expiry, if the encoding contains it, and the number of elements.
-    /// Strings and streams have no header.
+    /// Writes the header of a value: the earliest expiry, if the encoding contains it, and the
+    /// number of elements. Strings and streams have no header.
     pub fn begin(self, output: &mut Vec<u8>, len: usize) {
         if let Self::ExpiringSince(time) = self {
             output.extend_from_slice(&time.to_le_bytes());

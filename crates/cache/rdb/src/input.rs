@@ -141,7 +141,8 @@ pub(crate) fn write_length(output: &mut Vec<u8>, length: u64) {
     }
 }
 
-/// Appends a string without compressing it, because processor time is more valuable than disk space.
+/// Appends a string without compressing it, because processor time is more valuable than disk
+/// space.
 pub(crate) fn write_string(output: &mut Vec<u8>, text: &[u8]) {
     write_length(output, text.len() as u64);
     output.extend_from_slice(text);

@@ -1,14 +1,16 @@
-//! RDB, the format in which Redis and Valkey store values: in the payload of `DUMP`, in files, and in a full sync.
+//! RDB, the format in which Redis and Valkey store values: in the payload of `DUMP`, in files, and
+//! in a full sync.
 //!
-//! [`ValueReader`] and [`FileReader`] return a value element by element, so reading a large collection needs little
-//! memory. Both can read bytes as they arrive. Lengths in the data are not trusted: memory is only allocated for bytes
-//! that have arrived.
+//! [`ValueReader`] and [`FileReader`] return a value element by element, so reading a large
+//! collection needs little memory. Both can read bytes as they arrive. Lengths in the data are not
+//! trusted: memory is only allocated for bytes that have arrived.
 //!
-//! [`Form`] writes values in their simplest encoding, as RDB version 10, which Redis 7.0 and newer and Valkey read.
-//! Only hashes with expiring fields need a newer version, and Redis and Valkey encode them differently: see
-//! [`Dialect`].
+//! [`Form`] writes values in their simplest encoding, as RDB version 10, which Redis 7.0 and newer
+//! and Valkey read. Only hashes with expiring fields need a newer version, and Redis and Valkey
+//! encode them differently: see [`Dialect`].
 //!
-//! Source: `rdb.c` and `rdb.h` of Redis 7.0.15 and Valkey 9.1, and the RDB file format specification of rdb-rs.
+//! Source: `rdb.c` and `rdb.h` of Redis 7.0.15 and Valkey 9.1, and the RDB file format
+//! specification of rdb-rs.
 #![forbid(unsafe_code)]
 
 mod checksum;

@@ -24,8 +24,8 @@ pub(crate) enum Packing {
     Intset,
 }
 
-/// Iterates over the elements of a packed collection. Each hash field is followed by its value, and each member of a
-/// sorted set by its score.
+/// Iterates over the elements of a packed collection. Each hash field is followed by its value, and
+/// each member of a sorted set by its score.
 pub(crate) struct Elements<'a> {
     packing: Packing,
     input: Input<'a>,
@@ -47,7 +47,8 @@ impl<'a> Elements<'a> {
         Ok(Self { packing, input, width: width.map_err(damaged)?, is_value: false })
     }
 
-    /// Reads the next element. Returns `None` at the end of the collection, which must also be the end of the string.
+    /// Reads the next element. Returns `None` at the end of the collection, which must also be the
+    /// end of the string.
     pub fn next(&mut self) -> Result<Option<Cow<'a, [u8]>>, Error> {
         let input = &mut self.input;
         if self.packing == Packing::Intset {

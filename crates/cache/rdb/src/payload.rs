@@ -1,4 +1,5 @@
-//! The payload of `DUMP` and `RESTORE`: type, value, version and checksum. That of `FUNCTION DUMP` has libraries instead of a value.
+//! The payload of `DUMP` and `RESTORE`: type, value, version and checksum. That of `FUNCTION DUMP`
+//! has libraries instead of a value.
 
 use crate::{
     checksum::CRC,
@@ -24,7 +25,8 @@ pub(crate) fn is_readable(version: u16) -> bool {
     version <= redis || (VALKEY_VERSION_MIN..=valkey).contains(&version)
 }
 
-/// Appends version and checksum to a payload that begins at `start` and contains the type number and the value.
+/// Appends version and checksum to a payload that begins at `start` and contains the type number
+/// and the value.
 pub fn end_payload(output: &mut Vec<u8>, start: usize, form: Form) {
     write_foot(output, start, form.version());
 }
@@ -35,7 +37,8 @@ fn write_foot(output: &mut Vec<u8>, start: usize, version: u16) {
     output.extend_from_slice(&checksum.to_le_bytes());
 }
 
-/// Checks version and checksum of a payload. Returns the reader for its value, or `None` if the check fails.
+/// Checks version and checksum of a payload. Returns the reader for its value, or `None` if the
+/// check fails.
 pub fn read_payload(payload: &[u8]) -> Option<(Result<ValueReader, Error>, Input<'_>)> {
     let (version, mut input) = check_foot(payload)?;
     let reader =
@@ -66,8 +69,9 @@ pub fn write_libraries<'a>(texts: impl Iterator<Item = &'a [u8]>) -> Vec<u8> {
     payload
 }
 
-/// Returns the source code in a payload of `FUNCTION DUMP`, or `None` if its version or checksum is wrong. The error is for
-/// other content, and for libraries that need more than `bytes_max` together.
+/// Returns the source code in a payload of `FUNCTION DUMP`, or `None` if its version or checksum is
+/// wrong. The error is for other content, and for libraries that need more than `bytes_max`
+/// together.
 #[must_use]
 pub fn read_libraries(payload: &[u8], bytes_max: usize) -> Option<Result<Vec<Vec<u8>>, Error>> {
     check_foot(payload).map(|(_, input)| read_texts(input, bytes_max))

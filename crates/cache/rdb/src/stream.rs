@@ -120,7 +120,8 @@ pub enum StreamPart<'a> {
         seen_at: i64,
         active_at: i64,
     },
-    /// Assigns a pending entry to its consumer. A group has as many of these parts as pending entries.
+    /// Assigns a pending entry to its consumer. A group has as many of these parts as pending
+    /// entries.
     Owner {
         group: &'a [u8],
         consumer: &'a [u8],

@@ -77,7 +77,8 @@ pub struct ValueReader {
     kind: Kind,
     encoding: Encoding,
     shape: Shape,
-    /// Number of elements or packed strings that follow. `None` until the head of the value was read.
+    /// Number of elements or packed strings that follow. `None` until the head of the value was
+    /// read.
     left: Option<u64>,
     /// Earliest expiry of the fields of a hash.
     earliest_expiry: u64,
@@ -86,7 +87,8 @@ pub struct ValueReader {
 }
 
 impl ValueReader {
-    /// Creates a reader for a value with this type number. Redis and Valkey use some numbers for different types.
+    /// Creates a reader for a value with this type number. Redis and Valkey use some numbers for
+    /// different types.
     pub fn new(number: u8, is_valkey: bool) -> Result<Self, Error> {
         use Encoding::{Listpacks, Packed, Plain, Ziplists};
         use Kind::{Hash, List, Set, SortedSet, String};
@@ -125,8 +127,8 @@ impl ValueReader {
         self.kind
     }
 
-    /// Reads a part of the value: at most one element, or one packed string. Returns false after the last part. If the
-    /// input ends too early, nothing is consumed.
+    /// Reads a part of the value: at most one element, or one packed string. Returns false after
+    /// the last part. If the input ends too early, nothing is consumed.
     pub fn read(
         &mut self,
         input: &mut Input<'_>,

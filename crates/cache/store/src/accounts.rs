@@ -1,8 +1,9 @@
 //! Logins and users of Redis clients.
 //!
-//! The users belong to the access plane, and the store's thread never hashes a password. So the store sends an
-//! [`AccountRequest`] to the node, where an [`AccountSession`] checks a password or changes a user. Another such session sends
-//! all users and permissions to the store whenever they change.
+//! The users belong to the access plane, and the store's thread never hashes a password. So the
+//! store sends an [`AccountRequest`] to the node, where an [`AccountSession`] checks a password or
+//! changes a user. Another such session sends all users and permissions to the store whenever they
+//! change.
 
 mod anonymous;
 mod clients;
@@ -82,11 +83,12 @@ pub enum AccountReply {
     Changed {
         /// Number of users that were changed or removed.
         users: usize,
-        /// Users and permissions after the change. The store needs them before it runs the client's next command.
+        /// Users and permissions after the change. The store needs them before it runs the client's
+        /// next command.
         view: Arc<access::View>,
     },
-    /// The node is starting and has not loaded the users yet. The client receives the error `LOADING`, which makes Redis
-    /// client libraries retry.
+    /// The node is starting and has not loaded the users yet. The client receives the error
+    /// `LOADING`, which makes Redis client libraries retry.
     Starting,
     /// The request has failed for this reason.
     Failed(String),
@@ -113,7 +115,8 @@ impl Accounts {
         self.view.as_ref()
     }
 
-    /// Returns false if the view is outdated. Views come from two sessions on the node, so they can overtake each other.
+    /// Returns false if the view is outdated. Views come from two sessions on the node, so they can
+    /// overtake each other.
     pub fn update(&mut self, view: Arc<access::View>) -> bool {
         let is_current = self.view().is_none_or(|known| known.revision <= view.revision);
         if is_current {

@@ -1,4 +1,5 @@
-//! Events of Redis clients for the audit log: logins, denials, administrative commands and changes of function libraries.
+//! Events of Redis clients for the audit log: logins, denials, administrative commands and changes
+//! of function libraries.
 
 mod libraries;
 
@@ -24,7 +25,8 @@ const DENIALS_MAX: usize = 256;
 /// Failed logins use a larger part, so that cheaper denials cannot hide them.
 const FAILED_LOGINS_MAX: usize = 2_048;
 
-/// Administrative commands without an event. They change neither data nor settings, or the node records their changes.
+/// Administrative commands without an event. They change neither data nor settings, or the node
+/// records their changes.
 const UNRECORDED: &[&str] = &[
     "acl|deluser",
     "acl|dryrun",
@@ -69,7 +71,8 @@ const PROCEDURES: &[&str] = &[
 pub enum Audited {
     /// A command that has changed something, with its result.
     Change(Event, Outcome),
-    /// A login, an export or a failed command. Clients can repeat these at will, so equal ones are counted.
+    /// A login, an export or a failed command. Clients can repeat these at will, so equal ones are
+    /// counted.
     Repeatable {
         /// The request.
         event: Event,
@@ -122,7 +125,8 @@ impl AuditQueue {
     }
 }
 
-/// Whether a command gets an event. A new administrative command does, unless it is listed as an exception.
+/// Whether a command gets an event. A new administrative command does, unless it is listed as an
+/// exception.
 pub(crate) fn is_audited(command: &Command) -> bool {
     command.has(Flag::Admin) && !UNRECORDED.contains(&command.name)
 }

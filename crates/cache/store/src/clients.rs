@@ -13,13 +13,15 @@ use std::{
     sync::Arc,
 };
 
-/// A client must log in within this time. The timeout restarts if it expires while the password is being checked.
+/// A client must log in within this time. The timeout restarts if it expires while the password is
+/// being checked.
 pub const LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// Size of the output budget until [`Clients::limit_output`] replaces it.
 const OUTPUT_BYTES_DEFAULT: usize = 256 << 20;
 /// Maximum size of the waiting input of all connections without a login.
 const ANONYMOUS_MEMORY_MAX: usize = 16 << 20;
-/// Maximum size of the waiting input, transactions, subscriptions and watched keys of all other connections.
+/// Maximum size of the waiting input, transactions, subscriptions and watched keys of all other
+/// connections.
 const CONNECTION_MEMORY_MAX: usize = 1 << 30;
 /// Interval at which all connections are checked against the idle timeout, which has whole seconds.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -28,7 +30,8 @@ pub(crate) struct Clients {
     /// An entry is `None` while its session is checked out to run commands.
     sessions: BTreeMap<ClientId, Option<Box<Session>>>,
     last_id: u64,
-    /// Login deadlines, the earliest first. An entry stays until its deadline, even if the client logs in earlier.
+    /// Login deadlines, the earliest first. An entry stays until its deadline, even if the client
+    /// logs in earlier.
     logins_due: VecDeque<(Instant, ClientId)>,
     /// Connections that must be closed, for example because of `CLIENT KILL`.
     killed: Vec<ClientId>,
@@ -88,8 +91,8 @@ impl Clients {
         self.sessions.remove(&client).flatten()
     }
 
-    /// Takes a session out until [`Self::check_in`], so that its commands can use the other ones. Meanwhile it counts as
-    /// connected, but `get` and `iter` do not return it.
+    /// Takes a session out until [`Self::check_in`], so that its commands can use the other ones.
+    /// Meanwhile it counts as connected, but `get` and `iter` do not return it.
     pub fn check_out(&mut self, client: ClientId) -> Option<Box<Session>> {
         self.sessions.get_mut(&client)?.take()
     }
@@ -174,13 +177,15 @@ impl Clients {
         self.logins_due.pop_front()
     }
 
-    /// Closes the connections that have had neither a request nor a reply for longer than the timeout.
+    /// Closes the connections that have had neither a request nor a reply for longer than the
+    /// timeout.
     pub fn close_idle(&mut self, now: Instant, scripts: &Scripts) {
         let timeout = self.idle_timeout;
         if timeout.is_zero() {
             return;
         }
-        // Requests stay in the sockets while a script runs. They must be read before the next check.
+        // Requests stay in the sockets while a script runs. They must be read before the next
+        // check.
         if scripts.is_running() {
             self.next_idle_check = now.after(IDLE_CHECK_INTERVAL);
         }
@@ -198,7 +203,8 @@ impl Clients {
         idle.into_iter().chain(self.logins_due.front().map(|(due, _)| *due)).min()
     }
 
-    /// Makes the output of new connections count against this budget, which the store shares with the rest of its node.
+    /// Makes the output of new connections count against this budget, which the store shares with
+    /// the rest of its node.
     pub fn limit_output(&mut self, budget: Budget) {
         self.output_budget = budget;
     }
@@ -208,7 +214,8 @@ impl Clients {
         &self.output_budget
     }
 
-    /// The budget for the memory of a connection. Those without a login cannot use up that of the others.
+    /// The budget for the memory of a connection. Those without a login cannot use up that of the
+    /// others.
     pub fn memory_budget(&self, session: &Session) -> &Budget {
         if session.user.is_some() { &self.connection_memory } else { &self.anonymous_memory }
     }

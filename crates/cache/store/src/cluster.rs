@@ -1,12 +1,13 @@
-//! Who assigns the slots and the role of a store, and whether it may serve a command. The rest of the store uses [`Cluster`],
-//! which hides the mode.
+//! Who assigns the slots and the role of a store, and whether it may serve a command. The rest of
+//! the store uses [`Cluster`], which hides the mode.
 //!
-//! Two threads use the cluster bus of a store. The *bus task* drives a [`BusHost`], which has the connections to other
-//! stores, and the store's thread runs `CLUSTER` commands on the bus. For all other commands, the store's thread checks
-//! the slot and the write lease in a [`ClusterView`], which needs no lock.
+//! Two threads use the cluster bus of a store. The *bus task* drives a [`BusHost`], which has the
+//! connections to other stores, and the store's thread runs `CLUSTER` commands on the bus. For all
+//! other commands, the store's thread checks the slot and the write lease in a [`ClusterView`],
+//! which needs no lock.
 //!
-//! In the mode `auto`, the node takes the place of the bus (`shard.rs`). A running store can pass from one to the other
-//! (`switch.rs`).
+//! In the mode `auto`, the node takes the place of the bus (`shard.rs`). A running store can pass
+//! from one to the other (`switch.rs`).
 
 mod bus;
 mod bus_host;

@@ -1,4 +1,5 @@
-//! Commands that concern the connection or the server. The crate `keyspace` implements the commands that use keys.
+//! Commands that concern the connection or the server. The crate `keyspace` implements the commands
+//! that use keys.
 
 mod acl;
 mod client;
@@ -84,7 +85,8 @@ const FAMILIES: [&[(&str, Handler)]; 20] = [
     transaction::COMMANDS,
 ];
 
-/// Returns this crate's handler for a command. `None` if there is none, for example because the crate `keyspace` runs the command.
+/// Returns this crate's handler for a command. `None` if there is none, for example because the
+/// crate `keyspace` runs the command.
 pub(crate) fn handler(command: &Command) -> Option<Handler> {
     static HANDLERS: LazyLock<Vec<Option<Handler>>> = LazyLock::new(|| {
         let find = |command: &Command| {
@@ -139,10 +141,12 @@ pub(crate) fn check_built(command: &Command) -> Result<(), CommandError> {
     if is_built(command) { Ok(()) } else { Err(refused::refuse(command)) }
 }
 
-/// One command group in the manual: the names of the implemented commands, and the names of the refused commands by reason.
+/// One command group in the manual: the names of the implemented commands, and the names of the
+/// refused commands by reason.
 type Group = (Vec<&'static str>, BTreeMap<&'static str, Vec<&'static str>>);
 
-/// Returns a Markdown table for the manual: the supported commands of each group, and the unsupported ones by reason.
+/// Returns a Markdown table for the manual: the supported commands of each group, and the
+/// unsupported ones by reason.
 #[must_use]
 pub fn command_table() -> String {
     let mut groups: BTreeMap<&str, Group> = BTreeMap::new();
@@ -169,10 +173,12 @@ pub fn command_table() -> String {
     text
 }
 
-/// Maximum size of a command that carries no data. Such commands copy, convert and quote their arguments freely.
+/// Maximum size of a command that carries no data. Such commands copy, convert and quote their
+/// arguments freely.
 const CONTROL_BYTES_MAX: usize = 1 << 20;
 
-/// Refuses a long command about the connection, the server or the cluster, unless it carries keys or values.
+/// Refuses a long command about the connection, the server or the cluster, unless it carries keys
+/// or values.
 pub(crate) fn check_size(command: &Command, args: Arguments<'_>) -> Result<(), CommandError> {
     const WITH_DATA: [&str; 6] = [
         "ping",

@@ -1,7 +1,8 @@
 //! Makes the effects of `CONFIG SET` and `REPLICAOF` last.
 //!
-//! A starting store applies lines in the syntax of `redis.conf`: first those of the operator's settings, then those of its
-//! own file, which `CONFIG REWRITE` writes. That file has only what clients have changed, so other settings stay in effect.
+//! A starting store applies lines in the syntax of `redis.conf`: first those of the operator's
+//! settings, then those of its own file, which `CONFIG REWRITE` writes. That file has only what
+//! clients have changed, so other settings stay in effect.
 
 use crate::{
     Facts, Notice, Store,
@@ -29,7 +30,8 @@ const TEMPORARY_FILE: &str = "rewritten.conf.new";
 /// More than all settings together, each at the greatest length of a `CONFIG SET`.
 const FILE_BYTES_MAX: u64 = 256 << 20;
 const HEADER: &str = "# Start of CONFIG REWRITE. These values override the settings of Trine. Delete this file to end that.\n";
-/// A file with [`HEADER`] but without this line was truncated. Unlike a checksum, it lets operators edit the values.
+/// A file with [`HEADER`] but without this line was truncated. Unlike a checksum, it lets operators
+/// edit the values.
 const FOOTER: &str = "# End of CONFIG REWRITE.";
 
 #[derive(Default)]
@@ -41,7 +43,8 @@ pub(crate) struct Config {
     has_role: bool,
     /// The values of the Redis settings that Trine accepts but ignores.
     pub overrides: Overrides,
-    /// Clients that have sent `CONFIG REWRITE` in this turn, each with whether it waits for its reply.
+    /// Clients that have sent `CONFIG REWRITE` in this turn, each with whether it waits for its
+    /// reply.
     rewriters: Vec<(ClientId, bool)>,
 }
 
@@ -86,7 +89,8 @@ pub fn check_config(line: &str) -> Result<(), String> {
     Store::new(Now::START, Rng::from_seed([0; 32]), Facts::default()).state.apply_line(line)
 }
 
-/// `CONFIG REWRITE`. The file is written at the end of the turn, so it has the role that a transaction of Sentinel has set.
+/// `CONFIG REWRITE`. The file is written at the end of the turn, so it has the role that a
+/// transaction of Sentinel has set.
 pub(crate) fn rewrite(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let Context { session, state, reply, .. } = context;
     if state.config.directory.is_none() {
@@ -180,8 +184,8 @@ impl Store {
         !self.state.config.rewriters.is_empty()
     }
 
-    /// Writes the file, before the replies of the turn leave. After an error, a transaction gets no reply, because its `OK`
-    /// is already written.
+    /// Writes the file, before the replies of the turn leave. After an error, a transaction gets no
+    /// reply, because its `OK` is already written.
     pub(crate) fn rewrite_config(&mut self) -> Option<Notice> {
         let result = write(
             self.state.config.directory.as_deref()?,

@@ -1,11 +1,15 @@
-//! The decisions of the *primary endpoint*: a port on every node that leads to the primary of a cache in `single` mode.
+//! The decisions of the *primary endpoint*: a port on every node that leads to the primary of a
+//! cache in `single` mode.
 //!
-//! A node relays each connection to one store, byte for byte, and never moves it to another. So it cannot repeat a command.
+//! A node relays each connection to one store, byte for byte, and never moves it to another. So it
+//! cannot repeat a command.
 //!
-//! * **Safety is up to the store.** It accepts a relayed client only while it serves as the primary. When that ends, it closes
-//!   the connection after the replies that it has already produced (`cluster/lease.rs`). A wrong route only costs time.
-//! * **Liveness is up to the [`Router`].** The relaying node probes the primary in its map. The answers decide whether new
-//!   clients are connected, wait or are rejected, and when a silent store's connections are given up.
+//! * **Safety is up to the store.** It accepts a relayed client only while it serves as the
+//!   primary. When that ends, it closes the connection after the replies that it has already
+//!   produced (`cluster/lease.rs`). A wrong route only costs time.
+//! * **Liveness is up to the [`Router`].** The relaying node probes the primary in its map. The
+//!   answers decide whether new clients are connected, wait or are rejected, and when a silent
+//!   store's connections are given up.
 
 use base::{Duration, Instant, NodeId};
 use edge::CacheStatus;
@@ -21,7 +25,8 @@ pub const PROBE_INTERVAL: Duration = Duration::from_millis(100);
 pub const WAIT_MAX: Duration = Duration::from_secs(10);
 /// New clients are connected for this long after a confirmation.
 const FRESH_FOR: Duration = Duration::from_secs(1);
-/// Connections are kept for this long after a confirmation. In that time, a former primary delivers its last replies.
+/// Connections are kept for this long after a confirmation. In that time, a former primary delivers
+/// its last replies.
 const KEPT_FOR: Duration = Duration::from_secs(5);
 
 /// One term of a store as the primary.
@@ -68,7 +73,8 @@ impl Router {
         Self { started: now, target: None, confirmed: BTreeMap::new() }
     }
 
-    /// Sets the primary that the map names. Returns whether it has changed, so that the probes must go elsewhere.
+    /// Sets the primary that the map names. Returns whether it has changed, so that the probes must
+    /// go elsewhere.
     pub fn follow(&mut self, target: Option<Target>) -> bool {
         std::mem::replace(&mut self.target, target) != target
     }
@@ -79,7 +85,8 @@ impl Router {
         self.confirmed.insert(target, now);
     }
 
-    /// Whether load balancers should use this node. A failover does not change that, because it affects all nodes alike.
+    /// Whether load balancers should use this node. A failover does not change that, because it
+    /// affects all nodes alike.
     #[must_use]
     pub fn is_up(&self, now: Instant) -> bool {
         self.confirmed.values().any(|at| now.since(*at) < WAIT_MAX)
@@ -98,7 +105,8 @@ impl Router {
         self.target.filter(is_fresh).map_or(Route::Wait, Route::Connect)
     }
 
-    /// The time at which to ask again about the connections to `target`. `None` if they must be closed now.
+    /// The time at which to ask again about the connections to `target`. `None` if they must be
+    /// closed now.
     #[must_use]
     pub fn keeps_until(&self, now: Instant, target: Target) -> Option<Instant> {
         Some(self.confirmed.get(&target)?.after(KEPT_FOR)).filter(|until| now < *until)
@@ -111,8 +119,9 @@ pub fn is_serving(status: &CacheStatus, now: Instant) -> bool {
     status.slots > 0 && status.has_lease(now)
 }
 
-/// The address by which the primary knows a client of the node at `relay`. A loopback client of another machine must not
-/// pass for a local one. It gets that machine's address, as it would on a direct connection.
+/// The address by which the primary knows a client of the node at `relay`. A loopback client of
+/// another machine must not pass for a local one. It gets that machine's address, as it would on a
+/// direct connection.
 #[must_use]
 pub fn client_address(client: SocketAddr, relay: IpAddr) -> SocketAddr {
     let is_loopback = |ip: IpAddr| ip.to_canonical().is_loopback();

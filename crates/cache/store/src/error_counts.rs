@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-/// Limits on the number of different error codes and on the length of a code. They are needed because scripts can return
-/// arbitrary codes. If a code exceeds a limit, its errors are counted only in `total`.
+/// Limits on the number of different error codes and on the length of a code. They are needed
+/// because scripts can return arbitrary codes. If a code exceeds a limit, its errors are counted
+/// only in `total`.
 const CODES_MAX: usize = 128;
 const CODE_BYTES_MAX: usize = 32;
 
@@ -11,7 +12,8 @@ const CODE_BYTES_MAX: usize = 32;
 pub(crate) struct ErrorCounts {
     total: u64,
     by_code: BTreeMap<String, u64>,
-    /// The last error that a command has returned to the running script, or empty. This error has not been counted yet.
+    /// The last error that a command has returned to the running script, or empty. This error has
+    /// not been counted yet.
     script_error: Vec<u8>,
 }
 
@@ -32,8 +34,8 @@ impl ErrorCounts {
         }
     }
 
-    /// Remembers `reply` if it is an error that a command has returned to a script. The error is counted when the next error
-    /// arrives or the script ends.
+    /// Remembers `reply` if it is an error that a command has returned to a script. The error is
+    /// counted when the next error arrives or the script ends.
     pub fn observe_script_call(&mut self, reply: &[u8]) {
         if reply.first() == Some(&b'-') {
             let earlier = std::mem::replace(&mut self.script_error, reply.to_vec());
@@ -41,8 +43,8 @@ impl ErrorCounts {
         }
     }
 
-    /// Counts the last error that the script has received. If the script returns this error to the client, it is not counted
-    /// here, because `observe` counts the reply.
+    /// Counts the last error that the script has received. If the script returns this error to the
+    /// client, it is not counted here, because `observe` counts the reply.
     pub fn end_script(&mut self, result: &[u8]) {
         let error = std::mem::take(&mut self.script_error);
         if !result.starts_with(error.trim_ascii_end()) {
@@ -54,7 +56,8 @@ impl ErrorCounts {
     fn count(&mut self, text: &[u8]) {
         self.total += 1;
         let word = text.split(|byte| matches!(byte, b' ' | b'\r')).next().unwrap_or_default();
-        // Accepts only letters, digits and `_` in a code, because other characters could break the format of `INFO`.
+        // Accepts only letters, digits and `_` in a code, because other characters could break the
+        // format of `INFO`.
         let is_code = (1..=CODE_BYTES_MAX).contains(&word.len())
             && word.iter().all(|byte| byte.is_ascii_alphanumeric() || *byte == b'_');
         let Some(code) = std::str::from_utf8(word).ok().filter(|_| is_code) else { return };

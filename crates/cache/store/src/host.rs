@@ -1,9 +1,10 @@
-//! A store with everything around it except sockets, threads and clocks. `server` and `sim` both drive this machine.
+//! A store with everything around it except sockets, threads and clocks. `server` and `sim` both
+//! drive this machine.
 //!
 //! # Turns
 //!
-//! The first input after [`StoreHost::poll`] has returned `None` begins a *turn*. Commands run in [`StoreHost::step`], and
-//! their replies collect in one buffer. The next `poll` ends the turn:
+//! The first input after [`StoreHost::poll`] has returned `None` begins a *turn*. Commands run in
+//! [`StoreHost::step`], and their replies collect in one buffer. The next `poll` ends the turn:
 //!
 //! ```text
 //!  step … step    run commands        a write needs a valid lease
@@ -16,16 +17,21 @@
 //!
 //! # Invariants
 //!
-//! * A write is acknowledged only if the lease was valid at a time after the write. A process can still be suspended between
-//!   this decision and the send, so the promise is that at most one store *decides* to acknowledge writes of a slot.
-//! * With [`Persist::Always`], no reply leaves before all changes that it can show are durable. With [`Persist::Everysec`],
-//!   no write is acknowledged while a change is older than a second and not durable.
-//! * With `shards::Acks::Replica`, a write is acknowledged only after every awaited replica has confirmed it.
-//! * With `shards::Acks::Durable`, no reply shows a change before it is durable here and on every awaited replica.
+//! * A write is acknowledged only if the lease was valid at a time after the write. A process can
+//!   still be suspended between this decision and the send, so the promise is that at most one
+//!   store *decides* to acknowledge writes of a slot.
+//! * With [`Persist::Always`], no reply leaves before all changes that it can show are durable.
+//!   With [`Persist::Everysec`], no write is acknowledged while a change is older than a second and
+//!   not durable.
+//! * With `shards::Acks::Replica`, a write is acknowledged only after every awaited replica has
+//!   confirmed it.
+//! * With `shards::Acks::Durable`, no reply shows a change before it is durable here and on every
+//!   awaited replica.
 //! * While the files take changes, `WAIT` counts no replica for a write that is not in the own log.
 //! * The reply to a `CLUSTER` command leaves after the nodes file has its change.
 //! * The replies of one client keep their order. If one cannot be sent, the connection closes.
-//! * Only `poll` touches files or releases replies. So a store whose caller never polls again is as harmless as a crashed one.
+//! * Only `poll` touches files or releases replies. So a store whose caller never polls again is as
+//!   harmless as a crashed one.
 
 mod files;
 mod full_sync;
@@ -52,8 +58,8 @@ use keyspace::{ClientId, Dialect, SnapshotWriter};
 use replies::Replies;
 use std::{collections::VecDeque, mem};
 
-/// Size of a turn's output at which it takes no more mail. A few messages can cause much output, because a Pub/Sub message
-/// from another store is copied for each subscriber.
+/// Size of a turn's output at which it takes no more mail. A few messages can cause much output,
+/// because a Pub/Sub message from another store is copied for each subscriber.
 const MAIL_OUTPUT_BYTES_MAX: usize = 16 << 20;
 
 /// Progress of a turn.
@@ -67,7 +73,8 @@ enum Phase {
     Failed,
 }
 
-/// One store, as a state machine. It cannot move to another thread, because its Lua interpreter cannot.
+/// One store, as a state machine. It cannot move to another thread, because its Lua interpreter
+/// cannot.
 pub struct StoreHost {
     pub(crate) store: Store,
     setup: Setup,
@@ -87,8 +94,8 @@ impl StoreHost {
         Self::around(store, rng, setup)
     }
 
-    /// Starts over after a panic or [`Output::Restart`], with the same role and settings. The caller must have closed all connections, and
-    /// the [`DiskWorker`].
+    /// Starts over after a panic or [`Output::Restart`], with the same role and settings. The
+    /// caller must have closed all connections, and the [`DiskWorker`].
     pub fn restart(&mut self, now: Now, mut rng: Rng) {
         let store = self.store.successor(now, rng.fork(), facts(&self.setup, &mut rng));
         let space = self.store.state.persistence.space;
@@ -141,20 +148,22 @@ impl StoreHost {
         self.store.connect(remote, local)
     }
 
-    /// Adds a connection from another store, whose node at `remote` has proved that it belongs to the cluster.
+    /// Adds a connection from another store, whose node at `remote` has proved that it belongs to
+    /// the cluster.
     pub fn connect_store(&mut self, now: Now, store: shards::StoreName, remote: &str) -> ClientId {
         self.join_turn(now);
         self.store.connect_store(store, remote)
     }
 
-    /// Like [`Self::connect`], for a client of the [primary endpoint](crate::endpoint) at `local`. `None` unless this store
-    /// serves as the primary.
+    /// Like [`Self::connect`], for a client of the [primary endpoint](crate::endpoint) at `local`.
+    /// `None` unless this store serves as the primary.
     pub fn connect_relayed(&mut self, now: Now, remote: &str, local: &str) -> Option<ClientId> {
         self.join_turn(now);
         self.store.connect_relayed(remote, local)
     }
 
-    /// Whether the caller should read from this source now. Otherwise its input is better left in the socket or queue.
+    /// Whether the caller should read from this source now. Otherwise its input is better left in
+    /// the socket or queue.
     #[must_use]
     pub fn wants(&self, source: Source) -> bool {
         !self.files.is_stalled()
@@ -214,8 +223,8 @@ impl StoreHost {
         }
     }
 
-    /// Ends the turn, and returns its next output. `now` decides about the lease, so it must have been read from the clock
-    /// after the last step.
+    /// Ends the turn, and returns its next output. `now` decides about the lease, so it must have
+    /// been read from the clock after the last step.
     pub fn poll(&mut self, now: Instant) -> Option<Output<'_>> {
         loop {
             if let Some(output) = self.outputs.pop_front() {
@@ -293,8 +302,8 @@ impl StoreHost {
         }
     }
 
-    /// Asserts the invariants that one store can check alone. Tests and the simulator call it after each turn. A server never
-    /// does, so bad input cannot trigger these assertions in production.
+    /// Asserts the invariants that one store can check alone. Tests and the simulator call it after
+    /// each turn. A server never does, so bad input cannot trigger these assertions in production.
     ///
     /// # Panics
     /// If an invariant is broken.
@@ -339,7 +348,8 @@ impl StoreHost {
         self.store.paused().filter(|client| self.replies.may_resume(*client))
     }
 
-    /// Passes the changes of the turn to the disk and the replicas. Snapshots follow, so they match the end of the log.
+    /// Passes the changes of the turn to the disk and the replicas. Snapshots follow, so they match
+    /// the end of the log.
     fn write(&mut self, now: Instant) {
         let StoreState { cluster, replication, persistence, keyspace, .. } = &self.store.state;
         if cluster.needs_old_files(replication, persistence, keyspace) {

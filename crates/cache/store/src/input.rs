@@ -12,8 +12,8 @@ use keyspace::{
     request::{Parsed, Progress, ProtocolError, RequestLimits, parse},
 };
 
-/// Maximum number of requests in a batch. A batch is parsed before its first request runs, so that the keys of all its
-/// requests can be prefetched into the CPU cache together.
+/// Maximum number of requests in a batch. A batch is parsed before its first request runs, so that
+/// the keys of all its requests can be prefetched into the CPU cache together.
 const BATCH_MAX: usize = 32;
 
 /// Limit for the bytes of one client's requests in one turn (an iteration of the event loop), and
@@ -22,15 +22,17 @@ const BATCH_MAX: usize = 32;
 const TURN_BYTES: usize = 1024 * 1024;
 /// Like `TURN_BYTES`, for replies while the output budget is full.
 const TURN_BYTES_SCARCE: usize = 16 * 1024;
-/// Like `TURN_BYTES`, for the time of one client's commands. It is checked between batches, and after each slow command.
+/// Like `TURN_BYTES`, for the time of one client's commands. It is checked between batches, and
+/// after each slow command.
 const TURN_TIME: Duration = Duration::from_millis(100);
 /// Like `TURN_BYTES`, for the writes of all clients in the log.
 const TURN_LOG_BYTES: usize = 64 * 1024 * 1024;
-/// A connection may always use this much memory for its input, transaction, subscriptions and watched keys.
+/// A connection may always use this much memory for its input, transaction, subscriptions and
+/// watched keys.
 const USUAL_MEMORY_BYTES: usize = 16 * 1024;
 
-/// Maximum size of the input that is buffered for a client while one of its commands is blocked. A client that sends more
-/// is disconnected.
+/// Maximum size of the input that is buffered for a client while one of its commands is blocked. A
+/// client that sends more is disconnected.
 const HELD_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Like `HELD_BYTES_MAX`, for clients that have not logged in.
 const HELD_BYTES_ANONYMOUS_MAX: usize = 1024 * 1024;
@@ -59,7 +61,8 @@ pub(crate) struct Scratch {
 pub(crate) enum Unhandled {
     /// The beginning of a request whose remaining bytes have not arrived yet.
     Partial { bytes: Vec<u8>, spans: Vec<Span>, progress: Progress },
-    /// Requests that must wait for an earlier command. The first `handled` bytes belong to requests that have already run.
+    /// Requests that must wait for an earlier command. The first `handled` bytes belong to requests
+    /// that have already run.
     Held { bytes: Vec<u8>, handled: usize },
 }
 
@@ -91,7 +94,8 @@ impl Session {
                 self.hold(bytes, handled);
             }
             Some(Unhandled::Partial { mut bytes, spans, progress }) => {
-                // Grows the buffer only by the received bytes. The length that the request announces is not allocated in advance.
+                // Grows the buffer only by the received bytes. The length that the request
+                // announces is not allocated in advance.
                 bytes.extend_from_slice(input);
                 self.receive_rest(bytes, spans, progress, state, scratch, output);
             }
@@ -124,7 +128,8 @@ impl Session {
             Ok(Parsed::Request(end)) => {
                 let args = Arguments::new(&bytes, &spans);
                 if self.must_wait(state) || self.begins_pause(args, state) {
-                    // `HELD_BYTES_MAX` does not apply here, because a single valid request can be larger than that limit.
+                    // `HELD_BYTES_MAX` does not apply here, because a single valid request can be
+                    // larger than that limit.
                     self.unhandled = Some(Box::new(Unhandled::Held { bytes, handled: 0 }));
                     return;
                 }
@@ -137,8 +142,9 @@ impl Session {
         }
     }
 
-    /// Counts the memory that the client has made the store use for its connection. Closes the connection if that memory has
-    /// grown beyond the budget of all connections. Clients without a login have a budget of their own.
+    /// Counts the memory that the client has made the store use for its connection. Closes the
+    /// connection if that memory has grown beyond the budget of all connections. Clients without a
+    /// login have a budget of their own.
     pub fn count_memory(&mut self, state: &mut StoreState, output: &mut Vec<u8>) {
         let input = self.unhandled.as_deref().map_or(0, |unhandled| match unhandled {
             Unhandled::Partial { bytes, spans, .. } => bytes.len() + size_of_val(&spans[..]),
@@ -164,18 +170,20 @@ impl Session {
         }
     }
 
-    /// Whether the next request must wait for an earlier request of this client, or for the script of another client.
+    /// Whether the next request must wait for an earlier request of this client, or for the script
+    /// of another client.
     fn must_wait(&self, state: &StoreState) -> bool {
         self.is_waiting() || state.scripts.blocks_silently()
     }
 
-    /// Keeps `bytes[handled..]`, so that the requests in it can run later. Closes the connection if too many bytes are waiting.
+    /// Keeps `bytes[handled..]`, so that the requests in it can run later. Closes the connection if
+    /// too many bytes are waiting.
     fn hold(&mut self, mut bytes: Vec<u8>, mut handled: usize) {
         if handled == bytes.len() {
             return;
         }
-        // Removing the handled bytes copies the remaining bytes. To keep the total cost linear, they are removed only when
-        // they fill more than half of the buffer.
+        // Removing the handled bytes copies the remaining bytes. To keep the total cost linear,
+        // they are removed only when they fill more than half of the buffer.
         if handled > bytes.len() / 2 {
             bytes = bytes[handled..].to_vec();
             handled = 0;
@@ -188,8 +196,8 @@ impl Session {
         self.unhandled = Some(Box::new(Unhandled::Held { bytes, handled }));
     }
 
-    /// Runs the requests in `input` until the connection must wait. An incomplete request at the end is saved in
-    /// `self.unhandled`. Returns the number of bytes that were run or saved.
+    /// Runs the requests in `input` until the connection must wait. An incomplete request at the
+    /// end is saved in `self.unhandled`. Returns the number of bytes that were run or saved.
     fn serve(
         &mut self,
         input: &[u8],
@@ -205,7 +213,8 @@ impl Session {
         let measured_max = state.timing.measured() + TURN_TIME;
         while !rest.is_empty() && !self.is_closing() {
             let handled = input.len() - rest.len();
-            // The clock is first read after one batch, so that a single command does not pay for it.
+            // The clock is first read after one batch, so that a single command does not pay for
+            // it.
             let mut is_late = || {
                 let now = state.timing.time();
                 now.since(*started.get_or_insert(now)) > TURN_TIME
@@ -248,8 +257,9 @@ impl Session {
         input.len()
     }
 
-    /// Runs parsed requests until a request has to wait, or the output or the measured time exceeds its maximum.
-    /// Returns the number of input bytes and the number of arguments that were consumed.
+    /// Runs parsed requests until a request has to wait, or the output or the measured time exceeds
+    /// its maximum. Returns the number of input bytes and the number of arguments that were
+    /// consumed.
     fn run_batch(
         &mut self,
         input: &[u8],
@@ -307,7 +317,8 @@ fn find(args: Arguments<'_>, keyspace: &Keyspace) -> (Option<&'static Command>, 
     (command, at)
 }
 
-/// Parses up to `BATCH_MAX` requests. Returns their size in bytes, and the reason for the end of the batch.
+/// Parses up to `BATCH_MAX` requests. Returns their size in bytes, and the reason for the end of
+/// the batch.
 fn parse_batch(
     input: &[u8],
     limits: RequestLimits,
@@ -340,8 +351,8 @@ fn parse_batch(
             Err(error) => return (used, End::Invalid(error)),
         }
         if limits == RequestLimits::ANONYMOUS {
-            // Before a login, a batch has only one request. The size limits of the next request depend on whether this request
-            // logs the client in.
+            // Before a login, a batch has only one request. The size limits of the next request
+            // depend on whether this request logs the client in.
             return (used, End::Full);
         }
     }

@@ -1,4 +1,5 @@
-//! Answers the requests of operators, such as listing keys. These requests run between the commands of Redis clients.
+//! Answers the requests of operators, such as listing keys. These requests run between the commands
+//! of Redis clients.
 
 mod backup;
 mod stores;
@@ -171,8 +172,8 @@ mod tests {
         assert_eq!(read("long"), [format!("0 {}…", "x".repeat(256))]);
     }
 
-    /// `MIGRATE` copies a key and then deletes it, so a write in between would be lost. It therefore pauses all writes,
-    /// including those of operators.
+    /// `MIGRATE` copies a key and then deletes it, so a write in between would be lost. It
+    /// therefore pauses all writes, including those of operators.
     #[test]
     fn operator_cannot_write_during_pause() {
         let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());

@@ -1,6 +1,8 @@
-//! A store: what Redis calls a node. It has sessions (RESP2, RESP3 and inline commands), scripts, replication and files.
+//! A store: what Redis calls a node. It has sessions (RESP2, RESP3 and inline commands), scripts,
+//! replication and files.
 //!
-//! Three state machines without sockets, threads or clocks make up a running store. `server` and `sim` drive all of them.
+//! Three state machines without sockets, threads or clocks make up a running store. `server` and
+//! `sim` drive all of them.
 //!
 //! | machine | decides | in `server` |
 //! |---|---|---|
@@ -8,7 +10,8 @@
 //! | [`DiskWorker`] | when the log is synced, what happens after a disk error | a second thread |
 //! | [`BusHost`] | slot map, lease and role in a Redis Cluster | a task |
 //!
-//! In the mode `auto` there is no bus. The plane `shards` of the node sends slot map, lease and role.
+//! In the mode `auto` there is no bus. The plane `shards` of the node sends slot map, lease and
+//! role.
 #![forbid(unsafe_code)]
 
 mod accounts;

@@ -1,8 +1,8 @@
 //! `MIGRATE`: moves keys to another store.
 //!
-//! The store encodes the keys, and a task of the `server` crate sends them to the target store. Meanwhile, the writes
-//! of all clients wait, so that no change of these keys is lost. Unlike in Redis, reads continue. The store deletes a
-//! key after the target store has confirmed that key.
+//! The store encodes the keys, and a task of the `server` crate sends them to the target store.
+//! Meanwhile, the writes of all clients wait, so that no change of these keys is lost. Unlike in
+//! Redis, reads continue. The store deletes a key after the target store has confirmed that key.
 
 use crate::{
     Store,
@@ -29,7 +29,8 @@ pub struct MigrationRequest {
     pub host: String,
     /// Client port of the other store.
     pub port: u16,
-    /// Maximum time for each step: to connect, to send a part of the commands, and to receive the next reply.
+    /// Maximum time for each step: to connect, to send a part of the commands, and to receive the
+    /// next reply.
     pub timeout: Duration,
     /// Commands for the other store.
     pub commands: Vec<u8>,
@@ -46,7 +47,8 @@ pub struct MigrationResult {
     pub failure: Option<String>,
 }
 
-/// The running `MIGRATE`. Only one runs at a time, because it pauses all writes, including other `MIGRATE` commands.
+/// The running `MIGRATE`. Only one runs at a time, because it pauses all writes, including other
+/// `MIGRATE` commands.
 #[derive(Debug)]
 struct Migration {
     client: ClientId,
@@ -151,7 +153,8 @@ pub(crate) fn migrate(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     }
     let timeout = u64::try_from(timeout).ok().filter(|timeout| *timeout > 0);
     let timeout = timeout.map_or(TIMEOUT, Duration::from_millis);
-    // The pause needs no deadline: `end_migration` ends it, and the task that sends the keys always reports a result.
+    // The pause needs no deadline: `end_migration` ends it, and the task that sends the keys always
+    // reports a result.
     context.state.pauses.set(
         PauseSource::Migration,
         Some(Pause::WRITES),
@@ -219,8 +222,8 @@ impl Store {
     /// Ends `MIGRATE`: deletes the keys that the other store has confirmed, and answers the client.
     pub fn end_migration(&mut self, result: MigrationResult) {
         if self.is_running_script() {
-            // Defers the deletion until the running script has ended. A read-only script can run during `MIGRATE`, and it
-            // must see the same keys from start to end.
+            // Defers the deletion until the running script has ended. A read-only script can run
+            // during `MIGRATE`, and it must see the same keys from start to end.
             self.state.migrations.deferred = Some(result);
             return;
         }
@@ -233,8 +236,8 @@ impl Store {
             for (key, _) in keys.iter().zip(confirmed).filter(|(_, reply)| reply.is_ok()) {
                 run_internally(&mut self.state.keyspace, source, &[b"unlink", key]);
             }
-            // `serve_waiting` also releases the deletions to the append-only file and the replicas. Without this call, they
-            // would be sent only in a later turn.
+            // `serve_waiting` also releases the deletions to the append-only file and the replicas.
+            // Without this call, they would be sent only in a later turn.
             self.state.keyspace.serve_waiting();
         }
         self.state.pauses.set(PauseSource::Migration, None, &mut self.state.keyspace);

@@ -8,7 +8,8 @@ use keyspace::{
 };
 use std::{collections::BTreeSet, io::Write as _, mem};
 
-/// Maximum size of the lines that are not in the output yet. Beyond it, the monitors are disconnected.
+/// Maximum size of the lines that are not in the output yet. Beyond it, the monitors are
+/// disconnected.
 const LINES_BYTES_MAX: usize = 64 << 20;
 /// A byte takes up to this many in a line, and an argument as many more.
 const ESCAPED_BYTES_MAX: usize = 4;
@@ -57,7 +58,8 @@ impl Monitors {
         })
     }
 
-    /// Adds the line for a command. As in Redis, passwords and administrative commands are left out.
+    /// Adds the line for a command. As in Redis, passwords and administrative commands are left
+    /// out.
     pub fn show(&mut self, session: &Session, command: &Command, args: Arguments<'_>, now: Now) {
         let Self { clients, lines, has_gap } = self;
         if clients.is_empty() || command.has(Flag::Admin) {

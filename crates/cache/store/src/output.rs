@@ -5,7 +5,8 @@ use base::{Budget, Reservation};
 use keyspace::{ClientId, SMALL_REPLY_BYTES_MAX};
 use std::{collections::VecDeque, ops::Range, rc::Rc};
 
-/// Maximum capacity that the output buffer keeps between turns, in bytes. A larger buffer is shrunk.
+/// Maximum capacity that the output buffer keeps between turns, in bytes. A larger buffer is
+/// shrunk.
 const OUTPUT_KEPT_BYTES: usize = 16 * 1024 * 1024;
 
 /// Output for one connection.

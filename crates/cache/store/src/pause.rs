@@ -1,6 +1,8 @@
-//! A pause delays either all commands of clients or only their writes. `CLIENT PAUSE`, `MIGRATE` and failovers start pauses.
+//! A pause delays either all commands of clients or only their writes. `CLIENT PAUSE`, `MIGRATE`
+//! and failovers start pauses.
 //!
-//! As in Redis, no key expires or is evicted during a pause, so that replicas can reach the offset of their primary.
+//! As in Redis, no key expires or is evicted during a pause, so that replicas can reach the offset
+//! of their primary.
 
 use crate::{
     cluster::may_commit_expiry,
@@ -61,7 +63,8 @@ pub(crate) struct Pauses {
 }
 
 impl Pauses {
-    /// Sets the pause of `source`, or ends it if `pause` is `None`. If several sources have a pause, the strictest mode applies.
+    /// Sets the pause of `source`, or ends it if `pause` is `None`. If several sources have a
+    /// pause, the strictest mode applies.
     pub fn set(&mut self, source: PauseSource, pause: Option<Pause>, keyspace: &mut Keyspace) {
         match pause {
             Some(pause) => self.by_source.insert(source, pause),
@@ -133,8 +136,8 @@ impl Session {
         })
     }
 
-    /// Replication goes on during a pause, or healthy replicas would seem to lag. Only the handshake with a new primary waits
-    /// for its lease, which saves the replica another attempt.
+    /// Replication goes on during a pause, or healthy replicas would seem to lag. Only the
+    /// handshake with a new primary waits for its lease, which saves the replica another attempt.
     fn is_replication(&self, command: &Command, state: &StoreState) -> bool {
         self.is_replica && command.name == "replconf"
             || self.store.is_some() && !state.pauses.has(PauseSource::Lease)

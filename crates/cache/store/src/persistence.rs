@@ -1,5 +1,5 @@
-//! State of a store's files, for commands such as `SAVE` and `INFO`. The module `host` reads and writes the files.
-//! Here, "the log" is the store's append-only file (AOF), not the Raft log.
+//! State of a store's files, for commands such as `SAVE` and `INFO`. The module `host` reads and
+//! writes the files. Here, "the log" is the store's append-only file (AOF), not the Raft log.
 
 use crate::{DiskSpace, disk_space::DiskUse, state::StoreState};
 use aof::{Progress, Recovery};
@@ -16,8 +16,8 @@ use std::{collections::VecDeque, sync::Arc};
 pub enum SaveRequest {
     /// All keys in one file, for `SAVE` and `BGSAVE`.
     Dump,
-    /// A new base file of the append-only log, for `BGREWRITEAOF`. The base file contains all keys, and the log contains
-    /// the changes made after it.
+    /// A new base file of the append-only log, for `BGREWRITEAOF`. The base file contains all keys,
+    /// and the log contains the changes made after it.
     Base,
 }
 
@@ -40,7 +40,8 @@ pub struct SaveStatus {
 /// State of the files.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FilesStatus {
-    /// Reason why changes cannot be written to disk. While it is set, commands that change keys are refused.
+    /// Reason why changes cannot be written to disk. While it is set, commands that change keys are
+    /// refused.
     pub error: Option<Arc<str>>,
     /// Length of the append-only log in bytes, without the base file.
     pub log_bytes: u64,
@@ -66,15 +67,16 @@ impl FilesStatus {
 /// The most recently started save task of one `SaveRequest` type.
 #[derive(Clone, Copy, Debug, Default)]
 struct SaveTask {
-    /// Sequence number of the task among the tasks of its type, starting at 1. The task has ended when [`SaveStatus::ended`]
-    /// reaches this number.
+    /// Sequence number of the task among the tasks of its type, starting at 1. The task has ended
+    /// when [`SaveStatus::ended`] reaches this number.
     number: u64,
     started: Instant,
     /// Value of `Keyspace::changes` when the task began.
     changes: u64,
 }
 
-/// Progress of loading the keys: from the store's files at startup, or from the primary during a full synchronisation.
+/// Progress of loading the keys: from the store's files at startup, or from the primary during a
+/// full synchronisation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Loading {
     /// Bytes that were read.
@@ -85,7 +87,8 @@ pub(crate) struct Loading {
 
 #[derive(Debug, Default)]
 pub(crate) struct Persistence {
-    /// Policy for syncing changes to disk, as a value of Redis's setting `appendfsync`. `None` if the keys are only in memory.
+    /// Policy for syncing changes to disk, as a value of Redis's setting `appendfsync`. `None` if
+    /// the keys are only in memory.
     sync: Option<&'static str>,
     status: FilesStatus,
     pub space: DiskSpace,
@@ -98,7 +101,8 @@ pub(crate) struct Persistence {
     requests: VecDeque<SaveRequest>,
     /// Clients that wait for the end of `SAVE`.
     waiting: Vec<ClientId>,
-    /// Value of `Keyspace::changes` when the last successful dump began. Before the first dump, the value at the end of loading.
+    /// Value of `Keyspace::changes` when the last successful dump began. Before the first dump, the
+    /// value at the end of loading.
     changes_saved: u64,
     dump: SaveTask,
     base: SaveTask,
@@ -183,7 +187,8 @@ impl Persistence {
         (task.number > status.ended).then_some(task.started)
     }
 
-    /// Whether a file of this type is being written, or has been requested and will be started after this turn.
+    /// Whether a file of this type is being written, or has been requested and will be started
+    /// after this turn.
     pub fn is_saving(&self, request: SaveRequest) -> bool {
         self.started(request).is_some() || self.requests.contains(&request)
     }
@@ -259,14 +264,15 @@ impl Persistence {
 }
 
 impl crate::Store {
-    /// Marks the store as loading its keys from files. Until [`Self::end_loading`], most commands are refused. `sync`
-    /// is the value of Redis's setting `appendfsync`.
+    /// Marks the store as loading its keys from files. Until [`Self::end_loading`], most commands
+    /// are refused. `sync` is the value of Redis's setting `appendfsync`.
     pub fn begin_loading(&mut self, sync: &'static str) {
         self.state.persistence.sync = Some(sync);
         self.state.persistence.note_loading(Some(Loading::default()), &mut self.state.keyspace);
     }
 
-    /// Ends loading. From now on, the store accepts commands and records their changes for the append-only log.
+    /// Ends loading. From now on, the store accepts commands and records their changes for the
+    /// append-only log.
     pub fn end_loading(&mut self) {
         let StoreState { persistence, keyspace, .. } = &mut self.state;
         persistence.note_loading(None, keyspace);
@@ -278,8 +284,9 @@ impl crate::Store {
         self.deliver();
     }
 
-    /// Takes a snapshot of all keys, to be written to a file. The previous task of this type must have ended. No script
-    /// may be running, because the snapshot would contain only a part of the script's changes.
+    /// Takes a snapshot of all keys, to be written to a file. The previous task of this type must
+    /// have ended. No script may be running, because the snapshot would contain only a part of the
+    /// script's changes.
     #[must_use]
     pub fn snapshot(&mut self, request: SaveRequest) -> keyspace::SnapshotWriter {
         let StoreState { persistence, keyspace, .. } = &mut self.state;
@@ -295,7 +302,8 @@ impl crate::Store {
         let started = keyspace.now().instant;
         *task = SaveTask { number, started, changes: keyspace.changes() };
         let mut snapshot = self.state.snapshot(Dialect::default(), &about);
-        // The log that follows a base still changes the keys of an import, so only a dump can do without them.
+        // The log that follows a base still changes the keys of an import, so only a dump can do
+        // without them.
         if matches!(request, SaveRequest::Dump) {
             snapshot.omit(&self.state.keyspace.foreign_slots());
         }

@@ -1,7 +1,9 @@
-//! Output that is no reply: messages of channels, lines of `MONITOR`, and invalidations of `CLIENT TRACKING`.
+//! Output that is no reply: messages of channels, lines of `MONITOR`, and invalidations of
+//! `CLIENT TRACKING`.
 //!
-//! One command can cause a push for each subscription. So all receivers share the bytes of a long message, and a client whose
-//! pushes do not fit into the output budget is disconnected, which tells it that it has missed some.
+//! One command can cause a push for each subscription. So all receivers share the bytes of a long
+//! message, and a client whose pushes do not fit into the output budget is disconnected, which
+//! tells it that it has missed some.
 
 use crate::{
     Store,
@@ -15,7 +17,8 @@ use keyspace::{
 };
 use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
-/// A part of the output from this size on may belong to several clients; see [`Store::take_outgoing`].
+/// A part of the output from this size on may belong to several clients; see
+/// [`Store::take_outgoing`].
 pub const SHARED_BYTES_MIN: usize = 1024;
 
 /// State of one call of [`Store::deliver_pushes`].
@@ -74,8 +77,9 @@ impl Store {
         }
     }
 
-    /// Appends a push for a client. Returns false if the client is gone or a replica, or was disconnected for lack of room.
-    /// `following_bytes` is the size of a rest that the caller appends.
+    /// Appends a push for a client. Returns false if the client is gone or a replica, or was
+    /// disconnected for lack of room. `following_bytes` is the size of a rest that the caller
+    /// appends.
     fn push(
         &mut self,
         client: ClientId,
@@ -140,8 +144,8 @@ impl Store {
         turn.shared = Some((message, range));
     }
 
-    /// Sends an invalidation to a client that uses `CLIENT TRACKING`. If the client has set `REDIRECT`, the
-    /// invalidation goes to the redirect target instead.
+    /// Sends an invalidation to a client that uses `CLIENT TRACKING`. If the client has set
+    /// `REDIRECT`, the invalidation goes to the redirect target instead.
     fn invalidate(&mut self, client: ClientId, keys: &ForgottenKeys, turn: &mut PushTurn) {
         let session = self.state.clients.get(client);
         let Some(tracking) = session.and_then(|session| session.tracking.as_ref()) else { return };
@@ -171,15 +175,17 @@ impl Store {
     }
 }
 
-/// Writes an invalidation for `CLIENT TRACKING`. RESP2 has no push messages. So a RESP2 client receives an invalidation only if
-/// it is the `REDIRECT` target, and then as a message on the channel `__redis__:invalidate`.
+/// Writes an invalidation for `CLIENT TRACKING`. RESP2 has no push messages. So a RESP2 client
+/// receives an invalidation only if it is the `REDIRECT` target, and then as a message on the
+/// channel `__redis__:invalidate`.
 fn write_invalidation(
     keys: &ForgottenKeys,
     is_redirected: bool,
     session: &Session,
     output: &mut Vec<u8>,
 ) {
-    // Leaves out keys that the user may not read. Such keys can occur if the client tracks all keys with a given prefix.
+    // Leaves out keys that the user may not read. Such keys can occur if the client tracks all keys
+    // with a given prefix.
     let is_readable = |key: &&[u8]| session.caller.rights.allow(key, Use::READ);
     let keys: Option<Vec<&[u8]>> =
         keys.as_ref().map(|keys| keys.iter().map(|key| &**key).filter(is_readable).collect());

@@ -1,4 +1,5 @@
-//! Replication. A store can be the primary or the replica of another store, or of a Redis or Valkey server.
+//! Replication. A store can be the primary or the replica of another store, or of a Redis or Valkey
+//! server.
 //!
 //! A primary sends its replicas one stream of bytes. The stream contains the *log*: the changes
 //! that commands have made (their *effects*), encoded as commands. An offset is a position in this
@@ -9,9 +10,10 @@
 //! synchronisation). Otherwise, the replica first receives an RDB file with a snapshot of all keys,
 //! and then the stream from the moment of that snapshot (full synchronisation).
 //!
-//! A replica passes the received stream on unchanged, so its own replicas have the same offsets. When a replica is
-//! promoted, it gives the stream a new id. The old id stays valid up to the offset of the promotion, so other replicas of
-//! the old primary can continue without a full synchronisation.
+//! A replica passes the received stream on unchanged, so its own replicas have the same offsets.
+//! When a replica is promoted, it gives the stream a new id. The old id stays valid up to the
+//! offset of the promotion, so other replicas of the old primary can continue without a full
+//! synchronisation.
 
 mod backlog;
 mod delivery;
@@ -61,11 +63,13 @@ const PING_INTERVAL: Duration = Duration::from_secs(10);
 /// State of the replication, for the cluster bus.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ReplicationStatus {
-    /// Offset up to which a primary has written the replication stream, or a replica has applied it.
+    /// Offset up to which a primary has written the replication stream, or a replica has applied
+    /// it.
     pub offset: u64,
     /// Whether this store follows a primary.
     pub is_replica: bool,
-    /// Time at which the store last received a part of its primary's stream. `None` until the store has all keys of the primary.
+    /// Time at which the store last received a part of its primary's stream. `None` until the store
+    /// has all keys of the primary.
     pub primary_contact: Option<Instant>,
     /// Whether the store has the keys of its primary. True for a primary.
     pub has_synced: bool,
@@ -78,7 +82,8 @@ pub enum ReplicationEvent {
     ReplicaOnline(String),
     /// The connection of a replica has ended.
     ReplicaLost(String),
-    /// A replica was disconnected, because it reads the stream too slowly or has been silent for too long.
+    /// A replica was disconnected, because it reads the stream too slowly or has been silent for
+    /// too long.
     ReplicaTooSlow(String),
     /// The connection to the source of a move has ended, or could not be opened.
     ImportFailed {
@@ -103,14 +108,16 @@ pub enum ReplicationEvent {
         /// Reason why the connection has ended.
         reason: String,
     },
-    /// A command of its shard's primary has failed on this store, so their keys differ. It begins a full synchronisation.
+    /// A command of its shard's primary has failed on this store, so their keys differ. It begins a
+    /// full synchronisation.
     Diverged {
         /// Host and port of the primary.
         primary: String,
         /// The command and the error.
         reason: String,
     },
-    /// The store has refused a command of its primary. It keeps its keys, and does not connect again by itself.
+    /// The store has refused a command of its primary. It keeps its keys, and does not connect
+    /// again by itself.
     Stopped {
         /// Host and port of the primary.
         primary: String,
@@ -130,7 +137,8 @@ pub(crate) struct SyncCounts {
     pub too_slow: u64,
 }
 
-/// The stream of a store, and those who receive it or wait for it. The link to a primary belongs to the role.
+/// The stream of a store, and those who receive it or wait for it. The link to a primary belongs to
+/// the role.
 #[derive(Debug)]
 pub(crate) struct Replication {
     rng: Rng,
@@ -149,9 +157,11 @@ pub(crate) struct Replication {
     /// Connections of replicas that must be closed at once, without sending their remaining output.
     dropped: Vec<ClientId>,
     next_ping: Instant,
-    /// Interval at which the primary writes a `PING` to the stream, so that replicas know that it is alive.
+    /// Interval at which the primary writes a `PING` to the stream, so that replicas know that it
+    /// is alive.
     ping_interval: Duration,
-    /// Whether `SELECT 0` must precede the next command in the stream. Replicas expect a `SELECT` after the RDB file.
+    /// Whether `SELECT 0` must precede the next command in the stream. Replicas expect a `SELECT`
+    /// after the RDB file.
     needs_select: bool,
     pub guards: Guards,
     failover: Option<Failover>,
@@ -164,7 +174,8 @@ pub(crate) struct Replication {
     link_requests: VecDeque<LinkRequest>,
     /// User and password with which this store logs in to its primary.
     pub login: Option<(String, String)>,
-    /// Whether the files contain other keys than the memory, as they do from the start of a full synchronisation.
+    /// Whether the files contain other keys than the memory, as they do from the start of a full
+    /// synchronisation.
     replaces_files: bool,
     counts: SyncCounts,
     events: VecDeque<ReplicationEvent>,
@@ -248,7 +259,8 @@ impl Replication {
         !self.link_requests.is_empty()
     }
 
-    /// Notes that the keys no longer continue the files. Nothing is appended to those until they are replaced.
+    /// Notes that the keys no longer continue the files. Nothing is appended to those until they
+    /// are replaced.
     pub fn detach_files(&mut self) {
         self.replaces_files = true;
     }
@@ -258,7 +270,8 @@ impl Replication {
         self.replaces_files
     }
 
-    /// Returns true once, when the files are detached and all keys have arrived. The caller must then write new files.
+    /// Returns true once, when the files are detached and all keys have arrived. The caller must
+    /// then write new files.
     pub fn begin_replacement(&mut self, keyspace: &Keyspace) -> bool {
         !keyspace.is_loading && mem::take(&mut self.replaces_files)
     }
@@ -268,7 +281,8 @@ impl Replication {
         self.backlog.is_active && !role.is_replica()
     }
 
-    /// Disconnects a replica that reads too slowly or has been silent for too long. Ignores other clients.
+    /// Disconnects a replica that reads too slowly or has been silent for too long. Ignores other
+    /// clients.
     pub fn drop_replica(&mut self, client: ClientId) {
         if let Some(replica) = self.replicas.remove(&client) {
             self.counts.too_slow += 1;
@@ -299,7 +313,8 @@ impl Replication {
         self.offset_requests.ask_once();
     }
 
-    /// Decides whether the replicas are asked for their offsets after every turn in which the stream has grown.
+    /// Decides whether the replicas are asked for their offsets after every turn in which the
+    /// stream has grown.
     pub fn confirm_every_write(&mut self, is_needed: bool) {
         self.offset_requests.ask_continuously(is_needed);
     }
@@ -319,7 +334,8 @@ impl Replication {
         self.link_requests.extend((!role.is_replica()).then_some(LinkRequest::Close));
     }
 
-    /// Starts a new stream at `offset`. Replicas of the former one, whose connections are closing, receive nothing of it.
+    /// Starts a new stream at `offset`. Replicas of the former one, whose connections are closing,
+    /// receive nothing of it.
     fn restart_stream(&mut self, offset: u64) {
         self.backlog.restart(offset);
         self.turn_end = offset;
@@ -351,12 +367,14 @@ impl Replication {
         self.ids.includes(id, offset) && self.backlog.contains(offset)
     }
 
-    /// Whether any replica needs a `PING` in the stream. Another store does not, because its node watches the connection.
+    /// Whether any replica needs a `PING` in the stream. Another store does not, because its node
+    /// watches the connection.
     fn has_ping_listeners(&self) -> bool {
         self.replicas.values().any(|replica| replica.store.is_none())
     }
 
-    /// Whether the keys are exactly those of the stream at its present offset, as a partial synchronisation requires.
+    /// Whether the keys are exactly those of the stream at its present offset, as a partial
+    /// synchronisation requires.
     pub fn fits_stream(&self, role: &RoleState, keyspace: &Keyspace) -> bool {
         !self.has_partial_keys(keyspace) && role.can_continue()
     }
@@ -378,8 +396,8 @@ pub(crate) fn new_id(rng: &mut Rng) -> String {
 
 /// Writes the stream.
 impl Replication {
-    /// Takes the changes of all completed commands from the keyspace. A primary also appends them to its stream, so that its
-    /// offset includes them.
+    /// Takes the changes of all completed commands from the keyspace. A primary also appends them
+    /// to its stream, so that its offset includes them.
     pub fn flush_log(&mut self, role: &RoleState, keyspace: &mut Keyspace) {
         let mut log = mem::take(&mut self.taken);
         let start = log.len();
@@ -401,8 +419,8 @@ impl Replication {
         }
     }
 
-    /// Switches the store's recording of changes on or off. Recording is on only if the append-only file or the replication
-    /// stream needs the changes.
+    /// Switches the store's recording of changes on or off. Recording is on only if the append-only
+    /// file or the replication stream needs the changes.
     pub fn update_recording(
         &self,
         role: &RoleState,
@@ -420,14 +438,16 @@ impl Replication {
         }
     }
 
-    /// Leaves the present primary. Also disconnects the replicas, so that they reconnect and learn the new id of the stream.
+    /// Leaves the present primary. Also disconnects the replicas, so that they reconnect and learn
+    /// the new id of the stream.
     pub fn close_links(&mut self, clients: &mut Clients) {
         self.link_requests.push_back(LinkRequest::Close);
         clients.hang_up(self.replicas.keys().copied());
         self.replicas.retain(|_, replica| replica.store.is_none());
     }
 
-    /// Begins to write the stream, under a new id. Discards the keys of an incomplete full synchronisation.
+    /// Begins to write the stream, under a new id. Discards the keys of an incomplete full
+    /// synchronisation.
     pub fn take_over(
         &mut self,
         fits_stream: bool,
@@ -449,7 +469,8 @@ impl Replication {
 }
 
 impl Store {
-    /// Makes the store a replica of the server at this host and port. If `primary` is `None`, makes the store a primary.
+    /// Makes the store a replica of the server at this host and port. If `primary` is `None`, makes
+    /// the store a primary.
     #[cfg(test)]
     pub fn follow(&mut self, primary: Option<(String, u16)>) {
         self.state.assign_role(crate::role::Assignment::replica_of(primary));

@@ -1,8 +1,9 @@
 //! The role of a store, in all modes.
 //!
-//! An [`Assignment`] comes from `REPLICAOF` or `FAILOVER`, from the cluster bus, or from the node. It stays pending while the
-//! store is busy, and a later one replaces it. [`RoleState::advance`] turns it into a [`Role`], which owns the data that ends
-//! with it. `change.rs` then tells the other components.
+//! An [`Assignment`] comes from `REPLICAOF` or `FAILOVER`, from the cluster bus, or from the node.
+//! It stays pending while the store is busy, and a later one replaces it. [`RoleState::advance`]
+//! turns it into a [`Role`], which owns the data that ends with it. `change.rs` then tells the
+//! other components.
 //!
 //! | pending role | condition | result |
 //! |---|---|---|
@@ -13,7 +14,8 @@
 //!
 //! # Invariants
 //!
-//! * The role never changes within a script or transaction, so the replication stream has all of its writes or none.
+//! * The role never changes within a script or transaction, so the replication stream has all of
+//!   its writes or none.
 //! * A lease ends as soon as another role is assigned, even if that role stays pending.
 
 mod change;
@@ -86,7 +88,8 @@ impl Role {
         }
     }
 
-    /// Applies an assignment with which the store keeps its stream and its replication links. Returns any other one.
+    /// Applies an assignment with which the store keeps its stream and its replication links.
+    /// Returns any other one.
     fn update(&mut self, next: Assignment) -> Option<Assignment> {
         match (self, next) {
             (Self::Primary, Assignment::Primary) | (Self::Waiting { .. }, Assignment::Waiting) => {}
@@ -218,7 +221,8 @@ impl RoleState {
         self.is_replica() && !self.link().is_some_and(Link::is_online)
     }
 
-    /// False for a replica before its first synchronisation, after an incomplete RDB file, and after damaged or unsupported data.
+    /// False for a replica before its first synchronisation, after an incomplete RDB file, and
+    /// after damaged or unsupported data.
     pub fn can_continue(&self) -> bool {
         match &self.present {
             Role::Primary | Role::Leading { .. } => true,

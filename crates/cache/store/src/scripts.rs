@@ -22,7 +22,8 @@ use runtime::Runtime;
 use shares::{Compiled, Shares};
 use std::{collections::BTreeMap, mem, rc::Rc, sync::Arc};
 
-/// Default of `busy-reply-threshold`. If a script runs for this long, other clients receive `BUSY` errors.
+/// Default of `busy-reply-threshold`. If a script runs for this long, other clients receive `BUSY`
+/// errors.
 const BUSY_AFTER: Duration = Duration::from_secs(5);
 
 /// Error after a crash of the interpreter.
@@ -61,7 +62,8 @@ pub(crate) struct Running {
     pub function: Option<Rc<Function>>,
     /// Start of the script, or of the transaction that contains it.
     started: Instant,
-    /// Whether the script has run for at least `busy_after`, so that other clients receive `BUSY` errors instead of waiting.
+    /// Whether the script has run for at least `busy_after`, so that other clients receive `BUSY`
+    /// errors instead of waiting.
     is_overdue: bool,
     /// Whether the script has called a command that writes. Such a script cannot be killed.
     has_written: bool,
@@ -97,13 +99,14 @@ pub(crate) struct Scripts {
     transaction_start: Option<Instant>,
     /// Client of the last script that has taken several turns.
     last_slow_client: ClientId,
-    /// Whether such a script has ended in this turn. New scripts then wait for the next turn, so that a series of scripts
-    /// cannot keep the store from other commands.
+    /// Whether such a script has ended in this turn. New scripts then wait for the next turn, so
+    /// that a series of scripts cannot keep the store from other commands.
     gives_way: bool,
     /// Whether a script of the present command or transaction has become overdue.
     is_busy: bool,
     running: Option<Running>,
-    /// If a script runs for this long, other clients receive `BUSY` errors. Zero means that other clients always wait.
+    /// If a script runs for this long, other clients receive `BUSY` errors. Zero means that other
+    /// clients always wait.
     pub busy_after: Duration,
 }
 
@@ -166,8 +169,8 @@ impl Scripts {
         self.shares.get(id).map(|script| script.flags)
     }
 
-    /// Passes `input` to the interpreter of the running function, or else to that for scripts, which it creates if necessary.
-    /// Returns the next output.
+    /// Passes `input` to the interpreter of the running function, or else to that for scripts,
+    /// which it creates if necessary. Returns the next output.
     pub fn resume(&mut self, input: Input) -> Output {
         if let Some(function) = self.running.as_ref().and_then(|it| it.function.as_ref()) {
             let runtime = self.runtimes.get_mut(&function.owner);
@@ -202,7 +205,8 @@ impl Scripts {
         Ok(())
     }
 
-    /// Returns the id of a script, and compiles the script if it is not cached yet. `is_loaded` is true for `SCRIPT LOAD`.
+    /// Returns the id of a script, and compiles the script if it is not cached yet. `is_loaded` is
+    /// true for `SCRIPT LOAD`.
     pub fn define(
         &mut self,
         user: &Arc<str>,
@@ -316,7 +320,8 @@ impl Scripts {
         }
     }
 
-    /// Ends the running script or function, and drops its interpreter. Returns the error for the client.
+    /// Ends the running script or function, and drops its interpreter. Returns the error for the
+    /// client.
     fn end_after_crash(&mut self) -> &'static str {
         if let Some(function) = self.running.take().and_then(|running| running.function) {
             self.runtimes.remove(&function.owner);
@@ -354,7 +359,8 @@ impl Scripts {
         self.running.as_ref().map(|running| running.client)
     }
 
-    /// Sets `is_overdue` once the script has run for `busy_after`. Returns true if this call has set the flag.
+    /// Sets `is_overdue` once the script has run for `busy_after`. Returns true if this call has
+    /// set the flag.
     pub fn check_time(&mut self, now: Instant) -> bool {
         let Some(running) = self.running.as_mut().filter(|running| !running.is_overdue) else {
             return false;
@@ -365,7 +371,8 @@ impl Scripts {
         running.is_overdue
     }
 
-    /// Whether a script is running and has not reached `busy_after` yet. Other clients then wait and get no `BUSY` error.
+    /// Whether a script is running and has not reached `busy_after` yet. Other clients then wait
+    /// and get no `BUSY` error.
     pub fn blocks_silently(&self) -> bool {
         self.running.as_ref().is_some_and(|running| !running.is_overdue)
     }
@@ -418,13 +425,15 @@ impl Scripts {
         mem::take(&mut self.gives_way)
     }
 
-    /// Rotates a sorted list of waiting clients, so that the client of the last slow script comes last.
+    /// Rotates a sorted list of waiting clients, so that the client of the last slow script comes
+    /// last.
     pub fn order_fairly(&self, clients: &mut [ClientId]) {
         let first = clients.partition_point(|client| *client <= self.last_slow_client);
         clients.rotate_left(first);
     }
 
-    /// Ends the running script at the start of its next turn, if this user may do so and it has not written.
+    /// Ends the running script at the start of its next turn, if this user may do so and it has not
+    /// written.
     pub fn kill(
         &mut self,
         user: &str,
@@ -449,7 +458,8 @@ impl Scripts {
         Ok(())
     }
 
-    /// The place for the command that has started the running script, which is measured when the script ends.
+    /// The place for the command that has started the running script, which is measured when the
+    /// script ends.
     pub fn starting_command(&mut self) -> Option<&mut Option<StartingCommand>> {
         self.running.as_mut().map(|running| &mut running.command)
     }

@@ -57,7 +57,8 @@ pub(crate) enum Waits {
     Script,
     /// The check of a password by `AUTH`.
     Auth,
-    /// The check of a password by `HELLO`. Unlike for `AUTH`, the reply is a description of the server.
+    /// The check of a password by `HELLO`. Unlike for `AUTH`, the reply is a description of the
+    /// server.
     Hello(Box<Greeting>),
     /// The commit of an `ACL SETUSER`.
     SetUser,
@@ -73,13 +74,15 @@ pub(crate) enum Waits {
     Output,
 }
 
-/// State of a client's `ASKING`, which allows one command to use a slot that this store is importing.
+/// State of a client's `ASKING`, which allows one command to use a slot that this store is
+/// importing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Asking {
     #[default]
     No,
     Next,
-    /// `ASKING` applies to the current command. If that command runs a script, it also applies to the script's commands.
+    /// `ASKING` applies to the current command. If that command runs a script, it also applies to
+    /// the script's commands.
     Present,
 }
 
@@ -100,7 +103,8 @@ pub(crate) enum Replies {
 pub(crate) enum Relayed {
     No,
     Yes,
-    /// The store has stopped serving as the primary. The connection is closing, and gets no new replies.
+    /// The store has stopped serving as the primary. The connection is closing, and gets no new
+    /// replies.
     Dismissed,
 }
 
@@ -132,12 +136,14 @@ pub(crate) struct Session {
     pub log_bytes_max: usize,
     /// Whether the commands of that `EXEC` may exceed the memory limit.
     pub may_overdraw: bool,
-    /// In a cluster, the slot map that has admitted the first write of the running script or transaction.
+    /// In a cluster, the slot map that has admitted the first write of the running script or
+    /// transaction.
     pub first_write_view: Option<Arc<ClusterView>>,
     /// Memory for the keys of `WATCH`; 0 if there are none.
     pub watched_bytes: usize,
     pub subscriptions: Subscriptions,
-    /// Memory of the connection in a budget of the store, if it is more than usual; see `Session::count_memory`.
+    /// Memory of the connection in a budget of the store, if it is more than usual; see
+    /// `Session::count_memory`.
     pub memory: Option<Reservation>,
     pub replies: Replies,
     /// Options of `CLIENT TRACKING`. `None` if tracking is off.
@@ -298,7 +304,8 @@ impl Session {
         }
     }
 
-    /// A replica only reports its offset. A reply would corrupt its stream, so any other command closes the connection.
+    /// A replica only reports its offset. A reply would corrupt its stream, so any other command
+    /// closes the connection.
     fn run_for_replica(&mut self, args: Arguments<'_>, state: &mut StoreState) {
         if !args[0].eq_ignore_ascii_case(b"replconf")
             || self.dispatch(args, KeyLocation::default(), state, &mut Vec::new()).is_err()
@@ -307,8 +314,8 @@ impl Session {
         }
     }
 
-    /// Whether the connection can use the fast path: it is logged in, wants replies, and uses no transaction,
-    /// subscription or tracking. True for almost all connections.
+    /// Whether the connection can use the fast path: it is logged in, wants replies, and uses no
+    /// transaction, subscription or tracking. True for almost all connections.
     fn is_plain(&self) -> bool {
         self.user.is_some()
             && self.transaction.is_none()
@@ -317,7 +324,8 @@ impl Session {
             && self.tracking.is_none()
     }
 
-    /// Runs or queues a request with all checks. Returns an error only if the request is refused before it runs.
+    /// Runs or queues a request with all checks. Returns an error only if the request is refused
+    /// before it runs.
     fn dispatch(
         &mut self,
         args: Arguments<'_>,
@@ -358,7 +366,8 @@ impl Session {
         Ok(())
     }
 
-    /// Handles a refused command: marks the open transaction as failed, if there is one, and returns the error for the client.
+    /// Handles a refused command: marks the open transaction as failed, if there is one, and
+    /// returns the error for the client.
     fn reject(
         &mut self,
         args: Arguments<'_>,
@@ -374,7 +383,8 @@ impl Session {
         CommandError::Other(format!("EXECABORT Transaction discarded because of: {reason}").into())
     }
 
-    /// Marks the transaction as failed because of a refused command. A refused `EXEC` ends the transaction.
+    /// Marks the transaction as failed because of a refused command. A refused `EXEC` ends the
+    /// transaction.
     fn fail_transaction(&mut self, args: Arguments<'_>, state: &mut StoreState) {
         let Some(transaction) = &mut self.transaction else { return };
         if !args[0].eq_ignore_ascii_case(b"exec") {
@@ -387,8 +397,8 @@ impl Session {
         }
     }
 
-    /// Runs a command, whether this crate or the store implements it. Measures its duration, and appends its reply or error
-    /// to `output`.
+    /// Runs a command, whether this crate or the store implements it. Measures its duration, and
+    /// appends its reply or error to `output`.
     pub fn execute(
         &mut self,
         command: &'static Command,
@@ -446,8 +456,8 @@ impl Session {
         }
     }
 
-    /// Adds the keys that a command has read to the table of `CLIENT TRACKING`. For a script, the keys of its calls count,
-    /// not those that it declares.
+    /// Adds the keys that a command has read to the table of `CLIENT TRACKING`. For a script, the
+    /// keys of its calls count, not those that it declares.
     fn remember_keys(&self, command: &Command, args: Arguments<'_>, state: &mut StoreState) {
         let is_tracking = self.tracking.as_ref().is_some_and(|tracking| tracking.remembers_reads());
         if !is_tracking || !command.has(Flag::ReadOnly) || command.runs_script() {
@@ -565,7 +575,8 @@ impl Session {
         Ok(())
     }
 
-    /// Removes the reply that begins at `start`, if the client has switched replies off with `CLIENT REPLY`.
+    /// Removes the reply that begins at `start`, if the client has switched replies off with
+    /// `CLIENT REPLY`.
     pub fn suppress(&mut self, start: usize, output: &mut Vec<u8>) {
         match self.replies {
             Replies::On => return,
@@ -573,13 +584,15 @@ impl Session {
             Replies::Skip => self.replies = Replies::On,
             Replies::Off => {}
         }
-        // Confirmations of `SUBSCRIBE` and similar commands are always sent, because they are push messages and not replies.
+        // Confirmations of `SUBSCRIBE` and similar commands are always sent, because they are push
+        // messages and not replies.
         if !self.last_command.ends_with("subscribe") {
             output.truncate(start);
         }
     }
 
-    /// Unblocks the connection. `write` appends the reply to the command that has waited, which `CLIENT REPLY` may suppress.
+    /// Unblocks the connection. `write` appends the reply to the command that has waited, which
+    /// `CLIENT REPLY` may suppress.
     pub fn end_wait(&mut self, output: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
         let start = output.len();
         write(output);
@@ -592,8 +605,8 @@ impl Session {
         !self.is_waiting() && matches!(self.unhandled.as_deref(), Some(Unhandled::Held { .. }))
     }
 
-    /// Continues the script of this connection. If the script ends and is part of a transaction, runs the rest of the
-    /// transaction.
+    /// Continues the script of this connection. If the script ends and is part of a transaction,
+    /// runs the rest of the transaction.
     pub fn continue_script(&mut self, input: Input, state: &mut StoreState, output: &mut Vec<u8>) {
         let start = output.len();
         self.waits = None;
@@ -651,8 +664,9 @@ impl Session {
     }
 }
 
-/// Whether a line belongs to an HTTP request. As in Redis, such a connection is closed before the HTTP body is read,
-/// because a malicious web page can make a browser send Redis commands in that body.
+/// Whether a line belongs to an HTTP request. As in Redis, such a connection is closed before the
+/// HTTP body is read, because a malicious web page can make a browser send Redis commands in that
+/// body.
 fn is_http(args: Arguments<'_>) -> bool {
     let first = &args[0];
     first.eq_ignore_ascii_case(b"post") || first.eq_ignore_ascii_case(b"host:")

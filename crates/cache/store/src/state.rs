@@ -56,7 +56,8 @@ pub struct Facts {
 }
 
 impl Facts {
-    /// Whether this is the default user while authentication is disabled. It has all permissions, and needs no account.
+    /// Whether this is the default user while authentication is disabled. It has all permissions,
+    /// and needs no account.
     pub(crate) fn is_open_user(&self, user: &str) -> bool {
         !self.login && user == DEFAULT_USER
     }
@@ -67,7 +68,8 @@ impl Facts {
     }
 }
 
-/// Holds the components, so that a function can borrow several at once. Its methods only connect them.
+/// Holds the components, so that a function can borrow several at once. Its methods only connect
+/// them.
 pub(crate) struct StoreState {
     pub facts: Facts,
     /// Start of the current turn. Timeouts use this time, because it advances even while a script
@@ -142,13 +144,14 @@ impl StoreState {
             || self.replication.guards.replicas_min > 0
     }
 
-    /// Whether a script or `MIGRATE` has begun, and can still add changes to the stream even during a pause.
+    /// Whether a script or `MIGRATE` has begun, and can still add changes to the stream even during
+    /// a pause.
     pub fn has_running_command(&self) -> bool {
         self.scripts.is_running() || self.migrations.is_running()
     }
 
-    /// Checks whether a command can run in the current state of the store. If `writes` is true, the command counts as a write.
-    /// An example is an `EXEC` whose transaction contains a write.
+    /// Checks whether a command can run in the current state of the store. If `writes` is true, the
+    /// command counts as a write. An example is an `EXEC` whose transaction contains a write.
     pub fn check_state(&self, command: &Command, writes: bool) -> Result<(), CommandError> {
         let changes_role = ["replicaof", "slaveof"].contains(&command.name);
         if self.role.is_replica() {
@@ -173,7 +176,8 @@ impl StoreState {
         self.replication.check_replicas_min(self.now.instant)
     }
 
-    /// Takes a snapshot of all keys, to be written as an RDB file. `about` contains additional auxiliary fields for the file.
+    /// Takes a snapshot of all keys, to be written as an RDB file. `about` contains additional
+    /// auxiliary fields for the file.
     pub fn snapshot(&mut self, dialect: Dialect, about: &[(&str, &str)]) -> SnapshotWriter {
         let started = self.timing.time();
         let state = [("redis-ver", self.facts.redis_version), ("redis-bits", "64")];

@@ -6,7 +6,8 @@ use edge::CacheStatus;
 use keyspace::{EvictionPolicy, Keyspace};
 use std::rc::Rc;
 
-/// Shortest time over which a rate is measured. An idle store needs no timer, because the turn of `INFO` ends the interval.
+/// Shortest time over which a rate is measured. An idle store needs no timer, because the turn of
+/// `INFO` ends the interval.
 const INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// The warning is repeated only after the memory was used to less than this part.
 const MEMORY_RELIEF_PERCENT: u64 = 70;

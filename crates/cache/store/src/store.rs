@@ -1,7 +1,8 @@
 //! Runs the sessions of a store.
 //!
-//! A *turn* begins when the thread wakes up. [`Store::receive`] runs the commands of each connection that is
-//! readable. The replies of a turn are collected in one buffer and sent together at its end.
+//! A *turn* begins when the thread wakes up. [`Store::receive`] runs the commands of each
+//! connection that is readable. The replies of a turn are collected in one buffer and sent together
+//! at its end.
 
 use crate::{
     DEFAULT_USER, LOGIN_TIMEOUT, Membership, PreferredEndpoint,
@@ -16,7 +17,8 @@ use edge::CacheStatus;
 use keyspace::{ClientId, EvictionPolicy, ReplyWriter, Rights};
 use std::{collections::BTreeSet, rc::Rc};
 
-/// Age of a connection from which a pending password check no longer extends the time for its login.
+/// Age of a connection from which a pending password check no longer extends the time for its
+/// login.
 const LOGIN_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// A store and its connections.
@@ -40,8 +42,8 @@ impl Store {
         }
     }
 
-    /// Creates an empty store that replaces this store after a panic. The new store never reuses a client id, so a late login
-    /// reply for an old connection cannot reach a new connection.
+    /// Creates an empty store that replaces this store after a panic. The new store never reuses a
+    /// client id, so a late login reply for an old connection cannot reach a new connection.
     #[must_use]
     pub fn successor(&self, now: Now, rng: Rng, facts: Facts) -> Self {
         let mut next = Self::new(now, rng, facts);
@@ -104,7 +106,8 @@ impl Store {
         self.paused.remove(&client);
         let runs_script = self.state.scripts.client() == Some(client);
         if runs_script && let Some(session) = self.state.clients.get_mut(client) {
-            // Keeps the session until its script ends. Stopping the script early could leave its changes half done.
+            // Keeps the session until its script ends. Stopping the script early could leave its
+            // changes half done.
             return session.is_disconnected = true;
         }
         if let Some(mut session) = self.state.clients.remove(client) {
@@ -227,7 +230,8 @@ impl Store {
         self.state.report_changes(ClientId::default());
     }
 
-    /// Sets the clock that measures the duration of commands. Without a clock, all durations are zero.
+    /// Sets the clock that measures the duration of commands. Without a clock, all durations are
+    /// zero.
     pub fn measure_time(&mut self, clock: impl Fn() -> Instant + 'static) {
         let clock = Rc::new(clock);
         self.state.scripts.use_clock(clock.clone());
@@ -263,8 +267,8 @@ impl Store {
         }
     }
 
-    /// Runs the requests that had to wait for a script or a pause, such as `CLIENT PAUSE`. The client of the last slow script
-    /// comes last, so that the scripts of all clients take turns.
+    /// Runs the requests that had to wait for a script or a pause, such as `CLIENT PAUSE`. The
+    /// client of the last slow script comes last, so that the scripts of all clients take turns.
     fn release_held(&mut self) {
         let mut held = self.state.clients.select(Session::holds_input);
         self.state.scripts.order_fairly(&mut held);
@@ -285,8 +289,8 @@ impl Store {
         self.deliver();
     }
 
-    /// Delays the next commands of a connection until [`Self::resume`], because the client has not received earlier
-    /// replies.
+    /// Delays the next commands of a connection until [`Self::resume`], because the client has not
+    /// received earlier replies.
     pub fn pause(&mut self, client: ClientId) {
         // Never pauses a replica, because its `REPLCONF ACK` commands must be handled even while it
         // has unsent output.
@@ -301,8 +305,9 @@ impl Store {
         }
     }
 
-    /// Connections whose next commands wait until [`Self::resume`] is called. A connection is paused by [`Self::pause`], or
-    /// automatically if its requests or replies in one turn are too large.
+    /// Connections whose next commands wait until [`Self::resume`] is called. A connection is
+    /// paused by [`Self::pause`], or automatically if its requests or replies in one turn are too
+    /// large.
     pub fn paused(&self) -> impl Iterator<Item = ClientId> {
         self.paused.iter().copied()
     }
@@ -317,8 +322,8 @@ impl Store {
     pub fn resume(&mut self, client: ClientId) {
         if self.paused.remove(&client) {
             self.step(client, |session, state, scratch, output| {
-                // Clears only `Waits::Output`. The connection can have another reason to wait by now, for example a `BLPOP`
-                // whose last bytes arrived during the pause.
+                // Clears only `Waits::Output`. The connection can have another reason to wait by
+                // now, for example a `BLPOP` whose last bytes arrived during the pause.
                 if session.waits == Some(Waits::Output) {
                     session.waits = None;
                 }
@@ -345,8 +350,9 @@ impl Store {
         self.deliver();
     }
 
-    /// Ends the writes of a turn, and returns the clients that have written. Without a lease, another store may have taken over
-    /// the slots, so these clients are disconnected without a reply.
+    /// Ends the writes of a turn, and returns the clients that have written. Without a lease,
+    /// another store may have taken over the slots, so these clients are disconnected without a
+    /// reply.
     pub fn confirm_writes(&mut self, may_acknowledge: bool) -> Vec<ClientId> {
         let writers = self.state.cluster.take_writers(&self.state.scripts);
         if !writers.is_empty() && !may_acknowledge {
@@ -390,8 +396,8 @@ impl Store {
         self.state.clients.check_in(session);
     }
 
-    /// Adds pending data to the output: replies for blocked clients, Pub/Sub messages and `CLIENT TRACKING` invalidations.
-    /// Also closes killed connections.
+    /// Adds pending data to the output: replies for blocked clients, Pub/Sub messages and
+    /// `CLIENT TRACKING` invalidations. Also closes killed connections.
     pub(crate) fn deliver(&mut self) {
         self.accept_offsets();
         if self.state.pauses.take_wake_up() {
@@ -410,8 +416,8 @@ impl Store {
             });
         }
         for client in self.state.clients.take_killed() {
-            // Ends the session now instead of when its socket is closed. Otherwise, a killed subscriber or blocked client
-            // could still receive data in between.
+            // Ends the session now instead of when its socket is closed. Otherwise, a killed
+            // subscriber or blocked client could still receive data in between.
             self.step(client, |session, state, _, _| {
                 if session.is_closing() {
                     session.end(state);
@@ -521,8 +527,8 @@ mod tests {
         assert_eq!((hot.0, &*hot.1[0].key), (1, &b"a"[..]), "the first command is sampled");
     }
 
-    /// A password check for a connection of the old store can finish after the store has restarted. Its result must not log in
-    /// a new connection.
+    /// A password check for a connection of the old store can finish after the store has restarted.
+    /// Its result must not log in a new connection.
     #[test]
     fn late_login_does_not_reach_the_next_store() {
         let mut clients = clients(true);

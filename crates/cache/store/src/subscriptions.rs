@@ -13,7 +13,8 @@ pub(crate) fn name_bytes(name: &[u8]) -> usize {
     NAME_BYTES + 2 * name.len()
 }
 
-/// Checks that a connection whose names take `bytes` has room for `names`. `what` is their plural for the error.
+/// Checks that a connection whose names take `bytes` has room for `names`. `what` is their plural
+/// for the error.
 pub(crate) fn check_names<'a>(
     bytes: usize,
     names: impl Iterator<Item = &'a [u8]>,
@@ -59,8 +60,8 @@ impl Subscriptions {
         }
     }
 
-    /// The count in the reply to a subscribe or unsubscribe command. Channels and patterns share one count; sharded channels
-    /// have their own.
+    /// The count in the reply to a subscribe or unsubscribe command. Channels and patterns share
+    /// one count; sharded channels have their own.
     pub fn count(&self, kind: Subscription) -> i64 {
         let len = |kind| self.of(kind).len() as i64;
         match kind {

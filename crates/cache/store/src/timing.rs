@@ -1,7 +1,8 @@
 //! Duration of commands: the slow log, latency events and histograms.
 //!
-//! For a fast command such as `GET`, only one in [`SAMPLED`] calls is measured. Measuring reads the clock twice, which makes a
-//! `GET` about 10% slower. If the threshold of the slow log is very low, all calls are measured.
+//! For a fast command such as `GET`, only one in [`SAMPLED`] calls is measured. Measuring reads the
+//! clock twice, which makes a `GET` about 10% slower. If the threshold of the slow log is very low,
+//! all calls are measured.
 
 use base::{Duration, Instant, Now};
 use keyspace::{
@@ -16,8 +17,8 @@ const SAMPLED: u64 = 64;
 const SHORT_ARGUMENTS_MAX: usize = 16;
 /// If the threshold of the slow log is below this duration, all commands are measured.
 const SHORT: Duration = Duration::from_millis(1);
-/// Number of buckets of a histogram. The first bucket counts durations up to 1 µs; the upper bound doubles with each
-/// bucket.
+/// Number of buckets of a histogram. The first bucket counts durations up to 1 µs; the upper bound
+/// doubles with each bucket.
 const BUCKETS: usize = 32;
 
 /// Default of `slowlog-max-len`, the maximum number of entries in the slow log.
@@ -71,8 +72,9 @@ impl CommandStatistics {
         self.duration.as_secs_f64() * 1e6 / self.measured.max(1) as f64
     }
 
-    /// Returns the cumulative histogram as pairs `(micros, count)`: `count` calls took at most `micros` microseconds.
-    /// The counts are estimates, because only some calls may have been measured.
+    /// Returns the cumulative histogram as pairs `(micros, count)`: `count` calls took at most
+    /// `micros` microseconds. The counts are estimates, because only some calls may have been
+    /// measured.
     pub fn distribution(&self) -> Vec<(u64, u64)> {
         let mut sum = 0;
         let mut shown = Vec::new();
@@ -85,8 +87,8 @@ impl CommandStatistics {
     }
 }
 
-/// History of one event of the latency monitor. If the event occurs several times in one second, only the longest duration is
-/// kept.
+/// History of one event of the latency monitor. If the event occurs several times in one second,
+/// only the longest duration is kept.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LatencyEvent {
     /// Pairs of a Unix time in seconds and a duration in milliseconds.
@@ -100,12 +102,14 @@ pub(crate) struct Timing {
     commands: Vec<CommandStatistics>,
     /// Whether every call of a fast command is measured, instead of one in `SAMPLED`.
     measures_all: bool,
-    /// Minimum duration of a command that is added to the slow log. `None` switches the slow log off.
+    /// Minimum duration of a command that is added to the slow log. `None` switches the slow log
+    /// off.
     slow_after: Option<Duration>,
     slow_entries_max: usize,
     slow_commands: VecDeque<SlowCommand>,
     last_slow: u64,
-    /// Minimum duration of an event that the latency monitor records. Zero switches the monitor off.
+    /// Minimum duration of an event that the latency monitor records. Zero switches the monitor
+    /// off.
     pub latency_after: Duration,
     events: BTreeMap<&'static str, LatencyEvent>,
     /// Total duration of the measured calls, which include all that can be slow.
@@ -152,7 +156,8 @@ impl Timing {
         self.commands[command.number].rejected += 1;
     }
 
-    /// If `reply` is an error, counts the call as failed or rejected. `begin` must already have counted the call.
+    /// If `reply` is an error, counts the call as failed or rejected. `begin` must already have
+    /// counted the call.
     #[inline]
     pub fn observe(&mut self, command: &Command, arguments: usize, reply: &[u8]) {
         if reply.first() == Some(&b'-') {
@@ -162,8 +167,8 @@ impl Timing {
 
     #[cold]
     fn count_error(&mut self, command: &Command, arguments: usize, reply: &[u8]) {
-        // Redis counts a call with wrong arity, missing rights or too little memory as rejected. So this call moves from
-        // `calls` to `rejected`.
+        // Redis counts a call with wrong arity, missing rights or too little memory as rejected. So
+        // this call moves from `calls` to `rejected`.
         let is_refused = reply.starts_with(b"-NOPERM") || reply.starts_with(b"-OOM");
         let statistics = &mut self.commands[command.number];
         if command.is_built() && (is_refused || !command.accepts(arguments)) {
@@ -189,7 +194,8 @@ impl Timing {
         let duration = self.time().since(started);
         self.measured += duration;
         let statistics = &mut self.commands[command.number];
-        // Raises `calls` to at least 1, because `CONFIG RESETSTAT` may have reset the counter while this call was running.
+        // Raises `calls` to at least 1, because `CONFIG RESETSTAT` may have reset the counter while
+        // this call was running.
         statistics.calls = statistics.calls.max(1);
         statistics.add(duration);
         let event = if command.has(Flag::Fast) { "fast-command" } else { "command" };
@@ -245,7 +251,8 @@ impl Timing {
         self.slow_entries_max
     }
 
-    /// Sets the threshold and the maximum length of the slow log. If `after` is `None`, the slow log is off.
+    /// Sets the threshold and the maximum length of the slow log. If `after` is `None`, the slow
+    /// log is off.
     pub fn configure_slow_log(&mut self, after: Option<Duration>, entries: usize) {
         self.slow_after = after;
         self.measures_all = after.is_some_and(|after| after < SHORT);
@@ -308,7 +315,8 @@ impl Timing {
     }
 }
 
-/// Shortens a command for the slow log. Omitted parts are replaced by a note, such as `... (5 more bytes)`.
+/// Shortens a command for the slow log. Omitted parts are replaced by a note, such as
+/// `... (5 more bytes)`.
 fn shorten(args: Arguments<'_>) -> Vec<Vec<u8>> {
     let more = args.len().saturating_sub(SHOWN_ARGUMENTS);
     let shown = args.len().min(SHOWN_ARGUMENTS - usize::from(more > 0));
@@ -332,7 +340,8 @@ fn shorten(args: Arguments<'_>) -> Vec<Vec<u8>> {
     arguments
 }
 
-/// Returns the number of leading arguments that cannot contain a password. The slow log hides all further arguments.
+/// Returns the number of leading arguments that cannot contain a password. The slow log hides all
+/// further arguments.
 pub(crate) fn count_public_arguments(args: Arguments<'_>) -> usize {
     let markers: &[&str] = match args[0].to_ascii_lowercase().as_slice() {
         b"auth" | b"hello" | b"migrate" => &["auth", "auth2"],

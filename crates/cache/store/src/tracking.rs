@@ -1,7 +1,9 @@
-//! Server side of client-side caching (`CLIENT TRACKING`): notifies clients when keys that they have cached change.
+//! Server side of client-side caching (`CLIENT TRACKING`): notifies clients when keys that they
+//! have cached change.
 //!
-//! The store remembers which client has read which key, up to a limit. A client in broadcast mode instead receives the
-//! changes of all keys that begin with one of its prefixes. Broadcast mode needs no memory per key.
+//! The store remembers which client has read which key, up to a limit. A client in broadcast mode
+//! instead receives the changes of all keys that begin with one of its prefixes. Broadcast mode
+//! needs no memory per key.
 
 use keyspace::{ClientId, KeyChange, Keyspace};
 use std::{
@@ -14,9 +16,11 @@ use std::{
 const KEYS_MAX: usize = 1_000_000;
 /// The tracking table holds at most `keys_max * CLIENTS_PER_KEY` (key, client) pairs.
 const CLIENTS_PER_KEY: usize = 8;
-/// Maximum size of the remembered keys. Even a key that does not exist is remembered, so the memory limit does not bound it.
+/// Maximum size of the remembered keys. Even a key that does not exist is remembered, so the memory
+/// limit does not bound it.
 const KEY_BYTES_MAX: usize = 256 << 20;
-/// Maximum size of the keys in broadcast messages that wait to be sent. A key counts once for each prefix that it matches.
+/// Maximum size of the keys in broadcast messages that wait to be sent. A key counts once for each
+/// prefix that it matches.
 const BROADCAST_BYTES_MAX: usize = 64 << 20;
 /// Maximum number of keys that one call of `enforce_limit` removes from the tracking table.
 const FORGOTTEN_MAX: usize = 1000;
@@ -31,7 +35,8 @@ pub(crate) enum Mode {
     OptIn,
     /// All reads, except after `CLIENT CACHING NO`.
     OptOut,
-    /// No reads are remembered. The client receives the changes of all keys that begin with one of its prefixes.
+    /// No reads are remembered. The client receives the changes of all keys that begin with one of
+    /// its prefixes.
     Broadcast,
 }
 
@@ -46,8 +51,9 @@ pub(crate) struct TrackingOptions {
     /// Whether the client in `redirect` has disconnected.
     pub is_redirect_broken: bool,
     pub prefixes: BTreeSet<Box<[u8]>>,
-    /// Whether the client has just sent `CLIENT CACHING`. This reverses the default for its next command: the reads of that
-    /// command are remembered in `OptIn` mode, and ignored in `OptOut` mode.
+    /// Whether the client has just sent `CLIENT CACHING`. This reverses the default for its next
+    /// command: the reads of that command are remembered in `OptIn` mode, and ignored in `OptOut`
+    /// mode.
     pub has_exception: bool,
 }
 
@@ -77,7 +83,8 @@ pub(crate) struct Invalidation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Receiver {
     skips_own: bool,
-    /// Whether the client is in broadcast mode. In this mode, old entries of the client in `Tracking::readers` are ignored.
+    /// Whether the client is in broadcast mode. In this mode, old entries of the client in
+    /// `Tracking::readers` are ignored.
     is_broadcast: bool,
 }
 
@@ -93,10 +100,12 @@ pub(crate) struct Tracking {
     /// Clients that use tracking.
     clients: BTreeMap<ClientId, Receiver>,
     pub keys_max: usize,
-    /// The key that `enforce_limit` removed last. It continues with the next key in sorted order, and wraps around at the end.
+    /// The key that `enforce_limit` removed last. It continues with the next key in sorted order,
+    /// and wraps around at the end.
     last_forgotten: Box<[u8]>,
     messages: VecDeque<Invalidation>,
-    /// Messages for the client of the running script. They follow its reply, which the client would otherwise cache for good.
+    /// Messages for the client of the running script. They follow its reply, which the client would
+    /// otherwise cache for good.
     deferred: VecDeque<Invalidation>,
     /// Size of the keys that were broadcast since `messages` was empty.
     broadcast_bytes: usize,
@@ -120,7 +129,8 @@ impl Default for Tracking {
 }
 
 impl Tracking {
-    /// Returns the numbers of clients, keys, (key, client) pairs and prefixes, in this order, for `INFO`.
+    /// Returns the numbers of clients, keys, (key, client) pairs and prefixes, in this order, for
+    /// `INFO`.
     pub fn counts(&self) -> [usize; 4] {
         [self.clients.len(), self.readers.len(), self.items, self.prefixes.len()]
     }
@@ -173,14 +183,16 @@ impl Tracking {
         }
     }
 
-    /// Creates invalidations for the keys that have changed since the last call. `client` has run the commands.
+    /// Creates invalidations for the keys that have changed since the last call. `client` has run
+    /// the commands.
     pub fn report_changes(&mut self, keyspace: &mut Keyspace, client: ClientId) {
         if !self.is_idle() {
             self.invalidate(std::iter::from_fn(|| keyspace.take_change()), client);
         }
     }
 
-    /// Adds the messages for keys beyond the limit, and those that have waited for a script that has ended.
+    /// Adds the messages for keys beyond the limit, and those that have waited for a script that
+    /// has ended.
     pub fn begin_delivery(&mut self, script_client: Option<ClientId>) {
         self.enforce_limit();
         if self.deferred.front().is_some_and(|first| Some(first.client) != script_client) {
@@ -199,7 +211,8 @@ impl Tracking {
         }
     }
 
-    /// Creates invalidations for changed keys. `client` is the client whose commands changed these keys.
+    /// Creates invalidations for changed keys. `client` is the client whose commands changed these
+    /// keys.
     fn invalidate(&mut self, changes: impl Iterator<Item = KeyChange>, client: ClientId) {
         let mut broadcast: BTreeMap<Box<[u8]>, bool> = BTreeMap::new();
         for KeyChange { key, is_by_command } in changes {
@@ -304,7 +317,8 @@ impl Tracking {
         found
     }
 
-    /// Whether the table exceeds its limit. With `keys_max` zero, only the size of the keys is limited.
+    /// Whether the table exceeds its limit. With `keys_max` zero, only the size of the keys is
+    /// limited.
     pub fn is_full(&self) -> bool {
         let limit = self.keys_max;
         self.key_bytes > KEY_BYTES_MAX
@@ -313,8 +327,8 @@ impl Tracking {
                     || self.items > limit.saturating_mul(CLIENTS_PER_KEY))
     }
 
-    /// Removes keys while the table exceeds its limit, at most `FORGOTTEN_MAX` per call. Clients that have read these
-    /// keys receive invalidations.
+    /// Removes keys while the table exceeds its limit, at most `FORGOTTEN_MAX` per call. Clients
+    /// that have read these keys receive invalidations.
     fn enforce_limit(&mut self) {
         for _ in 0..FORGOTTEN_MAX {
             if !self.is_full() {

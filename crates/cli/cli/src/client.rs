@@ -129,9 +129,11 @@ fn encode(segment: &str) -> String {
 
 #[derive(Clone)]
 pub(crate) struct Client {
-    /// Nodes of one cluster; at least one. All or none use TLS, so a failover never exposes a password or a token.
+    /// Nodes of one cluster; at least one. All or none use TLS, so a failover never exposes a
+    /// password or a token.
     servers: Vec<Server>,
-    /// Position of the server that is tried first. It is shared by clones, so a dead server costs time only once.
+    /// Position of the server that is tried first. It is shared by clones, so a dead server costs
+    /// time only once.
     current: Arc<AtomicUsize>,
     token: Option<String>,
     tls_options: TlsOptions,
@@ -145,7 +147,8 @@ impl Client {
     pub(crate) fn new(global: &GlobalOptions) -> Result<Self, Failure> {
         let servers = global.servers()?;
         let is_remote = servers[0].loopback_address().is_none();
-        // Nothing on the command line shows this target, and a login in another terminal changes it.
+        // Nothing on the command line shows this target, and a login in another terminal changes
+        // it.
         if global.server.is_empty() && is_remote && std::io::stderr().is_terminal() {
             output::message(&format!("note: using {} from the last login", servers[0]));
         }
@@ -172,7 +175,8 @@ impl Client {
         Self::with_login(global, servers, login, None)
     }
 
-    /// A client for nodes that need neither a login nor TLS. It tries them in order, from the one at `first`.
+    /// A client for nodes that need neither a login nor TLS. It tries them in order, from the one
+    /// at `first`.
     pub(crate) fn without_login(addresses: &[SocketAddr], first: usize) -> Self {
         Self {
             servers: addresses.iter().map(|&address| address.into()).collect(),
@@ -224,7 +228,8 @@ impl Client {
         self.server().uses_tls
     }
 
-    /// Parses the address of a further node for this client's login. Without a scheme, it gets that of this client.
+    /// Parses the address of a further node for this client's login. Without a scheme, it gets that
+    /// of this client.
     pub(crate) fn further_server(&self, address: &str) -> Result<Server, Failure> {
         let mut server: Server = address.parse().map_err(|why: String| {
             Failure::usage("the address of a node is invalid", why, "correct it").at(address)
@@ -236,7 +241,8 @@ impl Client {
         if uses_tls && !server.uses_tls { Err(lacks_tls(&server)) } else { Ok(server) }
     }
 
-    /// The same client for another port without TLS. It keeps its token, unless that is for servers with TLS.
+    /// The same client for another port without TLS. It keeps its token, unless that is for servers
+    /// with TLS.
     pub(crate) fn with_server_at(&self, address: SocketAddr) -> Self {
         let token = self.token.clone().filter(|_| !self.server().uses_tls);
         Self { token, ..self.with_only(address.into()) }
@@ -311,7 +317,8 @@ impl Client {
         Ok(Download::new(body, location))
     }
 
-    /// Sends a request. Returns the body of the reply as a stream, and the location for error messages.
+    /// Sends a request. Returns the body of the reply as a stream, and the location for error
+    /// messages.
     async fn stream(&self, call: Call) -> Result<(Incoming, String), Failure> {
         let response = self.send_to_any(&call, Accept::Success).await?;
         Ok((response.into_body(), call.location(self.server())))
@@ -471,8 +478,8 @@ fn unexpected_reply(why: &str) -> Failure {
     )
 }
 
-/// Returns a note for the user if the leader has not confirmed a read that needed it. The server then replies with its local
-/// data, unless that is below the level in the request.
+/// Returns a note for the user if the leader has not confirmed a read that needed it. The server
+/// then replies with its local data, unless that is below the level in the request.
 fn staleness(headers: &HeaderMap) -> Option<String> {
     let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
     let [level, lag, ..] = FRESHNESS_HEADERS.map(text);

@@ -1,5 +1,5 @@
-//! Client commands. Most send requests to a running server. `init`, `cluster recover`, `user reset`, `backup verify` and
-//! `backup restore` work on local files instead.
+//! Client commands. Most send requests to a running server. `init`, `cluster recover`,
+//! `user reset`, `backup verify` and `backup restore` work on local files instead.
 
 mod agreement;
 mod api_token;
@@ -95,7 +95,8 @@ pub enum Command {
     /// Show, register, change and deregister instances
     #[command(subcommand)]
     Instance(instance::Verb),
-    /// Take an instance out of traffic, and wait until every subscriber has confirmed a list without it
+    /// Take an instance out of traffic, and wait until every subscriber has confirmed a list
+    /// without it
     Drain(drain::Args),
     /// Show, publish and remove configs
     #[command(subcommand)]
@@ -153,8 +154,8 @@ pub enum Command {
     Man(man::Args),
 }
 
-/// Runs a command. `program` defines the whole command line, for completion and manual pages. Returns the exit code of
-/// the command; for `lock run`, the exit code of the program that it ran.
+/// Runs a command. `program` defines the whole command line, for completion and manual pages.
+/// Returns the exit code of the command; for `lock run`, the exit code of the program that it ran.
 pub(crate) async fn run(
     program: fn() -> clap::Command,
     global: &GlobalOptions,
@@ -163,7 +164,8 @@ pub(crate) async fn run(
     let format = global.output;
     let result = match command {
         Command::Lock(verb) => return lock::run(&Client::new(global)?, format, verb).await,
-        // The commands from here to `Login` need no token, so an unreadable `--token-file` must not stop them.
+        // The commands from here to `Login` need no token, so an unreadable `--token-file` must not
+        // stop them.
         Command::Completion(args) => completion::run(program(), &args),
         Command::Init(args) => init::run(&args),
         Command::Man(args) => man::run(program(), &args),

@@ -1,6 +1,7 @@
 //! `trine dev --demo`: a small shop, so that no page of the console is empty.
 //!
-//! Its applications are tasks that use the HTTP APIs like any other client. So they notice faults, and move to other nodes.
+//! Its applications are tasks that use the HTTP APIs like any other client. So they notice faults,
+//! and move to other nodes.
 
 mod shop;
 
@@ -27,7 +28,8 @@ const START_INTERVAL: Duration = Duration::from_millis(500);
 pub struct Demo(JoinSet<()>);
 
 impl Demo {
-    /// Creates the shop on nodes that need no login. `has_cache` says whether one of them runs a cache.
+    /// Creates the shop on nodes that need no login. `has_cache` says whether one of them runs a
+    /// cache.
     ///
     /// # Errors
     /// The reason why a node has refused a request.
@@ -160,7 +162,8 @@ async fn fill_cache_patiently(nodes: &[Client]) -> Result<(), Failure> {
     fill_cache(nodes).await
 }
 
-/// Stores the keys that have expired, or that were lost with their node. `nodes` has a client for each node.
+/// Stores the keys that have expired, or that were lost with their node. `nodes` has a client for
+/// each node.
 async fn fill_cache(nodes: &[Client]) -> Result<(), Failure> {
     let mut result = Ok(());
     for (key, value, ttl_ms) in KEYS {
@@ -174,7 +177,8 @@ async fn fill_cache(nodes: &[Client]) -> Result<(), Failure> {
     result
 }
 
-/// Tries the nodes until one accepts the call, because only the node with a key's primary accepts a write.
+/// Tries the nodes until one accepts the call, because only the node with a key's primary accepts a
+/// write.
 async fn send_to_each(nodes: &[Client], call: Call) -> Result<(), Failure> {
     let mut result = Ok(());
     for node in nodes {

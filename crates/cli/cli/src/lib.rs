@@ -19,7 +19,8 @@ pub use problem::EXIT_CODES;
 use problem::{Exit, Failure};
 use std::process::ExitCode;
 
-/// Runs a command and prints its error. `program` defines the whole command line, for completion and manual pages.
+/// Runs a command and prints its error. `program` defines the whole command line, for completion
+/// and manual pages.
 #[must_use]
 pub fn run(program: fn() -> clap::Command, global: &GlobalOptions, command: Command) -> ExitCode {
     run_to_end(global, command::run(program, global, command))
@@ -42,7 +43,8 @@ pub fn run_story(global: &GlobalOptions, verb: StoryVerb) -> ExitCode {
     run_to_end(global, async { command::lab::run(global.output, verb).map(|()| Exit::Done.into()) })
 }
 
-/// URLs of the servers that `trine login` has made the default. Empty if the stored logins cannot be read.
+/// URLs of the servers that `trine login` has made the default. Empty if the stored logins cannot
+/// be read.
 #[must_use]
 pub fn remembered_servers() -> Vec<String> {
     client::remembered_servers().unwrap_or_default().iter().map(ToString::to_string).collect()

@@ -12,8 +12,9 @@ use std::{path::PathBuf, time::Duration};
 #[derive(Args, Clone, Debug)]
 #[command(next_help_heading = "Server connection")]
 pub struct GlobalOptions {
-    /// Address of the server, with http:// or https://; the default port is 8848. Several nodes of one cluster, separated
-    /// by commas, are tried in this order; default: those of the last `trine login`, or http://127.0.0.1:8848
+    /// Address of the server, with http:// or https://; the default port is 8848. Several nodes of
+    /// one cluster, separated by commas, are tried in this order; default: those of the last
+    /// `trine login`, or http://127.0.0.1:8848
     #[arg(long, global = true, env = "TRINE_SERVER", value_delimiter = ',', value_name = "URL")]
     pub(crate) server: Vec<Server>,
     /// File with a login token; default: the token stored by `trine login`
@@ -64,14 +65,15 @@ impl GlobalOptions {
 /// Option for the required consistency of a read.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ConsistencyOption {
-    /// Fail unless the data has this level: stale, bounded(500ms), session, linearizable or auto(2s,50ms); ephemeral
-    /// instances have only stale
+    /// Fail unless the data has this level: stale, bounded(500ms), session, linearizable or
+    /// auto(2s,50ms); ephemeral instances have only stale
     #[arg(short, long, value_name = "LEVEL")]
     consistency: Option<String>,
 }
 
 impl ConsistencyOption {
-    /// The given level. There is no default, because a node that is cut off refuses reads that name a level.
+    /// The given level. There is no default, because a node that is cut off refuses reads that name
+    /// a level.
     pub(crate) fn level(&self) -> Option<&str> {
         self.consistency.as_deref()
     }

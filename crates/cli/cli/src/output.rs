@@ -109,8 +109,8 @@ pub(crate) fn text(text: &str) {
     std::process::exit(Exit::Failed.code().into());
 }
 
-/// Prints a message to standard error. Replaces all control characters except line breaks. With `-o json`, prints
-/// `{"message": …}` on one line.
+/// Prints a message to standard error. Replaces all control characters except line breaks. With
+/// `-o json`, prints `{"message": …}` on one line.
 pub(crate) fn message(text: &str) {
     if format() == Format::Json {
         return to_stderr(&format!("{}\n", serde_json::json!({ "message": text })));
@@ -134,7 +134,8 @@ pub(crate) fn note_inherited_permissions(path: &Path) {
     }
 }
 
-/// Reports the result of a command that has no other output: `data` as JSON, or else `text` as a message.
+/// Reports the result of a command that has no other output: `data` as JSON, or else `text` as a
+/// message.
 pub(crate) fn result(data: &impl Serialize, text: &str) {
     match format() {
         Format::Json => json(data),
@@ -150,8 +151,8 @@ pub(crate) fn prompt(text: &str) {
     }
 }
 
-/// Fails if nodes or stores did not answer. Call it after the output, which then lacks their data. So no command exits
-/// with 0 for data that it could not see.
+/// Fails if nodes or stores did not answer. Call it after the output, which then lacks their data.
+/// So no command exits with 0 for data that it could not see.
 pub(crate) fn require_answers<'a>(
     silent: impl IntoIterator<Item = &'a String>,
 ) -> Result<(), Failure> {

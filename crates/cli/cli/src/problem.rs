@@ -174,7 +174,8 @@ impl std::fmt::Display for Failure {
     }
 }
 
-/// Indents all lines except the first, so that no line of a longer text looks like another field of the error.
+/// Indents all lines except the first, so that no line of a longer text looks like another field of
+/// the error.
 fn indent(text: &str) -> String {
     let lines: Vec<_> = text.trim_end().lines().map(replace_control_characters).collect();
     lines.join("\n           ")

@@ -146,8 +146,8 @@ fn changed_fields(source: &Instance, target: &Instance) -> Vec<&'static str> {
 fn compare_accounts(source: &Inventory, target: &Inventory, found: &mut Vec<Difference>) {
     for (name, user) in &source.users {
         let state = match (target.users.get(name), &user.password_fingerprint) {
-            // The password is reported as different even if it was set to the same text on both servers, because each
-            // hash contains a random salt.
+            // The password is reported as different even if it was set to the same text on both
+            // servers, because each hash contains a random salt.
             (Some(own), Some(_)) => state(Some(own), |own| {
                 fields([("password", own.password_fingerprint != user.password_fingerprint)])
             }),

@@ -28,8 +28,8 @@ pub enum Error {
     /// No database has configs.
     #[error("it has no rows of the table config_info, so it is no dump of Nacos")]
     NoConfigs,
-    /// The requested database has no configs, or several databases have configs and none was requested. Contains the
-    /// names of the databases with configs.
+    /// The requested database has no configs, or several databases have configs and none was
+    /// requested. Contains the names of the databases with configs.
     #[error("it has configs in these databases: {}", .0.join(", "))]
     Databases(Vec<String>),
 }
@@ -49,8 +49,8 @@ pub struct DumpError {
 /// `version` is the major version of Nacos; without it, the rows decide.
 ///
 /// # Errors
-/// A statement for one of Nacos's tables has an unknown format, the end is missing, or it is not clear which database
-/// belongs to Nacos.
+/// A statement for one of Nacos's tables has an unknown format, the end is missing, or it is not
+/// clear which database belongs to Nacos.
 pub fn read(
     text: &str,
     utc_offset_minutes: i64,
@@ -77,7 +77,8 @@ pub fn read(
         // columns.
         *result = std::mem::replace(result, Ok(())).and(tables.add(&row));
     })?;
-    // Rows without a database go to the one that the client has chosen, which may be any of the named ones.
+    // Rows without a database go to the one that the client has chosen, which may be any of the
+    // named ones.
     let is_split = databases.get("").is_some_and(|(tables, _)| tables.has_configs());
     if let Some(line) = first_named_row.filter(|_| is_split) {
         let why = "this statement names its database and others do not: begin the file with USE";

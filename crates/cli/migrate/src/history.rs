@@ -16,8 +16,8 @@ pub(crate) struct HistoryRow {
     pub(crate) at_ms: u64,
 }
 
-/// Converts the rows of a config, oldest first, to versions with the content *after* each change. `current` is the
-/// content of the config today.
+/// Converts the rows of a config, oldest first, to versions with the content *after* each change.
+/// `current` is the content of the config today.
 pub(crate) fn past_versions(
     key: &ConfigKey,
     details: &Details,

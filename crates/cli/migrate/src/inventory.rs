@@ -23,8 +23,8 @@ pub struct Inventory {
     pub grants: BTreeSet<Grant>,
     /// Permissions of the roles.
     pub permissions: BTreeSet<RolePermission>,
-    /// Past versions of the configs, oldest first. For a running server, `nacos::Source::history` reads them
-    /// separately.
+    /// Past versions of the configs, oldest first. For a running server, `nacos::Source::history`
+    /// reads them separately.
     pub history: BTreeMap<ConfigKey, Vec<PastVersion>>,
     /// Data that the source refuses to return, or does not offer.
     pub gaps: Vec<Gap>,
@@ -170,8 +170,9 @@ impl std::fmt::Debug for User {
 }
 
 impl Service {
-    /// Whether the service has a protect threshold, metadata, health checks or persistent instances. Other services are not
-    /// copied, because running applications register them again at the target.
+    /// Whether the service has a protect threshold, metadata, health checks or persistent
+    /// instances. Other services are not copied, because running applications register them again
+    /// at the target.
     #[must_use]
     pub fn is_durable(&self) -> bool {
         self.protect_threshold != 0.0

@@ -1,4 +1,5 @@
-//! Reads a running Nacos server of version 1.4, 2.x or 3.x, or a compatible one, through its HTTP API.
+//! Reads a running Nacos server of version 1.4, 2.x or 3.x, or a compatible one, through its HTTP
+//! API.
 //!
 //! The API has two generations: one in versions 1 and 2, and one in version 3. They have different
 //! paths (see the module `api`), but almost the same answers. `Source::connect` detects the
@@ -93,8 +94,9 @@ impl Source {
     /// Reads all data that the server returns.
     ///
     /// # Errors
-    /// Fails if namespaces, configs or services cannot be read. If the server refuses to list users, roles or
-    /// permissions, each refused list becomes a [`Gap`], because some servers do not offer it.
+    /// Fails if namespaces, configs or services cannot be read. If the server refuses to list
+    /// users, roles or permissions, each refused list becomes a [`Gap`], because some servers do
+    /// not offer it.
     pub async fn read(self: &Arc<Self>, progress: Progress<'_>) -> Result<Inventory, Error> {
         let mut inventory = Inventory::default();
         for (id, namespace) in self.namespaces().await? {
@@ -117,7 +119,8 @@ impl Source {
             reason,
             is_normal: true,
         });
-        // Nacos before version 3 ignores permissions that name `public`, but the target would apply them.
+        // Nacos before version 3 ignores permissions that name `public`, but the target would apply
+        // them.
         if self.api.public.is_empty() && self.trine_node.is_none() {
             inventory.remove_wider_permissions();
         }
@@ -164,8 +167,8 @@ impl Source {
         response.data()
     }
 
-    /// Like `get`, for calls that compatible servers may lack. Returns `None` if the server refuses the call or answers
-    /// with another type.
+    /// Like `get`, for calls that compatible servers may lack. Returns `None` if the server refuses
+    /// the call or answers with another type.
     async fn get_optional<T: serde::de::DeserializeOwned>(
         &self,
         call: &Call,
@@ -189,8 +192,8 @@ impl Source {
     }
 }
 
-/// Finds out the generation of the API. Servers of version 3 refuse the old calls, and older servers do not know the
-/// new ones.
+/// Finds out the generation of the API. Servers of version 3 refuse the old calls, and older
+/// servers do not know the new ones.
 async fn detect(
     connections: &Connections,
 ) -> Result<(&'static Api, Option<String>, Option<String>), Error> {

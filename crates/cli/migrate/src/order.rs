@@ -1,8 +1,8 @@
 //! Order in which applications move from Nacos to Trine.
 //!
-//! An application on Trine sees the instances of all others, because those on Nacos are copied. An application on Nacos
-//! does not see instances on Trine. So callers move before the services that they call. Applications that call each
-//! other, directly or through others, move together.
+//! An application on Trine sees the instances of all others, because those on Nacos are copied. An
+//! application on Nacos does not see instances on Trine. So callers move before the services that
+//! they call. Applications that call each other, directly or through others, move together.
 
 use std::collections::{BTreeMap, BTreeSet};
 

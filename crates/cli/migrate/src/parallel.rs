@@ -6,8 +6,8 @@ use std::{future::poll_fn, pin::Pin, task::Poll};
 /// source.
 const REQUESTS_MAX: usize = 8;
 
-/// Runs `work` for all items, at most eight at the same time, and returns the results in any order. Calls `progress`
-/// with the number of finished items after each one. Stops at the first error.
+/// Runs `work` for all items, at most eight at the same time, and returns the results in any order.
+/// Calls `progress` with the number of finished items after each one. Stops at the first error.
 ///
 /// # Errors
 /// The first error of `work`.

@@ -33,7 +33,8 @@ impl Inventory {
         for name in names {
             let Some(user) = self.users.get_mut(&name) else { continue };
             let Some(hash) = &user.password_hash else { continue };
-            // The hash is validated first, because verifying a hash with a high bcrypt cost can take hours.
+            // The hash is validated first, because verifying a hash with a high bcrypt cost can
+            // take hours.
             let is_default = access::check_bcrypt_hash(hash).is_ok()
                 && [DEFAULT_PASSWORD, &name]
                     .iter()
@@ -50,8 +51,9 @@ impl Inventory {
         }
     }
 
-    /// Removes permissions that name the namespace `public`: Nacos before version 3 ignores them, but Trine would apply them.
-    /// In those versions the default namespace has an empty id, so only resources such as `:*:*` and `*:*:*` match it.
+    /// Removes permissions that name the namespace `public`: Nacos before version 3 ignores them,
+    /// but Trine would apply them. In those versions the default namespace has an empty id, so only
+    /// resources such as `:*:*` and `*:*:*` match it.
     pub(crate) fn remove_wider_permissions(&mut self) {
         for RolePermission { role, permission } in self.take_permissions_for_public() {
             let (resource, action) = (&permission.resource, &permission.action);
@@ -64,7 +66,8 @@ impl Inventory {
         }
     }
 
-    /// Removes the same permissions from a source of unknown version. They may have been in effect, so each is a failure.
+    /// Removes the same permissions from a source of unknown version. They may have been in effect,
+    /// so each is a failure.
     pub(crate) fn remove_doubtful_permissions(&mut self) {
         for RolePermission { role, permission } in self.take_permissions_for_public() {
             let data =

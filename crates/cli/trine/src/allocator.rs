@@ -2,23 +2,28 @@
 
 use std::{ffi::c_long, io, thread, time::Duration};
 
-/// The `malloc` of glibc sorts up to 10 000 freed blocks in one call, which takes as long as ten steps of the node.
+/// The `malloc` of glibc sorts up to 10 000 freed blocks in one call, which takes as long as ten
+/// steps of the node.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Time between two purges. A purge returns free pages to the operating system.
 const PURGE_INTERVAL: Duration = Duration::from_millis(500);
-/// Age of free pages at which mimalloc purges by itself. Only reached if the purging thread does not get to run.
+/// Age of free pages at which mimalloc purges by itself. Only reached if the purging thread does
+/// not get to run.
 const FALLBACK_PURGE_DELAY_MS: c_long = 10_000;
-/// Larger blocks get a mapping of their own, which grows without a copy. Otherwise, an `APPEND` to a large string would stall its store.
+/// Larger blocks get a mapping of their own, which grows without a copy. Otherwise, an `APPEND` to
+/// a large string would stall its store.
 const ARENA_BLOCK_KIB_MAX: c_long = 16 * 1024;
-/// A thread takes back a page that it has once filled only while it owns at most this many of the size class. The purging thread
-/// cannot release the pages of another thread, and an idle owner never does, even if other threads have freed all their blocks.
+/// A thread takes back a page that it has once filled only while it owns at most this many of the
+/// size class. The purging thread cannot release the pages of another thread, and an idle owner
+/// never does, even if other threads have freed all their blocks.
 const RECLAIMED_PAGES_MAX: c_long = 8;
 
 /// Sets the options for a server, and starts a thread that purges until the process ends.
 ///
-/// Without that thread, mimalloc would purge within an allocation, perhaps under the node's lock, and an idle server would keep its free pages.
+/// Without that thread, mimalloc would purge within an allocation, perhaps under the node's lock,
+/// and an idle server would keep its free pages.
 pub fn set_up() -> io::Result<()> {
     mimalloc::option_set(mimalloc::sys::mi_option_arena_max_object_size, ARENA_BLOCK_KIB_MAX);
     mimalloc::option_set(mimalloc::sys::mi_option_remap_threshold, ARENA_BLOCK_KIB_MAX);

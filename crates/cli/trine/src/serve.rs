@@ -33,12 +33,14 @@ use tracing::{Instrument, Level};
 const STOPPED: u8 = 0;
 /// Exit code: a second stop signal ended the server without waiting for clients.
 const INTERRUPTED: i32 = 130;
-/// Exit code: the server cannot start, or cannot continue. A restart without a change does not help.
+/// Exit code: the server cannot start, or cannot continue. A restart without a change does not
+/// help.
 const NOT_STARTED: u8 = 1;
 const INVALID_SETTINGS: u8 = 2;
 /// Exit code: the node stopped because of an internal error or a disk failure. A restart may help.
 const INTERNAL_ERROR: u8 = 70;
-/// Exit code: a port is in use, or the machine does not have its address yet. A later start may succeed.
+/// Exit code: a port is in use, or the machine does not have its address yet. A later start may
+/// succeed.
 const ADDRESS_UNAVAILABLE: u8 = 75;
 
 const DEV_NODES: u16 = 3;
@@ -51,7 +53,8 @@ pub fn use_json() {
     IS_JSON.store(true, Ordering::Relaxed);
 }
 
-/// Arguments of `trine dev`. The help shows the defaults of this command instead of those of `trine server`.
+/// Arguments of `trine dev`. The help shows the defaults of this command instead of those of
+/// `trine server`.
 #[derive(Debug, clap::Args)]
 #[command(
     mut_arg("data", |arg| arg.help("Store all data in this directory [default: keep it in memory]")),
@@ -74,7 +77,8 @@ pub struct Dev {
     /// Number of nodes; several form a cluster in this process, with ports 10 apart
     #[arg(long, value_name = "N", default_value_t = DEV_NODES, value_parser = clap::value_parser!(u16).range(1..=9))]
     nodes: u16,
-    /// Fill the cluster with a small shop: services with live instances, configs, keys in a sharded cache, and a lock
+    /// Fill the cluster with a small shop: services with live instances, configs, keys in a sharded
+    /// cache, and a lock
     #[arg(long, conflicts_with_all = ["data", "import"])]
     demo: bool,
     #[command(flatten)]
@@ -87,7 +91,8 @@ pub struct Server {
     /// File with settings in TOML, or application.properties of Nacos
     #[arg(short = 'f', long = "file", value_name = "FILE", env = "TRINE_FILE")]
     file: Option<PathBuf>,
-    /// Validate the settings, secrets, certificates and access to the data directory, and exit; opens no listener and writes nothing
+    /// Validate the settings, secrets, certificates and access to the data directory, and exit;
+    /// opens no listener and writes nothing
     #[arg(long)]
     check: bool,
     #[command(flatten)]
@@ -208,7 +213,8 @@ fn run(server: impl Future<Output = ExitCode>) -> ExitCode {
     result
 }
 
-/// Starts a node. Also returns its join epoch if the node may join again, should it turn out to be removed.
+/// Starts a node. Also returns its join epoch if the node may join again, should it turn out to be
+/// removed.
 async fn start(
     settings: &Settings,
     source: SettingsSource,
@@ -229,7 +235,8 @@ async fn start(
 async fn serve(settings: Settings, source: SettingsSource) -> ExitCode {
     #[expect(clippy::disallowed_methods, reason = "the banner shows the duration of the start")]
     let started = std::time::Instant::now();
-    // Handle signals before the ports open, so that an early signal does not kill the process during the start.
+    // Handle signals before the ports open, so that an early signal does not kill the process
+    // during the start.
     let mut signals = match Signals::listen() {
         Ok(signals) => signals,
         Err(error) => {
@@ -287,7 +294,8 @@ async fn serve(settings: Settings, source: SettingsSource) -> ExitCode {
     }
 }
 
-/// Waits until the node halts. Also returns `rejoin` if the node was removed before it could catch up as a member.
+/// Waits until the node halts. Also returns `rejoin` if the node was removed before it could catch
+/// up as a member.
 async fn halted(
     running: &server::RunningServer,
     rejoin: Option<JoinEpoch>,

@@ -8,7 +8,8 @@ use std::sync::Arc;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TokenKeyRotation {
-    /// Milliseconds for which the old key stays valid, at most 24 hours. 0 revokes all login tokens immediately.
+    /// Milliseconds for which the old key stays valid, at most 24 hours. 0 revokes all login tokens
+    /// immediately.
     pub grace_ms: u64,
 }
 
@@ -21,13 +22,15 @@ pub struct Namespace {
     pub name: Arc<str>,
     /// Description of the namespace.
     pub description: Arc<str>,
-    /// Whether the namespace is listed only because it has configs or services. It was never created, or it was removed.
+    /// Whether the namespace is listed only because it has configs or services. It was never
+    /// created, or it was removed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub implicit: bool,
     /// Whether changes of its configs need a review.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub protected: bool,
-    /// Lowest consistency at which SDKs read its configs, such as `auto(2000ms,50ms)`. Absent if they always get an answer.
+    /// Lowest consistency at which SDKs read its configs, such as `auto(2000ms,50ms)`. Absent if
+    /// they always get an answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub consistency: Option<String>,
 }

@@ -62,7 +62,8 @@ pub struct User {
     pub name: Arc<str>,
     /// Roles of the user.
     pub roles: Vec<Arc<str>>,
-    /// Fingerprint of the password's hash. Equal fingerprints on two servers mean that both store the same hash.
+    /// Fingerprint of the password's hash. Equal fingerprints on two servers mean that both store
+    /// the same hash.
     #[serde(default)]
     pub password_fingerprint: Arc<str>,
     /// Identity provider that manages the user: `ldap` or `oidc`. Absent for a local user.
@@ -101,11 +102,12 @@ pub struct UserUpdate {
     /// New password.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<String>,
-    /// bcrypt hash of the new password, as Nacos stores it. Used to copy users from another server, whose passwords are
-    /// unknown.
+    /// bcrypt hash of the new password, as Nacos stores it. Used to copy users from another server,
+    /// whose passwords are unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_hash: Option<Arc<str>>,
-    /// Whether the user's tokens stay valid, for a planned rotation. By default, a different password ends them.
+    /// Whether the user's tokens stay valid, for a planned rotation. By default, a different
+    /// password ends them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keep_tokens: bool,
 }
@@ -118,7 +120,8 @@ pub struct PasswordChange {
     pub old_password: String,
     /// New password.
     pub new_password: String,
-    /// Whether the user's tokens stay valid, for a planned rotation. By default, a different password ends them.
+    /// Whether the user's tokens stay valid, for a planned rotation. By default, a different
+    /// password ends them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keep_tokens: bool,
 }

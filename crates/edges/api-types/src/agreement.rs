@@ -22,7 +22,8 @@ pub struct Agreement {
     pub nodes: Vec<NodeAgreement>,
     /// Pairs of nodes that differed.
     pub pairs: Vec<PairAgreement>,
-    /// Nodes that did not answer. Their differences are still included as far as the other nodes have recorded them.
+    /// Nodes that did not answer. Their differences are still included as far as the other nodes
+    /// have recorded them.
     pub silent: Vec<String>,
 }
 
@@ -71,7 +72,8 @@ pub struct Period {
 /// Names of two nodes, in order.
 type Pair = (String, String);
 
-/// Time by which the records of nodes that ran all the time can begin apart, because their clocks differ.
+/// Time by which the records of nodes that ran all the time can begin apart, because their clocks
+/// differ.
 const START_TOLERANCE_MS: u64 = 5_000;
 
 impl Agreement {
@@ -96,7 +98,8 @@ impl Agreement {
         Self::new(period, &members, pairs.collect(), Vec::new())
     }
 
-    /// Merges the answers of several nodes. Two nodes differed if at least one of them has recorded a difference.
+    /// Merges the answers of several nodes. Two nodes differed if at least one of them has recorded
+    /// a difference.
     pub fn of_parts(parts: Vec<Self>, silent: Vec<String>) -> Self {
         let moment = |text: &str| parse_rfc3339(text).unwrap_or_default();
         let mut members: Members = silent.iter().map(|node| (node.clone(), None)).collect();
@@ -202,12 +205,12 @@ fn differing<'a>(
     found
 }
 
-/// Finds a large group of nodes that all agree with each other. `differ` has the pairs that differ, with the time at
-/// which they began to.
+/// Finds a large group of nodes that all agree with each other. `differ` has the pairs that differ,
+/// with the time at which they began to.
 ///
-/// The search is greedy. It starts with the nodes whose records cover their differences, because missing records are no
-/// agreement: two restarted nodes must not outvote the node that ran all the time. Among these, it starts with the nodes
-/// that differ from the fewest others.
+/// The search is greedy. It starts with the nodes whose records cover their differences, because
+/// missing records are no agreement: two restarted nodes must not outvote the node that ran all the
+/// time. Among these, it starts with the nodes that differ from the fewest others.
 fn agreeing_group<'a>(members: &'a Members, differ: &BTreeMap<&Pair, u64>) -> BTreeSet<&'a str> {
     let mut candidates: Vec<_> = members.iter().collect();
     candidates.sort_by_cached_key(|(node, known_since)| {

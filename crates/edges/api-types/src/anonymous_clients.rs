@@ -8,8 +8,8 @@ use std::{
     sync::Arc,
 };
 
-/// Clients that only `--auth warn` or `--cache-anonymous-from` admits. Each node remembers the 1 000
-/// most recent clients, until it restarts.
+/// Clients that only `--auth warn` or `--cache-anonymous-from` admits. Each node remembers the
+/// 1 000 most recent clients, until it restarts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AnonymousClients {
     /// The clients, those with the newest requests first.
@@ -30,8 +30,8 @@ pub struct AnonymousClient {
     /// Reason why the client's latest request would be refused: `no_credential`, `wrong_password`,
     /// `token_expired`, `token_invalid`, `no_right`, `too_many_failures` or `provider_unavailable`.
     pub reason: String,
-    /// Operations that the client has used: `read configs`, `read services`, `use cache`, `use locks`, `write configs`,
-    /// `write services`.
+    /// Operations that the client has used: `read configs`, `read services`, `use cache`,
+    /// `use locks`, `write configs`, `write services`.
     pub uses: BTreeSet<String>,
     /// Number of the client's requests.
     pub requests: u64,

@@ -10,7 +10,8 @@ pub struct BackupPosition {
     pub cluster: String,
     /// Last log index that the node has applied.
     pub applied: u64,
-    /// A backup at this log index or later is current. Audit records and the records of backups are not changes.
+    /// A backup at this log index or later is current. Audit records and the records of backups are
+    /// not changes.
     pub last_change: u64,
 }
 

@@ -4,7 +4,8 @@ use super::CacheStore;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Statistics of the cache, summed over the stores of all nodes. Counters are totals since each store started.
+/// Statistics of the cache, summed over the stores of all nodes. Counters are totals since each
+/// store started.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheStatus {
     /// Node that runs the cache. In a Redis Cluster, the node that answers.
@@ -15,10 +16,11 @@ pub struct CacheStatus {
     pub memory_bytes: u64,
     /// Limit of `memory_bytes`; 0 means no limit.
     pub memory_bytes_max: u64,
-    /// Eviction policy, named as in Redis. If the stores have different policies, all of them, separated by commas.
+    /// Eviction policy, named as in Redis. If the stores have different policies, all of them,
+    /// separated by commas.
     pub eviction: String,
-    /// State of persistence: `off`, `loading` after a start, `ok`, `full` while no data can be added, or `failing` while writes to the
-    /// disk fail.
+    /// State of persistence: `off`, `loading` after a start, `ok`, `full` while no data can be
+    /// added, or `failing` while writes to the disk fail.
     pub disk: String,
     /// Size of the cache's files on disk.
     pub disk_bytes: u64,
@@ -55,7 +57,8 @@ pub struct CacheKeys {
     /// Value of `store` for the next page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_store: Option<String>,
-    /// Nodes and stores whose keys cannot be listed, because they did not answer or belong to no node.
+    /// Nodes and stores whose keys cannot be listed, because they did not answer or belong to no
+    /// node.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<String>,
 }
@@ -106,12 +109,14 @@ pub struct CacheKey {
     /// One page of a collection, of about 100 elements.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub elements: Vec<CacheElement>,
-    /// The `cursor` of the next page. Absent after the last one. It is a text, because it can exceed 2^53.
+    /// The `cursor` of the next page. Absent after the last one. It is a text, because it can
+    /// exceed 2^53.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
 }
 
-/// Element of a hash, list, set or sorted set. A text of more than 256 bytes is cut off, and ends with `…`.
+/// Element of a hash, list, set or sorted set. A text of more than 256 bytes is cut off, and ends
+/// with `…`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheElement {
     /// Field of a hash, index in a list, or member of a set or sorted set.

@@ -49,14 +49,16 @@ pub struct CacheExport {
     pub slots: Vec<[u16; 2]>,
     /// Number of its keys.
     pub keys: u64,
-    /// The next bytes of the Redis commands that create the keys, in Base64. They can end within a command.
+    /// The next bytes of the Redis commands that create the keys, in Base64. They can end within a
+    /// command.
     #[schemars(with = "String")]
     pub commands: Base64,
     /// Whether the snapshot ends here.
     pub last: bool,
 }
 
-/// A piece of a batch of Redis commands that restore keys. The store runs the batch when it has the last piece.
+/// A piece of a batch of Redis commands that restore keys. The store runs the batch when it has the
+/// last piece.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheBatch {
     /// Random number that names the restore.

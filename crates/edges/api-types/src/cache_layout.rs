@@ -1,7 +1,8 @@
-//! Finds layouts of the cache that do not survive the loss of one node, and the commands that repair them.
+//! Finds layouts of the cache that do not survive the loss of one node, and the commands that
+//! repair them.
 //!
-//! A Redis Cluster survives a loss if each lost primary has a replica elsewhere, and a majority of the primaries remains
-//! to elect these replicas.
+//! A Redis Cluster survives a loss if each lost primary has a replica elsewhere, and a majority of
+//! the primaries remains to elect these replicas.
 
 use super::{CacheStore, StoreHealth, StoreRole, Warning, cache_warnings::names};
 use std::collections::BTreeMap;
@@ -87,8 +88,8 @@ impl<'a> Layout<'a> {
         Some(warning.with("primaries", count).with("of", voters))
     }
 
-    /// Warns if no store can take over from `primary` after the loss of its machine. Takes the store that it recommends
-    /// out of `spares`.
+    /// Warns if no store can take over from `primary` after the loss of its machine. Takes the
+    /// store that it recommends out of `spares`.
     fn check_replicas(
         &self,
         primary: &'a CacheStore,
@@ -153,8 +154,8 @@ fn redis_cli(store: &CacheStore) -> String {
 mod tests {
     use super::*;
 
-    /// Kind and command of each warning. A word of `layout` is a store: its node, and a letter for its shard, in upper
-    /// case for the primary. A store with `!` after it is down.
+    /// Kind and command of each warning. A word of `layout` is a store: its node, and a letter for
+    /// its shard, in upper case for the primary. A store with `!` after it is down.
     fn warnings(layout: &str) -> Vec<String> {
         let store = |(word, port): (&str, u16)| {
             let health = if word.ends_with('!') { StoreHealth::Unknown } else { StoreHealth::Ok };

@@ -45,10 +45,12 @@ pub struct SlotMove {
     /// Why it was cancelled, in words. Absent unless it was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cancelled: Option<String>,
-    /// With `progress`, while it runs: the keys that the source has in the slots. Absent if the source has not answered.
+    /// With `progress`, while it runs: the keys that the source has in the slots. Absent if the
+    /// source has not answered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub total: Option<KeyAmount>,
-    /// With `progress`, while it runs: the keys that have arrived. Absent if the target has not answered.
+    /// With `progress`, while it runs: the keys that have arrived. Absent if the target has not
+    /// answered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub copied: Option<KeyAmount>,
 }
@@ -62,7 +64,8 @@ pub struct KeyAmount {
     pub bytes: u64,
 }
 
-/// Request to begin the next move that brings slots to a shard. One move takes up to 1 024 slots of one source.
+/// Request to begin the next move that brings slots to a shard. One move takes up to 1 024 slots of
+/// one source.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SlotMoveStart {
@@ -118,7 +121,8 @@ pub struct CacheShard {
     /// Memory of its keys in bytes, up to 10 s old. Only voters know it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory_bytes: Option<u64>,
-    /// CPU time of its primary in percent of a core, averaged over about 5 min. Only voters know it.
+    /// CPU time of its primary in percent of a core, averaged over about 5 min. Only voters know
+    /// it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cpu_percent: Option<u64>,
 }
@@ -172,8 +176,9 @@ pub struct ShardReplica {
     pub in_sync: bool,
     /// Whether its node is up and does not stop.
     pub up: bool,
-    /// With `progress`: the bytes of the stream that it has not confirmed. With `acks = primary`, it confirms once a second.
-    /// Absent if it does not receive the stream, or its primary has not answered.
+    /// With `progress`: the bytes of the stream that it has not confirmed. With `acks = primary`,
+    /// it confirms once a second. Absent if it does not receive the stream, or its primary has not
+    /// answered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lag_bytes: Option<u64>,
 }
@@ -218,7 +223,8 @@ pub struct ShardLosses {
 pub struct ShardChange {
     /// Number of the shard.
     pub shard: u16,
-    /// Its epoch before the change. The primary has changed once `/v1/cache/shards` shows a later one.
+    /// Its epoch before the change. The primary has changed once `/v1/cache/shards` shows a later
+    /// one.
     pub epoch: u64,
     /// Name of the requested successor.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 /// Store that a Trine node runs, or another member of the same Redis Cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheStore {
-    /// Node and number of the store, such as `n1/2`. Outside of the mode `auto`, its address if `node` is absent.
+    /// Node and number of the store, such as `n1/2`. Outside of the mode `auto`, its address if
+    /// `node` is absent.
     pub name: String,
     /// Node that runs the store. Absent if the store belongs to no node, or did not answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -63,7 +64,8 @@ pub enum StoreRole {
 pub enum StoreHealth {
     /// The store answers.
     Ok,
-    /// The store did not answer itself, and may belong to a node that is down. Other stores do not suspect it yet.
+    /// The store did not answer itself, and may belong to a node that is down. Other stores do not
+    /// suspect it yet.
     Unknown,
     /// Another store has received no answer from this store within the cluster's node timeout.
     Suspect,
@@ -78,21 +80,24 @@ pub struct StoreNumbers {
     pub keys: u64,
     /// Memory of keys and values.
     pub memory_bytes: u64,
-    /// Part of its memory limit that is in use, in percent. Absent unless writes fail at the limit, with `noeviction`.
+    /// Part of its memory limit that is in use, in percent. Absent unless writes fail at the limit,
+    /// with `noeviction`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub full_percent: Option<u64>,
-    /// Offset up to which a primary has written the replication stream, or a replica has applied it.
+    /// Offset up to which a primary has written the replication stream, or a replica has applied
+    /// it.
     pub offset: u64,
     /// Whether the store refuses commands with keys, because it considers its Redis Cluster down.
     pub cluster_down: bool,
-    /// Remaining time of the write lease in milliseconds; 0 if the store may not acknowledge writes. Absent if the
-    /// store needs no lease.
+    /// Remaining time of the write lease in milliseconds; 0 if the store may not acknowledge
+    /// writes. Absent if the store needs no lease.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lease_ms: Option<u64>,
     /// Whether a replica receives the changes of its primary. Absent for a primary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub link_up: Option<bool>,
-    /// For a primary in the mode `auto`: the bytes of its stream that each connected replica has not confirmed, by name.
+    /// For a primary in the mode `auto`: the bytes of its stream that each connected replica has
+    /// not confirmed, by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub lag_bytes: BTreeMap<String, u64>,
     /// For a primary in the mode `auto`: its part in a running move.

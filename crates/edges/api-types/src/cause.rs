@@ -67,8 +67,8 @@ pub enum Trigger {
     },
 }
 
-/// Explanation of an observed state, such as a missing instance. It consists of an `id` and the `values` for that id.
-/// Ids are unique across all kinds of causes.
+/// Explanation of an observed state, such as a missing instance. It consists of an `id` and the
+/// `values` for that id. Ids are unique across all kinds of causes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
 #[schemars(transform = exactly_one)]
@@ -89,7 +89,8 @@ pub enum Cause {
     Unknown(EventGap),
 }
 
-/// States that the variants exclude each other, which `schemars` does not assume of an untagged enum.
+/// States that the variants exclude each other, which `schemars` does not assume of an untagged
+/// enum.
 fn exactly_one(schema: &mut Schema) {
     if let Some(variants) = schema.remove("anyOf") {
         schema.insert("oneOf".to_owned(), variants);
@@ -133,7 +134,8 @@ pub enum ListedCause {
         #[serde(default)]
         doubt: Doubt,
     },
-    /// The client of the instance is not heard. It is listed only because no other instance takes traffic.
+    /// The client of the instance is not heard. It is listed only because no other instance takes
+    /// traffic.
     ListedAsFallback {
         /// Latest time at which it is removed.
         until: Time,
@@ -141,7 +143,8 @@ pub enum ListedCause {
         #[serde(default)]
         doubt: Doubt,
     },
-    /// The listed instance is unhealthy, because its client sent no beat. It will be removed unless a beat arrives.
+    /// The listed instance is unhealthy, because its client sent no beat. It will be removed unless
+    /// a beat arrives.
     BeatMissed {
         /// Time when the instance became unhealthy.
         since: Time,
@@ -169,7 +172,8 @@ pub enum ListedCause {
     Disabled {},
     /// The listed instance has weight 0: it gets no traffic.
     WeightZero {},
-    /// The instance did not register itself: `trine migrate --follow` copies it from another server.
+    /// The instance did not register itself: `trine migrate --follow` copies it from another
+    /// server.
     Copied {
         /// Address of the server.
         source: String,
@@ -180,7 +184,8 @@ pub enum ListedCause {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "id", content = "values", rename_all = "kebab-case")]
 pub enum MissingCause {
-    /// The client of the instance is not heard, but may be alive. The instance is listed again if no other takes traffic.
+    /// The client of the instance is not heard, but may be alive. The instance is listed again if
+    /// no other takes traffic.
     KeptAsFallback {
         /// Latest time at which it is removed.
         until: Time,
@@ -217,7 +222,8 @@ pub enum MissingCause {
     },
     /// The owner of the instance became unreachable, and the client did not reconnect.
     OwnerDown {
-        /// Time when the instance was hidden. If `hidden` is false, time when the owner became unreachable.
+        /// Time when the instance was hidden. If `hidden` is false, time when the owner became
+        /// unreachable.
         at: Time,
         /// Whether the instance stayed listed for some time without its owner, and was then hidden.
         hidden: bool,

@@ -26,7 +26,8 @@ pub struct ChangeRequestSummary {
     pub created_at: String,
     /// Names of its configs, as `GROUP/DATA_ID`.
     pub configs: Vec<String>,
-    /// Whether the request is pending, but cannot be approved because one of its configs has changed.
+    /// Whether the request is pending, but cannot be approved because one of its configs has
+    /// changed.
     pub outdated: bool,
     /// The decision that has closed the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -106,7 +107,8 @@ pub struct RequestedVersion {
     pub content: Arc<str>,
     /// md5 of the content.
     pub md5: Arc<str>,
-    /// The attributes that are set: `type`, `description`, `tags`, `app`, `encrypted_data_key`, `use`, `effect` and `schema`.
+    /// The attributes that are set: `type`, `description`, `tags`, `app`, `encrypted_data_key`,
+    /// `use`, `effect` and `schema`.
     pub attributes: BTreeMap<String, Arc<str>>,
 }
 

@@ -31,8 +31,8 @@ pub struct GrayLabels {
     pub priority: i32,
 }
 
-/// Request to publish a gray version. The version `beta` is for the clients in `ips`, and a version `tag_…` for clients
-/// that send this tag.
+/// Request to publish a gray version. The version `beta` is for the clients in `ips`, and a version
+/// `tag_…` for clients that send this tag.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct GrayUpdate {
@@ -41,8 +41,8 @@ pub struct GrayUpdate {
     /// Addresses of the clients that see the version `beta`, without port. Unchanged if absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ips: Option<Vec<Arc<str>>>,
-    /// Key of an encrypted content, itself encrypted by the client; empty for plain text. Required if the content
-    /// replaces another one that is encrypted.
+    /// Key of an encrypted content, itself encrypted by the client; empty for plain text. Required
+    /// if the content replaces another one that is encrypted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encrypted_data_key: Option<Arc<str>>,
 }

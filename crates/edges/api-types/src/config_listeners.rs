@@ -4,8 +4,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Clients that listen to a config. Watches of this API (`watch=true`) are not listed, because they receive each new
-/// content directly.
+/// Clients that listen to a config. Watches of this API (`watch=true`) are not listed, because they
+/// receive each new content directly.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ConfigListeners {
     /// Listeners, by node.

@@ -13,7 +13,8 @@ pub struct ConfigPlan {
     pub changes: Vec<ChangeEffect>,
     /// Nodes that did not answer. Their listeners are not counted.
     pub silent: Vec<String>,
-    /// Error that `POST /v1/configs` would return for these changes now. None of the changes would then be made.
+    /// Error that `POST /v1/configs` would return for these changes now. None of the changes would
+    /// then be made.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<Problem>,
 }

@@ -13,7 +13,8 @@ pub struct NamespaceComparison {
     pub page: List<ConfigDifference>,
     /// Number of configs with equal contents.
     pub equal: usize,
-    /// Number of configs that were not compared, because the user may read them in only one of the namespaces.
+    /// Number of configs that were not compared, because the user may read them in only one of the
+    /// namespaces.
     pub forbidden: usize,
 }
 
@@ -56,7 +57,8 @@ pub struct Promotion {
     pub to: String,
     /// The configs to promote.
     pub configs: Vec<SelectedConfig>,
-    /// Ids of the blocks to leave out, from an earlier preview. The target keeps its own lines there.
+    /// Ids of the blocks to leave out, from an earlier preview. The target keeps its own lines
+    /// there.
     #[serde(default)]
     pub skip: BTreeSet<String>,
 }
@@ -77,8 +79,8 @@ pub struct SelectedConfig {
 pub struct PromotionPlan {
     /// The selected configs, in the order of the request.
     pub configs: Vec<PromotedConfig>,
-    /// Body for `POST /v1/configs`, which publishes exactly this preview, or nothing if a target has changed since. Empty if
-    /// no content would change.
+    /// Body for `POST /v1/configs`, which publishes exactly this preview, or nothing if a target
+    /// has changed since. Empty if no content would change.
     pub changes: Vec<PlannedChange>,
 }
 
@@ -106,7 +108,8 @@ pub struct PromotedConfig {
 /// Lines of the target, and the lines of the source that replace them.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ChangedBlock {
-    /// Derived from the config's name and the lines, so the same change has the same id in later promotions.
+    /// Derived from the config's name and the lines, so the same change has the same id in later
+    /// promotions.
     pub id: String,
     /// Number of the block's first line in the target, starting at 1.
     pub target_line: usize,

@@ -10,8 +10,8 @@ pub struct ConfigRetention {
     pub max_age_ms: u64,
     /// Maximum number of versions per config.
     pub max_versions: u32,
-    /// Maximum size of all past versions. It takes precedence over the other limits. An automatic limit is absent until the
-    /// history has reached 1 MiB.
+    /// Maximum size of all past versions. It takes precedence over the other limits. An automatic
+    /// limit is absent until the history has reached 1 MiB.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_bytes: Option<u64>,
     /// Whether `max_bytes` follows the smallest disk among the voters.

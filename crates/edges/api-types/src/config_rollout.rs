@@ -11,15 +11,15 @@ use std::sync::Arc;
 pub struct RolloutStart {
     /// New content.
     pub content: Arc<str>,
-    /// Key of an encrypted content, itself encrypted by the client; empty for plain text. Required if the content
-    /// replaces another one that is encrypted.
+    /// Key of an encrypted content, itself encrypted by the client; empty for plain text. Required
+    /// if the content replaces another one that is encrypted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encrypted_data_key: Option<Arc<str>>,
     /// Share of the listeners that have the content during each step, in percent. The values must
     /// increase, and the last must be 100.
     pub steps: Vec<u8>,
-    /// Duration of each step in milliseconds, from 1 s to 7 days. After the last step, the content becomes the formal
-    /// version.
+    /// Duration of each step in milliseconds, from 1 s to 7 days. After the last step, the content
+    /// becomes the formal version.
     pub interval_ms: u64,
     /// Condition that rolls back the rollout.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -57,8 +57,8 @@ pub struct Rollout {
     pub steps: Vec<u8>,
     /// Duration of each step, in milliseconds.
     pub interval_ms: u64,
-    /// Guard of the rollout, with its service as `GROUP@@NAME`. Absent if there is no guard, or if the client may not
-    /// read the service.
+    /// Guard of the rollout, with its service as `GROUP@@NAME`. Absent if there is no guard, or if
+    /// the client may not read the service.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guard: Option<RolloutGuard>,
     /// Instances of the guard's service that have become unhealthy or disappeared since the first
@@ -69,7 +69,8 @@ pub struct Rollout {
     pub started_at: String,
     /// User who started the rollout. Empty without a login.
     pub started_by: Arc<str>,
-    /// Time when the current step began, or when the rollout ended. Before the first step, the time of the start.
+    /// Time when the current step began, or when the rollout ended. Before the first step, the time
+    /// of the start.
     pub changed_at: String,
     /// User whose request ended the rollout. Otherwise the user who started it.
     pub changed_by: Arc<str>,

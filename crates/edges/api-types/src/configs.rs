@@ -33,7 +33,8 @@ pub struct ConfigSummary {
     pub tags: Arc<str>,
     /// Name of the application that owns the config.
     pub app: Arc<str>,
-    /// Encryption key of the content, itself encrypted by the client. Absent if the content is not encrypted.
+    /// Encryption key of the content, itself encrypted by the client. Absent if the content is not
+    /// encrypted.
     #[serde(default, skip_serializing_if = "str::is_empty")]
     pub encrypted_data_key: Arc<str>,
     /// Number of clients that listen to the config. Only with `listeners=true`.
@@ -89,8 +90,8 @@ pub struct PlannedChange {
     /// Name of the application that owns the config. Unchanged if absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub app: Option<Arc<str>>,
-    /// Key of an encrypted content, itself encrypted by the client; empty for plain text. Required if the content
-    /// replaces another one that is encrypted.
+    /// Key of an encrypted content, itself encrypted by the client; empty for plain text. Required
+    /// if the content replaces another one that is encrypted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encrypted_data_key: Option<Arc<str>>,
 }

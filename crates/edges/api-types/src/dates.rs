@@ -18,8 +18,8 @@ pub fn parse_rfc3339(text: &str) -> Option<u64> {
     u64::try_from(time.duration_since(UNIX_EPOCH).ok()?.as_millis()).ok()
 }
 
-/// Formats an age for people: `now`, `3 s ago`, `5 min ago`, `2 h ago`, `4 days ago`. Future times are shown as `now`,
-/// because the clocks of two nodes can differ a little.
+/// Formats an age for people: `now`, `3 s ago`, `5 min ago`, `2 h ago`, `4 days ago`. Future times
+/// are shown as `now`, because the clocks of two nodes can differ a little.
 #[must_use]
 pub fn ago(then_ms: u64, now_ms: u64) -> String {
     let seconds = now_ms.saturating_sub(then_ms) / 1_000;
@@ -32,7 +32,8 @@ pub fn ago(then_ms: u64, now_ms: u64) -> String {
     }
 }
 
-/// Formats a time and its age: `12:00:01 UTC (3 s ago)`. Includes the date if the time is more than a day ago.
+/// Formats a time and its age: `12:00:01 UTC (3 s ago)`. Includes the date if the time is more than
+/// a day ago.
 pub fn moment(then_ms: u64, now_ms: u64) -> String {
     let text = rfc3339(then_ms);
     let shown =

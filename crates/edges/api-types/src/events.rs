@@ -20,7 +20,8 @@ pub enum TopicEvent {
     Namespaces(Vec<Namespace>),
     /// `services`: the list of a service has changed.
     Services(ServicesVersion),
-    /// `service`: the response of `/v1/services/{service}`. Its version is 0 if the service does not exist.
+    /// `service`: the response of `/v1/services/{service}`. Its version is 0 if the service does
+    /// not exist.
     Service(Service),
     /// `config`: the response of `/v1/configs/{data_id}`.
     Config(Config),
@@ -51,7 +52,8 @@ pub struct ConfigName {
 /// Version of the service lists of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ServicesVersion {
-    /// Greatest version of all service lists. It grows with each change of a service in any namespace.
+    /// Greatest version of all service lists. It grows with each change of a service in any
+    /// namespace.
     pub version: u64,
 }
 

@@ -1,4 +1,5 @@
-//! Faults of the cluster in `trine dev`: `/v1/lab/faults`. `trine server` has no such route, so the OpenAPI document omits it.
+//! Faults of the cluster in `trine dev`: `/v1/lab/faults`. `trine server` has no such route, so the
+//! OpenAPI document omits it.
 
 use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;

@@ -47,9 +47,11 @@ pub struct History {
     pub subject: String,
     /// Events, oldest first.
     pub events: Vec<Event>,
-    /// Number of events that the journals have dropped. If it is not 0, older events may be missing.
+    /// Number of events that the journals have dropped. If it is not 0, older events may be
+    /// missing.
     pub dropped: u64,
-    /// Nodes that did not answer, or have started after the requested time. Their events are missing.
+    /// Nodes that did not answer, or have started after the requested time. Their events are
+    /// missing.
     #[serde(default)]
     pub silent: Vec<String>,
 }
@@ -79,7 +81,8 @@ pub struct Explanation {
     /// Whether the subject exists in the node's view: the instance is listed, the config exists,
     /// the lock is held, or the slot has an owner.
     pub exists: bool,
-    /// Main cause of the state. For a listed instance, the reason why callers do not use it, if there is one.
+    /// Main cause of the state. For a listed instance, the reason why callers do not use it, if
+    /// there is one.
     pub cause: Finding,
     /// Further causes.
     pub also: Vec<Finding>,

@@ -141,7 +141,8 @@ pub use webhooks::{Webhook, Webhooks};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Error response (RFC 9457): what, where, why, and what to do next. `code` is stable; the texts are for people.
+/// Error response (RFC 9457): what, where, why, and what to do next. `code` is stable; the texts
+/// are for people.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Problem {
     /// `urn:trine:problem:`, followed by the code.

@@ -55,8 +55,8 @@ pub struct Renewal {
 pub struct Grant {
     /// Name of the lock.
     pub key: Arc<str>,
-    /// Fencing token, to be sent with every write under the lock. A later holder has a greater token, so storage can
-    /// reject a former holder.
+    /// Fencing token, to be sent with every write under the lock. A later holder has a greater
+    /// token, so storage can reject a former holder.
     pub token: u64,
     /// Duration of the lease in milliseconds. The client must measure it from the moment it sent
     /// the request.

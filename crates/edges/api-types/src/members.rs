@@ -19,8 +19,8 @@ pub struct Cluster {
     pub formation: String,
     /// Consensus engine: `raft`, `paxos` or `zab`. Absent until the node has read its disk.
     pub consensus: Option<String>,
-    /// Newest protocol version that the cluster's data needs. A release that cannot read it can no longer run in this cluster.
-    /// Absent until the node has read its disk.
+    /// Newest protocol version that the cluster's data needs. A release that cannot read it can no
+    /// longer run in this cluster. Absent until the node has read its disk.
     pub protocol: Option<u16>,
     /// Members, by node.
     pub members: Vec<Member>,
@@ -60,14 +60,15 @@ pub struct Member {
     /// Version of Trine that the node runs, or ran when it was last heard of. Absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
-    /// Time by which the registry of the answering node may lag behind this member, in milliseconds. Absent if unknown.
+    /// Time by which the registry of the answering node may lag behind this member, in
+    /// milliseconds. Absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lag_ms: Option<u64>,
     /// Round-trip time from the answering node to this member, in microseconds. Absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub round_trip_us: Option<u64>,
-    /// Number of log entries that the member still lacks. The leader knows it for all members, other nodes only for
-    /// themselves.
+    /// Number of log entries that the member still lacks. The leader knows it for all members,
+    /// other nodes only for themselves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log_behind: Option<u64>,
     /// Number of clients that use this member: gRPC SDKs, and the addresses of old SDKs that wait

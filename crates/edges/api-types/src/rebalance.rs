@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Rebalance {
-    /// Percentage by which a node may exceed its share of the clients before any are moved. The default is 10.
+    /// Percentage by which a node may exceed its share of the clients before any are moved. The
+    /// default is 10.
     #[serde(default)]
     pub tolerance_percent: Option<u32>,
     /// Whether to only plan the moves, without asking any client to move.
@@ -24,7 +25,8 @@ pub struct RebalanceResult {
     pub nodes: Vec<NodeClients>,
     /// Planned moves. Empty if each node has its share.
     pub moves: Vec<PlannedMove>,
-    /// Number of clients that are now being asked to move, in batches. A client may ignore the request.
+    /// Number of clients that are now being asked to move, in batches. A client may ignore the
+    /// request.
     pub asked: u64,
     /// Nodes that did not answer. No clients are moved to or from them.
     pub silent: Vec<String>,

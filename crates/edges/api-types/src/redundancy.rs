@@ -26,12 +26,13 @@ pub struct NodeRedundancy {
 /// Whether some nodes can be stopped now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OkToStop {
-    /// True if the remaining nodes can serve all that is served now, except for `pauses` if `accept_pause` is set.
+    /// True if the remaining nodes can serve all that is served now, except for `pauses` if
+    /// `accept_pause` is set.
     pub ok: bool,
     /// The objections. Empty if `ok` is true.
     pub reasons: Vec<String>,
-    /// What pauses whenever these nodes are down, because the cluster has too few nodes or replicas. Without `accept_pause`,
-    /// these are also among the `reasons`.
+    /// What pauses whenever these nodes are down, because the cluster has too few nodes or
+    /// replicas. Without `accept_pause`, these are also among the `reasons`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pauses: Vec<String>,
 }

@@ -9,7 +9,8 @@ use std::sync::Arc;
 pub struct RevocationResult {
     /// Whether anything has changed.
     pub changed: bool,
-    /// The nodes that have not confirmed the change. Their connections keep their access until these nodes apply it.
+    /// The nodes that have not confirmed the change. Their connections keep their access until
+    /// these nodes apply it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unconfirmed: Vec<String>,
 }
@@ -58,7 +59,8 @@ pub struct Connection {
 pub struct Registrations {
     /// Sorted by service.
     pub items: Vec<UserInstance>,
-    /// Number of further instances, for which the answers of the nodes had no room. An HTTP instance can count once for each node.
+    /// Number of further instances, for which the answers of the nodes had no room. An HTTP
+    /// instance can count once for each node.
     pub omitted: usize,
     /// Nodes that did not answer.
     pub silent: Vec<String>,

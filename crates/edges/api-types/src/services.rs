@@ -26,7 +26,8 @@ pub struct ServiceSummary {
     pub version: u64,
     /// Time of the last change.
     pub changed_at: String,
-    /// Number of clients that subscribe to the service, on all nodes that answered. With `node`, on that node only.
+    /// Number of clients that subscribe to the service, on all nodes that answered. With `node`, on
+    /// that node only.
     pub callers: usize,
     /// Nodes whose instance list differs from that of the answering node. Only with
     /// `state=differs`.
@@ -42,7 +43,8 @@ pub struct ServiceList {
     pub page: List<ServiceSummary>,
     /// Number of services by state. All filters except `state` apply.
     pub states: ServiceStates,
-    /// Nodes that did not answer. Their subscribers are not counted, and their lists are not compared.
+    /// Nodes that did not answer. Their subscribers are not counted, and their lists are not
+    /// compared.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub silent: BTreeSet<String>,
     /// Whether the list of differing services may be incomplete, for example because only the first
@@ -83,7 +85,8 @@ pub struct Service {
     /// If the share of healthy instances is at or below this value, all instances are shown as
     /// healthy. It applies only to a service with stored settings.
     pub protect_threshold: f64,
-    /// Whether the threshold is reached, so that callers see all enabled instances as healthy. Absent if it is not.
+    /// Whether the threshold is reached, so that callers see all enabled instances as healthy.
+    /// Absent if it is not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub protected: bool,
     /// Metadata of the service. Absent if it is empty.
@@ -114,8 +117,8 @@ pub struct Instance {
     pub weight: f64,
     /// Whether the instance is healthy.
     pub healthy: bool,
-    /// Set in the list of a service if the client is lost, and the instance is listed only for lack of another.
-    /// `healthy` is then its last known state.
+    /// Set in the list of a service if the client is lost, and the instance is listed only for lack
+    /// of another. `healthy` is then its last known state.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub fallback: bool,
     /// Whether callers see the instance.
@@ -156,8 +159,8 @@ pub struct Registration {
     /// Whether callers see the instance. The default is true.
     #[serde(default)]
     pub enabled: Option<bool>,
-    /// Whether the instance is removed when its beats stop. The default is true. A persistent instance stays until it
-    /// is deregistered, and the server checks its health.
+    /// Whether the instance is removed when its beats stop. The default is true. A persistent
+    /// instance stays until it is deregistered, and the server checks its health.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ephemeral: Option<bool>,
     /// Metadata from the application.
@@ -176,7 +179,8 @@ pub struct InstanceUpdate {
     /// Relative share of the traffic.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub weight: Option<f64>,
-    /// Metadata to add to the metadata of the application. Replaces the metadata of earlier requests.
+    /// Metadata to add to the metadata of the application. Replaces the metadata of earlier
+    /// requests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<BTreeMap<Arc<str>, Arc<str>>>,
 }
@@ -184,7 +188,8 @@ pub struct InstanceUpdate {
 /// Response to a registration.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct RegistrationResult {
-    /// Time without a beat after which the instance is removed, in milliseconds. Absent for a persistent instance.
+    /// Time without a beat after which the instance is removed, in milliseconds. Absent for a
+    /// persistent instance.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_after_ms: Option<u64>,
 }
@@ -215,7 +220,8 @@ impl From<&ServiceView> for ServiceSummary {
 }
 
 impl Service {
-    /// Service with the instances of the given cluster names, or with all instances if `clusters` is empty.
+    /// Service with the instances of the given cluster names, or with all instances if `clusters`
+    /// is empty.
     pub fn of(view: &ServiceView, clusters: &[Arc<str>]) -> Self {
         let instances = view.instances.iter();
         Self {

@@ -18,8 +18,8 @@ const ADD_NODE: &str = "trine cluster join-token";
 const VOTERS_MIN: usize = 3;
 
 impl Warning {
-    /// Warnings about shards and their layout, as the node `me` sees them. `shows_keys` says whether the reader may
-    /// list the names of keys.
+    /// Warnings about shards and their layout, as the node `me` sees them. `shows_keys` says
+    /// whether the reader may list the names of keys.
     pub fn of_shards(
         me: NodeId,
         view: &View,
@@ -127,7 +127,8 @@ impl Layout<'_> {
         self.view.nodes.get(&node).map(|node| &*node.stores.zone).filter(|zone| !zone.is_empty())
     }
 
-    /// Whether a shard has no slots yet, and nothing is known to keep it from getting a primary and its replicas.
+    /// Whether a shard has no slots yet, and nothing is known to keep it from getting a primary and
+    /// its replicas.
     fn is_being_set_up(&self, id: ShardId, shard: &Shard) -> bool {
         shard.slots.is_empty()
             && shard.stores.len() > usize::from(self.view.map.policy(shard).replicas)
@@ -136,7 +137,8 @@ impl Layout<'_> {
             && !self.view.reports.contains_key(&id)
     }
 
-    /// Warns about a failed shard. Only its nodes hold the election, so the others leave the warning to them.
+    /// Warns about a failed shard. Only its nodes hold the election, so the others leave the
+    /// warning to them.
     fn check_primary(&self, id: ShardId, shard: &Shard) -> Option<Warning> {
         let up: Vec<_> = shard.stores.iter().filter(|store| is_up(self.view, **store)).collect();
         if !up.is_empty() && up.iter().all(|store| store.node != self.me) {
@@ -170,7 +172,8 @@ impl Layout<'_> {
         Some(self.of_stores("shard-down", stores, text, &command).with("shard", id))
     }
 
-    /// Warns about a primary that is down while too few voters are up to report it. Its shard never counts as failed.
+    /// Warns about a primary that is down while too few voters are up to report it. Its shard never
+    /// counts as failed.
     fn check_majority(&self, id: ShardId, shard: &Shard) -> Option<Warning> {
         let primary = [shard.primary.filter(|it| !is_up(self.view, it.store))?.store];
         let voters = &self.view.map.voters.current;
@@ -243,8 +246,8 @@ impl Layout<'_> {
         if shard.stores.iter().any(|store| self.zone(store.node) != Some(zone)) {
             return None;
         }
-        // The planner considers zones only when it fills a place, so a new node alone is often not enough. If a drain without
-        // a spare is cancelled, the same stores form a shard again.
+        // The planner considers zones only when it fills a place, so a new node alone is often not
+        // enough. If a drain without a spare is cancelled, the same stores form a shard again.
         let node = self.cluster.names.of(shard.replicas().last()?.node);
         let drain = format!("trine cache drain {node}");
         let is_elsewhere = |store: StoreName| {

@@ -17,11 +17,12 @@ pub enum SlotCause {
         /// Shard of the slot, in the mode `auto`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         shard: Option<u16>,
-        /// Config epoch with which the store claims the slot; in the mode `auto`, the log index of the entry that has
-        /// promoted the store. Absent outside of a Redis Cluster.
+        /// Config epoch with which the store claims the slot; in the mode `auto`, the log index of
+        /// the entry that has promoted the store. Absent outside of a Redis Cluster.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         epoch: Option<u64>,
-        /// In the mode `auto`: log index of the entry that has given the slot to the store, by a promotion or a move.
+        /// In the mode `auto`: log index of the entry that has given the slot to the store, by a
+        /// promotion or a move.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         entry: Option<u64>,
         /// Time at which the store became the owner.
@@ -31,8 +32,8 @@ pub enum SlotCause {
         /// Address of the previous owner; in the mode `auto`, its name, or its shard after a move.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         previous: Option<String>,
-        /// Store that supplied this explanation, if it is not the owner. Outside of the mode `auto`,
-        /// `since` is then the time at which the reporting store learned of the new owner.
+        /// Store that supplied this explanation, if it is not the owner. Outside of the mode
+        /// `auto`, `since` is then the time at which the reporting store learned of the new owner.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         seen_by: Option<String>,
     },
@@ -85,7 +86,8 @@ pub enum SlotCause {
     },
     /// Writes wait because of `CLIENT PAUSE`, `MIGRATE` or a planned failover.
     WritesPaused {},
-    /// In the mode `auto`: the cache has not been placed yet, or the shard of the slot has never had a primary.
+    /// In the mode `auto`: the cache has not been placed yet, or the shard of the slot has never
+    /// had a primary.
     ShardMissing {},
     /// In the mode `auto`: voters report the owner as failed, or its node is down.
     PrimaryReported {
@@ -100,9 +102,11 @@ pub enum SlotCause {
         /// Stores without which no new primary can be chosen safely.
         waits_for: Vec<String>,
     },
-    /// In the mode `auto`: reads and writes are refused, because the voters have not confirmed the lease of the owner.
+    /// In the mode `auto`: reads and writes are refused, because the voters have not confirmed the
+    /// lease of the owner.
     LeaseUnconfirmed {},
-    /// In the mode `auto`: writes are refused, because `acks` is `replica`, and no replica is in sync.
+    /// In the mode `auto`: writes are refused, because `acks` is `replica`, and no replica is in
+    /// sync.
     ReplicasMissing {},
     /// In the mode `auto`: a move has brought the slot to its shard.
     SlotMoved {
@@ -126,7 +130,8 @@ pub enum SlotCause {
         /// The same in English.
         reason: String,
     },
-    /// In the mode `auto`: the slot may have come to its shard after the promotion, by a move that the map has forgotten.
+    /// In the mode `auto`: the slot may have come to its shard after the promotion, by a move that
+    /// the map has forgotten.
     MovesForgotten {
         /// Log index of the oldest move that the map remembers.
         before: u64,
@@ -161,7 +166,8 @@ pub enum SlotOrigin {
     ManualFailover,
     /// `CLUSTER SETSLOT` has moved the slot, or a move in the mode `auto`.
     Migration,
-    /// The store has claimed the slot on the cluster bus. The reason is unknown, because bus messages contain none.
+    /// The store has claimed the slot on the cluster bus. The reason is unknown, because bus
+    /// messages contain none.
     Claim,
     /// In the mode `auto`: the former primary has handed over, with all its writes.
     Handover,

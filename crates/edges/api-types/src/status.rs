@@ -14,7 +14,8 @@ pub struct Status {
     /// Node state: `starting`, `ready` or `draining`.
     #[schemars(extend("enum" = ["starting", "ready", "draining"]))]
     pub state: String,
-    /// Health of the node, as in `/readyz`: `starting`, `serving`, `lagging`, `no-quorum` or `stopping`.
+    /// Health of the node, as in `/readyz`: `starting`, `serving`, `lagging`, `no-quorum` or
+    /// `stopping`.
     #[schemars(extend("enum" = ["starting", "serving", "lagging", "no-quorum", "stopping"]))]
     pub health: String,
     /// Voters from which the node has not heard for some seconds.
@@ -59,7 +60,8 @@ pub struct Counts {
     pub services: usize,
     /// Number of instances.
     pub instances: usize,
-    /// Number of subscriptions to services by clients of this node. Other nodes have clients of their own.
+    /// Number of subscriptions to services by clients of this node. Other nodes have clients of
+    /// their own.
     pub subscriptions: usize,
     /// Number of configs.
     pub configs: usize,

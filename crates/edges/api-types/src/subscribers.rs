@@ -40,7 +40,8 @@ pub struct Subscriber {
     /// confirm a list.
     #[schemars(extend("enum" = ["connection", "udp", "watch"]))]
     pub by: String,
-    /// Version of the newest list that the client has confirmed, or that was sent to a watch. 0 if none.
+    /// Version of the newest list that the client has confirmed, or that was sent to a watch. 0 if
+    /// none.
     pub version: u64,
     /// Whether the client has confirmed the newest list of its node.
     pub current: bool,
@@ -67,8 +68,9 @@ pub struct NodeList {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Drain {
-    /// Time to wait after the last confirmation, in milliseconds, because callers may cache the list. The default is 0.
-    /// With 0, a watch over HTTP counts as `pending`, because it cannot confirm a list.
+    /// Time to wait after the last confirmation, in milliseconds, because callers may cache the
+    /// list. The default is 0. With 0, a watch over HTTP counts as `pending`, because it cannot
+    /// confirm a list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settle_ms: Option<u64>,
     /// Maximum time to wait for the confirmations, in milliseconds. The default is one minute.
@@ -78,8 +80,9 @@ pub struct Drain {
     /// empty list, so in that case their callers continue to use the instance.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub last: bool,
-    /// Whether the instance stays disabled until it is enabled again. Otherwise the drain also ends 60 s after the instance
-    /// has gone, so that a later instance at the same address takes traffic.
+    /// Whether the instance stays disabled until it is enabled again. Otherwise the drain also ends
+    /// 60 s after the instance has gone, so that a later instance at the same address takes
+    /// traffic.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keep: bool,
 }
@@ -121,9 +124,11 @@ pub enum DrainState {
     Confirmed,
     /// The client has not confirmed such a list yet.
     Pending,
-    /// Like `pending`, but the client has an old SDK. It reads the list at its next poll, within 10 s.
+    /// Like `pending`, but the client has an old SDK. It reads the list at its next poll, within
+    /// 10 s.
     Polls,
-    /// The client disconnected before it confirmed such a list. It may still run, and use its old list.
+    /// The client disconnected before it confirmed such a list. It may still run, and use its old
+    /// list.
     Gone,
     /// The client has connected again. From now on, the drain tracks only the new connection, and
     /// reports it in a separate event.
@@ -148,12 +153,12 @@ pub struct DrainResult {
     pub gone: usize,
     /// Number of subscribers that have not confirmed.
     pub pending: usize,
-    /// Number of subscribers whose state is unknown, because each node reports at most 10,000. They are also counted in
-    /// `pending`.
+    /// Number of subscribers whose state is unknown, because each node reports at most 10,000. They
+    /// are also counted in `pending`.
     #[serde(default)]
     pub unlisted: usize,
-    /// Nodes that did not answer, still list the instance, or have just restarted. Their subscribers may still use the
-    /// instance.
+    /// Nodes that did not answer, still list the instance, or have just restarted. Their
+    /// subscribers may still use the instance.
     pub behind: Vec<String>,
 }
 

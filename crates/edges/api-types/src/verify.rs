@@ -51,8 +51,8 @@ pub struct ServiceCursor {
     pub service: String,
 }
 
-/// Request and response of `POST /v1/cluster/repair`, which immediately compares all records with those of another
-/// node.
+/// Request and response of `POST /v1/cluster/repair`, which immediately compares all records with
+/// those of another node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Repair {
     /// Name of the node, as in `GET /v1/cluster/members`.

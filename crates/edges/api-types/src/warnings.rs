@@ -29,17 +29,20 @@ pub struct Warnings {
 /// Condition that needs the attention of an operator.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct Warning {
-    /// Kind of the warning: `no-leader`, `node-isolated`, `node-starting`, `node-lagging`, `node-down`,
-    /// `self-preservation`, `clients-lost`, `link-down`, `other-cluster`, `key-refused`,
-    /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `import-remains`, `registry-differs`, `disk-full`, `disk-filling`, `history-full`, `two-voters`, `store-damaged`,
-    /// `clock-wrong`, `certificate-expiring`, `certificate-expired`, `peer-certificate-expired`, `configs-unknown`,
-    /// `configs-unencrypted`, `cache-anonymous`,
-    /// `webhook-inactive`, `webhook-failing`, `webhook-dropped`, `upgrade-pending`, `instances-unreachable`,
-    /// `service-unhealthy` or `service-disabled`. Without the parameter `node` also `no-answer`, and for the cache
-    /// `cache-silent`, `cache-down`, `cache-loading`, `cache-memory-low`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
-    /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and `replica-missing`. For the
-    /// mode `auto`, with or without `node`: `data-loss`, `shard-down`, `shard-read-only`, `replicas-lacking`, `too-few-nodes`,
-    /// `no-failover`, `voters-in-one-zone`, `shard-in-one-zone`, `cache-settings-differ`, `hot-slot`, `move-postponed` and
+    /// Kind of the warning: `no-leader`, `node-isolated`, `node-starting`, `node-lagging`,
+    /// `node-down`, `self-preservation`, `clients-lost`, `link-down`, `other-cluster`,
+    /// `key-refused`, `member-expected`, `other-engine`, `join-ignored`, `join-missing`,
+    /// `import-remains`, `registry-differs`, `disk-full`, `disk-filling`, `history-full`,
+    /// `two-voters`, `store-damaged`, `clock-wrong`, `certificate-expiring`, `certificate-expired`,
+    /// `peer-certificate-expired`, `configs-unknown`, `configs-unencrypted`, `cache-anonymous`,
+    /// `webhook-inactive`, `webhook-failing`, `webhook-dropped`, `upgrade-pending`,
+    /// `instances-unreachable`, `service-unhealthy` or `service-disabled`. Without the parameter
+    /// `node` also `no-answer`, and for the cache `cache-silent`, `cache-down`, `cache-loading`,
+    /// `cache-memory-low`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
+    /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and
+    /// `replica-missing`. For the mode `auto`, with or without `node`: `data-loss`, `shard-down`,
+    /// `shard-read-only`, `replicas-lacking`, `too-few-nodes`, `no-failover`, `voters-in-one-zone`,
+    /// `shard-in-one-zone`, `cache-settings-differ`, `hot-slot`, `move-postponed` and
     /// `spare-stores`.
     pub kind: String,
     /// Nodes with this condition.
@@ -52,8 +55,10 @@ pub struct Warning {
     pub text: String,
     /// Command that shows details, or that repairs the layout of the cluster.
     pub command: String,
-    /// Further values of the text, for clients that render it in another language: `stores`, `addresses`, `instances`, `slots`,
-    /// `primaries`, `of`, `shard`, `replicas`, `cache`, `zone`, `slot`, `key`, `peers`, `reason`, `held_until`, `fallback_until`, `expires`, `skew`, `configs`, `webhooks`.
+    /// Further values of the text, for clients that render it in another language: `stores`,
+    /// `addresses`, `instances`, `slots`, `primaries`, `of`, `shard`, `replicas`, `cache`, `zone`,
+    /// `slot`, `key`, `peers`, `reason`, `held_until`, `fallback_until`, `expires`, `skew`,
+    /// `configs`, `webhooks`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub values: BTreeMap<String, String>,
 }
@@ -320,7 +325,8 @@ impl Warning {
         Some(Self::new("configs-unencrypted", Vec::new(), text, command).with("configs", names))
     }
 
-    /// A node that reaches no majority cannot tell whether the others have a leader, so it reports only what it sees.
+    /// A node that reaches no majority cannot tell whether the others have a leader, so it reports
+    /// only what it sees.
     fn without_leader(status: &edge::Status) -> Self {
         let names = &status.cluster.names;
         let this = names.of(status.node);
@@ -407,8 +413,8 @@ impl Warnings {
         Self { items, silent }
     }
 
-    /// Adds a warning about the silent nodes and stores whose silence no other warning explains. Their conditions are
-    /// unknown, so the list must not look like good news.
+    /// Adds a warning about the silent nodes and stores whose silence no other warning explains.
+    /// Their conditions are unknown, so the list must not look like good news.
     pub fn report_silent(&mut self) {
         let down = self.items.iter().filter(|item| item.kind == "node-down");
         let down: Vec<&String> = down.flat_map(|item| &item.nodes).collect();

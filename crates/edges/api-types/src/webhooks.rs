@@ -20,7 +20,8 @@ pub struct Webhooks {
 pub struct Webhook {
     /// Name in the settings file.
     pub name: Arc<str>,
-    /// Whether changes cause events. A new webhook needs a quorum, and all nodes must run a release with webhooks.
+    /// Whether changes cause events. A new webhook needs a quorum, and all nodes must run a release
+    /// with webhooks.
     pub active: bool,
     /// Why events are not delivered. Absent if no problem is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -1,7 +1,7 @@
 //! Routes that merge the responses of all nodes.
 //!
-//! The node that receives such a request forwards it to all nodes, including itself. Each node answers from its own
-//! state, as for a request with `node=`.
+//! The node that receives such a request forwards it to all nodes, including itself. Each node
+//! answers from its own state, as for a request with `node=`.
 
 use crate::{
     names,
@@ -18,10 +18,12 @@ use std::sync::Arc;
 
 /// Response that can be merged from the responses of all nodes.
 pub(crate) trait Merge: Serialize + DeserializeOwned + Send {
-    /// Whether the response is complete without the nodes that have stopped in order. These have no clients, for example.
+    /// Whether the response is complete without the nodes that have stopped in order. These have no
+    /// clients, for example.
     const SKIPS_STOPPED_NODES: bool = false;
 
-    /// Merges the responses, which are in the order of the nodes. The `silent` nodes did not answer.
+    /// Merges the responses, which are in the order of the nodes. The `silent` nodes did not
+    /// answer.
     fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self;
 }
 
@@ -45,7 +47,8 @@ pub(crate) fn read(cx: &Context<'_>, uri: Arc<str>, then: impl Then<Api, Respons
     Step::ask(request(cx.principal, cx.quota_owner(), uri), then)
 }
 
-/// Like `read`, with the responses merged. If this node answers with a problem, the client receives it.
+/// Like `read`, with the responses merged. If this node answers with a problem, the client receives
+/// it.
 pub(crate) fn read_merged<T: Merge>(
     cx: &Context<'_>,
     uri: Arc<str>,
@@ -95,7 +98,8 @@ pub(crate) fn merge<T: Merge>(
     Ok(T::merge(parts, names::of_nodes(views).of_all(&silent)))
 }
 
-/// Other members that have stopped in order. A read of all nodes does not ask them, so its reply does not call them silent.
+/// Other members that have stopped in order. A read of all nodes does not ask them, so its reply
+/// does not call them silent.
 pub(crate) fn stopped_nodes(views: &dyn Views) -> impl Iterator<Item = NodeId> + use<> {
     let members = views.cluster().map(|view| view.members.clone()).unwrap_or_default();
     let stopped =

@@ -1,4 +1,5 @@
-//! Differences between two contents of a config: by key if the content type has keys, otherwise by line.
+//! Differences between two contents of a config: by key if the content type has keys, otherwise by
+//! line.
 //!
 //! Keys are paths such as `server.port` or `items.0.name`. Comments and formatting have no keys, so
 //! the comparison by key ignores them.
@@ -36,7 +37,8 @@ pub(crate) fn compare_contents(pairs: &[ContentPair]) -> Vec<ContentDiff> {
     pairs.iter().map(|pair| compare(pair, &mut budget)).collect()
 }
 
-/// Reads the properties format of Java, without resolving escapes. Returns `None` if the text is too large.
+/// Reads the properties format of Java, without resolving escapes. Returns `None` if the text is
+/// too large.
 #[must_use]
 pub fn read_properties(text: &str) -> Option<BTreeMap<String, String>> {
     let properties = syntax::properties::parse(text).map(|it| (it.key, it.value));
@@ -94,8 +96,8 @@ impl Changes {
     }
 }
 
-/// Reads the values of a content by key. Returns `None` if the content type has no keys, or if the content is invalid,
-/// is too large, or has too many or too deep keys.
+/// Reads the values of a content by key. Returns `None` if the content type has no keys, or if the
+/// content is invalid, is too large, or has too many or too deep keys.
 fn read(content_type: &str, text: &str, budget: &mut Budget) -> Option<Keys> {
     if text.len() > KEYED_BYTES_MAX {
         return None;

@@ -1,7 +1,8 @@
 //! Progress of a drain: which subscribers have confirmed a list without the instance.
 //!
-//! Each node gives its service lists its own versions. So this module remembers for each node the version of the first
-//! list without the instance, and compares the confirmations of that node's subscribers with it.
+//! Each node gives its service lists its own versions. So this module remembers for each node the
+//! version of the first list without the instance, and compares the confirmations of that node's
+//! subscribers with it.
 
 use api_types::{DrainResult, DrainState, DrainingSubscriber, Subscriber, Subscribers, WATCH};
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Subscribers of all nodes during a drain.
 #[derive(Debug, Default)]
 pub(crate) struct Progress {
-    /// Whether a watch over HTTP counts as confirmed as soon as the list was sent to it. Such a watch cannot confirm a
-    /// list itself.
+    /// Whether a watch over HTTP counts as confirmed as soon as the list was sent to it. Such a
+    /// watch cannot confirm a list itself.
     accepts_sent: bool,
     /// Version of the first list without the instance, by node.
     lists: BTreeMap<String, u64>,
@@ -36,7 +37,8 @@ impl Progress {
         self.behind = newest.silent;
         for list in &newest.lists {
             if list.restarted {
-                // A restarted node does not have all of its subscribers back yet, and its list versions start anew.
+                // A restarted node does not have all of its subscribers back yet, and its list
+                // versions start anew.
                 self.lists.remove(&list.node);
                 self.behind.push(list.node.clone());
             } else if list.contains == Some(false) {
@@ -45,7 +47,8 @@ impl Progress {
                     self.lists.entry(list.node.clone()).or_insert(list.version);
                 }
             } else {
-                // The node has not applied the change yet, or an operator has enabled the instance again.
+                // The node has not applied the change yet, or an operator has enabled the instance
+                // again.
                 self.is_listed_again |= self.lists.remove(&list.node).is_some();
                 self.behind.push(list.node.clone());
             }
@@ -109,7 +112,8 @@ impl Progress {
         Some(DrainingSubscriber { state: DrainState::Reconnected, ..former })
     }
 
-    /// Current result. The instance is drained if no subscriber can still have a list that contains it.
+    /// Current result. The instance is drained if no subscriber can still have a list that contains
+    /// it.
     pub(crate) fn result(&self) -> DrainResult {
         let count = |wanted: &[DrainState]| {
             self.subscribers.values().filter(|known| wanted.contains(&known.state)).count()
@@ -178,8 +182,8 @@ mod tests {
         assert_eq!(update(&mut progress, state(49, 9, true)), (both, false), "n2 still lists it");
         let only_b = vec![("b".to_owned(), Confirmed)];
         assert_eq!(update(&mut progress, state(49, 9, false)), (only_b, false));
-        // The list of n1 is now at version 60. Confirming version 50 is enough, because that version already lacks the
-        // instance.
+        // The list of n1 is now at version 60. Confirming version 50 is enough, because that
+        // version already lacks the instance.
         let mut newer = state(50, 9, false);
         newer.lists[0].version = 60;
         assert_eq!(update(&mut progress, newer), (vec![("a".to_owned(), Confirmed)], true));
@@ -212,8 +216,9 @@ mod tests {
         let mut restarted = list("n1", 0, false);
         restarted.restarted = true;
         assert_eq!(update(&mut progress, found(vec![restarted], Vec::new())), (Vec::new(), false));
-        // The node does not know the service yet (version 0), so it has no callers to wait for. In the loop, a caller
-        // reconnects. It stays pending until it has version 7, the node's first list without the instance.
+        // The node does not know the service yet (version 0), so it has no callers to wait for. In
+        // the loop, a caller reconnects. It stays pending until it has version 7, the node's first
+        // list without the instance.
         let unknown = found(vec![list("n1", 0, false)], Vec::new());
         assert_eq!(update(&mut progress, unknown), (Vec::new(), true));
         for (version, state) in [(0, Pending), (6, Pending), (7, Confirmed)] {

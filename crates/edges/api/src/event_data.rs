@@ -40,8 +40,9 @@ fn cause_of<'a>(events: &[&'a Event], index: usize) -> Option<&'a Event> {
     };
     match &event.kind {
         Kind::ConnectionLost => {
-            // The removal event contains the id of the connection, unless a timer removed the instance after waiting
-            // for a reconnect. In that case the id comes from the registration event.
+            // The removal event contains the id of the connection, unless a timer removed the
+            // instance after waiting for a reconnect. In that case the id comes from the
+            // registration event.
             let mut own = events[..=index].iter().rev().filter(|other| is_same(other));
             let connection = own.find_map(|other| match other.cause {
                 Cause::Connection(connection) => Some(connection),

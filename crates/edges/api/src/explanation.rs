@@ -85,8 +85,8 @@ impl Timeline<'_> {
         self.names.of(self.node)
     }
 
-    /// Events of the subject itself. Orphan events of other nodes are left out, because each node decides from its own
-    /// links whether the owner of an instance is gone.
+    /// Events of the subject itself. Orphan events of other nodes are left out, because each node
+    /// decides from its own links whether the owner of an instance is gone.
     fn own_events(&self) -> impl DoubleEndedIterator<Item = &Event> {
         self.events.iter().filter(|event| {
             let is_local = matches!(event.kind, Kind::Orphaned | Kind::OrphanHidden);
@@ -100,8 +100,8 @@ impl Timeline<'_> {
     }
 
     fn time_of(&self, event: &Event) -> Time {
-        // Every node records an applied log entry, and records it again when it replays its log after a restart. The
-        // first of these events has the time of the change.
+        // Every node records an applied log entry, and records it again when it replays its log
+        // after a restart. The first of these events has the time of the change.
         let is_same = |other: &&Event| {
             (other.cause, &other.kind, &other.subject) == (event.cause, &event.kind, &event.subject)
         };

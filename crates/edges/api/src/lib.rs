@@ -2,18 +2,20 @@
 //!
 //! # Problem
 //!
-//! Users and tools read, change and watch the data of a node, and ask why it is in its state. Replies must state how
-//! fresh they are, and errors must say what to do next. All decisions about data are made in the planes, not here.
+//! Users and tools read, change and watch the data of a node, and ask why it is in its state.
+//! Replies must state how fresh they are, and errors must say what to do next. All decisions about
+//! data are made in the planes, not here.
 //!
 //! # Roles
 //!
-//! * `Session`: one connection, as a state machine without sockets. HTTP requests and replies of the node are inputs.
-//!   HTTP responses and requests to the node are outputs.
+//! * `Session`: one connection, as a state machine without sockets. HTTP requests and replies of
+//!   the node are inputs. HTTP responses and requests to the node are outputs.
 //! * Operation: one file per operation under `op/`. It parses an HTTP request into a plan, which
 //!   names the required permission and how fresh the views must be. Then it runs as a chain of
 //!   `edge::Step`s, one for each reply from the node.
 //! * Route: method, path and parser of an operation, and its description in the OpenAPI document.
-//! * Stream: a response that stays open and sends events (server-sent events), for `watch=true` and for tasks.
+//! * Stream: a response that stays open and sends events (server-sent events), for `watch=true` and
+//!   for tasks.
 //! * Task: work that takes longer than a request, for example the drain of an instance.
 //!
 //! # Steps of a request
@@ -30,7 +32,8 @@
 //!
 //! # Messages, and what happens if one is lost
 //!
-//! * `SessionEvent::Reply`: the call never ends. The host must send exactly one per request, at worst `Unavailable`.
+//! * `SessionEvent::Reply`: the call never ends. The host must send exactly one per request, at
+//!   worst `Unavailable`.
 //! * `SessionEvent::Dropped`: the stream stays subscribed until the connection closes.
 //! * `Input::Sent`: the stream stalls. It keeps one view in memory, and does not delay other
 //!   streams.
@@ -41,9 +44,11 @@
 //!
 //! * Each call gets either exactly one `Http`, or a stream: one `StreamStart`, any number of
 //!   chunks, and at most one `StreamEnd`. A call that its client has dropped gets no response.
-//! * Each stream has at most one chunk in flight, except for the one that reports why the stream ends.
-//! * If the listener requires a login, a client without a token can only use `/livez`, `/readyz`, the login, the
-//!   OpenAPI document, and `GET /v1/me`, which then names neither users nor namespaces.
+//! * Each stream has at most one chunk in flight, except for the one that reports why the stream
+//!   ends.
+//! * If the listener requires a login, a client without a token can only use `/livez`, `/readyz`,
+//!   the login, the OpenAPI document, and `GET /v1/me`, which then names neither users nor
+//!   namespaces.
 //! * Each response has the four freshness headers (`FRESHNESS_HEADERS`).
 //! * A subscription to a service lasts exactly as long as some call or stream uses it.
 //!

@@ -1,4 +1,5 @@
-//! Validation of names. The rules are those of Nacos, so that its clients can read everything that is written here.
+//! Validation of names. The rules are those of Nacos, so that its clients can read everything that
+//! is written here.
 
 use crate::problem::Problem;
 use base::NodeId;
@@ -36,8 +37,8 @@ pub(crate) fn data_id(text: &str) -> Result<Arc<str>, Problem> {
 /// characters, so SDKs can create these names, and this API must be able to read and delete them.
 pub(crate) fn visible(what: &str, text: &str) -> Result<(), Problem> {
     let Some(hidden) = text.chars().find(|c| edge::is_invisible(*c)) else { return Ok(()) };
-    // The error shows the name without invisible characters, because some of them would reverse the text direction of
-    // the whole message.
+    // The error shows the name without invisible characters, because some of them would reverse the
+    // text direction of the whole message.
     let shown: String = text.chars().filter(|c| !edge::is_invisible(*c)).take(80).collect();
     Err(Problem::invalid(
         format!("`{shown}` is not a valid {what}"),
@@ -90,7 +91,8 @@ pub(crate) fn member(text: &str, views: &dyn Views) -> Result<NodeId, Problem> {
     named.or_else(|| node_id(text)).ok_or_else(|| no_member(text))
 }
 
-/// Like [`member`], for a route whose node no plane checks. A mistyped name such as `n9` has the form of an id.
+/// Like [`member`], for a route whose node no plane checks. A mistyped name such as `n9` has the
+/// form of an id.
 pub(crate) fn current_member(text: &str, views: &dyn Views) -> Result<NodeId, Problem> {
     let node = member(text, views)?;
     let is_listed =

@@ -66,8 +66,8 @@ pub(crate) fn openapi() -> Value {
     })
 }
 
-/// Removes `null` from the optional fields of a response. `schemars` permits it for every `Option`, but
-/// a field is optional only if the server omits it instead of sending `null`.
+/// Removes `null` from the optional fields of a response. `schemars` permits it for every `Option`,
+/// but a field is optional only if the server omits it instead of sending `null`.
 fn omit_instead_of_null(schema: &mut Schema) {
     let required = schema.get("required").and_then(Value::as_array).cloned().unwrap_or_default();
     let fields = schema.get_mut("properties").and_then(Value::as_object_mut).into_iter().flatten();
@@ -88,7 +88,8 @@ fn omit_instead_of_null(schema: &mut Schema) {
     }
 }
 
-/// Parses the example request of a route. Returns the parsed request, and the parameters that the parser has read.
+/// Parses the example request of a route. Returns the parsed request, and the parameters that the
+/// parser has read.
 fn parse_example(route: &Route, body: &'static str) -> Result<(Plan, Params), problem::Problem> {
     let segments = parameters::in_path(route.path).map(|found| found.example.to_owned());
     let mut request = HttpRequest {
@@ -185,8 +186,8 @@ fn permission(right: &Right, token: TokenRule) -> String {
 fn request_body(route: &Route) -> Value {
     let Some(body) = &route.description.body else { return Value::Null };
     let (schema, example) = match body.schema {
-        // The schema is inlined instead of shared, because a type can have different optional fields in a request and
-        // in a response.
+        // The schema is inlined instead of shared, because a type can have different optional
+        // fields in a request and in a response.
         Some(schema) => {
             let settings = SchemaSettings::draft2020_12().with(|settings| {
                 settings.inline_subschemas = true;

@@ -1,5 +1,5 @@
-//! Common parts of all operations. An operation first parses its HTTP request into a `Plan`, and then runs as a chain of
-//! [`edge::Step`]s.
+//! Common parts of all operations. An operation first parses its HTTP request into a `Plan`, and
+//! then runs as a chain of [`edge::Step`]s.
 
 use crate::{ConsoleFacts, params::Params, problem::Problem, review::ReviewChoice, stream::Watch};
 use access::Principal;
@@ -31,7 +31,8 @@ pub(crate) struct HttpRequest {
     pub(crate) body: Bytes,
     /// Path and query.
     pub(crate) uri: http::Uri,
-    /// Whether only this node answers: the client has sent `node=`, or another node has forwarded the read.
+    /// Whether only this node answers: the client has sent `node=`, or another node has forwarded
+    /// the read.
     pub(crate) node_only: bool,
 }
 
@@ -200,7 +201,8 @@ impl edge::Edge for Api {
 #[derive(Debug)]
 pub(crate) enum Done {
     Respond(HttpResponse),
-    /// Like `Respond`, for a body that counts against the output budget already. `None` if there was no room for it.
+    /// Like `Respond`, for a body that counts against the output budget already. `None` if there
+    /// was no room for it.
     RespondCounted(Option<HttpResponse>),
     /// Send the response of another node unchanged.
     Relay(NodeResponse),

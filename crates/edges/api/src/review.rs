@@ -1,7 +1,7 @@
 //! The parameters `request` and `bypass`, which all routes that write configs share.
 //!
-//! The session completes the write of such a call, so its operation knows nothing about the review. The config plane enforces
-//! the rules, whether or not a route offers these parameters.
+//! The session completes the write of such a call, so its operation knows nothing about the review.
+//! The config plane enforces the rules, whether or not a route offers these parameters.
 
 use crate::{
     operation::{HttpResponse, JSON, Next, Step, respond},
@@ -16,7 +16,8 @@ use std::sync::Arc;
 
 const NOTHING: &str = "nothing was changed";
 
-/// A node may refuse a command of the review before it reaches the log, so its state must be current.
+/// A node may refuse a command of the review before it reaches the log, so its state must be
+/// current.
 pub(crate) const CONSISTENCY: Demand = Demand::AtLeast(Consistency::Linearizable);
 
 /// The parameters that a route accepts.
@@ -73,7 +74,8 @@ impl ReviewChoice {
     }
 }
 
-/// Ends a call whose write has become a change request. Its operation handles all other replies, such as a conflict.
+/// Ends a call whose write has become a change request. Its operation handles all other replies,
+/// such as a conflict.
 pub(crate) fn accepted(reply: &Reply) -> Option<Next> {
     match reply {
         Reply::Config(config::Reply::Outcome(Outcome::ChangeRequest(request)))

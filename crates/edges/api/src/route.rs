@@ -1,5 +1,6 @@
-//! Routes: maps method and path to an operation, and describes it for the OpenAPI document. Every route of the API is
-//! in this table. A test in `openapi` reports what is missing in the description of a new route.
+//! Routes: maps method and path to an operation, and describes it for the OpenAPI document. Every
+//! route of the API is in this table. A test in `openapi` reports what is missing in the
+//! description of a new route.
 
 mod description;
 mod find;
@@ -563,7 +564,8 @@ pub fn http_api() -> impl Iterator<Item = (&'static str, &'static str)> {
     ROUTES.iter().map(|route| (route.method.as_str(), route.path))
 }
 
-/// Whether a request with a safe method, such as `GET`, must be protected against foreign web pages like a write.
+/// Whether a request with a safe method, such as `GET`, must be protected against foreign web pages
+/// like a write.
 #[must_use]
 pub fn has_side_effects(method: &Method, path: &str) -> bool {
     let mut marked = ROUTES.iter().filter(|route| route.has_side_effect);

@@ -85,7 +85,8 @@ struct Received {
     /// IP address of the client, without a port.
     address: Arc<str>,
     request: Request<Bytes>,
-    /// For a read that another node has forwarded: the client, and the log index that the client has seen.
+    /// For a read that another node has forwarded: the client, and the log index that the client
+    /// has seen.
     of_node: Option<(Principal, LogIndex)>,
 }
 
@@ -109,10 +110,11 @@ pub(crate) struct Call {
     /// Whether the method of the request is one that can change data.
     may_write: bool,
 
-    /// Service that the call has subscribed to. If the call becomes a stream, the stream takes over the subscription.
+    /// Service that the call has subscribed to. If the call becomes a stream, the stream takes over
+    /// the subscription.
     pub(crate) subscribed: Option<ServiceKey>,
-    /// Whether the client no longer waits for the response. The operation still continues, for example to count a wrong
-    /// password.
+    /// Whether the client no longer waits for the response. The operation still continues, for
+    /// example to count a wrong password.
     pub(crate) dropped: bool,
 }
 
@@ -168,13 +170,14 @@ impl edge::Session for Session {
 }
 
 impl Session {
-    /// Returns the limit that refused a request since the last call of this method, if any. Call it after each step.
+    /// Returns the limit that refused a request since the last call of this method, if any. Call it
+    /// after each step.
     pub fn rejected(&mut self) -> Option<Limit> {
         self.rejected.take()
     }
 
-    /// Returns the requests denied since the last call of this method, each with the right that it needed.
-    /// Call it after each step.
+    /// Returns the requests denied since the last call of this method, each with the right that it
+    /// needed. Call it after each step.
     pub fn denied(&mut self) -> impl Iterator<Item = (DeniedRequest, String)> + '_ {
         self.denied.drain(..)
     }
@@ -445,8 +448,8 @@ impl Session {
         }
     }
 
-    /// Freshness that the response to a call reports. After a write, the log index is one at which the write is visible, and
-    /// not that of the reads before it.
+    /// Freshness that the response to a call reports. After a write, the log index is one at which
+    /// the write is visible, and not that of the reads before it.
     pub(crate) fn freshness_of(&self, views: &dyn Views, call: &Call) -> Option<Freshness> {
         let current = || views.freshness(self.now, Consistency::Stale, LogIndex(0));
         let written = call.may_write.then(current).flatten().map(|current| current.applied);
@@ -522,15 +525,16 @@ impl Session {
     }
 }
 
-/// The path in [`Call::location`]. It ends before a segment that can be a secret: a key of the cache, such as the id of a
-/// session, or a whole token that was pasted in place of its name.
+/// The path in [`Call::location`]. It ends before a segment that can be a secret: a key of the
+/// cache, such as the id of a session, or a whole token that was pasted in place of its name.
 fn path_of(location: &str) -> &str {
     const BEFORE_SECRETS: [&str; 3] = ["/v1/cache/keys", "/v1/tokens", "/v1/cluster/join-token"];
     let path = location.split(' ').nth(1).unwrap_or_default();
     BEFORE_SECRETS.into_iter().find(|prefix| path.starts_with(prefix)).unwrap_or(path)
 }
 
-/// Counts a response against the output budget. `None` if the call is a read, and its response does not fit.
+/// Counts a response against the output budget. `None` if the call is a read, and its response does
+/// not fit.
 fn count_output(
     views: &dyn Views,
     call: &Call,
@@ -542,7 +546,8 @@ fn count_output(
     Some(response)
 }
 
-/// Log index that the client has seen on any node, from the request header. 0 if the header is missing.
+/// Log index that the client has seen on any node, from the request header. 0 if the header is
+/// missing.
 fn seen(headers: &HeaderMap) -> Result<LogIndex, Problem> {
     let Some(value) = headers.get(INDEX_HEADER) else { return Ok(LogIndex(0)) };
     let index = value.to_str().ok().and_then(|text| text.parse().ok()).map(LogIndex);

@@ -1,7 +1,8 @@
-//! Watches: responses that stay open and send an event after each change (server-sent events, WHATWG HTML §9.2).
+//! Watches: responses that stay open and send an event after each change (server-sent events,
+//! WHATWG HTML §9.2).
 //!
-//! A stream stores the newest unsent state of its subject, and sends one chunk at a time. A slow client misses
-//! intermediate states, but never the last one.
+//! A stream stores the newest unsent state of its subject, and sends one chunk at a time. A slow
+//! client misses intermediate states, but never the last one.
 
 use crate::{op::namespaces::list, operation::EVENTS, task::RunningTask};
 use api_types::ConfigName;
@@ -13,7 +14,8 @@ use naming::{ClusterNames, ServiceKey, ServiceView};
 use serde::Serialize;
 use std::sync::Arc;
 
-/// Interval of keep-alive comments on an idle stream. They let both sides detect a broken connection.
+/// Interval of keep-alive comments on an idle stream. They let both sides detect a broken
+/// connection.
 pub(crate) const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A download is aborted if its client reads nothing for this long.
@@ -37,13 +39,15 @@ pub(crate) enum Watch {
         /// Revision that was sent last. `None` before the first event. `Some(None)` if the last
         /// event reported that the config does not exist.
         sent: Option<Option<u64>>,
-        /// Whether the client continues an earlier stream, from which it may have a newer version than this node.
+        /// Whether the client continues an earlier stream, from which it may have a newer version
+        /// than this node.
         is_resumed: bool,
     },
     Namespaces {
         /// Whether the list may have changed since the last event.
         changed: bool,
-        /// Md5 of the list that was sent last. The list itself can be too long to keep for each watch.
+        /// Md5 of the list that was sent last. The list itself can be too long to keep for each
+        /// watch.
         sent: Option<String>,
     },
     /// Progress of a task.
@@ -54,7 +58,8 @@ pub(crate) enum Watch {
 #[derive(Debug)]
 pub(crate) struct Stream {
     pub(crate) watch: Watch,
-    /// Login token, checked before each chunk. If the token has expired or the right was revoked, the stream ends.
+    /// Login token, checked before each chunk. If the token has expired or the right was revoked,
+    /// the stream ends.
     pub(crate) token: Option<Arc<str>>,
     /// Accompanies the requests of a task.
     pub(crate) authorization: Option<access::Authorization>,
@@ -64,8 +69,8 @@ pub(crate) struct Stream {
     pub(crate) right: Right,
     pub(crate) location: String,
     pub(crate) sending: bool,
-    /// Time of the next keep-alive comment. A download has no such comments: it is aborted at this time if its
-    /// current chunk is still waiting to be sent.
+    /// Time of the next keep-alive comment. A download has no such comments: it is aborted at this
+    /// time if its current chunk is still waiting to be sent.
     pub(crate) keep_alive_at: Instant,
 }
 
@@ -97,7 +102,8 @@ impl ServerEvent {
     }
 }
 
-/// Whether events have ids of their own. In a stream of several topics, ids are positions in the journal instead.
+/// Whether events have ids of their own. In a stream of several topics, ids are positions in the
+/// journal instead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum EventIds {
     Own,
@@ -137,10 +143,11 @@ impl Watch {
         }
     }
 
-    /// Next event, if the client has not received the newest state. Always `None` for a task, whose events come from
-    /// `RunningTask::take_events`.
+    /// Next event, if the client has not received the newest state. Always `None` for a task, whose
+    /// events come from `RunningTask::take_events`.
     ///
-    /// The event counts against the output budget. Without room for it, the result is `None`, and the caller must try again.
+    /// The event counts against the output budget. Without room for it, the result is `None`, and
+    /// the caller must try again.
     pub(crate) fn next_event(&mut self, views: &dyn Views, ids: EventIds) -> Option<Bytes> {
         let output = views.output();
         match self {
@@ -235,8 +242,8 @@ impl Stream {
         }
     }
 
-    /// Whether a task waits for a reply. No keep-alive comment is sent meanwhile, because a comment in flight would
-    /// delay the next events of the task.
+    /// Whether a task waits for a reply. No keep-alive comment is sent meanwhile, because a comment
+    /// in flight would delay the next events of the task.
     pub(crate) fn awaits_reply(&self) -> bool {
         matches!(&self.watch, Watch::Task(running) if running.awaits_reply())
     }
@@ -252,7 +259,8 @@ impl Stream {
     }
 }
 
-/// Current list of a service. A service that does not exist can be watched, too. It is shown as empty, with version 0.
+/// Current list of a service. A service that does not exist can be watched, too. It is shown as
+/// empty, with version 0.
 pub(crate) fn service_or_empty(views: &dyn Views, key: &ServiceKey) -> Arc<ServiceView> {
     views.service(key).unwrap_or_else(|| empty_service(key))
 }

@@ -26,9 +26,11 @@ pub struct ConsoleFacts {
 pub enum Input {
     /// HTTP request with its complete body, which is within the size limit for its path.
     Http {
-        /// Id for the response: one `Output::Http`, or one `Output::StreamStart` … `Output::StreamEnd`.
+        /// Id for the response: one `Output::Http`, or one `Output::StreamStart` …
+        /// `Output::StreamEnd`.
         call: CallId,
-        /// Address of the client if a proxy sent the request; `None` if the client is connected directly.
+        /// Address of the client if a proxy sent the request; `None` if the client is connected
+        /// directly.
         forwarded: Option<IpAddr>,
         /// The request itself.
         request: http::Request<Bytes>,
@@ -47,8 +49,8 @@ pub enum Input {
         /// The write.
         write: Box<edge::NodeWrite>,
     },
-    /// The transport has accepted the last `StreamChunk` of this call, so the next one may follow. A stream has at most
-    /// one chunk in flight, so a slow client costs one chunk and one view.
+    /// The transport has accepted the last `StreamChunk` of this call, so the next one may follow.
+    /// A stream has at most one chunk in flight, so a slow client costs one chunk and one view.
     Sent(CallId),
     /// An event that every edge understands.
     Event(SessionEvent),
@@ -97,8 +99,8 @@ pub enum Output {
         /// Result of `edge::Request::audit_event`.
         audit: Option<Box<audit::Event>>,
     },
-    /// Start or stop sending `SessionEvent::AccessChanged`. After a start, the host sends one at once, because the
-    /// tables may have changed since the session last read them.
+    /// Start or stop sending `SessionEvent::AccessChanged`. After a start, the host sends one at
+    /// once, because the tables may have changed since the session last read them.
     WatchAccess(bool),
     /// The transport has accepted this version of a service's list, so the client is assumed to
     /// have it.

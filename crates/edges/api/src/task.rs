@@ -1,7 +1,8 @@
-//! Tasks: work that takes longer than a request. The client follows the progress as a stream of events.
+//! Tasks: work that takes longer than a request. The client follows the progress as a stream of
+//! events.
 //!
-//! A task ends with its stream: if the client disconnects, nothing continues in the background. Instead of events, a
-//! task can send a file.
+//! A task ends with its stream: if the client disconnects, nothing continues in the background.
+//! Instead of events, a task can send a file.
 
 use crate::operation::{BINARY, EVENTS};
 use base::{Instant, Now};
@@ -11,9 +12,9 @@ use std::fmt::Debug;
 
 /// Task as a state machine.
 pub(crate) trait Task: Debug + Send {
-    /// Runs the next step, and appends its events. After [`Await::Reply`], `reply` is the reply to that request, which
-    /// can be `Unavailable`. Otherwise it is `None`. After [`Await::Time`] and [`Await::Sent`], the client has received
-    /// the events of all earlier steps.
+    /// Runs the next step, and appends its events. After [`Await::Reply`], `reply` is the reply to
+    /// that request, which can be `Unavailable`. Otherwise it is `None`. After [`Await::Time`] and
+    /// [`Await::Sent`], the client has received the events of all earlier steps.
     fn resume(
         &mut self,
         now: Now,
@@ -32,8 +33,8 @@ pub(crate) enum Await {
     Time(Instant),
     /// The client having received all events so far.
     Sent,
-    /// Like `Sent`, after one more event, which counts against the output budget already. It is sent as a chunk of its own,
-    /// because other clients share its bytes.
+    /// Like `Sent`, after one more event, which counts against the output budget already. It is
+    /// sent as a chunk of its own, because other clients share its bytes.
     Shared(Bytes),
     /// Nothing: the task has ended.
     Nothing,

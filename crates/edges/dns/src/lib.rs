@@ -8,20 +8,23 @@
 //! | `SERVICE.GROUP.nacos` | a service of another group |
 //! | `_nacos-ip-10-0-0-1.nacos` | this address, as the target of an SRV record |
 //!
-//! Further labels in front of `SERVICE.GROUP` are ignored. In a name without a group, extra labels are ignored only if
-//! the label before `SERVICE` starts with `_`, as in `_http._tcp.orders`. Letter case is ignored unless several
-//! services would match.
-//! A, AAAA and SRV records list the instances that take traffic, in random order.
+//! Further labels in front of `SERVICE.GROUP` are ignored. In a name without a group, extra labels
+//! are ignored only if the label before `SERVICE` starts with `_`, as in `_http._tcp.orders`.
+//! Letter case is ignored unless several services would match. A, AAAA and SRV records list the
+//! instances that take traffic, in random order.
 //!
 //! # Differences from Nacos 3.3
 //!
 //! * If a service exists but has no matching records, the answer is empty instead of NXDOMAIN. This
 //!   happens if no instance takes traffic, or if the query asks for another record type. After
 //!   NXDOMAIN, a resolver may treat all subdomains as missing (RFC 8020).
-//! * Negative answers contain an SOA record, which limits the time for which resolvers keep them (RFC 2308).
-//! * Names outside of the zone are refused, so that a resolver asks its next server. Nothing is forwarded.
+//! * Negative answers contain an SOA record, which limits the time for which resolvers keep them
+//!   (RFC 2308).
+//! * Names outside of the zone are refused, so that a resolver asks its next server. Nothing is
+//!   forwarded.
 //!
-//! A query needs no state, so this edge has no session: [`Zone::respond`] reads the views and returns the response.
+//! A query needs no state, so this edge has no session: [`Zone::respond`] reads the views and
+//! returns the response.
 #![forbid(unsafe_code)]
 
 mod lookup;

@@ -4,8 +4,8 @@ use crate::{Zone, records};
 use naming::{ServiceKey, ServiceView};
 use std::{net::IpAddr, sync::Arc};
 
-/// Maximum number of upper- and lowercase variants of a prefix that the case-insensitive search tracks. If more exist,
-/// a name is found only if its letter case matches exactly.
+/// Maximum number of upper- and lowercase variants of a prefix that the case-insensitive search
+/// tracks. If more exist, a name is found only if its letter case matches exactly.
 const SPELLINGS_MAX: usize = 16;
 
 /// Read access to the registry.
@@ -13,7 +13,8 @@ pub trait Registry {
     /// Whether the service lists are complete. While this is false, a service that is not found may
     /// still exist.
     fn is_ready(&self) -> bool;
-    /// Whether the cluster has just been restored, so that a service without instances may still have providers.
+    /// Whether the cluster has just been restored, so that a service without instances may still
+    /// have providers.
     fn awaits_providers(&self) -> bool;
     /// Returns the first service whose key is greater than or equal to `key`.
     fn first_service_from(&self, key: &ServiceKey) -> Option<Arc<ServiceView>>;
@@ -48,7 +49,8 @@ impl Zone {
                 .or_else(|| self.groups(registry, name).first().map(|_| Target::Group))
                 .unwrap_or(Target::Missing),
             [.., name, group] => (self.service(registry, group, name))
-                // In a name like `_http._tcp.orders` (RFC 2782), the last label is a service of the default group.
+                // In a name like `_http._tcp.orders` (RFC 2782), the last label is a service of the
+                // default group.
                 .or_else(|| name.starts_with('_').then(|| in_default_group(group)).flatten())
                 .unwrap_or(Target::Missing),
         }
@@ -93,8 +95,9 @@ impl Zone {
 /// Entries of an ordered set that equal `text` apart from ASCII letter case. `first_from` returns
 /// the smallest entry that is greater than or equal to its argument.
 ///
-/// Tries each character of `text` in upper and lower case, and keeps only the prefixes with which some entry starts.
-/// So the search needs neither a case-insensitive index nor a pass over all entries.
+/// Tries each character of `text` in upper and lower case, and keeps only the prefixes with which
+/// some entry starts. So the search needs neither a case-insensitive index nor a pass over all
+/// entries.
 fn spellings(text: &str, first_from: impl Fn(&str) -> Option<Arc<str>>) -> Vec<String> {
     let mut prefixes = vec![String::new()];
     for character in text.chars() {

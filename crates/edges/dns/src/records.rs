@@ -9,7 +9,8 @@ use simple_dns::{
 };
 use std::net::IpAddr;
 
-/// Maximum number of instances in an answer, as in Nacos. If a service has more, each answer contains a random subset.
+/// Maximum number of instances in an answer, as in Nacos. If a service has more, each answer
+/// contains a random subset.
 pub const RECORDS_MAX: usize = 20;
 const TARGET_PREFIX: &str = "_nacos-ip-";
 
@@ -23,8 +24,8 @@ pub(crate) struct AnswerRecord {
 }
 
 impl Zone {
-    /// Answers for the instances of a service. Instances with a host name instead of an IP address are left out, as in
-    /// Nacos.
+    /// Answers for the instances of a service. Instances with a host name instead of an IP address
+    /// are left out, as in Nacos.
     pub(crate) fn instances(
         &self,
         name: &Name<'static>,
@@ -78,7 +79,8 @@ impl Zone {
         AnswerRecord { record: self.record(name, data), additional }
     }
 
-    /// SOA record of the zone. Only its field `minimum` has an effect, because the zone has no secondary servers.
+    /// SOA record of the zone. Only its field `minimum` has an effect, because the zone has no
+    /// secondary servers.
     pub(crate) fn start_of_authority(&self) -> Record {
         let data = RData::SOA(SOA {
             mname: self.name(None),

@@ -89,7 +89,8 @@ impl Zone {
         let labels: Vec<&str> = labels.iter().map(AsRef::as_ref).collect();
         Ok(match self.find(registry, &labels) {
             Target::Foreign => return Err(RCODE::Refused),
-            // Resolvers would cache a negative answer. After a failure, they may use their last one (RFC 8767).
+            // Resolvers would cache a negative answer. After a failure, they may use their last one
+            // (RFC 8767).
             Target::Missing if registry.awaits_providers() => return Err(RCODE::ServerFailure),
             Target::Service(service)
                 if service.instances.is_empty() && registry.awaits_providers() =>
@@ -114,8 +115,8 @@ fn parse_failure(error: SimpleDnsError) -> RCODE {
     }
 }
 
-/// Checks that the query can be answered. The EDNS version is not checked, because `simple_dns` 0.13 reads it from the
-/// wrong byte, the one with the DNSSEC flag.
+/// Checks that the query can be answered. The EDNS version is not checked, because `simple_dns`
+/// 0.13 reads it from the wrong byte, the one with the DNSSEC flag.
 fn check(query: &Packet<'_>, registry: &dyn Registry) -> Result<(), RCODE> {
     if query.opcode() != OPCODE::StandardQuery {
         Err(RCODE::NotImplemented)
@@ -126,8 +127,8 @@ fn check(query: &Packet<'_>, registry: &dyn Registry) -> Result<(), RCODE> {
     }
 }
 
-/// Encodes a response. If it must be truncated, it keeps as many answers as fit, because some resolvers cannot retry
-/// over TCP.
+/// Encodes a response. If it must be truncated, it keeps as many answers as fit, because some
+/// resolvers cannot retry over TCP.
 fn encode(
     mut response: Packet<'_>,
     answers: Vec<AnswerRecord>,

@@ -1,6 +1,7 @@
 //! Runs the scripts in `tests/scripts`, and tests with random messages. Steps:
 //!
-//! * `service [NAMESPACE/]GROUP/NAME INSTANCE…`: an instance is `IP,PORT[,WEIGHT|unhealthy|disabled]`
+//! * `service [NAMESPACE/]GROUP/NAME INSTANCE…`: an instance is
+//!   `IP,PORT[,WEIGHT|unhealthy|disabled]`
 //! * `many NAME COUNT`: a service with `COUNT` IPv6 instances
 //! * `udp|edns|tcp TYPE NAME`: prints the response; with `count` in front, prints only its size
 //! * `bytes HEX`: sends these raw bytes as a query

@@ -3,7 +3,8 @@
 use access::Denial;
 use std::{collections::BTreeSet, sync::Arc};
 
-/// Client without a sufficient login, see [`crate::Login::Warn`] and [`crate::ServerInfo::cache_anonymous_from`].
+/// Client without a sufficient login, see [`crate::Login::Warn`] and
+/// [`crate::ServerInfo::cache_anonymous_from`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AnonymousClient {
     /// Address without a port.

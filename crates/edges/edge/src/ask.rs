@@ -1,11 +1,11 @@
 //! Requests whose type determines the type of their answer.
 //!
-//! [`Request`] and [`Reply`] are enums, because they pass through queues. This module pairs their variants, one row for each
-//! request, so that no operation has to handle a reply that cannot come. Each type here stands for the variant of the same name,
-//! which has the documentation.
+//! [`Request`] and [`Reply`] are enums, because they pass through queues. This module pairs their
+//! variants, one row for each request, so that no operation has to handle a reply that cannot come.
+//! Each type here stands for the variant of the same name, which has the documentation.
 
-/// Defines requests: `Name { fields } -> Answer { reply => answer, … }`. An expression in brackets after the fields builds the
-/// variant, if its shape is another.
+/// Defines requests: `Name { fields } -> Answer { reply => answer, … }`. An expression in brackets
+/// after the fields builds the variant, if its shape is another.
 ///
 /// The module must name its enums `Request` and `Reply`, and define `wrap`, `read` and `Answer`.
 macro_rules! requests {

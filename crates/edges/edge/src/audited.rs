@@ -1,10 +1,11 @@
 //! Decides which requests the audit log records, and describes them.
 //!
-//! All edges turn their calls into a [`Request`], so routes know nothing about the audit log. The matches over requests have
-//! no wildcards: a new request does not compile until it is listed here. Descriptions name fields one by one, so that no
-//! secret or content gets into a record.
+//! All edges turn their calls into a [`Request`], so routes know nothing about the audit log. The
+//! matches over requests have no wildcards: a new request does not compile until it is listed here.
+//! Descriptions name fields one by one, so that no secret or content gets into a record.
 //!
-//! A request that redirects traffic for longer than its client lives, or changes code that others run, must have an event.
+//! A request that redirects traffic for longer than its client lives, or changes code that others
+//! run, must have an event.
 
 mod accounts;
 mod configs;
@@ -19,7 +20,8 @@ use audit::{Category, Event};
 use std::fmt::Display;
 
 impl Request {
-    /// The event for the audit log, if this request needs one. `right` is the permission with which its call was admitted.
+    /// The event for the audit log, if this request needs one. `right` is the permission with which
+    /// its call was admitted.
     #[must_use]
     pub fn audit_event(
         &self,

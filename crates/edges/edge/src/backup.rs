@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use std::{fmt::Debug, sync::Arc};
 
-/// A backup file that a client receives part by part. It contains the replicated state at one log index. The disk keeps
-/// that state until the last clone of this value is dropped.
+/// A backup file that a client receives part by part. It contains the replicated state at one log
+/// index. The disk keeps that state until the last clone of this value is dropped.
 #[derive(Clone, Debug)]
 pub struct Backup(pub Arc<dyn BackupParts>);
 

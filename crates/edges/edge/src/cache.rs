@@ -1,4 +1,5 @@
-//! Requests about the keys of the cache. Each store of the node answers them between the commands of its clients.
+//! Requests about the keys of the cache. Each store of the node answers them between the commands
+//! of its clients.
 
 mod backup;
 mod stores;
@@ -14,7 +15,8 @@ use bytes::Bytes;
 use keyspace::{ListedKey, OwnedArguments};
 use std::sync::Arc;
 
-/// A request to the stores of this node. One that names a store goes to that store; every other request goes to all stores.
+/// A request to the stores of this node. One that names a store goes to that store; every other
+/// request goes to all stores.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CacheRequest {
     /// Statistics of the store.
@@ -139,7 +141,8 @@ pub enum CacheReply {
     Write(Result<KeyWritten, String>),
     /// Reply to `HotKeys`: number of sampled commands, and the most frequent keys.
     HotKeys(usize, Vec<HotCacheKey>),
-    /// Reply to `Slots`: the state of the store, and slots with their numbers of keys, largest first.
+    /// Reply to `Slots`: the state of the store, and slots with their numbers of keys, largest
+    /// first.
     Slots(Box<StoreOverview>, Vec<(u16, usize)>),
     /// Reply to `Explain`.
     Slot(Box<SlotState>),
@@ -149,7 +152,8 @@ pub enum CacheReply {
     Import(Result<BatchResult, KeysRefusal>),
     /// Reply to `Key` or `Write` in a Redis Cluster, if this store does not serve the key.
     Redirect(KeyRedirect),
-    /// The store does not run, or it did not answer in time. Nothing was written, or the outcome is unknown.
+    /// The store does not run, or it did not answer in time. Nothing was written, or the outcome is
+    /// unknown.
     Unavailable,
 }
 
@@ -216,14 +220,16 @@ pub struct CacheStatus {
     pub is_cluster_down: bool,
     /// End of the write lease. `None` outside of a Redis Cluster, where writes need no lease.
     pub lease_end: Option<Instant>,
-    /// Offset up to which a primary has written the replication stream, or a replica has applied it.
+    /// Offset up to which a primary has written the replication stream, or a replica has applied
+    /// it.
     pub offset: u64,
     /// Whether a replica receives the stream of its primary. `None` for a primary.
     pub is_link_up: Option<bool>,
 }
 
 impl CacheStatus {
-    /// From this part of its memory limit on, operators are warned about a store that evicts no keys.
+    /// From this part of its memory limit on, operators are warned about a store that evicts no
+    /// keys.
     pub const MEMORY_WARNING_PERCENT: u64 = 80;
 }
 
@@ -261,7 +267,8 @@ pub struct CacheKey {
     pub bytes: usize,
     /// Beginning of a string.
     pub value: Option<String>,
-    /// One page of a collection: fields with values, indexes with items, members with scores, or members alone.
+    /// One page of a collection: fields with values, indexes with items, members with scores, or
+    /// members alone.
     pub elements: Vec<(String, Option<String>)>,
     /// Cursor of the next page.
     pub next: Option<u64>,

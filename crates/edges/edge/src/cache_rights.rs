@@ -1,12 +1,13 @@
-//! Converts between the permissions of the access plane and the ACL rules of Redis. All ports decide about keys of the
-//! cache with the result of [`cache_rights`].
+//! Converts between the permissions of the access plane and the ACL rules of Redis. All ports
+//! decide about keys of the cache with the result of [`cache_rights`].
 
 use crate::KeyWrite;
 use access::{Action, Denied, Principal};
 use keyspace::{OwnedArguments, Rights, RuleError, Selector, Use, command};
 use std::{fmt, sync::Arc};
 
-/// Rules for a user who has no permission for the cache. They allow the commands that client libraries send when they connect.
+/// Rules for a user who has no permission for the cache. They allow the commands that client
+/// libraries send when they connect.
 const WITHOUT_PERMISSION: &str = "+@connection -@dangerous -client|tracking +info +acl|whoami";
 
 /// The ACL of one user, without the password. The access plane stores it as text.
@@ -36,7 +37,8 @@ impl UserAcl {
         rule.eq_ignore_ascii_case("reset") || rule.eq_ignore_ascii_case("resetpass")
     }
 
-    /// Applies a rule of `ACL SETUSER`. The caller handles passwords, see [`Self::resets_password`].
+    /// Applies a rule of `ACL SETUSER`. The caller handles passwords, see
+    /// [`Self::resets_password`].
     ///
     /// # Errors
     /// If the rule is invalid.
@@ -45,7 +47,8 @@ impl UserAcl {
             "on" => self.is_enabled = true,
             "off" => self.is_enabled = false,
             "reset" => *self = Self::default(),
-            // These rules change nothing: a user has one selector, and `RESTORE` always validates its payload.
+            // These rules change nothing: a user has one selector, and `RESTORE` always validates
+            // its payload.
             "resetpass" | "clearselectors" | "sanitize-payload" => {}
             _ => self.selector.apply(rule)?,
         }

@@ -9,7 +9,8 @@ use std::{fmt, net::SocketAddr, sync::Arc};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct CallId(pub u64);
 
-/// Sender whose requests count against one limit: a user, or an IP address if the request has no user.
+/// Sender whose requests count against one limit: a user, or an IP address if the request has no
+/// user.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum QuotaOwner {
     /// Name of the user.
@@ -36,11 +37,11 @@ impl QuotaOwner {
 pub enum Login {
     /// Every request needs a token or a password.
     Required,
-    /// Login is optional: a client without a valid credential is `Principal::Open`. So an old token of another cluster
-    /// causes no error.
+    /// Login is optional: a client without a valid credential is `Principal::Open`. So an old token
+    /// of another cluster causes no error.
     Open,
-    /// Clients of the Nacos API without a sufficient login are still served, as `Principal::Guest`. The node lists them
-    /// for operators.
+    /// Clients of the Nacos API without a sufficient login are still served, as `Principal::Guest`.
+    /// The node lists them for operators.
     Warn,
 }
 
@@ -73,7 +74,8 @@ impl fmt::Display for HostPort {
     }
 }
 
-/// Selects clients of this node that should connect to another node. Without a target, a client picks any other member.
+/// Selects clients of this node that should connect to another node. Without a target, a client
+/// picks any other member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MoveClients {
     /// All clients except the given number.

@@ -1,5 +1,5 @@
-//! Configs in an archive, in the format of Nacos's console: one file `GROUP/DATA_ID` for each config, and one *metadata
-//! file* with the other attributes of all configs.
+//! Configs in an archive, in the format of Nacos's console: one file `GROUP/DATA_ID` for each
+//! config, and one *metadata file* with the other attributes of all configs.
 
 mod metadata;
 
@@ -12,8 +12,8 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum size of all contents in one archive. A larger export is refused, because an incomplete archive could be
-/// mistaken for a complete one.
+/// Maximum size of all contents in one archive. A larger export is refused, because an incomplete
+/// archive could be mistaken for a complete one.
 pub const EXPORT_BYTES_MAX: usize = 64 << 20;
 /// Maximum number of configs in one archive. One more file is the metadata file.
 pub const EXPORT_CONFIGS_MAX: usize = ARCHIVE_FILES_MAX - 1;
@@ -145,17 +145,17 @@ pub fn archived_configs(
     Ok((items, unrecognized))
 }
 
-/// File names in the archive. If someone unpacked an export and packed its folder again, the folder is removed from
-/// the names.
+/// File names in the archive. If someone unpacked an export and packed its folder again, the folder
+/// is removed from the names.
 fn file_names(archive: &Archive) -> Vec<&str> {
     let names: Vec<&str> = archive.names().map(|name| &**name).collect();
     let folder = outer_folder(&names).unwrap_or_default();
     names.into_iter().map(|name| name.strip_prefix(folder).unwrap_or(name)).collect()
 }
 
-/// Returns the folder that some archives have around the folders of the groups, with its slash. A folder that contains
-/// all configs is such an outer folder if it also contains the metadata file, or if all configs are in its subfolders.
-/// Otherwise the folder is a group.
+/// Returns the folder that some archives have around the folders of the groups, with its slash. A
+/// folder that contains all configs is such an outer folder if it also contains the metadata file,
+/// or if all configs are in its subfolders. Otherwise the folder is a group.
 fn outer_folder<'a>(names: &[&'a str]) -> Option<&'a str> {
     let is_metadata = |below: &str| [metadata::METADATA, metadata::OLD_METADATA].contains(&below);
     // A file outside of all folders, such as a README, cannot be a config.
@@ -192,8 +192,8 @@ fn is_tool_file(name: &str) -> bool {
         || SUFFIXES.iter().any(|suffix| file.ends_with(suffix))
 }
 
-/// Configs that have a file and are listed in the metadata file, in the order of this list. Everything else is
-/// unrecognized.
+/// Configs that have a file and are listed in the metadata file, in the order of this list.
+/// Everything else is unrecognized.
 fn read_with_metadata(
     names: &[&str],
     namespace: &Arc<str>,
@@ -242,8 +242,8 @@ fn read_with_metadata(
     Ok((items, unrecognized))
 }
 
-/// Path of a config in an archive. `.`, `..` and a group such as `c:` would lead to other folders, so they are
-/// percent-encoded. No valid name contains `%`.
+/// Path of a config in an archive. `.`, `..` and a group such as `c:` would lead to other folders,
+/// so they are percent-encoded. No valid name contains `%`.
 fn file_name(group: &str, data_id: &str) -> String {
     let encoded = |part| match part {
         "." => "%2E",

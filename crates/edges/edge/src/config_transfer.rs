@@ -1,8 +1,8 @@
 //! Publishes many configs, for imports and clones.
 //!
-//! Up to `CHANGES_MAX` configs are first published together, in one log entry. If this request is refused, nothing was
-//! published, and the configs are published one after another. The result is the same as if they had been published one
-//! by one from the start.
+//! Up to `CHANGES_MAX` configs are first published together, in one log entry. If this request is
+//! refused, nothing was published, and the configs are published one after another. The result is
+//! the same as if they had been published one by one from the start.
 //!
 //! The transfer is not atomic. Its result contains each config that was not published.
 
@@ -17,7 +17,8 @@ use archive::Archive;
 use config::{Author, CHANGES_MAX, ConfigKey, DetailsPatch, Patch, Refusal};
 use std::{collections::VecDeque, sync::Arc};
 
-/// Treatment of configs that exist already. Whether a config exists is checked when it is published.
+/// Treatment of configs that exist already. Whether a config exists is checked when it is
+/// published.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransferPolicy {
     /// Keep the existing config, and publish no further ones.
@@ -49,8 +50,8 @@ pub enum TransferContent {
 }
 
 impl TransferContent {
-    /// Content to publish, or the reason why there is none. One unsuitable file must not prevent the others from being
-    /// published.
+    /// Content to publish, or the reason why there is none. One unsuitable file must not prevent
+    /// the others from being published.
     fn read(&self, archive: Option<&Archive>) -> Result<Arc<str>, &'static str> {
         let text = match self {
             Self::Text(text) => Arc::clone(text),
@@ -214,14 +215,14 @@ impl ConfigTransfer {
         }
     }
 
-    /// CAS condition for publishing. Unless the policy is `Overwrite`, the condition is an empty md5, which matches
-    /// only a missing config.
+    /// CAS condition for publishing. Unless the policy is `Overwrite`, the condition is an empty
+    /// md5, which matches only a missing config.
     fn cas_condition(&self) -> Option<Arc<str>> {
         (self.policy != TransferPolicy::Overwrite).then(|| Arc::from(""))
     }
 
-    /// Changes that publish all configs together, if this is possible. Records configs without suitable content as
-    /// failed.
+    /// Changes that publish all configs together, if this is possible. Records configs without
+    /// suitable content as failed.
     fn changes(&mut self) -> Option<Vec<Patch>> {
         if !(2..=CHANGES_MAX).contains(&self.remaining.len()) {
             return None;

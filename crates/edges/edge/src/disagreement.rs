@@ -10,6 +10,7 @@ pub const DISAGREEMENT_KEPT: Duration = Duration::from_secs(24 * 60 * 60);
 pub struct Disagreement {
     /// Last time before the disagreement at which the registries were equal, in Unix milliseconds.
     pub from_ms: u64,
-    /// First time at which the registries were equal again, in Unix milliseconds. `None` while the disagreement lasts.
+    /// First time at which the registries were equal again, in Unix milliseconds. `None` while the
+    /// disagreement lasts.
     pub to_ms: Option<u64>,
 }

@@ -6,7 +6,8 @@ pub struct NotUtf8;
 
 /// Decodes the names and values of a text such as `a=1&b=2`.
 ///
-/// The crate `form_urlencoded` replaces invalid UTF-8 with U+FFFD. That would silently change a name or a content.
+/// The crate `form_urlencoded` replaces invalid UTF-8 with U+FFFD. That would silently change a
+/// name or a content.
 pub fn form_pairs(bytes: &[u8]) -> impl Iterator<Item = Result<(String, String), NotUtf8>> {
     bytes.split(|byte| *byte == b'&').filter(|pair| !pair.is_empty()).map(|pair| {
         let mut halves = pair.splitn(2, |byte| *byte == b'=');

@@ -5,13 +5,15 @@ use http::{HeaderMap, HeaderName, HeaderValue};
 
 /// Header with the consistency level that a read achieved.
 pub const CONSISTENCY_HEADER: &str = "x-trine-consistency";
-/// Header with the reason why a read was not confirmed: a [`base::Unconfirmed`]. Other responses lack it.
+/// Header with the reason why a read was not confirmed: a [`base::Unconfirmed`]. Other responses
+/// lack it.
 pub const REASON_HEADER: &str = "x-trine-consistency-reason";
-/// Header with a log index. In a response, the data includes this index, and may include later entries. In a request, it
-/// is the greatest index that the client has received: with `consistency=session`, no node answers without it.
+/// Header with a log index. In a response, the data includes this index, and may include later
+/// entries. In a request, it is the greatest index that the client has received: with
+/// `consistency=session`, no node answers without it.
 pub const INDEX_HEADER: &str = "x-trine-index";
-/// The four headers of every HTTP response except those of gRPC, in this order: achieved consistency, staleness in
-/// milliseconds or `unknown`, log index, node.
+/// The four headers of every HTTP response except those of gRPC, in this order: achieved
+/// consistency, staleness in milliseconds or `unknown`, log index, node.
 pub const FRESHNESS_HEADERS: [&str; 4] =
     [CONSISTENCY_HEADER, "x-trine-staleness-ms", INDEX_HEADER, "x-trine-served-by"];
 

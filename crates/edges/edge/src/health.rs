@@ -54,10 +54,11 @@ pub struct HealthCheck {
 pub struct Health {
     /// Summary of the checks.
     pub state: HealthState,
-    /// Whether load balancers should send clients here. A node in trouble stays ready unless a better one exists.
+    /// Whether load balancers should send clients here. A node in trouble stays ready unless a
+    /// better one exists.
     pub is_ready: bool,
-    /// Whether the node has lost contact with a majority of the voters, which may be serving without it. It then asks its
-    /// gRPC clients to try other nodes.
+    /// Whether the node has lost contact with a majority of the voters, which may be serving
+    /// without it. It then asks its gRPC clients to try other nodes.
     pub is_in_minority: bool,
     /// The checks of the present state, the most fundamental one first.
     pub checks: Vec<HealthCheck>,

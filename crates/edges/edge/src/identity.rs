@@ -90,7 +90,8 @@ pub enum DeviceState {
     Approved(ExternalUser),
 }
 
-/// Reason why an external login has failed. Anonymous clients read it, so details go only to the server's log.
+/// Reason why an external login has failed. Anonymous clients read it, so details go only to the
+/// server's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum IdentityError {
     /// The provider is down, slow or misconfigured.

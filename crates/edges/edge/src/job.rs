@@ -1,5 +1,5 @@
-//! Long computations of an operation, such as a search. They run on a worker thread, so they delay neither the node nor the
-//! other connections of the session's thread.
+//! Long computations of an operation, such as a search. They run on a worker thread, so they delay
+//! neither the node nor the other connections of the session's thread.
 
 use crate::{
     HostReply, HostRequest, Reply, Request, Views,
@@ -15,7 +15,8 @@ pub struct Compute<T> {
 }
 
 impl<T: Send + Sync + 'static> Compute<T> {
-    /// The computation must have no effects. Its views are at least as fresh as those of the step that asks.
+    /// The computation must have no effects. Its views are at least as fresh as those of the step
+    /// that asks.
     pub fn new(compute: impl Fn(&dyn Views) -> T + Send + Sync + 'static) -> Self {
         let job = Job(Arc::new(move |views| JobResult(Arc::new(compute(views)))));
         Self { job, answer: PhantomData }

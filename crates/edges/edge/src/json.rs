@@ -1,5 +1,5 @@
-//! Limits on the structure of JSON from clients. They are checked before parsing, because a parsed value can take a hundred
-//! times the memory of its text.
+//! Limits on the structure of JSON from clients. They are checked before parsing, because a parsed
+//! value can take a hundred times the memory of its text.
 
 /// Maximum nesting depth of objects and arrays.
 const JSON_DEPTH_MAX: usize = 64;
@@ -19,7 +19,8 @@ pub enum JsonExcess {
     Nodes,
 }
 
-/// Checks the limits. For invalid JSON the result has no meaning, but the parser rejects such input anyway.
+/// Checks the limits. For invalid JSON the result has no meaning, but the parser rejects such input
+/// anyway.
 ///
 /// # Errors
 /// The first limit that the text exceeds.

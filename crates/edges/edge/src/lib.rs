@@ -1,14 +1,16 @@
-//! The types between client sessions and the node: requests, replies, notifications, and views that a session reads
-//! without a request.
+//! The types between client sessions and the node: requests, replies, notifications, and views that
+//! a session reads without a request.
 //!
 //! # Roles
 //!
-//! An *edge* implements one family of protocols for clients: `nacos` implements Nacos's HTTP and gRPC APIs, `api`
-//! Trine's own `/v1`. A [`Session`] is the state machine of one edge for one connection. It answers from immutable
-//! [`Views`] if possible. Otherwise it sends a [`Request`] and receives exactly one [`Reply`]. It also receives a
-//! [`Notification`] for each change that its client has subscribed to.
+//! An *edge* implements one family of protocols for clients: `nacos` implements Nacos's HTTP and
+//! gRPC APIs, `api` Trine's own `/v1`. A [`Session`] is the state machine of one edge for one
+//! connection. It answers from immutable [`Views`] if possible. Otherwise it sends a [`Request`]
+//! and receives exactly one [`Reply`]. It also receives a [`Notification`] for each change that its
+//! client has subscribed to.
 //!
-//! The work for one call is an *operation*: a chain of [`Step`]s with the typed requests of [`ask`].
+//! The work for one call is an *operation*: a chain of [`Step`]s with the typed requests of
+//! [`ask`].
 //!
 //! # Path of a request
 //!
@@ -17,8 +19,8 @@
 //! session ◄── Reply ──── host ◄── Reply ──── node ◄── naming::Reply, config::Reply … ─────── plane
 //! ```
 //!
-//! The host processes a [`HostRequest`] itself: password hashes, archives and the list of connected clients need worker
-//! threads or other sessions, which the node does not know.
+//! The host processes a [`HostRequest`] itself: password hashes, archives and the list of connected
+//! clients need worker threads or other sessions, which the node does not know.
 //!
 //! # Invariants
 //!

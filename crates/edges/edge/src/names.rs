@@ -1,4 +1,5 @@
-//! Nacos's rules for names. All edges enforce them, so that every client can read what another one writes.
+//! Nacos's rules for names. All edges enforce them, so that every client can read what another one
+//! writes.
 
 use std::borrow::Cow;
 
@@ -66,8 +67,8 @@ fn has_only(text: &str, extra: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_alphanumeric() || extra.as_bytes().contains(&byte))
 }
 
-/// Whether the text has only visible letters and digits of any script, and `-_:.`. Nacos accepts only ASCII since 2.3, but older
-/// servers hold such names.
+/// Whether the text has only visible letters and digits of any script, and `-_:.`. Nacos accepts
+/// only ASCII since 2.3, but older servers hold such names.
 fn is_word(text: &str) -> bool {
     text.chars().all(|c| c.is_alphanumeric() && !is_invisible(c) || "-_:.".contains(c))
 }
@@ -79,8 +80,9 @@ fn is_printable(text: &str) -> bool {
     !text.chars().any(is_refused)
 }
 
-/// Whether a character is normally not shown, or changes the direction of the text around it. Names that differ only by
-/// such characters look the same. These are the characters with the Unicode property `Default_Ignorable_Code_Point`.
+/// Whether a character is normally not shown, or changes the direction of the text around it. Names
+/// that differ only by such characters look the same. These are the characters with the Unicode
+/// property `Default_Ignorable_Code_Point`.
 #[must_use]
 pub fn is_invisible(c: char) -> bool {
     matches!(c,

@@ -5,8 +5,9 @@ use base::LogIndex;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Maximum length of the response to a [`NodeRead`], in bytes. Such a response is one message between nodes. If the
-/// response is longer, the client must send the request to the answering node directly.
+/// Maximum length of the response to a [`NodeRead`], in bytes. Such a response is one message
+/// between nodes. If the response is longer, the client must send the request to the answering node
+/// directly.
 pub const NODE_RESPONSE_BYTES_MAX: usize = 1 << 20;
 
 /// A `GET` request that another node is to answer: to `/v1`, or to the Nacos API.
@@ -14,11 +15,13 @@ pub const NODE_RESPONSE_BYTES_MAX: usize = 1 << 20;
 pub struct NodeRead {
     /// Path and query.
     pub uri: Arc<str>,
-    /// The client, as authenticated by the node that received the request. The answering node checks its rights.
+    /// The client, as authenticated by the node that received the request. The answering node
+    /// checks its rights.
     pub principal: Principal,
     /// Log index that the client has seen, for `consistency=session`.
     pub seen: LogIndex,
-    /// IP address of the client, for the audit log. `None` if the receiving node has admitted the request itself.
+    /// IP address of the client, for the audit log. `None` if the receiving node has admitted the
+    /// request itself.
     pub address: Option<Arc<str>>,
 }
 

@@ -1,7 +1,7 @@
 //! Operations: the work that one call of a client causes. All edges write theirs in this form.
 //!
-//! An operation is a chain of steps. Each step reads the views, and then ends the call, or asks the node something and names the
-//! step that takes the answer:
+//! An operation is a chain of steps. Each step reads the views, and then ends the call, or asks the
+//! node something and names the step that takes the answer:
 //!
 //! ```text
 //! fn history(key: ConfigKey) -> Next {
@@ -9,8 +9,9 @@
 //! }
 //! ```
 //!
-//! The type of the request determines the type of the answer (see [`crate::ask`]). Steps are not futures, because they borrow
-//! the views only while they run. Before the first step, [`Requirement::admit`] decides whether and when it may run.
+//! The type of the request determines the type of the answer (see [`crate::ask`]). Steps are not
+//! futures, because they borrow the views only while they run. Before the first step,
+//! [`Requirement::admit`] decides whether and when it may run.
 
 mod admission;
 mod external_login;

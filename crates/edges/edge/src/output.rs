@@ -1,7 +1,8 @@
 //! The budget for output that clients have not read. One budget serves all ports of a node.
 //!
-//! Bytes count for as long as their memory exists, because they carry their reservation. Bytes that several clients share
-//! count once. A small response is always sent, so that clients which read nothing cannot stop logins, beats and lookups.
+//! Bytes count for as long as their memory exists, because they carry their reservation. Bytes that
+//! several clients share count once. A small response is always sent, so that clients which read
+//! nothing cannot stop logins, beats and lookups.
 
 use base::{Budget, Duration, Instant, Reservation};
 use bytes::Bytes;
@@ -11,7 +12,8 @@ use std::{
     sync::{Arc, Mutex, PoisonError, Weak},
 };
 
-/// Output below this size is not counted. The limits on the calls and pushes of a connection bound it.
+/// Output below this size is not counted. The limits on the calls and pushes of a connection bound
+/// it.
 pub const COUNTED_BYTES_MIN: usize = 4 * 1024;
 /// Output up to this size is never refused.
 pub const SMALL_OUTPUT_BYTES_MAX: usize = 64 * 1024;
@@ -97,8 +99,8 @@ impl OutputBudget {
         Some(Bytes::from_owner(Held { _reservation: self.budget.reserve(bytes.len())?, bytes }))
     }
 
-    /// Returns the counted rendering of a config. It is rendered only if no other client still holds it in this format.
-    /// `None` if there is no room for that.
+    /// Returns the counted rendering of a config. It is rendered only if no other client still
+    /// holds it in this format. `None` if there is no room for that.
     pub fn share(
         &self,
         entry: &Entry,
@@ -130,8 +132,8 @@ pub struct Room {
     _reservation: Option<Reservation>,
 }
 
-/// Measures for how long a client with unread output has made no progress. Such clients are disconnected while the budget
-/// is short.
+/// Measures for how long a client with unread output has made no progress. Such clients are
+/// disconnected while the budget is short.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ReadProgress {
     /// Times of the first and of the last check that found no progress.
@@ -145,8 +147,8 @@ impl ReadProgress {
         self.read_bytes = self.read_bytes.saturating_add(bytes);
     }
 
-    /// Returns the time without progress. Call it every [`SLOW_CHECK_INTERVAL`] while the client has unread output. After a
-    /// gap between the calls, the time starts anew.
+    /// Returns the time without progress. Call it every [`SLOW_CHECK_INTERVAL`] while the client
+    /// has unread output. After a gap between the calls, the time starts anew.
     pub fn check(&mut self, now: Instant) -> Duration {
         let is_stalled = |(_, last): &(_, Instant)| {
             self.read_bytes < PROGRESS_BYTES && now.since(*last) <= 2 * SLOW_AFTER
@@ -161,8 +163,9 @@ impl ReadProgress {
     }
 }
 
-/// Selects the slow clients that must be disconnected to end the shortage of the budget, those with the most unread output
-/// first. Each client comes with its time without progress, and with the size of its unread output.
+/// Selects the slow clients that must be disconnected to end the shortage of the budget, those with
+/// the most unread output first. Each client comes with its time without progress, and with the
+/// size of its unread output.
 pub fn slowest<C>(budget: &Budget, mut clients: Vec<(C, Duration, usize)>) -> Vec<C> {
     clients.retain(|(_, stalled, _)| *stalled >= SLOW_AFTER);
     clients.sort_by_key(|(_, _, bytes)| std::cmp::Reverse(*bytes));

@@ -34,7 +34,8 @@ pub enum Reply {
     Events {
         /// Found events, oldest first.
         events: Vec<journal::Event>,
-        /// Number of events that the journals dropped at their limits. Earlier events may be missing.
+        /// Number of events that the journals dropped at their limits. Earlier events may be
+        /// missing.
         dropped: u64,
         /// Members that did not reply. Their events are missing.
         silent: Vec<NodeId>,
@@ -43,8 +44,8 @@ pub enum Reply {
     Journal {
         /// Events after the position, oldest first.
         events: Vec<journal::Event>,
-        /// Whether events between the position and the first returned event are missing, because the journal has
-        /// dropped them, or the node has restarted.
+        /// Whether events between the position and the first returned event are missing, because
+        /// the journal has dropped them, or the node has restarted.
         has_gap: bool,
     },
     /// Reply to `Read`.
@@ -54,8 +55,8 @@ pub enum Reply {
         /// Nodes that did not reply.
         silent: Vec<NodeId>,
     },
-    /// Reply to `Agreement`: for each other node, the periods in which its registry differed from the local one, oldest
-    /// first.
+    /// Reply to `Agreement`: for each other node, the periods in which its registry differed from
+    /// the local one, oldest first.
     Agreement(BTreeMap<NodeId, Vec<Disagreement>>),
     /// Reply to `CountClients`.
     ClientCounts {
@@ -111,7 +112,8 @@ pub enum HostReply {
     NewTokenKey(access::Secret),
     /// Reply to `Clients`, `FindClients` and `CloseClient`.
     Clients(Vec<ConnectedClient>),
-    /// Reply to `Load`: the load of each minute of the last day in which the node was running, oldest first.
+    /// Reply to `Load`: the load of each minute of the last day in which the node was running,
+    /// oldest first.
     Load(Vec<LoadMinute>),
     /// Reply to `AnonymousClients`.
     AnonymousClients(Vec<AnonymousClient>),
@@ -119,7 +121,8 @@ pub enum HostReply {
     Reloaded(Result<Reloaded, Arc<str>>),
     /// Reply to `Move`: number of clients that will connect to other nodes.
     Moved(usize),
-    /// Reply to `Cache`: one reply from each store that received the request, in order. Empty if no store received it.
+    /// Reply to `Cache`: one reply from each store that received the request, in order. Empty if no
+    /// store received it.
     Cache(Vec<CacheReply>),
     /// Reply to `Identity`.
     Identity(Result<IdentityReply, IdentityError>),
@@ -152,7 +155,8 @@ pub enum Unavailable {
     /// A queue is full; nothing happened.
     #[error("overloaded: nothing was done; try again in a moment")]
     Overloaded,
-    /// The previous release cannot read this change, and the cluster may still return to it; nothing was written.
+    /// The previous release cannot read this change, and the cluster may still return to it;
+    /// nothing was written.
     #[error(
         "this change waits for the upgrade to be finalized: nothing was written; upgrade all nodes, then run \
          `trine cluster finalize-upgrade`"
@@ -178,7 +182,8 @@ impl Reply {
             Self::Config(reply) => reply.limit(),
             Self::Access(reply) => reply.limit(),
             Self::Lock(reply) => reply.limit(),
-            // The host counts the requests that it rejects itself. The node rejects only writes as overloaded.
+            // The host counts the requests that it rejects itself. The node rejects only writes as
+            // overloaded.
             Self::Unavailable(Unavailable::Overloaded) => Some(limits::WRITES_PENDING),
             Self::Unavailable(Unavailable::TooLarge) => Some(limits::LOG_ENTRY),
             Self::Unavailable(Unavailable::TooManyQueries) => Some(naming::limits::QUERIES),

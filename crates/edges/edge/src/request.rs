@@ -30,8 +30,8 @@ pub enum Request {
     Explain {
         /// Sender of the request.
         by: QuotaOwner,
-        /// Subject of the events. For an instance, the events of its service and the ends of its connections are
-        /// included.
+        /// Subject of the events. For an instance, the events of its service and the ends of its
+        /// connections are included.
         subject: journal::Subject,
         /// Largest number of events.
         limit: usize,
@@ -85,7 +85,8 @@ pub enum Request {
     Host(HostRequest),
 }
 
-/// Kind of a request. It determines the priority, and whether a node answers the request while it is still starting.
+/// Kind of a request. It determines the priority, and whether a node answers the request while it
+/// is still starting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RequestKind {
     /// Keeps an instance or a lock of a client alive.
@@ -134,8 +135,8 @@ impl Request {
 pub enum HostRequest {
     /// Checks a password against a bcrypt hash on a worker thread.
     Verify {
-        /// Waiting checks of the same user, password and hash share one computation. Checks of different users never do, or
-        /// its time would tell which of them are unknown.
+        /// Waiting checks of the same user, password and hash share one computation. Checks of
+        /// different users never do, or its time would tell which of them are unknown.
         user: Arc<str>,
         /// The password from the client.
         password: Password,
@@ -144,7 +145,8 @@ pub enum HostRequest {
     },
     /// Hashes a new password on a worker thread.
     Hash(Password),
-    /// Like `Hash`, but the reply is `current` if that is a hash of the password. So an equal password changes nothing.
+    /// Like `Hash`, but the reply is `current` if that is a hash of the password. So an equal
+    /// password changes nothing.
     Rehash {
         /// The new password.
         password: Password,

@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 /// State machine of one edge for one client connection.
 ///
-/// The host creates it when the client first uses the edge. A connection can have one session of each edge. The node
-/// knows each of them under its own `ConnectionId`.
+/// The host creates it when the client first uses the edge. A connection can have one session of
+/// each edge. The node knows each of them under its own `ConnectionId`.
 pub trait Session {
     /// Inputs of the session: every [`SessionEvent`], and the inputs that only this edge has.
     type Input: From<SessionEvent>;

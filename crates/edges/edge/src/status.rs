@@ -45,11 +45,13 @@ pub struct Status {
     pub lost_instances: naming::LostInstances,
     /// Round-trip time of messages to each other node, if it is known.
     pub round_trips: Vec<(NodeId, Duration)>,
-    /// Number of missing log entries by node. The leader reports all members, other nodes only themselves.
+    /// Number of missing log entries by node. The leader reports all members, other nodes only
+    /// themselves.
     pub behind: Vec<(NodeId, u64)>,
     /// Numbers of services, instances, clients and subscriptions in the registry.
     pub counts: naming::Counts,
-    /// Number of persistent instances that fail the health checks of this node, but pass those of another.
+    /// Number of persistent instances that fail the health checks of this node, but pass those of
+    /// another.
     pub unreachable_instances: usize,
     /// Proposals that wait for their outcome.
     pub proposals_pending: usize,
@@ -135,7 +137,8 @@ pub struct Counters {
     pub journal_events: usize,
     /// Events that the journal dropped at its limit.
     pub journal_dropped: u64,
-    /// Wall clock of the oldest event, in milliseconds since the Unix epoch; `None` for an empty journal.
+    /// Wall clock of the oldest event, in milliseconds since the Unix epoch; `None` for an empty
+    /// journal.
     pub journal_oldest_unix_ms: Option<u64>,
 }
 

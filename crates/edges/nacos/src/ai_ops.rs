@@ -1,7 +1,7 @@
 //! Operations on the AI registry of Nacos 3: MCP servers and skills.
 //!
-//! The AI registry has no plane of its own. It stores its data as ordinary configs and services, so replication, history,
-//! backups and permissions work as for any other config or service.
+//! The AI registry has no plane of its own. It stores its data as ordinary configs and services, so
+//! replication, history, backups and permissions work as for any other config or service.
 
 pub(crate) mod capabilities;
 mod commit;

@@ -1,12 +1,13 @@
-//! The request of an HTTP health check. The API and the sender of the checks use the same parser, so that every accepted check
-//! can be sent.
+//! The request of an HTTP health check. The API and the sender of the checks use the same parser,
+//! so that every accepted check can be sent.
 
 use http::{HeaderMap, HeaderName, HeaderValue, Request, header, uri::PathAndQuery};
 
-/// Builds the request for the `path` and `headers` of a [`naming::Checker::Http`]. As in Nacos, the path needs no leading `/`.
+/// Builds the request for the `path` and `headers` of a [`naming::Checker::Http`]. As in Nacos, the
+/// path needs no leading `/`.
 ///
-/// Everyone who can register a service can configure its check, so the input is restricted. If the instance were a proxy, a
-/// full URL would make it contact another host.
+/// Everyone who can register a service can configure its check, so the input is restricted. If the
+/// instance were a proxy, a full URL would make it contact another host.
 ///
 /// # Errors
 /// The reason why the request cannot be sent.

@@ -4,7 +4,8 @@ use base::{Duration, Limit};
 
 /// Default limit of unanswered requests per connection.
 pub const CALLS_MAX: usize = 1_024;
-/// Maximum number of keys that a connection or a long poll can listen to, as in Nacos. Settings can only lower it.
+/// Maximum number of keys that a connection or a long poll can listen to, as in Nacos. Settings can
+/// only lower it.
 pub const LISTENED_KEYS_MAX: usize = 10_000;
 /// Default limit for the hold time of a long poll.
 pub const POLL_HOLD_MAX: Duration = Duration::from_secs(120);
@@ -38,13 +39,16 @@ pub(crate) fn of_json(excess: edge::JsonExcess) -> Limit {
 pub struct Limits {
     /// Maximum number of unanswered requests. Further requests fail immediately as "overloaded".
     pub calls_max: usize,
-    /// Maximum number of keys that the connection or a long poll listens to. More are refused with 400.
+    /// Maximum number of keys that the connection or a long poll listens to. More are refused
+    /// with 400.
     pub listened_keys_max: usize,
-    /// Maximum time for which a long poll is held. After this time, the response reports that nothing changed.
+    /// Maximum time for which a long poll is held. After this time, the response reports that
+    /// nothing changed.
     pub poll_hold_max: Duration,
     /// Maximum size of a request body that contains configs. Larger ones are refused with 413.
     pub config_body_bytes_max: usize,
-    /// Maximum size of a config's content. The config plane enforces it, and consoles read it from the server state.
+    /// Maximum size of a config's content. The config plane enforces it, and consoles read it from
+    /// the server state.
     pub config_content_bytes_max: usize,
     /// Maximum size of any other request body. Larger ones are refused with 413.
     pub body_bytes_max: usize,

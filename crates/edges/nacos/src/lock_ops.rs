@@ -1,5 +1,5 @@
-//! Serves the gRPC request `LockOperationRequest`. It operates on the same locks as Trine's own API, with the same keys,
-//! leases and fencing tokens.
+//! Serves the gRPC request `LockOperationRequest`. It operates on the same locks as Trine's own
+//! API, with the same keys, leases and fencing tokens.
 //!
 //! Since Nacos 3.3, clients send an owner name. An owner can reenter a lock, renew it and
 //! [wait](crate::session::lock_waits) for it. A lock that was acquired without an owner name is not
@@ -37,7 +37,8 @@ struct Command {
     lock_type: LockType,
     owner: Option<Arc<str>>,
     ttl: Duration,
-    /// Maximum time to wait if another owner holds the lock; zero means that the client does not wait.
+    /// Maximum time to wait if another owner holds the lock; zero means that the client does not
+    /// wait.
     wait: Duration,
 }
 
@@ -100,8 +101,8 @@ struct Fields<'a> {
 #[serde(rename_all = "camelCase")]
 struct LockResult<'a> {
     success: bool,
-    /// Number of times that the owner has acquired the lock without releasing it. It must be 1 in the response to the first
-    /// `ACQUIRE`. Otherwise the Java SDK does not renew the lock.
+    /// Number of times that the owner has acquired the lock without releasing it. It must be 1 in
+    /// the response to the first `ACQUIRE`. Otherwise the Java SDK does not renew the lock.
     reentrant_count: u32,
     /// Position of the owner in the wait queue; -1 if the owner is not queued.
     wait_position: i64,
@@ -187,8 +188,8 @@ fn run(context: &mut Context<'_>, key: Arc<str>, command: Command) -> Next {
     }
 }
 
-/// Serves a client that sent no owner name. It is never queued, because the later `LockNotificationRequest` must contain that
-/// name. Such clients repeat their request every 2 s.
+/// Serves a client that sent no owner name. It is never queued, because the later
+/// `LockNotificationRequest` must contain that name. Such clients repeat their request every 2 s.
 fn run_anonymous(context: &Context<'_>, key: Arc<str>, command: &Command) -> Next {
     match command.kind {
         OperationKind::Acquire => {
@@ -228,7 +229,8 @@ fn confirm_holds(
     succeed(context, count, Some(token))
 }
 
-/// Answers `ACQUIRE` for a lock that is already held, and queues the requesting owner if it wants to wait.
+/// Answers `ACQUIRE` for a lock that is already held, and queues the requesting owner if it wants
+/// to wait.
 fn wait_for(
     context: &mut Context<'_>,
     wait_key: &WaitKey,
@@ -257,7 +259,8 @@ fn succeed(context: &Context<'_>, reentrant_count: u32, token: Option<lock::Toke
     respond(context.transport.ok(Fields { result: true, lock_result, fencing_token }))
 }
 
-/// Response to a valid request that fails because of the lock's state, for example because another owner holds the lock.
+/// Response to a valid request that fails because of the lock's state, for example because another
+/// owner holds the lock.
 fn deny(context: &Context<'_>, reason: &str, position: Option<usize>) -> Next {
     let lock_result = Some(LockResult {
         success: false,
@@ -268,7 +271,8 @@ fn deny(context: &Context<'_>, reason: &str, position: Option<usize>) -> Next {
     respond(context.transport.ok(Fields { result: false, lock_result, fencing_token: None }))
 }
 
-/// Response to a request that is invalid or exceeds a limit. SDKs throw an exception when they receive it.
+/// Response to a request that is invalid or exceeds a limit. SDKs throw an exception when they
+/// receive it.
 fn refuse(context: &Context<'_>, reason: &str) -> Next {
     let fields = Fields { result: false, lock_result: None, fencing_token: None };
     respond(context.transport.grpc_response(500, 0, Some(reason), fields))

@@ -1,5 +1,5 @@
-//! Events that a session reports for the metrics. The server takes them after each step, so that they do not
-//! accumulate.
+//! Events that a session reports for the metrics. The server takes them after each step, so that
+//! they do not accumulate.
 
 use access::DeniedRequest;
 use base::{Duration, Limit};
@@ -33,7 +33,8 @@ pub enum Metric {
         request: DeniedRequest,
         /// The right that the request needed, in words.
         needed: String,
-        /// Instances that the request would have registered. For a batch, only the first few are listed.
+        /// Instances that the request would have registered. For a batch, only the first few are
+        /// listed.
         instances: Vec<DeniedInstance>,
     },
     /// A client has sent the right password.

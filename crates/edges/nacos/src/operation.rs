@@ -1,5 +1,5 @@
-//! Operations of this edge, in the form that [`edge::Step`] describes. The parser of a request returns an [`Operation`]: the
-//! conditions for running it, and its first step.
+//! Operations of this edge, in the form that [`edge::Step`] describes. The parser of a request
+//! returns an [`Operation`]: the conditions for running it, and its first step.
 
 pub(crate) mod all_nodes;
 pub(crate) mod check;
@@ -100,7 +100,8 @@ impl Operation {
 
     /// Some routes of v3 share an operation with v1 and v2, but are open to fewer users.
     pub(crate) fn for_administrators(self) -> Self {
-        // Only administrators have access to `Resource::Accounts`, so requiring it excludes all other users.
+        // Only administrators have access to `Resource::Accounts`, so requiring it excludes all
+        // other users.
         self.restrict(|_, resources| resources.push(Resource::Accounts))
     }
 
@@ -144,7 +145,8 @@ impl Guard {
         Self::prefer(Right::To(Action::Read, resource), consistency)
     }
 
-    /// Requires the permission to read a config, with the consistency that an operator has set for its namespace.
+    /// Requires the permission to read a config, with the consistency that an operator has set for
+    /// its namespace.
     pub(crate) fn read_content(resource: Resource, namespace: &Arc<str>) -> Self {
         Self::Login(Requirement {
             consistency: Some(Demand::Prefer(Consistency::Linearizable)),
@@ -158,12 +160,14 @@ impl Guard {
         Self::Login(stale(Right::To(Action::Read, resource), Source::Node))
     }
 
-    /// Requires the permission to administer the server, for an operation on clients or on the node. These are not in the log.
+    /// Requires the permission to administer the server, for an operation on clients or on the
+    /// node. These are not in the log.
     pub(crate) fn administer(source: Source) -> Self {
         Self::Login(stale(Right::To(Action::Write, Resource::Server), source))
     }
 
-    /// Requires a login, for an operation that reads those services for which the caller has the permission.
+    /// Requires a login, for an operation that reads those services for which the caller has the
+    /// permission.
     pub(crate) fn read_permitted_services() -> Self {
         Self::Login(stale(Right::ToAll(Action::Read, Vec::new()), Source::Registry))
     }
@@ -224,7 +228,8 @@ impl Context<'_> {
         allowed.map_err(|_| ApiError::no_right())
     }
 
-    /// False if the client may know newer configs than this node, which is catching up or reaches no quorum.
+    /// False if the client may know newer configs than this node, which is catching up or reaches
+    /// no quorum.
     pub(crate) fn is_current(&self) -> bool {
         self.views.is_caught_up() && !self.call.is_unconfirmed()
     }
@@ -238,9 +243,9 @@ impl Context<'_> {
         self.client_ip().to_string()
     }
 
-    /// Properties of the client that select which version of a config it receives. They include both the address that the
-    /// server sees and the address that the client reports. The reported address is needed because all clients behind a
-    /// gateway connect from the same address.
+    /// Properties of the client that select which version of a config it receives. They include
+    /// both the address that the server sees and the address that the client reports. The reported
+    /// address is needed because all clients behind a gateway connect from the same address.
     pub(crate) fn audience(&self) -> Audience {
         let reported = Some(&self.client.address).filter(|address| !address.is_empty()).cloned();
         let addresses = [Arc::from(self.address())].into_iter().chain(reported).collect();

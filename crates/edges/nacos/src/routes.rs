@@ -100,8 +100,8 @@ fn table_of(below: &str) -> &'static [Route] {
     table.expect("the last prefix is empty").1
 }
 
-/// All HTTP methods and paths that this edge knows, and whether they are served. Tests compare this list with `apis.txt`, and
-/// the request metrics use it.
+/// All HTTP methods and paths that this edge knows, and whether they are served. Tests compare this
+/// list with `apis.txt`, and the request metrics use it.
 pub fn http_api() -> impl Iterator<Item = (&'static str, String, bool)> {
     TABLES.into_iter().flat_map(|(_, routes)| routes).map(|(verb, path, handler)| {
         (*verb, format!("/nacos{path}"), !matches!(handler, Handler::Refused(_)))
@@ -123,7 +123,8 @@ fn below_nacos(path: &str) -> &str {
     below.strip_suffix('/').unwrap_or(below)
 }
 
-/// Rejects a body that exceeds the size limit for its path. This is a safeguard in case the server has not checked the size.
+/// Rejects a body that exceeds the size limit for its path. This is a safeguard in case the server
+/// has not checked the size.
 pub(crate) fn check_size(request: &http::Request<Bytes>, limits: &Limits) -> Result<(), ApiError> {
     let path = request.uri().path();
     let (bytes, bytes_max) = (request.body().len(), limits.of_body(path));
@@ -172,7 +173,8 @@ pub(crate) fn route(method: &Method, path: &str, form: &Form) -> Result<Operatio
     Err(unknown_route(method, path, below, known))
 }
 
-/// Reads the freshness that a request requires: the `consistency` parameter, and the log index that the client has seen.
+/// Reads the freshness that a request requires: the `consistency` parameter, and the log index that
+/// the client has seen.
 pub(crate) fn read_options(method: &Method, form: &Form) -> Result<ReadOptions, ApiError> {
     if ![Method::GET, Method::HEAD].contains(method) {
         return Ok(ReadOptions::default());
@@ -199,8 +201,9 @@ fn decode_path_value(part: &str) -> String {
     value.unwrap_or_default()
 }
 
-/// Refuses an HTTP request to the registry if the server status forbids it. An operator sets this status; for example,
-/// `READ_ONLY` forbids writes. The operator and server health endpoints always remain available.
+/// Refuses an HTTP request to the registry if the server status forbids it. An operator sets this
+/// status; for example, `READ_ONLY` forbids writes. The operator and server health endpoints always
+/// remain available.
 pub(crate) fn check_status(
     status: Option<ServerStatus>,
     method: &Method,
@@ -234,8 +237,9 @@ pub(crate) fn check_status(
     }
 }
 
-/// Error for a request without a route. Under `/v2/` and `/v3/`, the status is 501, because Nacos may support the path. Under
-/// `/v1/ns/`, it is also 501, as in Nacos. All other paths follow Nacos too: 405 for a wrong method, 404 for an unknown path.
+/// Error for a request without a route. Under `/v2/` and `/v3/`, the status is 501, because Nacos
+/// may support the path. Under `/v1/ns/`, it is also 501, as in Nacos. All other paths follow Nacos
+/// too: 405 for a wrong method, 404 for an unknown path.
 fn unknown_route(method: &Method, path: &str, below: &str, known: bool) -> ApiError {
     if below.starts_with("/v2/") || below.starts_with("/v3/") {
         return ApiError::unsupported(format!("not served yet: {method} {path}"));

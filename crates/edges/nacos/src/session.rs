@@ -1,4 +1,5 @@
-//! One client connection: creates a `Call` for each request, sends pushes on the stream, and detects silent clients.
+//! One client connection: creates a `Call` for each request, sends pushes on the stream, and
+//! detects silent clients.
 
 mod admission;
 pub(crate) mod call;
@@ -46,9 +47,9 @@ use std::{
     net::IpAddr,
 };
 
-/// Maximum time that a request waits for the setup of its connection. The client sends the setup first, but on another gRPC
-/// stream, so the request can overtake it. Without waiting, the request would fail with error 301, and the SDK would
-/// reconnect.
+/// Maximum time that a request waits for the setup of its connection. The client sends the setup
+/// first, but on another gRPC stream, so the request can overtake it. Without waiting, the request
+/// would fail with error 301, and the SDK would reconnect.
 pub const SETUP_WAIT: Duration = Duration::from_millis(300);
 
 /// Request that waits for the setup of its connection.
@@ -71,10 +72,11 @@ pub struct Session {
     seen: LogIndex,
     client: Client,
     liveness: Liveness,
-    /// Unanswered calls. They are boxed, because a `BTreeMap` node reserves space for eleven entries and most connections
-    /// have only one call.
+    /// Unanswered calls. They are boxed, because a `BTreeMap` node reserves space for eleven
+    /// entries and most connections have only one call.
     calls: BTreeMap<CallId, Box<Call>>,
-    /// Unanswered requests to the node, with the call that sent them; `None` if no call waits for the reply.
+    /// Unanswered requests to the node, with the call that sent them; `None` if no call waits for
+    /// the reply.
     pending_requests: BTreeMap<RequestId, Option<CallId>>,
     last_request: RequestId,
     /// Requests that arrived after the stream was opened but before the `ConnectionSetupRequest`,
@@ -144,8 +146,8 @@ impl edge::Session for Session {
                 }
             }
             Input::StreamClosed => {
-                // Closes the connection only if no stream remains, because the client may have replaced the ended stream with
-                // a new one.
+                // Closes the connection only if no stream remains, because the client may have
+                // replaced the ended stream with a new one.
                 self.client.streams = self.client.streams.saturating_sub(1);
                 if self.client.registered && !self.client.is_streaming() {
                     self.close("the client ended its stream");
@@ -322,8 +324,8 @@ impl Session {
             let request_id = json.into_request_id().unwrap_or_default();
             let transport = Transport::Grpc { request_id, response: "ServerCheckResponse" };
             let rendered = match views.state() {
-                // A draining node also answers with the "starting" error (code 300), because this code makes the SDK try
-                // another node or retry later.
+                // A draining node also answers with the "starting" error (code 300), because this
+                // code makes the SDK try another node or retry later.
                 NodePhase::Starting | NodePhase::Draining => {
                     transport.error_response(&ApiError::starting(), now.unix_ms)
                 }
@@ -369,8 +371,8 @@ impl Session {
         } else if let Ok(Some(id)) = RequestJson::of(payload).into_request_id()
             && let Ok(request) = id.parse()
         {
-            // Any payload that carries the id of a server request counts as its confirmation, because some SDKs answer with
-            // the wrong message type.
+            // Any payload that carries the id of a server request counts as its confirmation,
+            // because some SDKs answer with the wrong message type.
             if let Some(waited) = self.client.listening.acknowledge(now.instant, request) {
                 self.metrics.push(Metric::Acknowledged { plane: PushKind::Config, waited });
             }
@@ -461,12 +463,14 @@ impl Session {
         self.calls.insert(id, call);
     }
 
-    /// Answers a long poll with its changed configs. Ignores other calls, and those that have ended.
+    /// Answers a long poll with its changed configs. Ignores other calls, and those that have
+    /// ended.
     fn end_poll(&mut self, now: Now, views: &impl Views, id: CallId, changed: &[ConfigKey]) {
         if let Some(poll) = self.calls.get_mut(&id).and_then(|call| call.state.poll.take())
             && let Some(mut call) = self.calls.remove(&id)
         {
-            // A client that has lost its access learns nothing. It polls again, and that poll is checked as usual.
+            // A client that has lost its access learns nothing. It polls again, and that poll is
+            // checked as usual.
             let is_hidden = !changed.is_empty() && !call.state.is_still_allowed(now, views);
             let changed = if is_hidden { &[] } else { changed };
             self.finish(now, views, &mut call, Ok(poll.response(changed)));
@@ -522,8 +526,8 @@ impl Session {
         Ok(response)
     }
 
-    /// Adds Trine's headers to a response. The headers of a read report how fresh the data is. The headers of a write report a
-    /// log index at which the write is visible.
+    /// Adds Trine's headers to a response. The headers of a read report how fresh the data is. The
+    /// headers of a write report a log index at which the write is visible.
     fn stamp(
         &mut self,
         now: Now,
@@ -607,8 +611,8 @@ impl Session {
         self.send_away(now.instant, views);
     }
 
-    /// Addresses of the clients that have a long poll running on this connection. If the connection comes from a proxy, there
-    /// can be several clients.
+    /// Addresses of the clients that have a long poll running on this connection. If the connection
+    /// comes from a proxy, there can be several clients.
     pub fn polling_clients(&self) -> impl Iterator<Item = IpAddr> + '_ {
         let polls = self.calls.values().filter(|call| call.state.poll.is_some());
         polls.map(|call| call.state.client_ip(&self.facts))

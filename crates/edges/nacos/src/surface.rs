@@ -32,7 +32,8 @@ pub enum Input {
         forwarded: Option<IpAddr>,
         request: http::Request<Bytes>,
     },
-    /// A read that a node has forwarded on behalf of its client; exactly one `Output::Http` answers it.
+    /// A read that a node has forwarded on behalf of its client; exactly one `Output::Http` answers
+    /// it.
     NodeRead { call: CallId, read: NodeRead },
     Unary {
         /// Id for the response; exactly one `Output::Unary` answers it.
@@ -41,15 +42,15 @@ pub enum Input {
         forwarded: Option<IpAddr>,
         payload: Payload,
     },
-    /// The client opened its gRPC stream. A new stream replaces the previous stream; `StreamClosed` for the previous stream
-    /// may still follow.
+    /// The client opened its gRPC stream. A new stream replaces the previous stream; `StreamClosed`
+    /// for the previous stream may still follow.
     StreamOpened,
     /// A payload received on the stream.
     StreamPayload(Payload),
     /// The client ended its stream.
     StreamClosed,
-    /// Ask the client to reconnect to the node at this address, or to any other node if the address is `None`. The client may
-    /// ignore the request.
+    /// Ask the client to reconnect to the node at this address, or to any other node if the address
+    /// is `None`. The client may ignore the request.
     Move(Option<HostPort>),
     /// An administrator ends the connection, with its instances.
     Close,
@@ -85,8 +86,8 @@ pub enum Output {
         /// Result of `edge::Request::audit_event`.
         audit: Option<Box<audit::Event>>,
     },
-    /// The client completed its setup on the stream, and can now register instances and subscribe. Its instances and
-    /// subscriptions end with the connection.
+    /// The client completed its setup on the stream, and can now register instances and subscribe.
+    /// Its instances and subscriptions end with the connection.
     Opened {
         /// Name and version of the SDK, for lists and metrics, e.g. `Nacos-Rust-Client:0.8.0`.
         agent: Arc<str>,
@@ -101,7 +102,8 @@ pub enum Output {
         /// Version of the confirmed view.
         version: u64,
     },
-    /// A 1.x client read a service list and wants to receive changes by UDP. Pass this on to the node's `UdpSession`.
+    /// A 1.x client read a service list and wants to receive changes by UDP. Pass this on to the
+    /// node's `UdpSession`.
     SubscribeUdp(UdpSubscription),
     /// Close the connection after all earlier outputs are sent. The reason is for the journal.
     Close(&'static str),

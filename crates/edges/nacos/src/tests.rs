@@ -15,8 +15,9 @@
 //! * `wait MS`: advances the clock and wakes the session.
 //! * `drain`: the node begins to shut down.
 //!
-//! Further commands set the content of the views: `service …`, `config …`, `gray RULE …`, `state …`, `user …`,
-//! `namespace ID`, `floor LEVEL`, `restored yes|no`. `RULE` is `beta:ADDRESSES`, `tag:TAG` or `labels:NAME/PRIORITY/EXPRESSION`; the arguments after it are the
+//! Further commands set the content of the views: `service …`, `config …`, `gray RULE …`,
+//! `state …`, `user …`, `namespace ID`, `floor LEVEL`, `restored yes|no`. `RULE` is
+//! `beta:ADDRESSES`, `tag:TAG` or `labels:NAME/PRIORITY/EXPRESSION`; the arguments after it are the
 //! same as for `config`.
 //!
 //! `members STATE[*][-] …` sets the members, starting with this node as n1. `*` marks the leader,

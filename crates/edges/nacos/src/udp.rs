@@ -7,12 +7,12 @@
 //! Datagrams can get lost, so only the polls guarantee that a change is delivered. Pushes just
 //! deliver it sooner, by these rules:
 //!
-//! * An unconfirmed push is repeated once after 10 s. If a newer view is waiting, the timeout is only 1 s, and the newer view
-//!   is sent instead.
+//! * An unconfirmed push is repeated once after 10 s. If a newer view is waiting, the timeout is
+//!   only 1 s, and the newer view is sent instead.
 //! * A subscription ends if no poll renews it for 30 s. When a subscriber's last subscription ends,
 //!   its virtual connection is closed.
-//! * A confirmation only counts if it comes from the address that the push was sent to, and contains the timestamp of that
-//!   push.
+//! * A confirmation only counts if it comes from the address that the push was sent to, and
+//!   contains the timestamp of that push.
 //! * If a limit is exceeded (`SUBSCRIBERS_MAX`, `SUBSCRIPTIONS_PER_SUBSCRIBER_MAX`,
 //!   `DATAGRAM_BYTES_MAX`), the affected list is not pushed, and the client finds changes at its
 //!   next poll.
@@ -131,13 +131,14 @@ pub struct UdpSession {
     pending_requests: BTreeMap<(ConnectionId, RequestId), ServiceKey>,
     last_request_id: RequestId,
     last_stamp_ms: u64,
-    /// Most recently encoded push. Subscribers of the same service are processed one after another, so the encoded bytes can
-    /// be reused for the next subscriber.
+    /// Most recently encoded push. Subscribers of the same service are processed one after another,
+    /// so the encoded bytes can be reused for the next subscriber.
     last_encoded: Option<EncodedPush>,
     outputs: VecDeque<UdpOutput>,
 }
 
-/// Identifies a subscription. A client can have one subscription per service and set of cluster names.
+/// Identifies a subscription. A client can have one subscription per service and set of cluster
+/// names.
 type SubscriptionKey = (SocketAddr, ServiceKey, ClusterNames);
 
 #[derive(Debug)]
@@ -207,8 +208,8 @@ impl UdpSession {
         }
     }
 
-    /// Number of subscriptions that were rejected because a limit was reached. The affected clients get no pushes for these
-    /// subscriptions and must rely on polling.
+    /// Number of subscriptions that were rejected because a limit was reached. The affected clients
+    /// get no pushes for these subscriptions and must rely on polling.
     #[must_use]
     pub fn refused_count(&self) -> u64 {
         self.refused_count
@@ -304,8 +305,8 @@ impl UdpSession {
         id
     }
 
-    /// Processes a reply of the registry. A rejected subscription is removed; the next poll of the client creates it
-    /// again.
+    /// Processes a reply of the registry. A rejected subscription is removed; the next poll of the
+    /// client creates it again.
     fn handle_reply(&mut self, connection: ConnectionId, id: RequestId, reply: &edge::Reply) {
         let Some(service) = self.pending_requests.remove(&(connection, id)) else { return };
         if *reply == edge::Reply::Naming(Reply::Done) {
@@ -361,8 +362,9 @@ impl UdpSession {
         self.process(now, views, &key);
     }
 
-    /// Reports to the registry which version of the service list the subscriber has. If the client subscribes to several sets
-    /// of cluster names, the oldest version among those subscriptions is reported.
+    /// Reports to the registry which version of the service list the subscriber has. If the client
+    /// subscribes to several sets of cluster names, the oldest version among those subscriptions is
+    /// reported.
     fn acknowledge(&mut self, (address, service, _): &SubscriptionKey) {
         let lists = self.subscriptions_to(*address, service);
         let version = lists.map(|key| self.subscriptions[key].version).min();

@@ -1,7 +1,7 @@
 //! The comparison: one register in each protocol, under the same faults.
 //!
-//! Each cell is a story (`compare/faults.rs`), played with several seeds. All figures come from what its clients were told, and
-//! from its trace (`compare/measures.rs`).
+//! Each cell is a story (`compare/faults.rs`), played with several seeds. All figures come from
+//! what its clients were told, and from its trace (`compare/measures.rs`).
 
 mod contenders;
 mod faults;
@@ -81,7 +81,8 @@ pub struct Column {
     pub id: &'static str,
     pub name: Text,
     pub detail: Text,
-    /// Whether reads fall back to stale data. That is a feature of Trine, not of the protocol, so it is shown only on request.
+    /// Whether reads fall back to stale data. That is a feature of Trine, not of the protocol, so
+    /// it is shown only on request.
     pub is_stale_fallback: bool,
     #[serde(flatten)]
     pub costs: Costs,

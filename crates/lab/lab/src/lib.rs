@@ -1,7 +1,9 @@
-//! The lab: plays stories about Raft, Multi-Paxos, ZAB, Distro and gossip on the code that ships, in the simulator.
+//! The lab: plays stories about Raft, Multi-Paxos, ZAB, Distro and gossip on the code that ships,
+//! in the simulator.
 //!
-//! A *story* is a text file: steps, their recorded outputs, and captions. Playing it gives a *trace*: the events of the run in
-//! virtual time, which the page of the lab draws. The same text, seed and build always give the same trace.
+//! A *story* is a text file: steps, their recorded outputs, and captions. Playing it gives a
+//! *trace*: the events of the run in virtual time, which the page of the lab draws. The same text,
+//! seed and build always give the same trace.
 //!
 //! ```
 //! let story = lab::Story::parse("two", "> cluster raft 3\n> write n2 tom\n> until answer\nn2 ok\n")?;
@@ -26,8 +28,9 @@
 //!
 //! # Checks
 //!
-//! A run fails if an output differs from the recorded one, if an `until` waits in vain, or if a safety checker of `sim` reports a
-//! violation. Clients are part of the lab, not of Trine: they send the requests of an SDK or a Redis client.
+//! A run fails if an output differs from the recorded one, if an `until` waits in vain, or if a
+//! safety checker of `sim` reports a violation. Clients are part of the lab, not of Trine: they
+//! send the requests of an SDK or a Redis client.
 //!
 //! # Limits
 //!

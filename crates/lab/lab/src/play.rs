@@ -30,7 +30,8 @@ pub const EVENTS_MAX: usize = 200_000;
 const CALLS_MAX: usize = 2_000;
 /// Time after which an `until` fails.
 const WAIT_MAX: Duration = Duration::from_secs(60);
-/// Time before each step that acts, so that the picture of the previous caption does not show its effects.
+/// Time before each step that acts, so that the picture of the previous caption does not show its
+/// effects.
 const STEP_GAP: Duration = Duration::from_micros(10);
 /// Time for which a story goes on after a reader has stepped in.
 const PLAY_ON: Duration = Duration::from_secs(6);
@@ -89,8 +90,8 @@ impl Story {
         self.run(TIME_MAX, is_wanted).trace
     }
 
-    /// The story up to a moment, followed by a step of the reader and some seconds more. Later steps and captions are dropped,
-    /// because they may be false now.
+    /// The story up to a moment, followed by a step of the reader and some seconds more. Later
+    /// steps and captions are dropped, because they may be false now.
     ///
     /// # Errors
     /// If the step has a mistake, or does not fit on one line.
@@ -318,7 +319,8 @@ impl<'a> Player<'a> {
         Ok(())
     }
 
-    /// Runs until `outputs` returns some. Waiting in vain is a failure, unless the step has named its `patience`.
+    /// Runs until `outputs` returns some. Waiting in vain is a failure, unless the step has named
+    /// its `patience`.
     fn wait_for(
         &mut self,
         patience: Option<Duration>,

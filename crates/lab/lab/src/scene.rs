@@ -23,7 +23,8 @@ use base::{Duration, Instant};
 pub(crate) trait Scene {
     fn recorder(&mut self) -> &mut Recorder;
 
-    /// Processes the next event. If there is none until this time, moves the clock there and returns false.
+    /// Processes the next event. If there is none until this time, moves the clock there and
+    /// returns false.
     fn advance(&mut self, until: Instant) -> bool;
 
     /// Cuts or mends one direction.
@@ -49,7 +50,8 @@ pub(crate) trait Scene {
     /// Sends a request, whose values are all given.
     fn send(&mut self, request: &Request, routine: bool);
 
-    /// Whether all running nodes serve clients, and all replicas have caught up. The events do not show this.
+    /// Whether all running nodes serve clients, and all replicas have caught up. The events do not
+    /// show this.
     fn is_settled(&self) -> bool;
 
     /// Number of fsyncs so far.

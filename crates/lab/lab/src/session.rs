@@ -1,10 +1,10 @@
 //! A sandbox session: a cluster, and the actions that a reader has taken at certain times.
 //!
-//! The server keeps no session. The page holds it in its URL, and has it replayed after each action. Runs are deterministic, so
-//! the past stays as the reader saw it.
+//! The server keeps no session. The page holds it in its URL, and has it replayed after each
+//! action. Runs are deterministic, so the past stays as the reader saw it.
 //!
-//! Anybody can send a link, and opening it starts a run. So a session is much more limited than a story file: an action neither
-//! waits nor repeats itself.
+//! Anybody can send a link, and opening it starts a run. So a session is much more limited than a
+//! story file: an action neither waits nor repeats itself.
 
 use crate::{
     Story, TIME_MAX, Trace,
@@ -66,11 +66,12 @@ pub struct Action {
 }
 
 impl Session {
-    /// Plays the session, but fails as soon as nobody wants the result any more. The text of the trace is a story with the same run.
+    /// Plays the session, but fails as soon as nobody wants the result any more. The text of the
+    /// trace is a story with the same run.
     ///
     /// # Errors
-    /// If the session exceeds a limit, or an action is invalid or impossible at its time. Violations of safety are not errors;
-    /// the trace lists them.
+    /// If the session exceeds a limit, or an action is invalid or impossible at its time.
+    /// Violations of safety are not errors; the trace lists them.
     pub fn play_while(&self, is_wanted: &dyn Fn() -> bool) -> Result<Trace, String> {
         let story = self.story()?;
         let run = story.run(TIME_MAX, is_wanted);
@@ -143,7 +144,8 @@ fn check_line(line: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// The linearizability checker cannot be cancelled, and its limit applies to each config separately.
+/// The linearizability checker cannot be cancelled, and its limit applies to each config
+/// separately.
 fn check_single_config(story: &Story) -> Result<(), String> {
     for line in &story.lines {
         if let Step::Request(Request { operation: Operation::Write(changes), .. }) = &line.step

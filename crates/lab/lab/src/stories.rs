@@ -37,7 +37,8 @@ macro_rules! stories {
     };
 }
 
-/// In the order in which to watch them. Each group names its protocol page, and each story its source file.
+/// In the order in which to watch them. Each group names its protocol page, and each story its
+/// source file.
 pub static STORIES: &[StoryFile] = stories! {
     "intro", "README.md" {
         "introduction": "runtime/node/src/reads.rs",

@@ -25,7 +25,8 @@ use base::{Duration, Engine};
 /// Maximum size of a story file.
 pub const TEXT_BYTES_MAX: usize = 64 << 10;
 
-/// Time for which a replay waits for an event, which another engine may never have. It covers two elections.
+/// Time for which a replay waits for an event, which another engine may never have. It covers two
+/// elections.
 const EVENT_PATIENCE: Duration = Duration::from_secs(5);
 /// Time for which a replay waits for answers or for agreement.
 const OUTCOME_PATIENCE: Duration = Duration::from_secs(30);
@@ -132,8 +133,9 @@ impl Story {
         if let Protocol::Consensus(engine) = self.setup.protocol { Some(engine) } else { None }
     }
 
-    /// The same steps with this engine. Captions and recorded outputs are dropped, and each `until` may give up, because they
-    /// describe one run of one engine. So only the checkers judge the replay.
+    /// The same steps with this engine. Captions and recorded outputs are dropped, and each `until`
+    /// may give up, because they describe one run of one engine. So only the checkers judge the
+    /// replay.
     ///
     /// # Errors
     /// If the story is not about consensus.

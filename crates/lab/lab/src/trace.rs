@@ -4,7 +4,8 @@ use base::{Duration, Engine};
 use serde::{Serialize, Serializer};
 use std::{collections::BTreeMap, fmt};
 
-/// Version of the JSON form. Readers skip unknown kinds of events, so new kinds need no new version.
+/// Version of the JSON form. Readers skip unknown kinds of events, so new kinds need no new
+/// version.
 pub const FORMAT: u32 = 2;
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -39,11 +40,13 @@ pub struct Trace {
     pub events: Vec<Event>,
     /// The story with the outputs of this run.
     pub text: String,
-    /// Outputs that differ from the recorded ones, steps that could not end, and violations found by checkers.
+    /// Outputs that differ from the recorded ones, steps that could not end, and violations found
+    /// by checkers.
     pub failures: Vec<String>,
 }
 
-/// Further reading on a story. The files are part of the program, so they match the code that ran, and need no network.
+/// Further reading on a story. The files are part of the program, so they match the code that ran,
+/// and need no network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct References {
     /// The protocol's page in the English manual.
@@ -77,8 +80,9 @@ impl fmt::Display for Time {
     }
 }
 
-/// A node, or a store of the cache: `n1`, `n2` and so on. `r1` is the store that starts as the replica of `n1`, in clusters with
-/// two stores on each machine. In the mode `auto`, `s1` is the second store on the machine of `n1`.
+/// A node, or a store of the cache: `n1`, `n2` and so on. `r1` is the store that starts as the
+/// replica of `n1`, in clusters with two stores on each machine. In the mode `auto`, `s1` is the
+/// second store on the machine of `n1`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Node {
     pub(crate) letter: char,
@@ -270,12 +274,14 @@ pub enum EventKind {
         index: u64,
         value: String,
     },
-    /// Multi-Paxos: the entry at `index` is chosen, but has no effect, because an entry of a later origin precedes it.
+    /// Multi-Paxos: the entry at `index` is chosen, but has no effect, because an entry of a later
+    /// origin precedes it.
     Skip {
         index: u64,
         value: String,
     },
-    /// The entries up to `index` are committed. `value` lists the values of those that were not before.
+    /// The entries up to `index` are committed. `value` lists the values of those that were not
+    /// before.
     Commit {
         index: u64,
         value: String,
@@ -387,7 +393,8 @@ pub struct Handling {
     /// Recorded only in the sandbox.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub fields: Vec<Field>,
-    /// Whether it cannot be dropped: it is a part of a byte stream, or TCP retransmits it after a partition.
+    /// Whether it cannot be dropped: it is a part of a byte stream, or TCP retransmits it after a
+    /// partition.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub reliable: bool,
     /// Time of the step `drop` that has removed it.
@@ -447,7 +454,8 @@ pub enum Process {
 pub struct Role {
     /// `leader`, `follower`, `pre-candidate`, `candidate`, `peer`, `primary` or `replica`.
     pub role: &'static str,
-    /// Phase of Multi-Paxos or ZAB that the node must finish before it serves, or the part of a primary in a move.
+    /// Phase of Multi-Paxos or ZAB that the node must finish before it serves, or the part of a
+    /// primary in a move.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub phase: Option<&'static str>,
     /// Term of Raft, ballot of Multi-Paxos, or epoch of ZAB and of the slots.

@@ -1,11 +1,13 @@
 //! The cache: stores of a Redis Cluster on the machines of the world, beside their nodes.
 //!
-//! A store consists of the three machines that `server` drives: `store::StoreHost`, `store::DiskWorker` and `store::BusHost`.
-//! This module gives them sockets, a disk and time, and decides nothing for them. Stores share the faults of their machine, and
-//! check passwords with its node. In the mode `auto` they have no bus, and take their orders from that node (`auto.rs`).
+//! A store consists of the three machines that `server` drives: `store::StoreHost`,
+//! `store::DiskWorker` and `store::BusHost`. This module gives them sockets, a disk and time, and
+//! decides nothing for them. Stores share the faults of their machine, and check passwords with its
+//! node. In the mode `auto` they have no bus, and take their orders from that node (`auto.rs`).
 //!
-//! Clients append unique numbers to lists. The reply to `RPUSH` tells the position of the number, so every copy of a list can
-//! be checked by itself. The module `laws` has the guarantees. `cargo xtask mutate` plants bugs in the stores' code to test them.
+//! Clients append unique numbers to lists. The reply to `RPUSH` tells the position of the number,
+//! so every copy of a list can be checked by itself. The module `laws` has the guarantees.
+//! `cargo xtask mutate` plants bugs in the stores' code to test them.
 
 mod alarms;
 mod auto;
@@ -43,8 +45,8 @@ pub const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 const FIRST_PORT: u16 = 6379;
 const BUS_PORT_OFFSET: u16 = 10_000;
 
-/// Shape of a cache. Store `n` runs on machine `n % machines`. The first half of the stores begin as primaries, and each has a
-/// replica on another machine.
+/// Shape of a cache. Store `n` runs on machine `n % machines`. The first half of the stores begin
+/// as primaries, and each has a replica on another machine.
 #[derive(Clone, Copy, Debug)]
 pub struct CacheLayout {
     pub machines: usize,
@@ -55,7 +57,8 @@ pub struct CacheLayout {
     pub has_files: bool,
     /// `Some` for the mode `auto`, in which the nodes place the shards.
     pub auto: Option<shards::Policy>,
-    /// With `auto`: whether the stores have buses, which assign the slots until the map adopts the cache.
+    /// With `auto`: whether the stores have buses, which assign the slots until the map adopts the
+    /// cache.
     pub is_adoptable: bool,
     /// Whether clients and replicas log in.
     pub login: bool,
@@ -156,13 +159,15 @@ pub(crate) enum CacheEvent {
 }
 
 impl World {
-    /// Starts a cluster of nodes that run a cache. A machine that has stopped stays off until `power_on`.
+    /// Starts a cluster of nodes that run a cache. A machine that has stopped stays off until
+    /// `power_on`.
     #[must_use]
     pub fn with_cache(seed: u64, layout: CacheLayout, keep_trace: bool) -> Self {
         Self::with_founders(seed, layout, layout.machines, keep_trace)
     }
 
-    /// Like [`Self::with_cache`], but only the first `founders` machines run. The others join when they are switched on.
+    /// Like [`Self::with_cache`], but only the first `founders` machines run. The others join when
+    /// they are switched on.
     pub(crate) fn with_founders(
         seed: u64,
         layout: CacheLayout,
@@ -205,8 +210,9 @@ impl World {
         }
     }
 
-    /// Sends a command to a store, on a new connection from the machine `from`. [`crate::Tapped::StoreReplied`] follows
-    /// with the number `call`, unless the store stays silent.
+    /// Sends a command to a store, on a new connection from the machine `from`.
+    /// [`crate::Tapped::StoreReplied`] follows with the number `call`, unless the store stays
+    /// silent.
     pub fn call_store(&mut self, from: usize, store: usize, call: u64, command: &str) {
         let link = self.dial_store(End::Caller { machine: from, call }, store, Port::Clients);
         self.send_packet(link, 1, Packet::Bytes(format!("{command}\r\n").into_bytes()));
@@ -250,7 +256,8 @@ impl World {
         self.cache.laws.writers_since(since)
     }
 
-    /// Separates the machines and the clients of the cache for which `is_inside` is true from the others.
+    /// Separates the machines and the clients of the cache for which `is_inside` is true from the
+    /// others.
     pub fn split_cache(&mut self, mut is_inside: impl FnMut(Endpoint) -> bool) {
         let machines = (0..self.machines.len()).map(Endpoint::Machine);
         let all = machines.chain((0..self.cache.clients.len()).map(Endpoint::CacheClient));

@@ -64,7 +64,8 @@ impl Client {
         each!(self, client => client.wake(now));
     }
 
-    /// All faults have ended. From now on the client only reads; a lock client still acquires and releases its lock.
+    /// All faults have ended. From now on the client only reads; a lock client still acquires and
+    /// releases its lock.
     pub(crate) fn faults_ended(&mut self, now: Instant) {
         each!(self, client => client.faults_ended(now));
     }
@@ -83,7 +84,8 @@ impl Client {
         match self {
             Client::Beat(client) => client.disk_restored(now),
             Client::Naming(client) => client.disk_restored(),
-            // A config client updates its copies of the configs when it listens again. A lock client caches nothing.
+            // A config client updates its copies of the configs when it listens again. A lock
+            // client caches nothing.
             Client::Config(_) | Client::Lock(_) | Client::Reader(_) => {}
         }
     }
@@ -105,7 +107,8 @@ impl Client {
         each!(self, client => client.next_event())
     }
 
-    /// Description of something that has not recovered after the faults; `None` if everything works.
+    /// Description of something that has not recovered after the faults; `None` if everything
+    /// works.
     pub(crate) fn unrecovered(&self) -> Option<String> {
         each!(self, client => client.unrecovered())
     }

@@ -23,9 +23,9 @@ use crate::{
 use base::Duration;
 use storage::Survivors;
 
-/// Minimum time that a machine stays off after its disk lost acknowledged data. In this time the other nodes elect a
-/// leader that has the data. If the machine returned sooner, it could form a majority with a node that never received
-/// the data.
+/// Minimum time that a machine stays off after its disk lost acknowledged data. In this time the
+/// other nodes elect a leader that has the data. If the machine returned sooner, it could form a
+/// majority with a node that never received the data.
 const BOOT_TIME: Duration = Duration::from_secs(5);
 
 /// Fault of a machine, its disk or a client.
@@ -35,8 +35,8 @@ pub enum Fault {
     Stop,
     /// The process dies (`kill -9`). Written data stays, durable or not. Clients notice at once.
     Kill,
-    /// The power fails. `Survivors` selects the non-durable data that remains. Connections are not closed, so clients
-    /// notice the failure only by timeouts.
+    /// The power fails. `Survivors` selects the non-durable data that remains. Connections are not
+    /// closed, so clients notice the failure only by timeouts.
     PowerLoss(Survivors),
     /// The power fails during disk work, after this many operations.
     PowerLossAfter(u64, Survivors),
@@ -55,15 +55,19 @@ pub enum Fault {
         bit: u8,
     },
     FillDisk {
-        /// Whether the fault also fills the space that the host keeps in reserve, so that the host cannot free any.
+        /// Whether the fault also fills the space that the host keeps in reserve, so that the host
+        /// cannot free any.
         reserve: bool,
     },
     FreeDisk,
-    /// From now on, one batch of disk jobs takes this time. With `None`, the disk is as fast as the others.
+    /// From now on, one batch of disk jobs takes this time. With `None`, the disk is as fast as the
+    /// others.
     SlowDisk(Option<Duration>),
-    /// The node's disk completes no job for this time, and reports no error. The files of its stores are not affected.
+    /// The node's disk completes no job for this time, and reports no error. The files of its
+    /// stores are not affected.
     HangDisk(Duration),
-    /// The node prepares a clean stop: it hands over its leadership and its clients, see `host::Host::leave`.
+    /// The node prepares a clean stop: it hands over its leadership and its clients, see
+    /// `host::Host::leave`.
     Leave,
     /// The node's election timer expires early.
     ElectionTimeout,

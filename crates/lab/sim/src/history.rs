@@ -69,7 +69,8 @@ pub enum Event {
         /// The state is from this moment or later.
         as_of: Instant,
     },
-    /// A bit of the warm-start snapshot flipped, so the host ignores a part of the snapshot at its next start.
+    /// A bit of the warm-start snapshot flipped, so the host ignores a part of the snapshot at its
+    /// next start.
     WarmStartDamaged {
         machine: usize,
     },
@@ -77,9 +78,9 @@ pub enum Event {
     DiskReplaced {
         machine: usize,
     },
-    /// A scan: the simulator read all configs and service lists that a host serves. A host is scanned when it becomes
-    /// ready, and again at the end of the run. In a cluster, only the last scan has configs, which are read shortly
-    /// before the lists.
+    /// A scan: the simulator read all configs and service lists that a host serves. A host is
+    /// scanned when it becomes ready, and again at the end of the run. In a cluster, only the last
+    /// scan has configs, which are read shortly before the lists.
     Scanned {
         machine: usize,
         /// Content by key, for all keys that could be read; `None` if the config does not exist.
@@ -136,7 +137,8 @@ pub struct Instance {
     pub address: String,
 }
 
-/// The way in which an instance ended. It determines how soon the instance must disappear from lists.
+/// The way in which an instance ended. It determines how soon the instance must disappear from
+/// lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InstanceEnd {
     /// The server acknowledged the deregistration.

@@ -1,5 +1,6 @@
-//! Deterministic simulator: runs complete hosts in virtual time. A *host* is a Trine node with everything around it
-//! except the operating system. One seed always gives the same run, byte for byte.
+//! Deterministic simulator: runs complete hosts in virtual time. A *host* is a Trine node with
+//! everything around it except the operating system. One seed always gives the same run, byte for
+//! byte.
 //!
 //! # Problem
 //!
@@ -29,14 +30,15 @@
 //! check      the checkers: they verify the history of requests, replies and scans (reads of all data of a host)
 //! ```
 //!
-//! A run has three phases. First, faults occur (60 s). In the calm phase that follows, there are no new faults, and
-//! clients only read. Finally, everything must recover; otherwise the report names what is stuck. `cargo sim 7 --trace`
-//! prints the run of seed 7 line by line. `cargo sim 1000 --seeds 500` runs 500 seeds, starting at 1000.
+//! A run has three phases. First, faults occur (60 s). In the calm phase that follows, there are no
+//! new faults, and clients only read. Finally, everything must recover; otherwise the report names
+//! what is stuck. `cargo sim 7 --trace` prints the run of seed 7 line by line.
+//! `cargo sim 1000 --seeds 500` runs 500 seeds, starting at 1000.
 //!
 //! # Guarantees
 //!
-//! Each guarantee except `sound` has one file in `check`, with tests that contain histories the checker must
-//! reject:
+//! Each guarantee except `sound` has one file in `check`, with tests that contain histories the
+//! checker must reject:
 //!
 //! ```text
 //! leaders     one leader per term
@@ -60,33 +62,37 @@
 //! sound       no reply contradicts itself
 //! ```
 //!
-//! The host has two more guarantees. It starts from every disk state that a crash can leave. It stops by itself only
-//! after a failed fsync, on a damaged disk, or if another node loses its disk during the bootstrap.
+//! The host has two more guarantees. It starts from every disk state that a crash can leave. It
+//! stops by itself only after a failed fsync, on a damaged disk, or if another node loses its disk
+//! during the bootstrap.
 //!
 //! # Damage
 //!
-//! A flipped bit is harmless if it hits unused data or is overwritten. Otherwise the host must detect the damage, and
-//! stop or refuse to start. The operator then restores a copy of the disk from before the damage.
+//! A flipped bit is harmless if it hits unused data or is overwritten. Otherwise the host must
+//! detect the damage, and stop or refuse to start. The operator then restores a copy of the disk
+//! from before the damage.
 //!
-//! A *lost fsync* reports success without making the data durable. A single node cannot repair its effects. After the
-//! next power loss, the disk may be in any state that it had since the first lost fsync, but in no other state. The
-//! checkers then start a new *epoch*: a part of the history that begins with that state.
+//! A *lost fsync* reports success without making the data durable. A single node cannot repair its
+//! effects. After the next power loss, the disk may be in any state that it had since the first
+//! lost fsync, but in no other state. The checkers then start a new *epoch*: a part of the history
+//! that begins with that state.
 //!
-//! In a cluster, only one disk loses fsyncs or flips bits. There are no epochs, because acknowledged writes must
-//! survive. A node cannot detect that it lost entries it had acknowledged. The leader detects the loss and reports it
-//! with the next heartbeat, and the node halts. Until then, this node must not form a majority with a node that never
-//! had the entries.
+//! In a cluster, only one disk loses fsyncs or flips bits. There are no epochs, because
+//! acknowledged writes must survive. A node cannot detect that it lost entries it had acknowledged.
+//! The leader detects the loss and reports it with the next heartbeat, and the node halts. Until
+//! then, this node must not form a majority with a node that never had the entries.
 //!
-//! So acknowledged writes survive on two conditions. The other machines are up and connected. And after its power loss,
-//! the affected machine stays off for longer than the two seconds that an election takes (the simulator uses five
-//! seconds). There is no guarantee if another machine fails at the same time, if the affected machine was the leader
-//! and is back at once, or if two disks lose fsyncs.
+//! So acknowledged writes survive on two conditions. The other machines are up and connected. And
+//! after its power loss, the affected machine stays off for longer than the two seconds that an
+//! election takes (the simulator uses five seconds). There is no guarantee if another machine fails
+//! at the same time, if the affected machine was the leader and is back at once, or if two disks
+//! lose fsyncs.
 //!
 //! # Planted bugs
 //!
-//! A [`PlantedBug`] proves that the checkers detect errors. It changes what passes between a host and
-//! its disk, or its node ([`host::Interceptor`]). `README.md` lists which checker finds which bug, and
-//! after how many seeds.
+//! A [`PlantedBug`] proves that the checkers detect errors. It changes what passes between a host
+//! and its disk, or its node ([`host::Interceptor`]). `README.md` lists which checker finds which
+//! bug, and after how many seeds.
 //!
 //! # Invariants
 //!
@@ -98,7 +104,8 @@
 //!
 //! # Left out
 //!
-//! HTTP/2 frames, TLS between nodes, failed allocations, long polls, several disks that lose fsyncs.
+//! HTTP/2 frames, TLS between nodes, failed allocations, long polls, several disks that lose
+//! fsyncs.
 #![forbid(unsafe_code)]
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]

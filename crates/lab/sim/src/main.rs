@@ -1,5 +1,6 @@
-//! Runs seeds and prints the reports. Examples: `cargo sim 7 --trace`, `cargo sim 1000 --seeds 500`.
-//! The exit code is 1 if a run fails, or if a checker has required nothing in a whole sweep.
+//! Runs seeds and prints the reports. Examples: `cargo sim 7 --trace`,
+//! `cargo sim 1000 --seeds 500`. The exit code is 1 if a run fails, or if a checker has required
+//! nothing in a whole sweep.
 #![forbid(unsafe_code)]
 
 use sim::{Drill, PlantedBug, Report, RunSettings};

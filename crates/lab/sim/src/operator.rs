@@ -1,10 +1,11 @@
 //! An operator who follows the manual.
 //!
-//! The operator sees only what a person or Kubernetes sees: responses of the HTTP API, and whether a process has ended. It
-//! takes each step at the first moment that the manual allows. Meanwhile, clients write configs and cache keys, take locks
-//! and keep instances registered.
+//! The operator sees only what a person or Kubernetes sees: responses of the HTTP API, and whether
+//! a process has ended. It takes each step at the first moment that the manual allows. Meanwhile,
+//! clients write configs and cache keys, take locks and keep instances registered.
 //!
-//! `procedures.rs`, `rotations.rs` and `settings.rs` have the steps of the manual, `trouble.rs` the gray failures between them, and `ledger.rs` the checks.
+//! `procedures.rs`, `rotations.rs` and `settings.rs` have the steps of the manual, `trouble.rs` the
+//! gray failures between them, and `ledger.rs` the checks.
 
 mod ledger;
 mod procedures;
@@ -24,14 +25,16 @@ use std::collections::BTreeSet;
 
 /// A step that takes longer counts as stuck.
 const STEP_TIME_MAX: Duration = Duration::from_secs(240);
-/// Interval at which a condition is checked again. Far shorter than that of a Kubernetes probe, to find narrow windows.
+/// Interval at which a condition is checked again. Far shorter than that of a Kubernetes probe, to
+/// find narrow windows.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const REPLY_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// `Err` describes a broken guarantee, or a step that has not finished.
 pub type ProcedureResult<T = ()> = Result<T, String>;
 
-/// A cluster with a cache in `auto` mode, its clients, and its operator. Machine 0 runs the node `n1`.
+/// A cluster with a cache in `auto` mode, its clients, and its operator. Machine 0 runs the node
+/// `n1`.
 pub struct Operator {
     pub world: World,
     /// The machines that should run a node.
@@ -78,7 +81,8 @@ impl Operator {
         items.map(|item| Some(item["kind"].as_str()?.to_owned())).collect()
     }
 
-    /// Sends a request to one member after another, as the command line does. Returns the first successful response.
+    /// Sends a request to one member after another, as the command line does. Returns the first
+    /// successful response.
     pub fn call(&mut self, method: Method, path: &str, body: &str) -> Option<Value> {
         self.members.iter().find_map(|machine| {
             let reply =

@@ -15,13 +15,14 @@ use std::{
 };
 use storage::SimDisk;
 
-/// Length of the calm phase. It is long enough to detect a silent client. It also covers the time for which a restarted
-/// machine may list that client's instance as an orphan.
+/// Length of the calm phase. It is long enough to detect a silent client. It also covers the time
+/// for which a restarted machine may list that client's instance as an orphan.
 const CALM: Duration = Duration::from_secs(50);
 /// After the calm phase, everything must have recovered within this time.
 const LIVENESS_LIMIT: Duration = Duration::from_secs(20);
 
-/// Time for which the clients of a drill go on writing after its faults. The faults alone would excuse most answers.
+/// Time for which the clients of a drill go on writing after its faults. The faults alone would
+/// excuse most answers.
 const AFTERMATH: Duration = Duration::from_secs(15);
 /// Maximum number of seeds that a sweep adds to give each checker a case.
 const FURTHER_SEEDS_MAX: u64 = 40;
@@ -29,7 +30,8 @@ const FURTHER_SEEDS_MAX: u64 = 40;
 /// Maximum number of violations in a report. Further ones mostly repeat the first.
 const VIOLATIONS_SHOWN_MAX: usize = 5;
 
-/// Result of a run. [`Display`](fmt::Display) prints it; a failed run also prints the command that repeats it.
+/// Result of a run. [`Display`](fmt::Display) prints it; a failed run also prints the command that
+/// repeats it.
 #[derive(Debug)]
 pub struct Report {
     pub seed: u64,
@@ -81,7 +83,8 @@ pub struct RunSettings {
     pub seed: u64,
     pub machines: usize,
     pub engine: Engine,
-    /// Makes the run of a cluster shorter, with few kinds of faults. A single machine has no drills.
+    /// Makes the run of a cluster shorter, with few kinds of faults. A single machine has no
+    /// drills.
     pub drill: Option<Drill>,
     pub bug: Option<PlantedBug>,
 }
@@ -106,7 +109,8 @@ impl RunSettings {
 
     /// Runs these seeds, and passes each report to `inspect`. Returns the counts of all runs.
     ///
-    /// A checker can be idle by chance in a few runs, so the sweep goes on with the following seeds while one is.
+    /// A checker can be idle by chance in a few runs, so the sweep goes on with the following seeds
+    /// while one is.
     ///
     /// # Errors
     /// If a checker that applies to such runs has still required nothing after 40 further seeds.
@@ -135,13 +139,15 @@ impl RunSettings {
         Ok(coverage)
     }
 
-    /// The checkers that have required nothing in runs with these settings, although they apply to such runs.
+    /// The checkers that have required nothing in runs with these settings, although they apply to
+    /// such runs.
     #[must_use]
     pub fn idle_checkers(&self, sweep: &Coverage) -> Vec<&'static str> {
         sweep.idle().filter(|checker| self.exercises(checker)).collect()
     }
 
-    /// Whether an operator purges configs and changes the retention. In the other runs, the history grows long.
+    /// Whether an operator purges configs and changes the retention. In the other runs, the history
+    /// grows long.
     fn has_purges(&self) -> bool {
         self.machines > 1 && self.drill.is_none() && self.seed % 2 == 1
     }
@@ -183,7 +189,8 @@ impl RunSettings {
     }
 
     fn world_settings(&self, profile: &Profile) -> WorldSettings {
-        // Small budgets split the work of even a small world. The draw has its own generator, so it shifts no other one.
+        // Small budgets split the work of even a small world. The draw has its own generator, so it
+        // shifts no other one.
         let budgets = [1, 2, 5, profile.settings.work_per_wake];
         let work_per_wake = budgets[seeded(!self.seed).below(budgets.len() as u64) as usize];
         WorldSettings {
@@ -280,7 +287,8 @@ fn run_phases(
 }
 
 impl World {
-    /// Scans all machines, once the orphans that a restarted host lists from its warm-start snapshot have expired.
+    /// Scans all machines, once the orphans that a restarted host lists from its warm-start
+    /// snapshot have expired.
     pub fn scan_without_orphans(&mut self) {
         let is_ready = |(_, event): &&(Instant, Event)| matches!(event, Event::Ready { .. });
         let last_ready =
@@ -289,7 +297,8 @@ impl World {
         self.scan_all();
     }
 
-    /// Ends the faults of network and disks, but not pauses. From now on clients only read, except lock clients.
+    /// Ends the faults of network and disks, but not pauses. From now on clients only read, except
+    /// lock clients.
     pub fn heal(&mut self) {
         self.end_faults();
         for index in 0..self.clients.len() {

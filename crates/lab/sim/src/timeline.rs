@@ -30,7 +30,8 @@ struct Timeline {
     /// Machines by node id.
     machines: BTreeMap<u64, usize>,
     statuses: BTreeMap<usize, NodeStatus>,
-    /// Link changes of one moment: the time, the cut directions and the mended directions. Each set becomes one line.
+    /// Link changes of one moment: the time, the cut directions and the mended directions. Each set
+    /// becomes one line.
     link_changes: Option<(Instant, Pairs, Pairs)>,
     /// Operations of config requests without a reply, by client and number.
     config_ops: BTreeMap<(usize, u64), String>,

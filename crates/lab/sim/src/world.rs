@@ -63,7 +63,8 @@ pub(crate) struct ClientLink {
     pub(crate) client: usize,
     pub(crate) machine: usize,
     pub(crate) generation: u64,
-    /// The host's id for the connection; `None` before the host has accepted it, and after it has ended at the host.
+    /// The host's id for the connection; `None` before the host has accepted it, and after it has
+    /// ended at the host.
     pub(crate) connection: Option<TransportId>,
     /// Whether instances were registered on this connection.
     pub(crate) has_instances: bool,
@@ -141,8 +142,8 @@ pub struct World {
     pub(crate) trace: Trace,
     pub(crate) tap: tap::Tap,
     pub(crate) history: Vec<(Instant, Event)>,
-    /// Violations that the simulator noticed during the run, such as an unexpected halt. The checkers find further
-    /// violations in the history.
+    /// Violations that the simulator noticed during the run, such as an unexpected halt. The
+    /// checkers find further violations in the history.
     pub(crate) violations: Vec<String>,
     readiness: ReadinessChecker,
     /// Keys and services that a scan reads.
@@ -202,7 +203,8 @@ impl World {
         Self::of(rng, all, settings, keep_trace)
     }
 
-    /// Adds a machine that is off. When it starts, it joins the cluster of the first `founders` machines.
+    /// Adds a machine that is off. When it starts, it joins the cluster of the first `founders`
+    /// machines.
     pub fn add_machine(&mut self, founders: usize) {
         let cluster = cluster_settings(self.machines.len(), founders);
         let host = self.settings.host(host::ClusterSettings { expect: None, ..cluster });
@@ -269,8 +271,8 @@ impl World {
         &self.history
     }
 
-    /// Violations that the simulator noticed during the run, such as an unexpected halt. The checkers find further
-    /// violations in the history.
+    /// Violations that the simulator noticed during the run, such as an unexpected halt. The
+    /// checkers find further violations in the history.
     #[must_use]
     pub fn violations(&self) -> &[String] {
         &self.violations
@@ -282,8 +284,8 @@ impl World {
         self.machines[0].schedule_power_loss(operations, survivors);
     }
 
-    /// Declares the first machine's disk as damaged. From now on, a halt or a failed start of its host is not a
-    /// violation, and the host is not restarted.
+    /// Declares the first machine's disk as damaged. From now on, a halt or a failed start of its
+    /// host is not a violation, and the host is not restarted.
     pub fn expect_damage(&mut self) {
         self.machines[0].damage_expected = true;
         self.machines[0].stays_down = true;
@@ -341,7 +343,8 @@ impl World {
         while self.advance(until) {}
     }
 
-    /// Processes the next event. If there is none until this time, moves the clock there and returns false.
+    /// Processes the next event. If there is none until this time, moves the clock there and
+    /// returns false.
     pub fn advance(&mut self, until: Instant) -> bool {
         let has_event = self.queue.first().is_some_and(|at| at <= until);
         if has_event {

@@ -1,4 +1,5 @@
-//! Takes each protocol through one fault. The other simulations are in `simulation/`, which `cargo xtask sim` runs.
+//! Takes each protocol through one fault. The other simulations are in `simulation/`, which
+//! `cargo xtask sim` runs.
 
 use base::{Duration, Engine};
 use shards::{Acks, Policy};
@@ -68,7 +69,8 @@ fn gossip_reports_a_death_and_a_return() {
     assert_sound(&world);
 }
 
-/// Cuts the power of a cache primary, and waits for its successor. Returns the number of lost writes.
+/// Cuts the power of a cache primary, and waits for its successor. Returns the number of lost
+/// writes.
 fn fail_over(auto: Option<Policy>) -> usize {
     let layout = CacheLayout { machines: 3, stores_per_machine: 2, auto, ..CacheLayout::default() };
     let mut world = World::with_cache(1, layout, false);

@@ -3,7 +3,8 @@
 use base::{Deferred, LogWrite, RecoveredLog, Row};
 use std::collections::BTreeMap;
 
-/// Rows that a replicated plane has written, by table and key. The plane can be restored from them, as from a disk.
+/// Rows that a replicated plane has written, by table and key. The plane can be restored from them,
+/// as from a disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tables(pub BTreeMap<(u8, Vec<u8>), Vec<u8>>);
 
@@ -27,8 +28,8 @@ impl Tables {
     }
 }
 
-/// Applies a write to the Raft log of a simulated disk. If the write installs a snapshot, the caller must install its
-/// rows.
+/// Applies a write to the Raft log of a simulated disk. If the write installs a snapshot, the
+/// caller must install its rows.
 pub fn write_log(log: &mut RecoveredLog, write: LogWrite) {
     if let Some((index, snapshot)) = write.install {
         log.applied = index;

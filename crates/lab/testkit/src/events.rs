@@ -3,7 +3,8 @@
 use base::Instant;
 use std::collections::BTreeMap;
 
-/// Events in the order of their times. Events of the same time keep the order in which they were scheduled.
+/// Events in the order of their times. Events of the same time keep the order in which they were
+/// scheduled.
 #[derive(Debug)]
 pub struct EventQueue<E> {
     events: BTreeMap<(Instant, u64), E>,

@@ -7,16 +7,16 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// An encoding on disk or between nodes. Its file `tests/formats/NAME.txt` contains the bytes of every version that
-/// must stay readable, each followed by the value:
+/// An encoding on disk or between nodes. Its file `tests/formats/NAME.txt` contains the bytes of
+/// every version that must stay readable, each followed by the value:
 ///
 /// ```text
 /// 0207
 /// = Mark { index: 7 }
 /// ```
 ///
-/// `UPDATE_GOLDENFILES=1` only adds records. After renaming a type, field or variant, edit the `=` lines by hand,
-/// because they contain `Debug` output.
+/// `UPDATE_GOLDENFILES=1` only adds records. After renaming a type, field or variant, edit the `=`
+/// lines by hand, because they contain `Debug` output.
 #[derive(Clone, Copy, Debug)]
 pub struct Format<T> {
     /// Name of the file.
@@ -29,8 +29,8 @@ pub struct Format<T> {
     pub decode: fn(&[u8]) -> Result<T, String>,
 }
 
-/// Encodes a row of the state tables for a [`Format`]: value, key, length of the key, table. The value comes first,
-/// because it begins with the version.
+/// Encodes a row of the state tables for a [`Format`]: value, key, length of the key, table. The
+/// value comes first, because it begins with the version.
 ///
 /// # Panics
 /// If the row has no value, or a long key.
@@ -60,8 +60,8 @@ struct Record {
 }
 
 impl<T: Debug> Format<T> {
-    /// Checks that the recorded bytes still decode to the same values, that every changed encoding has a new version
-    /// byte, and that all samples are recorded.
+    /// Checks that the recorded bytes still decode to the same values, that every changed encoding
+    /// has a new version byte, and that all samples are recorded.
     ///
     /// # Panics
     /// If one of these checks fails.
@@ -84,8 +84,8 @@ impl<T: Debug> Format<T> {
         }
     }
 
-    /// Decodes and re-encodes a record, and describes the first mismatch, if any. Stores the decoded value in a new
-    /// record.
+    /// Decodes and re-encodes a record, and describes the first mismatch, if any. Stores the
+    /// decoded value in a new record.
     fn problem(&self, record: &mut Record) -> Option<String> {
         let bytes = &record.bytes;
         let value = match (self.decode)(bytes) {

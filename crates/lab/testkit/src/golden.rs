@@ -2,7 +2,8 @@
 
 use std::{fs, path::Path};
 
-/// Compares a golden file with the actual text. If `UPDATE_GOLDENFILES` is set, rewrites the file instead.
+/// Compares a golden file with the actual text. If `UPDATE_GOLDENFILES` is set, rewrites the file
+/// instead.
 ///
 /// # Panics
 /// If the texts differ. The message shows the first different line.

@@ -1,7 +1,9 @@
-//! Conversation tests: text scripts with recorded output, virtual time and simulated links. For development only.
+//! Conversation tests: text scripts with recorded output, virtual time and simulated links. For
+//! development only.
 //!
-//! A script is a file in `tests/scripts` of its crate. Lines that begin with `> ` are steps, the lines below a step are
-//! its exact output, and `#` begins a comment. A step such as `+20s` lets time pass:
+//! A script is a file in `tests/scripts` of its crate. Lines that begin with `> ` are steps, the
+//! lines below a step are its exact output, and `#` begins a comment. A step such as `+20s` lets
+//! time pass:
 //!
 //! ```text
 //! # Over HTTP, an instance without beats is unhealthy after 15 s.
@@ -13,8 +15,8 @@
 //! publish web v15000 10.0.0.1:80!
 //! ```
 //!
-//! Each crate implements [`Subject`], which turns steps into inputs and prints outputs. [`scripts!`] creates a test for
-//! every script:
+//! Each crate implements [`Subject`], which turns steps into inputs and prints outputs.
+//! [`scripts!`] creates a test for every script:
 //!
 //! ```sh
 //! cargo test -p naming beats                           # run tests/scripts/beats.txt
@@ -23,10 +25,12 @@
 //!
 //! To add a script, write its steps, list its name in `scripts!`, and record the output.
 //!
-//! [`Network`] carries messages between nodes. A test that also schedules timers and pauses keeps all its events in an
-//! [`EventQueue`], and builds its links from [`Faults`], or from [`Pipe`] and [`Cuts`].
+//! [`Network`] carries messages between nodes. A test that also schedules timers and pauses keeps
+//! all its events in an [`EventQueue`], and builds its links from [`Faults`], or from [`Pipe`] and
+//! [`Cuts`].
 //!
-//! A random test takes its seeds from [`seeds()`], which prints the command that replays a failed seed.
+//! A random test takes its seeds from [`seeds()`], which prints the command that replays a failed
+//! seed.
 //!
 //! [`process`] starts real servers. Each listens on port 0, or on a port from [`reserve_port`].
 //!

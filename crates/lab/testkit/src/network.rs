@@ -158,7 +158,8 @@ impl<N: Clone + Ord, M: Clone> Network<N, M> {
             != [false; 2]
     }
 
-    /// Cuts a link in both directions. Messages in transit are lost. Returns `false` if it was cut before.
+    /// Cuts a link in both directions. Messages in transit are lost. Returns `false` if it was cut
+    /// before.
     pub fn cut(&mut self, a: &N, b: &N) -> bool {
         [(a, b), (b, a)].map(|(from, to)| self.cut_one_way(from, to)) != [false; 2]
     }
@@ -174,7 +175,8 @@ impl<N: Clone + Ord, M: Clone> Network<N, M> {
         self.links.values_mut().for_each(|link| link.is_up = true);
     }
 
-    /// Keeps all messages of a link in transit until it is resumed, as in a partition that a TCP connection survives.
+    /// Keeps all messages of a link in transit until it is resumed, as in a partition that a TCP
+    /// connection survives.
     pub fn stall(&mut self, a: &N, b: &N) {
         self.link(a, b).is_stalled = true;
         self.link(b, a).is_stalled = true;

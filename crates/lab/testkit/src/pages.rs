@@ -9,8 +9,9 @@ const HEADER_BYTES: usize = 8;
 const CHECKSUM_BYTES: usize = 16;
 const POINTER_BYTES: usize = 8;
 
-/// Finds bits whose flip makes a branch page point to the wrong leaf, so that rows with `marker` in their keys disappear.
-/// Returns the offset and the bit for each branch above such rows, because outdated pages look like those in use.
+/// Finds bits whose flip makes a branch page point to the wrong leaf, so that rows with `marker` in
+/// their keys disappear. Returns the offset and the bit for each branch above such rows, because
+/// outdated pages look like those in use.
 ///
 /// # Panics
 /// If the file has no such bit.

@@ -8,7 +8,8 @@ use std::{
     sync::Mutex,
 };
 
-/// Leaves room for the Redis cluster bus, 10 000 higher, below the ports that Linux gives to outgoing connections.
+/// Leaves room for the Redis cluster bus, 10 000 higher, below the ports that Linux gives to
+/// outgoing connections.
 const CANDIDATES: Range<u16> = 10_000..20_000;
 
 static RESERVATIONS: Mutex<Vec<Socket>> = Mutex::new(Vec::new());
@@ -21,8 +22,9 @@ pub fn reserve_port() -> u16 {
 
 /// Reserves `port + offset` for each offset until this process ends, and returns `port`.
 ///
-/// No other test can take these ports, not even in another process or while the server restarts. Connections to them are
-/// refused until a server listens. The server must set `SO_REUSEADDR`, as Trine and Redis do.
+/// No other test can take these ports, not even in another process or while the server restarts.
+/// Connections to them are refused until a server listens. The server must set `SO_REUSEADDR`, as
+/// Trine and Redis do.
 ///
 /// # Panics
 /// If no such ports are free.
@@ -41,7 +43,8 @@ pub fn reserve_ports(offsets: &[u16]) -> u16 {
 
 fn reserve(port: u16) -> io::Result<Socket> {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
-    // The order matters: binding without `SO_REUSEADDR` fails on another reservation, and setting it then admits the server.
+    // The order matters: binding without `SO_REUSEADDR` fails on another reservation, and setting
+    // it then admits the server.
     socket.bind(&SocketAddr::from((Ipv4Addr::UNSPECIFIED, port)).into())?;
     socket.set_reuse_address(true)?;
     Ok(socket)

@@ -68,7 +68,8 @@ impl Process {
         Self(command.spawn().unwrap_or_else(|error| panic!("{command:?}: {error}")))
     }
 
-    /// Starts a server. In `folder`, its output replaces `NAME.out`, and its log is appended to `NAME.log`.
+    /// Starts a server. In `folder`, its output replaces `NAME.out`, and its log is appended to
+    /// `NAME.log`.
     ///
     /// # Errors
     /// If a file cannot be opened, or the program cannot be started.

@@ -9,16 +9,16 @@ use std::collections::{BTreeSet, VecDeque};
 /// Nested values end at this depth, because a type can contain itself.
 const DEPTH_MAX: usize = 16;
 
-/// Returns values that together contain every variant of every enum in `T`. New variants at the end of an enum do not
-/// change the samples of the others.
+/// Returns values that together contain every variant of every enum in `T`. New variants at the end
+/// of an enum do not change the samples of the others.
 ///
 /// # Panics
 /// If `T` rejects the values.
 #[must_use]
 pub fn samples<T: DeserializeOwned>() -> Vec<T> {
     let mut seen = BTreeSet::new();
-    // A plan chooses the variant of each enum in a sample, in order of appearance. Enums beyond the end of the plan get
-    // their first variant.
+    // A plan chooses the variant of each enum in a sample, in order of appearance. Enums beyond the
+    // end of the plan get their first variant.
     let mut plans = VecDeque::from([Vec::new()]);
     let mut samples = Vec::new();
     while let Some(plan) = plans.pop_front() {
@@ -42,8 +42,8 @@ pub fn samples<T: DeserializeOwned>() -> Vec<T> {
 struct Source {
     plan: Vec<usize>,
     choices: Vec<Choice>,
-    /// Last generated number. Each number or string in a sample uses the next number, so swapped fields change the
-    /// encoding.
+    /// Last generated number. Each number or string in a sample uses the next number, so swapped
+    /// fields change the encoding.
     last_number: u8,
     depth: usize,
 }

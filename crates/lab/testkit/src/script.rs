@@ -17,7 +17,8 @@ pub trait Subject {
     fn run_for(&mut self, time: Duration) -> String;
 }
 
-/// Creates a test for each listed script in `tests/scripts`, and another test that finds scripts that are not listed.
+/// Creates a test for each listed script in `tests/scripts`, and another test that finds scripts
+/// that are not listed.
 ///
 /// ```text
 /// testkit::scripts! {

@@ -2,13 +2,14 @@
 
 use std::{ops::Range, panic::Location, path::Path, thread};
 
-/// Environment variable that replaces the seeds of a test: `46`, `100..200`, or `100..` for as many as the test has.
+/// Environment variable that replaces the seeds of a test: `46`, `100..200`, or `100..` for as many
+/// as the test has.
 const VARIABLE: &str = "SEEDS";
 
 /// Iterates over the seeds of a test: `default`, or the seeds in the environment variable `SEEDS`.
 ///
-/// The test must pass with any seed, because `cargo xtask search` gives it fresh ones. If the test panics during the
-/// iteration, this prints the command that replays the current seed.
+/// The test must pass with any seed, because `cargo xtask search` gives it fresh ones. If the test
+/// panics during the iteration, this prints the command that replays the current seed.
 ///
 /// ```
 /// for seed in testkit::seeds(0..20) {
@@ -76,7 +77,8 @@ fn test_name() -> String {
     thread::current().name().unwrap_or_default().to_owned()
 }
 
-/// Parses one seed or a range. Returns `None` for an empty range, because a test without seeds would always pass.
+/// Parses one seed or a range. Returns `None` for an empty range, because a test without seeds
+/// would always pass.
 fn parse(text: &str, default_count: u64) -> Option<Range<u64>> {
     let starting_at = |first: &str, count: u64| {
         let first: u64 = first.parse().ok()?;

@@ -1,8 +1,9 @@
 //! Parts of simulated TCP connections: ordered, delayed, and held back during a partition.
 //!
-//! [`Network`](crate::Network) has one link between two nodes. The types here are for tests in which nodes open and
-//! close many connections. Such a test schedules each arrival in its [`EventQueue`](crate::EventQueue). While the two
-//! nodes are partitioned, the test postpones the arrival by [`RETRANSMISSION`].
+//! [`Network`](crate::Network) has one link between two nodes. The types here are for tests in
+//! which nodes open and close many connections. Such a test schedules each arrival in its
+//! [`EventQueue`](crate::EventQueue). While the two nodes are partitioned, the test postpones the
+//! arrival by [`RETRANSMISSION`].
 
 use base::{Duration, Instant};
 use std::collections::{BTreeSet, VecDeque};
@@ -24,7 +25,8 @@ impl<P> Default for Pipe<P> {
 }
 
 impl<P> Pipe<P> {
-    /// Adds a packet and returns its arrival: `earliest`, or the arrival of the previous packet if that is later.
+    /// Adds a packet and returns its arrival: `earliest`, or the arrival of the previous packet if
+    /// that is later.
     pub fn send(&mut self, earliest: Instant, packet: P) -> Instant {
         self.packets.push_back(packet);
         self.last_arrival = self.last_arrival.max(earliest);

@@ -1,4 +1,5 @@
-//! Advances virtual time from deadline to deadline, and detects state machines that loop without letting time pass.
+//! Advances virtual time from deadline to deadline, and detects state machines that loop without
+//! letting time pass.
 
 use base::{Duration, Instant, Now};
 
@@ -31,7 +32,8 @@ impl Wait {
         Self { end: now.after(time), steps_at_moment: 0 }
     }
 
-    /// Advances `now` to the next deadline and returns `true`, or to the end of the period and returns `false`.
+    /// Advances `now` to the next deadline and returns `true`, or to the end of the period and
+    /// returns `false`.
     ///
     /// # Panics
     /// If the deadline does not advance within 100,000 steps.

@@ -52,7 +52,8 @@ impl Access {
         match input {
             Input::Request { from, id, request } => self.request(now, from, id, request),
             Input::Restore(piece) => self.restore(&piece),
-            // The empty view is not published, so sessions keep using the old view until the first rows are restored.
+            // The empty view is not published, so sessions keep using the old view until the first
+            // rows are restored.
             Input::Reset => self.view = Arc::new(View::empty()),
             Input::Wake => {} // This plane has no timers.
         }
@@ -74,7 +75,8 @@ impl Access {
         &self.view
     }
 
-    /// The addresses from which users have logged in at this node. The `Arc` is the same until they change.
+    /// The addresses from which users have logged in at this node. The `Arc` is the same until they
+    /// change.
     #[must_use]
     pub fn known_addresses(&self) -> Arc<KnownAddresses> {
         Arc::clone(self.logins.known_addresses())

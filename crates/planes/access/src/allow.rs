@@ -9,8 +9,8 @@ use std::sync::Arc;
 /// Resource name of all locks in Nacos.
 const ALL_LOCKS: &str = "grpc/lock";
 
-/// The type of resource that a permission is about. A pattern never matches a resource of another type, whatever the
-/// name of that resource is.
+/// The type of resource that a permission is about. A pattern never matches a resource of another
+/// type, whatever the name of that resource is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Scope<'a> {
     /// `cache/PATTERN`
@@ -58,7 +58,8 @@ pub struct CachePermissions<'a> {
     /// One item per `cache/PATTERN` permission: the pattern, whether it allows reads, and whether
     /// it allows writes.
     pub patterns: Vec<(&'a str, bool, bool)>,
-    /// The `RULES` part of each `cache-acl/RULES` permission: Redis ACL rules such as `~app:* +@read`.
+    /// The `RULES` part of each `cache-acl/RULES` permission: Redis ACL rules such as
+    /// `~app:* +@read`.
     pub rules: Vec<&'a str>,
 }
 
@@ -127,7 +128,8 @@ impl View {
         self.is_administrator(user) || self.scopes(user, Action::Write).any(covers)
     }
 
-    /// Whether the user's writes of a config need no review. Neither a wildcard nor the administrators' role implies this.
+    /// Whether the user's writes of a config need no review. Neither a wildcard nor the
+    /// administrators' role implies this.
     #[must_use]
     pub fn allows_direct_write(
         &self,
@@ -142,8 +144,9 @@ impl View {
         self.scopes(user, Action::Write).any(covers)
     }
 
-    /// Checks whether a principal may list the services or configs of a scope, whose namespace and group can be `*`. A
-    /// permission for a part of the scope is enough, so the caller must check each item with [`Self::allows`].
+    /// Checks whether a principal may list the services or configs of a scope, whose namespace and
+    /// group can be `*`. A permission for a part of the scope is enough, so the caller must check
+    /// each item with [`Self::allows`].
     ///
     /// # Errors
     /// The reason why the principal may read nothing there.
@@ -172,7 +175,8 @@ impl View {
         if overlaps { Ok(()) } else { whole }
     }
 
-    /// Collects a user's permissions for the cache. An administrator needs none, see [`Self::is_administrator`].
+    /// Collects a user's permissions for the cache. An administrator needs none, see
+    /// [`Self::is_administrator`].
     #[must_use]
     pub fn cache_permissions(&self, user: &str) -> CachePermissions<'_> {
         let mut found = CachePermissions::default();
@@ -255,8 +259,8 @@ fn includes(right: &Permission, action: Action) -> bool {
     }
 }
 
-/// Whether the pattern `right` matches the resource name. A pattern that starts with `:` refers to the namespace `public`,
-/// because Nacos stored the default namespace as an empty string.
+/// Whether the pattern `right` matches the resource name. A pattern that starts with `:` refers to
+/// the namespace `public`, because Nacos stored the default namespace as an empty string.
 fn matches_resource(right: &str, resource: &str) -> bool {
     if right.starts_with(':') {
         let without_namespace = resource.strip_prefix(crate::PUBLIC_NAMESPACE);

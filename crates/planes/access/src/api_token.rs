@@ -1,6 +1,7 @@
 //! API tokens: long-lived credentials for automation, written as `trine_NAME.SECRET`.
 //!
-//! A token acts as the user `token:NAME`, who has one role. No other user's name can contain a colon.
+//! A token acts as the user `token:NAME`, who has one role. No other user's name can contain a
+//! colon.
 
 use crate::{
     Authorization, NO_PASSWORD, Origin, Outcome, Secret, TokenError, USERS_MAX, User, View,
@@ -31,7 +32,8 @@ pub struct ApiToken {
 }
 
 impl ApiToken {
-    /// Returns the text for the client, and the part to store. `secret` must be unpredictable, such as a random UUID.
+    /// Returns the text for the client, and the part to store. `secret` must be unpredictable, such
+    /// as a random UUID.
     #[must_use]
     pub fn generate(
         name: &str,
@@ -71,7 +73,8 @@ impl View {
     ) -> Result<Authorization, TokenError> {
         let parts = text.strip_prefix(PREFIX).and_then(|rest| rest.split_once('.'));
         let user = user_of(parts.ok_or(TokenError::ApiTokenUnknown)?.0);
-        // The time of the comparison can reveal only a part of the digest, which does not help to find the token.
+        // The time of the comparison can reveal only a part of the digest, which does not help to
+        // find the token.
         let sent = digest(text);
         let token = match self.origins.get(&user) {
             Some(Origin::ApiToken(token)) if token.digest == sent => token,

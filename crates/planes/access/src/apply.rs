@@ -20,7 +20,8 @@ pub const NAMESPACES_MAX: usize = 10_000;
 pub(crate) type Decision = Result<Vec<Edit>, Outcome>;
 
 impl Access {
-    /// Estimated size of the data that `apply` copies, in bytes. Every change copies the maps of the view, but not its texts.
+    /// Estimated size of the data that `apply` copies, in bytes. Every change copies the maps of
+    /// the view, but not its texts.
     #[must_use]
     pub fn copied_bytes(&self) -> u64 {
         const ITEM_BYTES: usize = 128;
@@ -31,8 +32,8 @@ impl Access {
             as u64
     }
 
-    /// Applies a committed command. Carry out the outputs of `poll` before reporting the outcome: they publish the new view,
-    /// which the client needs to read its own write.
+    /// Applies a committed command. Carry out the outputs of `poll` before reporting the outcome:
+    /// they publish the new view, which the client needs to read its own write.
     pub fn apply(&mut self, index: LogIndex, command: &Command) -> Applied {
         let mut edits = match decide(&self.view, index.into(), command) {
             Ok(edits) if edits.is_empty() => return unchanged(Outcome::Unchanged),
@@ -57,7 +58,8 @@ impl Access {
 }
 
 impl View {
-    /// The view that a change would lead to, to show its consequences first. A change that would be refused has none.
+    /// The view that a change would lead to, to show its consequences first. A change that would be
+    /// refused has none.
     #[must_use]
     pub fn preview(&self, change: Change) -> Self {
         let mut view = self.clone();

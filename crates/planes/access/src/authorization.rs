@@ -5,7 +5,8 @@ use base::Revision;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// The user of a request, and the state on which an edge has admitted it. That state may have been outdated.
+/// The user of a request, and the state on which an edge has admitted it. That state may have been
+/// outdated.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Authorization {
     pub user: Arc<str>,
@@ -29,8 +30,8 @@ impl View {
         Authorization { user, logged_in_at: self.revision, checked_at: self.revision }
     }
 
-    /// Whether the login is still valid, and its user may still write the resources. These are only computed if the
-    /// accounts have changed since the first check.
+    /// Whether the login is still valid, and its user may still write the resources. These are only
+    /// computed if the accounts have changed since the first check.
     pub fn still_allows(
         &self,
         authorization: &Authorization,
@@ -39,7 +40,8 @@ impl View {
         if authorization.checked_at == self.revision {
             return true;
         }
-        // A forged token can claim any `logged_in_at`, so this compares the revision that the node has set.
+        // A forged token can claim any `logged_in_at`, so this compares the revision that the node
+        // has set.
         if self.retired_keys.were_revoked_after(authorization.checked_at) {
             return false;
         }

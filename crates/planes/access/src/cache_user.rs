@@ -1,7 +1,8 @@
 //! Users that Redis clients manage with `ACL SETUSER`.
 //!
-//! Such a user is an ordinary user with a single role, `cache:NAME`. This role has a single permission, `cache-acl/RULES`.
-//! The access plane stores the rules as text; it interprets only `off`, and the cache the rest.
+//! Such a user is an ordinary user with a single role, `cache:NAME`. This role has a single
+//! permission, `cache-acl/RULES`. The access plane stores the rules as text; it interprets only
+//! `off`, and the cache the rest.
 
 use crate::{
     Outcome, PERMISSIONS_MAX, Permission, USERS_MAX, User, View,
@@ -54,11 +55,13 @@ impl View {
     /// Returns the password hash and the ACL rules of a user, or `None` if the user does not exist.
     ///
     /// # Errors
-    /// If `ACL` commands must not change this user. The error is the name of the role that prevents it:
+    /// If `ACL` commands must not change this user. The error is the name of the role that prevents
+    /// it:
     ///
     /// * Any role of the user other than `cache:NAME`, because the ACL rules would then describe
     ///   only part of the user's permissions.
-    /// * `cache:NAME` itself, if it has a permission that is not ACL rules, or if only other users have this role.
+    /// * `cache:NAME` itself, if it has a permission that is not ACL rules, or if only other users
+    ///   have this role.
     pub fn cache_user(&self, name: &str) -> Result<Option<CacheUser>, Arc<str>> {
         let own = role_of(name);
         let roles = self.roles.get(name);
@@ -83,7 +86,8 @@ impl View {
         Ok(self.users.get(name).map(user))
     }
 
-    /// The hash that a login is checked against. `None` if there is no such local user, or `ACL SETUSER` has disabled it.
+    /// The hash that a login is checked against. `None` if there is no such local user, or
+    /// `ACL SETUSER` has disabled it.
     #[must_use]
     pub fn login_hash(&self, name: &str) -> Option<&str> {
         let is_disabled = self.roles.contains_key(name)
@@ -97,7 +101,8 @@ impl View {
     }
 }
 
-/// Checks a `Change::ReplaceCacheUser`. Returns the edits that apply it, or the reason why it is refused.
+/// Checks a `Change::ReplaceCacheUser`. Returns the edits that apply it, or the reason why it is
+/// refused.
 pub(crate) fn replace(
     view: &View,
     revision: Revision,
@@ -111,7 +116,8 @@ pub(crate) fn replace(
     if before == after {
         return Ok(Vec::new());
     }
-    // The role can have permissions although the user does not exist, because `RemoveUser` keeps them.
+    // The role can have permissions although the user does not exist, because `RemoveUser` keeps
+    // them.
     let role = role_of(name);
     let former = view.permissions.get(&role).into_iter().flatten();
     let mut edits: Vec<Edit> = former.map(|it| Edit::Forbid(role.clone(), it.clone())).collect();

@@ -1,4 +1,5 @@
-//! Describes a `Change`: `Debug` output that hides secrets, and the affected user, role or namespace for the journal.
+//! Describes a `Change`: `Debug` output that hides secrets, and the affected user, role or
+//! namespace for the journal.
 
 use crate::{Change, ExternalUser, PasswordDigest, User};
 use std::{fmt, sync::Arc};

@@ -13,7 +13,8 @@ pub const TOKEN_KEY_BYTES: usize = 32;
 const NAME_CHARS_MAX: usize = 64;
 const NAMESPACE_NAME_CHARS_MAX: usize = 256;
 const DESCRIPTION_CHARS_MAX: usize = 1024;
-/// Maximum length of a permission pattern. Limits the cost of matching, which grows with pattern length × resource name length.
+/// Maximum length of a permission pattern. Limits the cost of matching, which grows with pattern
+/// length × resource name length.
 const PATTERN_CHARS_MAX: usize = 1024;
 
 /// Checks a change, independent of the state.
@@ -87,8 +88,8 @@ pub fn change(change: &Change) -> Result<(), String> {
     }
 }
 
-/// Whether the name is `.` or `..`. Browsers and proxies remove such segments from a URL path, so a request for this name
-/// would reach a different resource.
+/// Whether the name is `.` or `..`. Browsers and proxies remove such segments from a URL path, so a
+/// request for this name would reach a different resource.
 fn is_dots(name: &str) -> bool {
     [".", ".."].contains(&name)
 }
@@ -105,7 +106,8 @@ pub(crate) fn user(name: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Names from an identity provider belong to people, so they may have more characters than local names.
+/// Names from an identity provider belong to people, so they may have more characters than local
+/// names.
 pub(crate) fn external_user(name: &str) -> Result<(), String> {
     // The Hangul fillers count as letters.
     const INVISIBLE: [char; 4] = ['\u{115f}', '\u{1160}', '\u{3164}', '\u{ffa0}'];
@@ -164,8 +166,8 @@ fn permission(permission: &Permission) -> Result<(), String> {
     Ok(())
 }
 
-/// Checks that a bcrypt hash can be verified without panic and in bounded time. Hashes may be imported, and one with
-/// cost 31 would keep a CPU busy for days.
+/// Checks that a bcrypt hash can be verified without panic and in bounded time. Hashes may be
+/// imported, and one with cost 31 would keep a CPU busy for days.
 ///
 /// # Errors
 /// A description of the problem. It does not contain the hash.

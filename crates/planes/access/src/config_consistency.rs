@@ -3,7 +3,8 @@
 use base::{Consistency, Demand, Duration};
 use serde::{Deserialize, Serialize};
 
-/// Floor for the config reads of SDKs, which cannot name a level themselves. This is the stored form of a [`Demand`].
+/// Floor for the config reads of SDKs, which cannot name a level themselves. This is the stored
+/// form of a [`Demand`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ConfigConsistency {
     Stale,
@@ -13,7 +14,8 @@ pub enum ConfigConsistency {
 }
 
 impl ConfigConsistency {
-    /// `None` for a demand without a floor, and for `session`: SDKs do not carry their log index from node to node.
+    /// `None` for a demand without a floor, and for `session`: SDKs do not carry their log index
+    /// from node to node.
     #[must_use]
     pub fn of(demand: Demand) -> Option<Self> {
         let ms = |duration: Duration| u32::try_from(duration.as_millis()).unwrap_or(u32::MAX);

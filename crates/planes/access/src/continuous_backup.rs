@@ -1,4 +1,5 @@
-//! The progress of `trine backup create --follow`. It is replicated, so that every node can report unsaved changes.
+//! The progress of `trine backup create --follow`. It is replicated, so that every node can report
+//! unsaved changes.
 
 use crate::{Outcome, View, apply::Decision, edit::Edit};
 use base::{LogIndex, Revision};

@@ -8,7 +8,8 @@ pub enum Denial {
     NoCredential,
     WrongPassword,
     TokenExpired,
-    /// The token is malformed, was not issued by this cluster, or has ended with a change of its user.
+    /// The token is malformed, was not issued by this cluster, or has ended with a change of its
+    /// user.
     TokenInvalid,
     /// The user is authenticated but lacks the permission.
     NoRight,

@@ -1,5 +1,5 @@
-//! Elementary changes of the tables. Committed commands and restored rows are both applied as edits, so both lead to
-//! the same state.
+//! Elementary changes of the tables. Committed commands and restored rows are both applied as
+//! edits, so both lead to the same state.
 
 use crate::{
     ConfigConsistency, ContinuousBackup, EndedSessions, Namespace, Origin, Permission, Person,

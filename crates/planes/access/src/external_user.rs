@@ -1,5 +1,5 @@
-//! Users whom an identity provider authenticates. Each login copies the user's roles into the tables, so later requests
-//! do not depend on the provider.
+//! Users whom an identity provider authenticates. Each login copies the user's roles into the
+//! tables, so later requests do not depend on the provider.
 
 use crate::{
     ADMINISTRATOR, NO_PASSWORD, Origin, Outcome, ROLES_MAX, USERS_MAX, User, View,
@@ -49,7 +49,8 @@ impl FromStr for GroupRole {
 }
 
 impl GroupRole {
-    /// The roles that the rules give to a member of these groups. Only LDAP ignores the case of a group's name.
+    /// The roles that the rules give to a member of these groups. Only LDAP ignores the case of a
+    /// group's name.
     #[must_use]
     pub fn roles(rules: &[Self], provider: Provider, groups: &[String]) -> BTreeSet<Arc<str>> {
         let applies = |rule: &&Self| match provider {
@@ -66,15 +67,18 @@ pub struct ExternalUser {
     /// A result of [`Self::canonical_name`].
     pub name: Arc<str>,
     pub provider: Provider,
-    /// Stable id at the provider. Some providers let people choose their name, so a name alone proves nothing.
+    /// Stable id at the provider. Some providers let people choose their name, so a name alone
+    /// proves nothing.
     pub subject: Arc<str>,
-    /// Without roles, the user is removed, because every existing user may read the state of the cluster.
+    /// Without roles, the user is removed, because every existing user may read the state of the
+    /// cluster.
     pub roles: BTreeSet<Arc<str>>,
 }
 
 impl ExternalUser {
-    /// The name in lower case, or `None` if it is not a valid user name. Directories ignore case, so each spelling would
-    /// otherwise be a user of its own, with its own allowance of failed logins.
+    /// The name in lower case, or `None` if it is not a valid user name. Directories ignore case,
+    /// so each spelling would otherwise be a user of its own, with its own allowance of failed
+    /// logins.
     #[must_use]
     pub fn canonical_name(name: &str) -> Option<Arc<str>> {
         // One character for each: the full mapping of `İ` would add a combining mark.
@@ -106,7 +110,8 @@ impl View {
             && self.roles.get(&user.name) == Some(&user.roles)
     }
 
-    /// Whether `Change::SyncExternalUser` would change this view. Other logins need no log entry, and so no quorum.
+    /// Whether `Change::SyncExternalUser` would change this view. Other logins need no log entry,
+    /// and so no quorum.
     ///
     /// # Errors
     /// The outcome that would refuse the change.

@@ -2,10 +2,11 @@
 //!
 //! # Problem
 //!
-//! Anyone who can reach the port of an unprotected registry can take over all services. Similar servers were attacked
-//! through default passwords, default token keys, authorization by request path, and lax token validation. Therefore
-//! this plane has no default secrets. The handler of a request names the `Resource` to authorize; the path is not used.
-//! Tokens must be signed with HS256, and their header cannot select a key.
+//! Anyone who can reach the port of an unprotected registry can take over all services. Similar
+//! servers were attacked through default passwords, default token keys, authorization by request
+//! path, and lax token validation. Therefore this plane has no default secrets. The handler of a
+//! request names the `Resource` to authorize; the path is not used. Tokens must be signed with
+//! HS256, and their header cannot select a key.
 //!
 //! # Data flow
 //!
@@ -21,7 +22,8 @@
 //!   change  ── step ─► Propose ─► log ─► apply ─► Publish(view), rows
 //! ```
 //!
-//! Every password passes `Attempt`, even one that was right before. `logins.rs` explains how this limits guesses.
+//! Every password passes `Attempt`, even one that was right before. `logins.rs` explains how this
+//! limits guesses.
 //!
 //! # State
 //!
@@ -40,9 +42,10 @@
 //!
 //! # Invariants
 //!
-//! * `view.revision` is the index of the last command with the outcome `Changed`. Commands with any other
-//!   outcome change no table.
-//! * Only existing users have roles: `roles.keys() ⊆ users.keys()`. No set in `roles` or `permissions` is empty.
+//! * `view.revision` is the index of the last command with the outcome `Changed`. Commands with any
+//!   other outcome change no table.
+//! * Only existing users have roles: `roles.keys() ⊆ users.keys()`. No set in `roles` or
+//!   `permissions` is empty.
 //! * Only `public` and existing namespaces have a `config_consistency`, or are protected.
 //! * Once there is a local administrator, there is always one.
 //! * Only existing users have an `Origin`, and they have no password.
@@ -53,12 +56,12 @@
 //!
 //! * `Principal::Open` may do everything, as in Nacos without authentication.
 //! * `Principal::Guest` may use services, configs and locks.
-//! * A permission can only be given to a role that some user has, as in Nacos. The role keeps its permissions when its last
-//!   user loses it. `Revoke` with `user: None` deletes the role and its permissions. A new role with the same name then
-//!   starts without permissions.
-//! * A token names the revision at which it was issued, and a user the revision at which its tokens last ended. A new
-//!   password, `off` and the removal of the user end them. Revisions need no clock, and a node that is behind accepts
-//!   the newer token.
+//! * A permission can only be given to a role that some user has, as in Nacos. The role keeps its
+//!   permissions when its last user loses it. `Revoke` with `user: None` deletes the role and its
+//!   permissions. A new role with the same name then starts without permissions.
+//! * A token names the revision at which it was issued, and a user the revision at which its tokens
+//!   last ended. A new password, `off` and the removal of the user end them. Revisions need no
+//!   clock, and a node that is behind accepts the newer token.
 #![forbid(unsafe_code)]
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]

@@ -2,5 +2,6 @@
 
 use base::Limit;
 
-/// Limits on wrong passwords: for one user from one address, and the multiples of it for wider scopes.
+/// Limits on wrong passwords: for one user from one address, and the multiples of it for wider
+/// scopes.
 pub const LOGIN_FAILURES: Limit = Limit::new("login_failures");

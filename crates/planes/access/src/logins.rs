@@ -1,10 +1,11 @@
-//! Limits on password guesses, and the results of earlier checks. Each node has its own, and none of it enters the log,
-//! because an attacker must not cause writes on every node.
+//! Limits on password guesses, and the results of earlier checks. Each node has its own, and none
+//! of it enters the log, because an attacker must not cause writes on every node.
 //!
 //! Three rules bound what a client can learn:
 //!
 //! 1. While a limit is reached, the reply does not depend on the password.
-//! 2. A password counts before it is checked, so parallel and abandoned attempts count, too. Equal passwords count once.
+//! 2. A password counts before it is checked, so parallel and abandoned attempts count, too. Equal
+//!    passwords count once.
 //! 3. A right password takes back only its own count.
 
 mod guesses;
@@ -21,11 +22,13 @@ use base::{Duration, Instant, Now};
 use guesses::{Guesses, MINUTE, Scope};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Default number of wrong passwords per minute, for one user from one address. The other limits are multiples of it.
+/// Default number of wrong passwords per minute, for one user from one address. The other limits
+/// are multiples of it.
 pub const FAILURES_MAX: u32 = 5;
 /// Names without a user cannot grow a table of guesses beyond this size.
 const GUESSES_MAX: usize = 50_000;
-/// Time for which an answer of the directory is reused. The directory does not report a changed password.
+/// Time for which an answer of the directory is reused. The directory does not report a changed
+/// password.
 const DIRECTORY_REUSE: Duration = Duration::from_secs(60);
 
 /// The party that knows the right password.
@@ -37,12 +40,15 @@ pub(crate) enum Verifier {
 
 #[derive(Debug)]
 pub(crate) struct Logins {
-    /// Guesses that could be right. They are never evicted. For existing users, the limits bound their number.
+    /// Guesses that could be right. They are never evicted. For existing users, the limits bound
+    /// their number.
     guesses: Guesses,
-    /// Guesses for names that cannot log in. They count only so that the replies do not reveal which users exist.
+    /// Guesses for names that cannot log in. They count only so that the replies do not reveal
+    /// which users exist.
     decoys: Guesses,
     guesses_max: usize,
-    /// The last right password of each user, and the time of its check. Some SDKs send it with every request.
+    /// The last right password of each user, and the time of its check. Some SDKs send it with
+    /// every request.
     verified: BTreeMap<Arc<str>, (PasswordDigest, Instant)>,
     known: Arc<KnownAddresses>,
 }
@@ -163,7 +169,8 @@ impl Logins {
     }
 }
 
-/// The scopes in which an attempt may have been counted. Its address or its user can become known during the check.
+/// The scopes in which an attempt may have been counted. Its address or its user can become known
+/// during the check.
 fn all_scopes(attempt: &LoginAttempt) -> [Scope; 3] {
     let network = ClientNetwork::of(&attempt.address);
     [

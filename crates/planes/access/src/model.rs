@@ -54,10 +54,11 @@ pub enum Principal {
     Anonymous,
     /// Authenticated by a token or a password.
     User(Arc<str>),
-    /// Authentication is turned off for the port that the client uses (`--auth off` or `trine dev`).
+    /// Authentication is turned off for the port that the client uses (`--auth off` or
+    /// `trine dev`).
     Open,
-    /// The client is not logged in or lacks a permission, but is admitted with a warning (`--auth warn`). It can use only
-    /// services, configs and locks.
+    /// The client is not logged in or lacks a permission, but is admitted with a warning
+    /// (`--auth warn`). It can use only services, configs and locks.
     Guest,
 }
 
@@ -96,8 +97,8 @@ pub enum Resource {
         /// `*` stands for a request that lists the configs of the group.
         data_id: Arc<str>,
     },
-    /// The lock with this key, or `*` to list all locks. Locks have no namespace. The permission `lock/<key>` covers this lock.
-    /// The permission `grpc/lock` covers all locks, as in Nacos.
+    /// The lock with this key, or `*` to list all locks. Locks have no namespace. The permission
+    /// `lock/<key>` covers this lock. The permission `grpc/lock` covers all locks, as in Nacos.
     Lock(Arc<str>),
     /// The list of namespaces. Every user may read it, only administrators change it.
     Namespaces,
@@ -105,11 +106,11 @@ pub enum Resource {
     Password(Arc<str>),
     /// Users, roles and permissions. Only administrators have access.
     Accounts,
-    /// The server and its cluster. Every user may read state, metrics and journal. Only administrators may change the
-    /// cluster.
+    /// The server and its cluster. Every user may read state, metrics and journal. Only
+    /// administrators may change the cluster.
     Server,
-    /// Backups. Reading downloads all data of the cluster, and writing records that a backup was stored. Only the
-    /// permission `backup` covers it; no pattern does.
+    /// Backups. Reading downloads all data of the cluster, and writing records that a backup was
+    /// stored. Only the permission `backup` covers it; no pattern does.
     Backup,
 }
 
@@ -118,8 +119,8 @@ pub enum Resource {
 pub struct User {
     /// Bcrypt hash (`$2a$`, `$2b$` or `$2y$`), as in Nacos.
     pub password_hash: Arc<str>,
-    /// Revision at which the user was created or disabled, or got a new password. Tokens that were issued at an earlier
-    /// revision are refused.
+    /// Revision at which the user was created or disabled, or got a new password. Tokens that were
+    /// issued at an earlier revision are refused.
     pub tokens_since: Revision,
 }
 
@@ -141,9 +142,10 @@ pub struct Namespace {
 /// Permission of a role, in the format of Nacos.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Permission {
-    /// `<namespace>:<group>:<config|naming|*>/<name>`, in which `*` matches any text, e.g. `public:*:*`. For locks
-    /// `lock/<key>` or `grpc/lock`. For the cache `cache/<key>` or `cache-acl/<rules>`. For backups `backup`.
-    /// For protected namespaces `approve/<pattern>` or `direct/<pattern>`.
+    /// `<namespace>:<group>:<config|naming|*>/<name>`, in which `*` matches any text, e.g.
+    /// `public:*:*`. For locks `lock/<key>` or `grpc/lock`. For the cache `cache/<key>` or
+    /// `cache-acl/<rules>`. For backups `backup`. For protected namespaces `approve/<pattern>` or
+    /// `direct/<pattern>`.
     pub resource: Arc<str>,
     /// `r`, `w` or `rw`.
     pub action: Arc<str>,

@@ -1,7 +1,7 @@
 //! Users without a local password: those of an identity provider, and API tokens.
 //!
-//! They have ordinary rows in the tables of users and roles, so authorization treats all users alike. Their [`Origin`]
-//! keeps anyone from giving them a password or further roles.
+//! They have ordinary rows in the tables of users and roles, so authorization treats all users
+//! alike. Their [`Origin`] keeps anyone from giving them a password or further roles.
 
 use crate::{ApiToken, Change, Provider, View};
 use serde::{Deserialize, Serialize};

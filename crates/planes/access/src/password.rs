@@ -6,11 +6,11 @@ use std::sync::Arc;
 
 /// Default minimum length of a new password, in characters.
 pub const PASSWORD_CHARS_MIN: usize = 8;
-/// Maximum length of a new password in bytes. Bcrypt ignores further bytes, so a login would check only the start of a
-/// longer password.
+/// Maximum length of a new password in bytes. Bcrypt ignores further bytes, so a login would check
+/// only the start of a longer password.
 const NEW_PASSWORD_BYTES_MAX: usize = 72;
-/// Maximum length of a password in a login, in bytes. It exceeds the limit for new passwords, because users that were
-/// copied from Nacos can have longer passwords.
+/// Maximum length of a password in a login, in bytes. It exceeds the limit for new passwords,
+/// because users that were copied from Nacos can have longer passwords.
 pub const PASSWORD_BYTES_MAX: usize = 1_024;
 
 /// Checks a new password. Existing passwords are not checked again.

@@ -7,13 +7,14 @@ use crate::{
 use base::LogIndex;
 use std::{sync::Arc, time::Duration};
 
-/// Client request. Passwords are already hashed, because hashing takes tens of milliseconds and runs on a worker
-/// thread.
+/// Client request. Passwords are already hashed, because hashing takes tens of milliseconds and
+/// runs on a worker thread.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
     /// Change of the replicated tables.
     Change(Change),
-    /// Asks whether a password may be checked now. If so, it counts as wrong until `Attempted` reports otherwise.
+    /// Asks whether a password may be checked now. If so, it counts as wrong until `Attempted`
+    /// reports otherwise.
     Attempt(LoginAttempt),
     /// Like `Attempt`, for a password that the LDAP directory checks. Its user need not exist yet.
     DirectoryAttempt(LoginAttempt),
@@ -43,7 +44,8 @@ pub struct PasswordDigest(pub [u8; 16]);
 /// Change of the replicated tables. `Debug` does not print its secrets.
 #[derive(Clone, PartialEq, Eq)]
 pub enum Change {
-    /// Sets the token key and creates the first administrator at the first start. Skips what already exists.
+    /// Sets the token key and creates the first administrator at the first start. Skips what
+    /// already exists.
     Initialize {
         /// 32 random bytes.
         token_key: Secret,
@@ -109,8 +111,9 @@ pub enum Change {
         password_hash: Arc<str>,
         /// Whether the user's tokens stay valid, for a planned rotation.
         keeps_tokens: bool,
-        /// If users change their own password: the revision at which they were authenticated. The change is refused if
-        /// their tokens have ended since then. Otherwise a request that waits for its hash could undo a reset.
+        /// If users change their own password: the revision at which they were authenticated. The
+        /// change is refused if their tokens have ended since then. Otherwise a request that waits
+        /// for its hash could undo a reset.
         authorized_at: Option<base::Revision>,
     },
     /// Like `UpdateNamespace`, but `None` leaves a property as it is when the command is applied.

@@ -1,4 +1,5 @@
-//! The facts on which the review of config changes depends: protected namespaces, and the person behind each user.
+//! The facts on which the review of config changes depends: protected namespaces, and the person
+//! behind each user.
 //!
 //! The config plane holds the change requests, and enforces the rules.
 

@@ -1,7 +1,7 @@
 //! Sessions, and the one rule by which all open connections follow a revocation.
 //!
-//! A session is the life of one login token. A login writes nothing to the log, so the tables know only the sessions that have
-//! ended early.
+//! A session is the life of one login token. A login writes nothing to the log, so the tables know
+//! only the sessions that have ended early.
 //!
 //! | change | [`LoginStatus`] | effect on a connection |
 //! |---|---|---|
@@ -17,7 +17,8 @@ use base::Revision;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, fmt, sync::Arc};
 
-/// Maximum number of ended sessions of one user whose tokens have not expired. One more ends all sessions of that user.
+/// Maximum number of ended sessions of one user whose tokens have not expired. One more ends all
+/// sessions of that user.
 pub const ENDED_SESSIONS_MAX: usize = 64;
 
 /// Identifies a session. It shows too little of its token to be a secret.

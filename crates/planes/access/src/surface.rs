@@ -6,15 +6,16 @@ use std::sync::Arc;
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Input {
-    /// A client request. The plane emits either one `Reply` or one `Propose`. After a `Propose`, the node sends the outcome
-    /// of the proposal to the client.
+    /// A client request. The plane emits either one `Reply` or one `Propose`. After a `Propose`,
+    /// the node sends the outcome of the proposal to the client.
     Request {
         from: ConnectionId,
         /// Unique within the connection.
         id: RequestId,
         request: Request,
     },
-    /// Load one batch of rows of the state tables, at start or from a snapshot. A new view is published after each batch.
+    /// Load one batch of rows of the state tables, at start or from a snapshot. A new view is
+    /// published after each batch.
     Restore(Vec<Row>),
     /// Clear the state. The rows of a snapshot follow as `Restore`.
     Reset,

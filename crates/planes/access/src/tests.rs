@@ -52,7 +52,8 @@ fn apply(access: &mut Access, index: u64, change: Change) -> Applied {
     applied
 }
 
-/// Creates the users `nacos` (administrator), `dev` (role `devs`) and `guest` (no role), and the token key `key(7)`.
+/// Creates the users `nacos` (administrator), `dev` (role `devs`) and `guest` (no role), and the
+/// token key `key(7)`.
 fn company() -> Access {
     let mut access = Access::default();
     let changes = [

@@ -27,13 +27,14 @@ pub enum TokenError {
     /// Not three parts of base64url, or longer than `TOKEN_BYTES_MAX`.
     #[error("token is malformed: log in again")]
     Malformed,
-    /// The header is not accepted, for example because it names another algorithm or a key. It must be `{"alg":"HS256"}`,
-    /// optionally with `"typ":"JWT"`.
+    /// The header is not accepted, for example because it names another algorithm or a key. It must
+    /// be `{"alg":"HS256"}`, optionally with `"typ":"JWT"`.
     #[error("token has a header that is not accepted: only alg HS256 without a key is")]
     Header,
     #[error("token has a wrong signature: log in again")]
     Signature,
-    /// The signature is correct, but the user (`sub`) or the expiry (`exp`, in whole seconds) is missing or malformed.
+    /// The signature is correct, but the user (`sub`) or the expiry (`exp`, in whole seconds) is
+    /// missing or malformed.
     #[error("token lacks a usable sub or exp: log in again")]
     Claims,
     #[error("token expired: log in again")]
@@ -121,7 +122,8 @@ impl View {
         }
         let (signed, signature) = token.rsplit_once('.').ok_or(TokenError::Malformed)?;
         let (header, claims) = signed.split_once('.').ok_or(TokenError::Malformed)?;
-        // If the token has more than three parts, `claims` contains a dot. That is not valid base64url, so decoding fails.
+        // If the token has more than three parts, `claims` contains a dot. That is not valid
+        // base64url, so decoding fails.
         let [header, claims, signature] = [decoded(header)?, decoded(claims)?, decoded(signature)?];
         check_header(&header)?;
         self.check_signature(signed, &signature, now_unix_ms)?;
@@ -150,8 +152,9 @@ impl View {
         Ok(VerifiedLogin { authorization, session: Some(session) })
     }
 
-    /// Whether `bytes` contain a valid token, in whichever encoding of a request. Only the first candidate is verified, so
-    /// the cost stays low. The result selects a budget for the request, and grants no permission.
+    /// Whether `bytes` contain a valid token, in whichever encoding of a request. Only the first
+    /// candidate is verified, so the cost stays low. The result selects a budget for the request,
+    /// and grants no permission.
     #[must_use]
     pub fn finds_token(&self, bytes: &[u8], now_unix_ms: u64) -> bool {
         let token = memchr::memmem::find(bytes, ENCODED_HEADER.as_bytes()).and_then(|start| {
@@ -163,10 +166,12 @@ impl View {
             || self.finds_api_token(bytes, now_unix_ms)
     }
 
-    /// Issues a token for an authenticated user. `None` if there is no token key yet. `ttl` is limited to `TOKEN_TTL`,
-    /// because tokens with a longer lifetime are refused. `nonce` must differ between the logins of a user, or they share a session.
+    /// Issues a token for an authenticated user. `None` if there is no token key yet. `ttl` is
+    /// limited to `TOKEN_TTL`, because tokens with a longer lifetime are refused. `nonce` must
+    /// differ between the logins of a user, or they share a session.
     ///
-    /// Use a view that was read before the password was checked. A later view may contain a reset that must end this token.
+    /// Use a view that was read before the password was checked. A later view may contain a reset
+    /// that must end this token.
     #[must_use]
     pub fn issue(
         &self,

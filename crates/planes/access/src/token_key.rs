@@ -1,8 +1,9 @@
 //! Rotation of the key that signs login tokens.
 //!
-//! A retired key verifies tokens until its grace period ends. It also signs them for as long as it would outlive them, so
-//! a long grace period gives a lagging node time to learn the new key. A rotation without a grace period deletes all
-//! retired keys, so its effect does not depend on any clock.
+//! A retired key verifies tokens until its grace period ends. It also signs them for as long as it
+//! would outlive them, so a long grace period gives a lagging node time to learn the new key. A
+//! rotation without a grace period deletes all retired keys, so its effect does not depend on any
+//! clock.
 
 use crate::{
     Secret, TOKEN_KEY_BYTES, TOKEN_TTL, View,
@@ -44,7 +45,8 @@ impl RetiredKeys {
 }
 
 impl View {
-    /// The oldest key that stays valid for the whole life of a new token. It is the one that most nodes know.
+    /// The oldest key that stays valid for the whole life of a new token. It is the one that most
+    /// nodes know.
     pub(crate) fn signing_key(&self, now_unix_ms: u64) -> Option<&Secret> {
         let expiry_ms = now_unix_ms.saturating_add(TOKEN_TTL.as_secs() * 1000);
         self.retired_keys.valid_at(expiry_ms).next().or(self.token_key.as_ref())
@@ -83,7 +85,8 @@ pub(crate) fn check_rotation(key: &Secret, grace_ms: u64) -> Result<(), String> 
     check_key(key)
 }
 
-/// Makes `key` the current key at the time `at_ms`. No earlier key stays valid for longer than `grace_ms`.
+/// Makes `key` the current key at the time `at_ms`. No earlier key stays valid for longer than
+/// `grace_ms`.
 pub(crate) fn rotate(
     view: &View,
     revision: Revision,

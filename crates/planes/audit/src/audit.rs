@@ -31,7 +31,8 @@ pub struct Audit {
 }
 
 impl Audit {
-    /// Batch numbers start at `generation`. It grows faster than they do, so they exceed those of earlier runs.
+    /// Batch numbers start at `generation`. It grows faster than they do, so they exceed those of
+    /// earlier runs.
     #[must_use]
     pub fn new(me: NodeId, generation: HybridTime) -> Self {
         Self {
@@ -74,7 +75,8 @@ impl Audit {
         self.outputs.pop_front()
     }
 
-    /// Time at which the plane needs [`Input::Wake`]. After an entry was applied, an earlier one begins the next batch.
+    /// Time at which the plane needs [`Input::Wake`]. After an entry was applied, an earlier one
+    /// begins the next batch.
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
         self.proposed.as_ref().map(|(due, _)| *due)
@@ -100,7 +102,8 @@ impl Audit {
         self.applied.get(&node).is_some_and(|applied| *applied >= batch)
     }
 
-    /// Proposes the pending batch again, or the next one. Only one is pending, so batches are applied in order.
+    /// Proposes the pending batch again, or the next one. Only one is pending, so batches are
+    /// applied in order.
     fn propose(&mut self, now: Instant) {
         if self.proposed.is_none() || self.is_applied(self.me, self.batch) {
             self.proposed = self.next_batch().map(|command| (now, command));

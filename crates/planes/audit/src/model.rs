@@ -13,18 +13,21 @@ pub const DROPPED: &str = "audit.dropped";
 pub const LOGIN: &str = "login";
 
 const NAME_BYTES_MAX: usize = 256;
-/// Maximum size of a resource or a detail. The longest names of 256 configs fit, and so do 10 000 IPv6 addresses.
+/// Maximum size of a resource or a detail. The longest names of 256 configs fit, and so do 10 000
+/// IPv6 addresses.
 const TEXT_BYTES_MAX: usize = 1 << 20;
 /// Maximum size of a text that need not be complete, because its request has changed nothing.
 const SUMMARY_BYTES_MAX: usize = 7 << 10;
-/// Maximum size of a text in one log line. Container runtimes split lines at 16 KiB, which would break their JSON.
+/// Maximum size of a text in one log line. Container runtimes split lines at 16 KiB, which would
+/// break their JSON.
 const PART_BYTES_MAX: usize = 4 << 10;
 const SEPARATOR: &str = ", ";
-/// Estimated memory of a record without its texts. It is a constant, because all nodes must evict the same records.
+/// Estimated memory of a record without its texts. It is a constant, because all nodes must evict
+/// the same records.
 const RECORD_BYTES_MIN: usize = 256;
 
-/// Records that share a size limit. Categories follow permissions, so that the use of one permission does not evict
-/// the records of another.
+/// Records that share a size limit. Categories follow permissions, so that the use of one
+/// permission does not evict the records of another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Category {
     /// Users, roles, permissions, keys and namespaces.
@@ -47,7 +50,8 @@ pub enum Category {
     Login,
     /// Failed logins and denied requests. Anybody can cause these.
     Denial,
-    /// Requests of the other categories that had no effect. They cost their sender nothing, so they must not evict changes.
+    /// Requests of the other categories that had no effect. They cost their sender nothing, so they
+    /// must not evict changes.
     NoEffect,
 }
 
@@ -117,7 +121,8 @@ impl Event {
         Self { detail: truncated(detail, TEXT_BYTES_MAX), ..self }
     }
 
-    /// Appends the identity of an external user to the detail. Unlike the name, it survives a renaming at the provider.
+    /// Appends the identity of an external user to the detail. Unlike the name, it survives a
+    /// renaming at the provider.
     ///
     /// It has no field of its own, so that every release stores and finds it.
     #[must_use]
@@ -126,7 +131,8 @@ impl Event {
         self.with(detail.trim_start())
     }
 
-    /// Whether the resource and the detail have not been truncated. Otherwise the change must be rejected.
+    /// Whether the resource and the detail have not been truncated. Otherwise the change must be
+    /// rejected.
     #[must_use]
     pub fn is_complete(&self) -> bool {
         self.resource.len() <= TEXT_BYTES_MAX && self.detail.len() <= TEXT_BYTES_MAX
@@ -139,8 +145,8 @@ impl Event {
         Self { resource, detail: truncated(&self.detail, SUMMARY_BYTES_MAX), ..self }
     }
 
-    /// The resource and the detail for each log line of this event. A long text is spread over several lines, and a short
-    /// one is repeated in each.
+    /// The resource and the detail for each log line of this event. A long text is spread over
+    /// several lines, and a short one is repeated in each.
     #[must_use]
     pub fn parts(&self) -> Vec<(&str, &str)> {
         let resources = split(&self.resource);
@@ -186,7 +192,8 @@ fn truncated(value: impl Display, bytes_max: usize) -> Box<str> {
     text.into()
 }
 
-/// Joins names with commas. It omits names only if no [complete](Event::is_complete) event can hold them.
+/// Joins names with commas. It omits names only if no [complete](Event::is_complete) event can hold
+/// them.
 pub fn list(mut names: impl Iterator<Item = impl Display>) -> String {
     let mut text = names.next().map(|name| name.to_string()).unwrap_or_default();
     while text.len() <= TEXT_BYTES_MAX

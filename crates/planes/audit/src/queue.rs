@@ -6,8 +6,8 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum size of the waiting records of one category. Beyond it, the newest records of the actor that uses the most
-/// space are only counted.
+/// Maximum size of the waiting records of one category. Beyond it, the newest records of the actor
+/// that uses the most space are only counted.
 const QUEUED_BYTES_MAX: usize = 512 << 10;
 /// A batch ends when it has reached this size.
 const BATCH_BYTES_MAX: usize = 32 << 10;

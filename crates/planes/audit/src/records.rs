@@ -25,7 +25,8 @@ impl Records {
         changed.push(rows::record(id, &record));
         let usage = self.categories.entry(record.category()).or_default();
         let bytes_max = record.category().bytes_max();
-        // The new record counts only afterwards. Otherwise the other actors would have to make room for a very large one.
+        // The new record counts only afterwards. Otherwise the other actors would have to make room
+        // for a very large one.
         while let Some(&oldest) = usage.eviction_candidates(bytes_max).and_then(BTreeSet::first) {
             usage.remove(oldest, &self.by_id.remove(&oldest).expect("each id has a record"));
             changed.push(rows::no_record(oldest));

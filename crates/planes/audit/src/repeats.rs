@@ -1,11 +1,13 @@
-//! Limits the rate of the records that clients can cause without changing anything: logins, denials, and a store's exports and failed commands.
+//! Limits the rate of the records that clients can cause without changing anything: logins,
+//! denials, and a store's exports and failed commands.
 
 use crate::{Category, Event, Outcome, Record};
 use base::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
 
 const PERIOD: Duration = Duration::from_secs(60);
-/// Number of different events of one actor and category in a period. Further ones lose address, resource and detail.
+/// Number of different events of one actor and category in a period. Further ones lose address,
+/// resource and detail.
 const LOGINS_PER_ACTOR_MAX: usize = 1_024;
 const OTHERS_PER_ACTOR_MAX: usize = 32;
 /// The same limit for all actors together.
@@ -15,7 +17,8 @@ const FAILING_ADDRESSES_MAX: usize = 32;
 
 /// Lets the first of equal events pass at once, and counts the others until the end of a period.
 ///
-/// The memory is bounded if actors are existing users, because beyond the limits each adds only one event per action.
+/// The memory is bounded if actors are existing users, because beyond the limits each adds only one
+/// event per action.
 #[derive(Debug, Default)]
 pub struct Repeats {
     /// Events of this period, each with its latest repetition, which has the count.
@@ -33,8 +36,9 @@ impl Repeats {
         self.count(record, true)
     }
 
-    /// Like [`Self::admit`], for a failed login with an unverified name. Only the first from each address passes. Anybody can
-    /// see the log index grow, so a record for each new actor would reveal which users exist.
+    /// Like [`Self::admit`], for a failed login with an unverified name. Only the first from each
+    /// address passes. Anybody can see the log index grow, so a record for each new actor would
+    /// reveal which users exist.
     pub fn admit_guess(&mut self, now: Instant, record: Record) -> Option<Record> {
         self.end.get_or_insert(now.after(PERIOD));
         if self.failing_addresses.len() < FAILING_ADDRESSES_MAX

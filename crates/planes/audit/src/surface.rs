@@ -42,7 +42,8 @@ pub enum Command {
         /// Oldest first.
         records: Vec<Arc<Record>>,
     },
-    /// Changes nothing. Its entry carries the event of a procedure, which begins once that record is committed.
+    /// Changes nothing. Its entry carries the event of a procedure, which begins once that record
+    /// is committed.
     Announce,
 }
 

@@ -72,8 +72,8 @@ impl Publication {
 }
 
 impl Config {
-    /// Applies a committed command. Poll the outputs before reporting the outcome, so that the client can read its own
-    /// write.
+    /// Applies a committed command. Poll the outputs before reporting the outcome, so that the
+    /// client can read its own write.
     pub fn apply(&mut self, index: LogIndex, command: Command) -> Applied {
         self.finish_restore();
         let revision = index.into();
@@ -200,8 +200,9 @@ impl Config {
         Applied::new(Outcome::Removed { existed: true }, rows).with(ChangeKind::Removed.of(key))
     }
 
-    /// Finds the row for the content of a change: that of a current version with the same content, or a new one. Returns
-    /// `None` if the content stays inline. Must be called before the change replaces a version.
+    /// Finds the row for the content of a change: that of a current version with the same content,
+    /// or a new one. Returns `None` if the content stays inline. Must be called before the change
+    /// replaces a version.
     pub(crate) fn store_content(
         &self,
         entry: &Entry,

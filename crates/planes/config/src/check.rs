@@ -6,8 +6,8 @@ use crate::{
 };
 use std::{sync::Arc, time::Duration};
 
-/// Maximum size of a content in bytes: 10 MiB, as in Nacos. The settings can lower this limit but not raise it, because the
-/// size of a log entry is limited too.
+/// Maximum size of a content in bytes: 10 MiB, as in Nacos. The settings can lower this limit but
+/// not raise it, because the size of a log entry is limited too.
 pub const CONTENT_BYTES_MAX: usize = 10 << 20;
 /// Content types of Nacos. Any other type is stored as `text`.
 pub const CONTENT_TYPES: [&str; 8] =
@@ -34,16 +34,19 @@ pub const GRAY_TAG_CHARS_MAX: usize = 16;
 /// Maximum length of the address list of a beta version, in characters.
 pub const BETA_ADDRESSES_CHARS_MAX: usize = 32_768;
 
-/// Maximum length of the note in which an author explains a change, in characters. Nacos has the same limit.
+/// Maximum length of the note in which an author explains a change, in characters. Nacos has the
+/// same limit.
 const NOTE_CHARS_MAX: usize = 512;
-/// Maximum length of a CAS condition, in characters. An md5 has 32, but a slightly wrong one is reported as a conflict, as in Nacos.
+/// Maximum length of a CAS condition, in characters. An md5 has 32, but a slightly wrong one is
+/// reported as a conflict, as in Nacos.
 const CAS_MD5_CHARS_MAX: usize = 128;
 const TAGS_MAX: usize = 5;
 const TAG_CHARS_MAX: usize = 64;
 /// Maximum length of an encrypted data key, in characters: eight times the limit of Nacos.
 const ENCRYPTED_DATA_KEY_CHARS_MAX: usize = 8192;
 
-/// Checks a version of a config as a publish does, without the limits that depend on the server's settings or state.
+/// Checks a version of a config as a publish does, without the limits that depend on the server's
+/// settings or state.
 ///
 /// # Errors
 /// The refusal that every server would return.
@@ -79,8 +82,9 @@ pub(crate) fn key(key: &ConfigKey) -> Result<(), Refusal> {
     no_longer_than("dataId", data_id, 256)
 }
 
-/// SDKs cache a config in the file `GROUP/DATA_ID`, where `.` and `..` would lead to another directory. Only publishes are
-/// checked, so that a stored config with such a name can still be read and removed.
+/// SDKs cache a config in the file `GROUP/DATA_ID`, where `.` and `..` would lead to another
+/// directory. Only publishes are checked, so that a stored config with such a name can still be
+/// read and removed.
 pub(crate) fn no_dot_names(key: &ConfigKey) -> Result<(), Refusal> {
     for (what, name) in [("group", &key.group), ("dataId", &key.data_id)] {
         if matches!(&**name, "." | "..") {
@@ -196,7 +200,8 @@ pub(crate) fn details(details: &mut Details) -> Result<(), Refusal> {
 }
 
 fn no_longer_than(what: &'static str, text: &str, limit: usize) -> Result<(), Refusal> {
-    // The byte length is tested first, because that is cheap and a text never has more characters than bytes.
+    // The byte length is tested first, because that is cheap and a text never has more characters
+    // than bytes.
     if text.len() > limit && text.chars().count() > limit {
         return Err(Refusal::DetailTooLong { what, limit });
     }

@@ -22,8 +22,8 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum size of all current entries (1 GiB), which are held in memory. Not a setting, because `apply` must give the
-/// same result on every node.
+/// Maximum size of all current entries (1 GiB), which are held in memory. Not a setting, because
+/// `apply` must give the same result on every node.
 pub const CONTENTS_BYTES_MAX: u64 = 1 << 30;
 /// Maximum number of history reads that wait for the disk.
 pub const LOADS_MAX: usize = 1024;
@@ -64,15 +64,17 @@ pub struct Config {
     pub(crate) contents_bytes: Usage,
     pub(crate) history: History,
     pub(crate) deletions: Deletions,
-    /// Time at which this node proposed a command for `Input::MaintainHistory` that is not applied yet.
+    /// Time at which this node proposed a command for `Input::MaintainHistory` that is not applied
+    /// yet.
     pub(crate) maintenance_proposed: Option<Instant>,
     /// During a restore, the versions whose content has not arrived yet, by the key of its row.
     pub(crate) awaiting_content: BTreeMap<Vec<u8>, Vec<CurrentVersion>>,
     /// Entries from before the last `Reset` whose keys the restore has not delivered yet. Readers
     /// still see them until the restore ends.
     pub(crate) before_reset: BTreeMap<ConfigKey, Arc<Entry>>,
-    /// Gray versions as readers currently see them. During a restore, this map keeps the old versions while `grays` is
-    /// rebuilt, so that no client briefly falls back to the formal version. At all other times, it equals `grays`.
+    /// Gray versions as readers currently see them. During a restore, this map keeps the old
+    /// versions while `grays` is rebuilt, so that no client briefly falls back to the formal
+    /// version. At all other times, it equals `grays`.
     pub(crate) published_grays: BTreeMap<ConfigKey, Arc<Grays>>,
     /// For each config, its running rollout or the result of its most recent rollout.
     pub(crate) rollouts: BTreeMap<ConfigKey, Arc<Rollout>>,
@@ -285,8 +287,9 @@ impl Config {
         Reply::Watching
     }
 
-    /// Registers a listener. The reply lists the keys whose current md5 differs from the md5 that the client sent.
-    /// Notifications are sent only for changes that happen after this call, and for differences that cannot be reported yet.
+    /// Registers a listener. The reply lists the keys whose current md5 differs from the md5 that
+    /// the client sent. Notifications are sent only for changes that happen after this call, and
+    /// for differences that cannot be reported yet.
     fn listen(
         &mut self,
         listener: (ConnectionId, u64),
@@ -388,7 +391,8 @@ pub(crate) fn weight(content: &Arc<str>, details: &Details) -> u64 {
     (ENTRY_BYTES + content.len() + many::bytes_of(details) - details.content_type.len()) as u64
 }
 
-/// MD5 of a UTF-8 text in lower-case hex, as SDKs compute it to compare contents. Not suitable for secrets.
+/// MD5 of a UTF-8 text in lower-case hex, as SDKs compute it to compare contents. Not suitable for
+/// secrets.
 #[must_use]
 pub fn md5_hex(text: &str) -> String {
     const DIGITS: &[u8; 16] = b"0123456789abcdef";

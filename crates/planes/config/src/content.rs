@@ -3,8 +3,8 @@
 use crate::{Details, StampedContent, config::md5_hex};
 use std::{fmt, ops::Deref, sync::Arc};
 
-/// Text of a config in a request, with its md5. The session computes the md5 on its own thread, because hashing 10 MiB
-/// takes 20 ms. Hashing in `Config::step` would delay all other requests.
+/// Text of a config in a request, with its md5. The session computes the md5 on its own thread,
+/// because hashing 10 MiB takes 20 ms. Hashing in `Config::step` would delay all other requests.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Content {
     text: Arc<str>,

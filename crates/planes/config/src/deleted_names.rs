@@ -1,7 +1,8 @@
 //! The names of all configs that were ever deleted, as a Bloom filter.
 //!
-//! A filter never forgets a name, and its size is fixed. In return, it claims some names that were never added: about one in
-//! 500,000 after 10,000 names, and one in 100 after 100,000. Such a config is merely reported as deleted, as it is in Nacos.
+//! A filter never forgets a name, and its size is fixed. In return, it claims some names that were
+//! never added: about one in 500,000 after 10,000 names, and one in 100 after 100,000. Such a
+//! config is merely reported as deleted, as it is in Nacos.
 //!
 //! The sizes and the hash are part of the format, because the pages are replicated rows.
 
@@ -9,7 +10,8 @@ use crate::{ConfigKey, format::rows};
 use md5::{Digest, Md5};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Size of each of the 256 pages. All bits of a name are in one page, so that adding it changes one row.
+/// Size of each of the 256 pages. All bits of a name are in one page, so that adding it changes one
+/// row.
 pub(crate) const PAGE_BYTES: usize = 512;
 const BITS_PER_NAME: usize = 4;
 

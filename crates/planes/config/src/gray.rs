@@ -1,8 +1,10 @@
-//! Gray versions: contents that only some clients see, until they are published to all or withdrawn.
+//! Gray versions: contents that only some clients see, until they are published to all or
+//! withdrawn.
 //!
 //! Gray versions are stored separately from the formal version, which need not exist. `Grays::of`
-//! decides which version a client sees. The edges use it for reads, and notifications use the equivalent
-//! `Grays::selector`. So a client is never notified of a version that a read would not return to it.
+//! decides which version a client sees. The edges use it for reads, and notifications use the
+//! equivalent `Grays::selector`. So a client is never notified of a version that a read would not
+//! return to it.
 
 use crate::{
     Action, Applied, Audience, ChangeKind, Config, ConfigKey, Entry, Gray, GrayName, GrayPatch,
@@ -18,8 +20,8 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum number of gray versions per config, as in Nacos. Not a setting, because `apply` must give the same result on
-/// every node.
+/// Maximum number of gray versions per config, as in Nacos. Not a setting, because `apply` must
+/// give the same result on every node.
 pub const GRAY_VERSIONS_MAX: usize = 10;
 
 fn has_key(entry: &Entry) -> bool {
@@ -44,8 +46,8 @@ impl Config {
         }
     }
 
-    /// Whether a gray version may take the place of an encrypted content. The data id counts as well, because this node
-    /// may not have applied the encryption yet.
+    /// Whether a gray version may take the place of an encrypted content. The data id counts as
+    /// well, because this node may not have applied the encryption yet.
     fn may_be_encrypted(&self, key: &ConfigKey, name: &GrayName) -> bool {
         key.has_cipher_prefix()
             || self.entry(key).is_some_and(|formal| has_key(formal))
@@ -128,7 +130,8 @@ impl Config {
         let content = self.store_content(&gray.entry, revision, &mut rows);
         self.record_deletion(key);
         self.take_gray(key, name);
-        // No `GrayRemoved` event is emitted for a rollout, because the end of a rollout has its own event.
+        // No `GrayRemoved` event is emitted for a rollout, because the end of a rollout has its own
+        // event.
         if *name != GrayName::Rollout {
             let version = name.to_string().into();
             let removed = Kind::GrayRemoved { version, revision: revision.0 };
@@ -189,7 +192,8 @@ impl Config {
         }
     }
 
-    /// Md5 of the version that the client described by `audience` sees. Empty if the client sees no version.
+    /// Md5 of the version that the client described by `audience` sees. Empty if the client sees no
+    /// version.
     pub(crate) fn visible_md5(&self, key: &ConfigKey, audience: &Audience) -> Arc<str> {
         let gray = self.published_grays.get(key).and_then(|grays| grays.of(audience));
         gray.map_or_else(|| self.formal_md5(key), |gray| Arc::clone(&gray.entry.md5))

@@ -20,7 +20,8 @@ use versions::{Past, Versions};
 
 /// Maximum number of rows in a `Reply::History`.
 pub const HISTORY_REPLY_ROWS_MAX: usize = 100;
-/// Maximum size of a `Reply::History` (64 MiB). A larger reply is shortened, but has at least one row.
+/// Maximum size of a `Reply::History` (64 MiB). A larger reply is shortened, but has at least one
+/// row.
 pub const HISTORY_REPLY_BYTES_MAX: u64 = 64 << 20;
 
 /// A config, and the revision of one of its history rows.

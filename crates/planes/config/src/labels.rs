@@ -1,7 +1,7 @@
 //! Gray rules that match the labels of a client, with the expressions of Nacos's rule type `tagv2`.
 //!
-//! `zone=a,b` matches clients whose label `zone` is `a` or `b`. From syntax version 1.1.0 on, `&&` and `||` combine such
-//! conditions. `&&` has higher precedence than `||`.
+//! `zone=a,b` matches clients whose label `zone` is `a` or `b`. From syntax version 1.1.0 on, `&&`
+//! and `||` combine such conditions. `&&` has higher precedence than `||`.
 
 use crate::{Audience, GrayName};
 use serde::{Deserialize, Serialize};
@@ -9,8 +9,8 @@ use std::{collections::BTreeSet, sync::Arc};
 
 /// Maximum length of the name of a gray version, in characters, as in Nacos.
 const NAME_CHARS_MAX: usize = 128;
-/// Maximum size of an expression. The size is limited because the expression is evaluated for each listener when the config
-/// changes.
+/// Maximum size of an expression. The size is limited because the expression is evaluated for each
+/// listener when the config changes.
 const EXPRESSION_BYTES_MAX: usize = 4_096;
 
 /// Labels of a client, as key-value pairs.
@@ -23,7 +23,8 @@ pub struct LabelRule {
     /// Version of the syntax: `1.0.0` (also written `1`) or `1.1.0`.
     pub version: Arc<str>,
     pub expression: Arc<str>,
-    /// If several gray versions match a client, the client sees the version with the highest priority.
+    /// If several gray versions match a client, the client sees the version with the highest
+    /// priority.
     pub priority: i32,
 }
 
@@ -82,8 +83,8 @@ impl LabelRule {
     }
 }
 
-/// Validates the name of a label rule. Also refuses `beta`, `rollout` and `tag_…`, because the name is part of a row key
-/// and would collide with the other kinds of gray versions.
+/// Validates the name of a label rule. Also refuses `beta`, `rollout` and `tag_…`, because the name
+/// is part of a row key and would collide with the other kinds of gray versions.
 pub(crate) fn check_name(name: &str) -> Result<(), LabelRuleError> {
     let is_valid = is_word(name)
         && name.chars().count() <= NAME_CHARS_MAX

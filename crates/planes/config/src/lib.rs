@@ -2,9 +2,10 @@
 //!
 //! # Problem
 //!
-//! Applications store their configuration here. They need three guarantees: an acknowledged publish is never lost,
-//! concurrent changes can be detected (CAS), and clients are notified when a config they use has changed. Operators
-//! want to see who changed what, and to restore old versions. Reads are frequent and must not wait for writes.
+//! Applications store their configuration here. They need three guarantees: an acknowledged publish
+//! is never lost, concurrent changes can be detected (CAS), and clients are notified when a config
+//! they use has changed. Operators want to see who changed what, and to restore old versions. Reads
+//! are frequent and must not wait for writes.
 //!
 //! # Data flow
 //!
@@ -14,16 +15,18 @@
 //!                        └── Reply (listen, history, refused)          └── Publish, Notify, Event ──► poll
 //! ```
 //!
-//! * `step` validates a request and creates a `Command`. The command carries all values that `apply` cannot take from the
-//!   replicated state: the md5, the wall clock time and the author.
-//! * `apply` checks CAS and quota, and decides which history rows to drop. It is a pure function of state and command,
-//!   without clock, randomness or node settings. So all nodes that apply the same log have the same rows.
+//! * `step` validates a request and creates a `Command`. The command carries all values that
+//!   `apply` cannot take from the replicated state: the md5, the wall clock time and the author.
+//! * `apply` checks CAS and quota, and decides which history rows to drop. It is a pure function of
+//!   state and command, without clock, randomness or node settings. So all nodes that apply the
+//!   same log have the same rows.
 //! * A client's change is one [`Write`] all the way, and `apply` returns what it has changed.
 //!   Only [`mod@format`] knows how the log stores it.
-//! * Poll the outputs of `apply` *before* reporting its outcome, so that the client can read its own write.
+//! * Poll the outputs of `apply` *before* reporting its outcome, so that the client can read its
+//!   own write.
 //!
-//! If a proposal is lost because of a leader change or a timeout, this crate has changed nothing. The node reports the
-//! proposal as lost or its outcome as unknown.
+//! If a proposal is lost because of a leader change or a timeout, this crate has changed nothing.
+//! The node reports the proposal as lost or its outcome as unknown.
 //!
 //! # State
 //!
@@ -39,9 +42,10 @@
 //! | 7 | key of table 6, then 0 or 1 | version byte, postcard of the old or the new versions of that request |
 //! | 8 | page number in one byte | version byte, postcard of that page of `DeletedNames` |
 //!
-//! Current contents are held in memory. The history is on disk. Memory holds only an index of the history (revision, time,
-//! size), which suffices to decide which rows to drop. A `Request::History` causes one `Effect::Load`, which reads exactly
-//! the required rows from the disk.
+//! Current contents are held in memory. The history is on disk. Memory holds only an index of the
+//! history (revision, time, size), which suffices to decide which rows to drop. A
+//! `Request::History` causes one `Effect::Load`, which reads exactly the required rows from the
+//! disk.
 //!
 //! # Gray versions
 //!
@@ -59,55 +63,61 @@
 //!
 //! # Atomic changes of several configs
 //!
-//! `Action::Publish` changes several configs atomically: either all changes take effect, or none. It becomes one
-//! command, which checks all CAS conditions before it changes anything.
+//! `Action::Publish` changes several configs atomically: either all changes take effect, or none.
+//! It becomes one command, which checks all CAS conditions before it changes anything.
 //!
 //! # Review
 //!
-//! In a protected namespace, a second person approves each change. The node calls `Config::admit` before each `apply`.
-//! `review.rs` describes the details.
+//! In a protected namespace, a second person approves each change. The node calls `Config::admit`
+//! before each `apply`. `review.rs` describes the details.
 //!
 //! # Versions from another server
 //!
-//! `Action::RecordPast` imports the history of a config that is migrated from another server (`past.rs`).
+//! `Action::RecordPast` imports the history of a config that is migrated from another server
+//! (`past.rs`).
 //!
 //! # Watching names
 //!
-//! A connection can watch name patterns (fuzzy watch). For each matching config that is created or removed, it receives a
-//! notification that tells whether the config exists now. A client that first starts the watch and then reads the existing
-//! names from the views misses nothing. Duplicate notifications are harmless.
+//! A connection can watch name patterns (fuzzy watch). For each matching config that is created or
+//! removed, it receives a notification that tells whether the config exists now. A client that
+//! first starts the watch and then reads the existing names from the views misses nothing.
+//! Duplicate notifications are harmless.
 //!
 //! # Invariants
 //!
 //! * `contents_bytes` is the total size of all entries and gray versions, as `weight` computes it.
 //!   It never grows above `CONTENTS_BYTES_MAX`.
 //! * `entry.revision ≤` the last applied index, and the revisions of a key increase.
-//! * A row of table 4 exists exactly as long as a history row refers to it. The history row of a current version is never
-//!   dropped, so neither is its content.
-//! * The history exceeds the limits of `Retention` only until the leader has trimmed it (`retention.rs`).
-//! * Only `HistoryCommand::Trim` drops rows by age (`history/versions.rs`). The leader proposes it by the time that the
-//!   members agree on, so one wrong clock deletes nothing.
-//! * Unless a restore is in progress, `published_grays = grays`, and every listener has been notified of the md5 of the
-//!   version that its client sees, or waits in the outbox (`notify.rs`), or waits for the node to catch up, or keeps
-//!   the content of a config that this cluster has never seen (`unknown.rs`).
+//! * A row of table 4 exists exactly as long as a history row refers to it. The history row of a
+//!   current version is never dropped, so neither is its content.
+//! * The history exceeds the limits of `Retention` only until the leader has trimmed it
+//!   (`retention.rs`).
+//! * Only `HistoryCommand::Trim` drops rows by age (`history/versions.rs`). The leader proposes it
+//!   by the time that the members agree on, so one wrong clock deletes nothing.
+//! * Unless a restore is in progress, `published_grays = grays`, and every listener has been
+//!   notified of the md5 of the version that its client sees, or waits in the outbox (`notify.rs`),
+//!   or waits for the node to catch up, or keeps the content of a config that this cluster has
+//!   never seen (`unknown.rs`).
 //!
 //! # Restore
 //!
-//! A restore replaces the state with rows from the disk or from a snapshot. It consists of the inputs `Reset`, `Restore`
-//! (several times) and `Restored`. The first `apply` after a restore implies `Restored`. Entries that the new state lacks
-//! stay readable until `Restored`, because applications fall back to their defaults if a config disappears even briefly.
-//! The restored gray versions are also published only at `Restored`, so that their clients never see the formal version in
-//! between.
+//! A restore replaces the state with rows from the disk or from a snapshot. It consists of the
+//! inputs `Reset`, `Restore` (several times) and `Restored`. The first `apply` after a restore
+//! implies `Restored`. Entries that the new state lacks stay readable until `Restored`, because
+//! applications fall back to their defaults if a config disappears even briefly. The restored gray
+//! versions are also published only at `Restored`, so that their clients never see the formal
+//! version in between.
 //!
 //! # Catching up
 //!
-//! A restarted node may have older contents than its clients, and passes through further old ones while it applies the log. So
-//! it notifies no listener between `CatchingUp` and `CaughtUp`, and then all whose content differs. See [`may_report_change`].
+//! A restarted node may have older contents than its clients, and passes through further old ones
+//! while it applies the log. So it notifies no listener between `CatchingUp` and `CaughtUp`, and
+//! then all whose content differs. See [`may_report_change`].
 //!
 //! # Left out
 //!
-//! This crate neither searches configs nor lists the names that match a pattern. The edges do both, using the published
-//! views.
+//! This crate neither searches configs nor lists the names that match a pattern. The edges do both,
+//! using the published views.
 #![forbid(unsafe_code)]
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]

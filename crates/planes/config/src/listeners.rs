@@ -1,5 +1,5 @@
-//! Index of listeners. For each key that a client listens to, it stores the md5 of the content that the client has, and the
-//! md5 of the version that the client should have.
+//! Index of listeners. For each key that a client listens to, it stores the md5 of the content that
+//! the client has, and the md5 of the version that the client should have.
 
 use crate::{Audience, ConfigKey, KeyListener, Refusal, Reply};
 use base::ConnectionId;
@@ -8,13 +8,14 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum number of keys per connection, over all of its listeners, as in Nacos. A request beyond the limit is refused
-/// as a whole.
+/// Maximum number of keys per connection, over all of its listeners, as in Nacos. A request beyond
+/// the limit is refused as a whole.
 pub const LISTENERS_MAX: usize = 10_000;
 
 /// Maximum number of keys of all listeners of a node. Each takes about 300 bytes.
 const NODE_KEYS_MAX: usize = 2_000_000;
-/// A connection with more keys than this gets only the first half of `NODE_KEYS_MAX`, so that room remains for usual clients.
+/// A connection with more keys than this gets only the first half of `NODE_KEYS_MAX`, so that room
+/// remains for usual clients.
 const USUAL_KEYS_MAX: usize = 100;
 
 /// Maximum number of keys in a reply to `Request::ListenersAt`.
@@ -26,9 +27,11 @@ pub(crate) type Listener = (ConnectionId, u64);
 /// State of one key that a client listens to.
 #[derive(Debug)]
 pub(crate) struct ListenedKey {
-    /// Md5 of the content that the client has: sent with its latest `Listen` for this key, or received since then.
+    /// Md5 of the content that the client has: sent with its latest `Listen` for this key, or
+    /// received since then.
     held_md5: Arc<str>,
-    /// Md5 of the version that the client should have. Each change of this md5 causes a notification to the client.
+    /// Md5 of the version that the client should have. Each change of this md5 causes a
+    /// notification to the client.
     pub md5: Arc<str>,
     /// Properties of the client, from the latest `Listen` for this key.
     pub audience: Arc<Audience>,
@@ -46,9 +49,9 @@ pub(crate) struct Listeners {
 }
 
 impl Listeners {
-    /// Adds all of `keys` to a listener. If the connection would then have more than `limit` keys, adds nothing and fails.
-    /// `keys` maps each key to two md5s: the md5 that the client holds, and the md5 that it should
-    /// have.
+    /// Adds all of `keys` to a listener. If the connection would then have more than `limit` keys,
+    /// adds nothing and fails. `keys` maps each key to two md5s: the md5 that the client holds, and
+    /// the md5 that it should have.
     pub fn listen(
         &mut self,
         listener: Listener,
@@ -70,8 +73,8 @@ impl Listeners {
         self.len += new;
         let audience = Arc::new(audience);
         for (key, (held_md5, md5)) in keys {
-            // If both md5s are equal, they share one allocation. This saves memory, because most clients hold the current
-            // md5.
+            // If both md5s are equal, they share one allocation. This saves memory, because most
+            // clients hold the current md5.
             let held_md5 = if held_md5 == md5 { Arc::clone(&md5) } else { held_md5 };
             let held = ListenedKey { held_md5, md5, audience: Arc::clone(&audience) };
             let known = self.by_key.get_key_value(&key).map(|(key, _)| key.clone());
@@ -146,7 +149,8 @@ impl Listeners {
         }
     }
 
-    /// Updates the md5 of the version that each listener of `key` should have. Returns those for which it has changed.
+    /// Updates the md5 of the version that each listener of `key` should have. Returns those for
+    /// which it has changed.
     pub fn update_md5s(
         &mut self,
         key: &ConfigKey,
@@ -204,7 +208,8 @@ impl Listeners {
 
     /// Answers `Request::ListenersAt`.
     pub fn at(&self, address: &Arc<str>) -> Reply {
-        // All keys of a listener have the same address, so the first key rules out a listener at another one.
+        // All keys of a listener have the same address, so the first key rules out a listener at
+        // another one.
         let at_address = self.by_listener.values().flat_map(|keys| {
             keys.iter().take_while(|(_, listened)| listened.audience.addresses.contains(address))
         });

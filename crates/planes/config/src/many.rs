@@ -1,8 +1,9 @@
 //! Atomic changes of several configs.
 //!
-//! All changes are in one log entry, so a crash cannot leave only some of them applied. All CAS conditions are checked
-//! before anything changes, and all views are published before the first notification. In all other respects, including
-//! history and quota, each change has the same effect as a separate publish.
+//! All changes are in one log entry, so a crash cannot leave only some of them applied. All CAS
+//! conditions are checked before anything changes, and all views are published before the first
+//! notification. In all other respects, including history and quota, each change has the same
+//! effect as a separate publish.
 
 use crate::{
     Action, Applied, ChangeKind, Config, ConfigKey, Content, Details, DetailsPatch, Entry, Outcome,
@@ -18,20 +19,21 @@ use std::{collections::BTreeSet, sync::Arc};
 
 /// Maximum number of changes in one request.
 pub const CHANGES_MAX: usize = 256;
-/// Maximum total size of the keys, CAS md5s and details in one request, in bytes (1 MiB). The contents have a separate
-/// limit: their total size must not exceed the limit for a single content.
+/// Maximum total size of the keys, CAS md5s and details in one request, in bytes (1 MiB). The
+/// contents have a separate limit: their total size must not exceed the limit for a single content.
 pub const CHANGES_DETAILS_BYTES_MAX: usize = 1 << 20;
 
-/// Configs that one request creates together get ids (`Entry::created`) that are 2^44 apart, starting at the log index. So
-/// the ids of two requests differ unless their indexes are an exact multiple of 2^44 apart. The ids stay below 2^53, so that
-/// JavaScript represents them exactly.
+/// Configs that one request creates together get ids (`Entry::created`) that are 2^44 apart,
+/// starting at the log index. So the ids of two requests differ unless their indexes are an exact
+/// multiple of 2^44 apart. The ids stay below 2^53, so that JavaScript represents them exactly.
 const PLACE_SHIFT: u32 = 44;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
     /// Config to change. A request may contain only one change per config.
     pub key: ConfigKey,
-    /// CAS condition: the md5 that the config must currently have. An empty string means that the config must not exist.
+    /// CAS condition: the md5 that the config must currently have. An empty string means that the
+    /// config must not exist.
     pub cas_md5: Option<Arc<str>>,
     /// New content and details. `None` removes the config.
     pub to: Option<(Content, Details)>,
@@ -86,8 +88,8 @@ impl StampedContent {
 }
 
 impl crate::Command {
-    /// Replaces contents by equal ones that `published` finds for their key and md5. `apply` then finds them unchanged
-    /// without reading them.
+    /// Replaces contents by equal ones that `published` finds for their key and md5. `apply` then
+    /// finds them unchanged without reading them.
     pub fn share_contents(&mut self, published: impl Fn(&ConfigKey, &str) -> Option<Arc<str>>) {
         let share = |key: &ConfigKey, to: &mut StampedContent| {
             if let Some(equal) = published(key, &to.md5).filter(|found| *found == to.content) {
@@ -222,8 +224,8 @@ impl Config {
             let is_new = replaced.is_none();
             let mut entry = by.entry(replaced, key, content);
             if is_new {
-                // Configs that are created together get different values of `created`, because config lists show this value
-                // as the id.
+                // Configs that are created together get different values of `created`, because
+                // config lists show this value as the id.
                 entry.created = Revision(revision.0 + ((place as u64) << PLACE_SHIFT));
             }
             if !replaced.is_some_and(|replaced| entry.repeats(replaced)) {
@@ -256,7 +258,8 @@ impl Config {
         self.outputs.push_back(Output::Event(Kind::Refused(why.into()), subject(key)));
     }
 
-    /// Completes patches with the current details of their configs, and checks all conditions and the quota.
+    /// Completes patches with the current details of their configs, and checks all conditions and
+    /// the quota.
     pub(crate) fn complete_and_check(&self, changes: &mut [StampedChange]) -> Result<(), Outcome> {
         for StampedChange { key, to, patch, .. } in &mut *changes {
             if let (Some(to), Some(patch), Some(current)) = (to, patch, self.entry(key)) {
@@ -282,8 +285,8 @@ impl Config {
         self.check_quota(sizes)
     }
 
-    /// Moves the view updates ahead of the other outputs, so that a notified client can read all changes. Outputs before
-    /// the index `from` stay in place.
+    /// Moves the view updates ahead of the other outputs, so that a notified client can read all
+    /// changes. Outputs before the index `from` stay in place.
     fn publish_views_first(&mut self, from: usize) {
         let outputs: Vec<Output> = self.outputs.drain(from..).collect();
         let is_view = |output: &Output| matches!(output, Output::Publish(_));

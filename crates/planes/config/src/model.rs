@@ -11,8 +11,8 @@ use std::{
     sync::Arc,
 };
 
-/// Full name of a config. The namespace is normalized: for example, an empty namespace is stored as `public`. In replies,
-/// the edges use the spelling that the client sent.
+/// Full name of a config. The namespace is normalized: for example, an empty namespace is stored as
+/// `public`. In replies, the edges use the spelling that the client sent.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ConfigKey {
     /// Namespace id. The namespace need not have been created.
@@ -23,7 +23,8 @@ pub struct ConfigKey {
 }
 
 impl ConfigKey {
-    /// Whether the data id asks Nacos clients to encrypt the content. Some do so without a data key.
+    /// Whether the data id asks Nacos clients to encrypt the content. Some do so without a data
+    /// key.
     #[must_use]
     pub fn has_cipher_prefix(&self) -> bool {
         self.data_id.starts_with("cipher-")
@@ -46,7 +47,8 @@ impl fmt::Display for ConfigKey {
 /// Pattern for config names. `*` in the group or data id matches any characters.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Pattern {
-    /// Normalized namespace, as in `ConfigKey`. It is compared exactly: `*` is no wildcard in this field.
+    /// Normalized namespace, as in `ConfigKey`. It is compared exactly: `*` is no wildcard in this
+    /// field.
     pub namespace: Arc<str>,
     pub group: Arc<str>,
     pub data_id: Arc<str>,
@@ -98,8 +100,8 @@ pub struct Author {
     pub address: Arc<str>,
 }
 
-/// Current version of a config. An entry is immutable, and a change replaces it as a whole. The published view shares
-/// the entry with the plane.
+/// Current version of a config. An entry is immutable, and a change replaces it as a whole. The
+/// published view shares the entry with the plane.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
     pub key: ConfigKey,
@@ -110,9 +112,9 @@ pub struct Entry {
     pub details: Details,
     /// Log index of the last change.
     pub revision: Revision,
-    /// Id of the config, shown in config lists. It is the log index of the first publish, and stays the same while the
-    /// config exists. If one request created several configs, bits 44 and above hold the position of this config in the
-    /// request.
+    /// Id of the config, shown in config lists. It is the log index of the first publish, and stays
+    /// the same while the config exists. If one request created several configs, bits 44 and above
+    /// hold the position of this config in the request.
     pub created: Revision,
     /// Time of the first publish, in milliseconds since 1970.
     pub created_ms: u64,
@@ -122,7 +124,8 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// Whether publishing this entry over `current` would change nothing but revision, time and author.
+    /// Whether publishing this entry over `current` would change nothing but revision, time and
+    /// author.
     pub(crate) fn repeats(&self, current: &Self) -> bool {
         self.details == current.details && self.has_content_of(current)
     }
@@ -133,7 +136,8 @@ impl Entry {
             && (Arc::ptr_eq(&self.content, &other.content) || self.content == other.content)
     }
 
-    /// Shares the memory of equal texts. Neighboring configs mostly differ only in their data ids and contents.
+    /// Shares the memory of equal texts. Neighboring configs mostly differ only in their data ids
+    /// and contents.
     pub(crate) fn share_texts(&mut self, other: &Self) {
         self.key.share_texts(&other.key);
         share(&mut self.author.user, &other.author.user);
@@ -161,7 +165,8 @@ pub struct HistoryRow {
     /// Log index of the change.
     pub revision: Revision,
     pub operation: Operation,
-    /// Entry after the change. For a removal, the removed entry with the time and author of the removal.
+    /// Entry after the change. For a removal, the removed entry with the time and author of the
+    /// removal.
     pub entry: Entry,
     /// Rule of the changed gray version. `None` for the formal version.
     pub gray: Option<GrayRule>,
@@ -191,14 +196,15 @@ pub enum GrayRule {
     Beta(Arc<str>),
     /// Clients that send this tag.
     Tag(Arc<str>),
-    /// Clients that a rollout has reached. These are the clients whose bucket ([`Audience::bucket`]) is less than `below`.
+    /// Clients that a rollout has reached. These are the clients whose bucket
+    /// ([`Audience::bucket`]) is less than `below`.
     Rollout { percent: u8, below: u64 },
     /// Clients whose labels match an expression.
     Labels(Arc<LabelRule>),
 }
 
-/// Name of a gray version within its config. If several versions with equal priority match a client, the client sees the
-/// version whose name sorts first.
+/// Name of a gray version within its config. If several versions with equal priority match a
+/// client, the client sees the version whose name sorts first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum GrayName {
     Beta,
@@ -220,12 +226,12 @@ impl GrayName {
     }
 }
 
-/// Properties of a client. Its addresses, tag and labels select the version of a config. The other fields are only
-/// displayed in lists of listeners.
+/// Properties of a client. Its addresses, tag and labels select the version of a config. The other
+/// fields are only displayed in lists of listeners.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Audience {
-    /// Addresses of the client, without port: first the remote address of the connection, then the addresses that the
-    /// client itself reports.
+    /// Addresses of the client, without port: first the remote address of the connection, then the
+    /// addresses that the client itself reports.
     pub addresses: Vec<Arc<str>>,
     pub tag: Option<Arc<str>>,
     pub labels: Labels,
@@ -247,8 +253,8 @@ impl GrayRule {
         }
     }
 
-    /// Priority of the gray version, as in Nacos. `None` for a rollout, which therefore ranks below all other gray
-    /// versions.
+    /// Priority of the gray version, as in Nacos. `None` for a rollout, which therefore ranks below
+    /// all other gray versions.
     #[must_use]
     pub fn priority(&self) -> Option<i32> {
         match self {
@@ -259,8 +265,8 @@ impl GrayRule {
         }
     }
 
-    /// The rule as text: the address list, the tag or the label expression as it was published, or the percentage of a
-    /// rollout.
+    /// The rule as text: the address list, the tag or the label expression as it was published, or
+    /// the percentage of a rollout.
     #[must_use]
     pub fn text(&self) -> Cow<'_, str> {
         match self {
@@ -306,8 +312,8 @@ impl Audience {
     /// that has the new content keeps it in later steps, even if it reconnects to another node.
     /// `None` if the client has no address.
     ///
-    /// An address that the client itself reports takes precedence over the remote address, because all clients behind a
-    /// gateway have the same remote address.
+    /// An address that the client itself reports takes precedence over the remote address, because
+    /// all clients behind a gateway have the same remote address.
     #[must_use]
     pub fn bucket(&self, key: &ConfigKey) -> Option<u64> {
         self.addresses.last().map(|address| bucket_of(key, address))
@@ -333,8 +339,8 @@ pub struct Gray {
     pub entry: Entry,
 }
 
-/// All gray versions of a config. The value is immutable, and a change replaces it as a whole. Readers use the same value
-/// as their view.
+/// All gray versions of a config. The value is immutable, and a change replaces it as a whole.
+/// Readers use the same value as their view.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Grays {
     /// Key of the config. The config need not have a formal version.
@@ -348,7 +354,8 @@ impl Grays {
     #[must_use]
     pub fn of(&self, audience: &Audience) -> Option<&Arc<Gray>> {
         let matching = self.versions.values().filter(|gray| gray.rule.takes(&self.key, audience));
-        // If priorities are equal, `min_by_key` returns the first version, which is the version whose name sorts first.
+        // If priorities are equal, `min_by_key` returns the first version, which is the version
+        // whose name sorts first.
         matching.min_by_key(|gray| Reverse(gray.rule.priority()))
     }
 

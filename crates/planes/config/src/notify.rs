@@ -1,15 +1,17 @@
 //! Notifications of listeners and watchers.
 //!
-//! A change decides at once which listeners it affects. Delivery costs much more than that, so it uses the work budget, and
-//! `Input::Wake` continues it.
+//! A change decides at once which listeners it affects. Delivery costs much more than that, so it
+//! uses the work budget, and `Input::Wake` continues it.
 
 use crate::{Audience, Config, ConfigKey, Effect, Output, config::subject};
 use std::{collections::BTreeSet, sync::Arc};
 
-/// Maximum number of configs whose differences wait for a quorum. Further ones are reported at once, marked as stale.
+/// Maximum number of configs whose differences wait for a quorum. Further ones are reported at
+/// once, marked as stale.
 const WITHHELD_MAX: usize = 65_536;
 
-/// The configs for which a listener has brought another md5 since `Input::Unconfirmed`. `None` while the state is confirmed.
+/// The configs for which a listener has brought another md5 since `Input::Unconfirmed`. `None`
+/// while the state is confirmed.
 #[derive(Debug, Default)]
 pub(crate) struct Withheld(Option<BTreeSet<ConfigKey>>);
 
@@ -28,17 +30,19 @@ impl Withheld {
     }
 }
 
-/// Whether a node may report that its version of a config differs from the one that a listener holds.
+/// Whether a node may report that its version of a config differs from the one that a listener
+/// holds.
 ///
-/// Md5s have no order, so a node that may be behind cannot tell which version is newer. It reports only to clients without any
-/// content, because they need one to start.
+/// Md5s have no order, so a node that may be behind cannot tell which version is newer. It reports
+/// only to clients without any content, because they need one to start.
 #[must_use]
 pub fn may_report_change(is_current: bool, held_md5: &str) -> bool {
     is_current || held_md5.is_empty()
 }
 
 impl Config {
-    /// The md5 that a new listener should have. It is the one that it holds, if that may be newer than this node's.
+    /// The md5 that a new listener should have. It is the one that it holds, if that may be newer
+    /// than this node's.
     pub(crate) fn reportable_md5(
         &mut self,
         key: &ConfigKey,
@@ -69,14 +73,16 @@ impl Config {
     pub(crate) fn finish_catch_up(&mut self) {
         self.is_caught_up = true;
         for key in self.listeners.keys() {
-            // These listeners may have fetched any of the versions that the node has passed through.
+            // These listeners may have fetched any of the versions that the node has passed
+            // through.
             let uncertain = self.listeners.holding_other_md5(&key);
             self.outbox.push(&key, uncertain);
             self.notify(&key);
         }
     }
 
-    /// Notifies each listener of `key` for which the md5 of the visible version (gray or formal) has changed.
+    /// Notifies each listener of `key` for which the md5 of the visible version (gray or formal)
+    /// has changed.
     pub(crate) fn notify(&mut self, key: &ConfigKey) {
         if !self.is_caught_up {
             return;
@@ -115,7 +121,8 @@ impl Config {
         while self.budget.has_room()
             && let Some((key, (to, listener))) = self.outbox.pop()
         {
-            // Skipping a listener that has left is free, so that ended long polls do not pile up in the outbox.
+            // Skipping a listener that has left is free, so that ended long polls do not pile up in
+            // the outbox.
             let Some(listened) = self.listeners.get((to, listener), &key) else { continue };
             let md5 = listened.md5.clone();
             self.budget.spend(1);
@@ -130,7 +137,8 @@ impl Config {
         let Some((key, to)) = self.watchers.next_notification(&mut self.budget) else {
             return false;
         };
-        // The config may have changed again. A watch that began since then must not receive the earlier state.
+        // The config may have changed again. A watch that began since then must not receive the
+        // earlier state.
         let exists = self.published_entry(&key).is_some();
         self.outputs.push_back(Output::Effect(Effect::Existence { to, key, exists }));
         true

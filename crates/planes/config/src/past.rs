@@ -1,9 +1,9 @@
 //! Import of the history that a config had on another server.
 //!
-//! The past versions are recorded before the config is first published here, so that its history stays ordered by time.
-//! They appear only in the history, and are never served as the content of the config. A version is recorded only if the
-//! config does not exist here yet and the version is newer than all recorded versions. An interrupted import can therefore
-//! be repeated.
+//! The past versions are recorded before the config is first published here, so that its history
+//! stays ordered by time. They appear only in the history, and are never served as the content of
+//! the config. A version is recorded only if the config does not exist here yet and the version is
+//! newer than all recorded versions. An interrupted import can therefore be repeated.
 
 use crate::{
     Applied, Author, ChangeKind, Config, ConfigKey, Content, Details, Operation, Outcome,
@@ -65,7 +65,8 @@ impl Config {
             let entry = by.entry(None, key, content);
             let content = self.store_content(&entry, revision, &mut rows);
             let row = by.history_row(operation, entry, None);
-            // The leader trims the history afterwards, because this command does not have the present time.
+            // The leader trims the history afterwards, because this command does not have the
+            // present time.
             self.history.insert(&row.entry.key, RowSummary::new(&row, content, false));
             rows.push(rows::history(&row, content));
         }

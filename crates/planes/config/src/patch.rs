@@ -1,7 +1,7 @@
 //! Changes that name only some properties of a config.
 //!
-//! The missing properties are read in `apply`. Reading them from a view before the proposal would undo every change that
-//! enters the log in between.
+//! The missing properties are read in `apply`. Reading them from a view before the proposal would
+//! undo every change that enters the log in between.
 
 use crate::{
     Applied, ChangeKind, Config, ConfigKey, Content, Details, Entry, Gray, GrayName, GrayRule,
@@ -31,8 +31,8 @@ pub struct DetailsPatch {
     pub app_name: Option<Arc<str>>,
     pub description: Option<Arc<str>>,
     pub tags: Option<Arc<str>>,
-    /// Key of the new content; empty for plain text. With `None`, an encrypted content must stay the same, because the stored
-    /// key belongs to it.
+    /// Key of the new content; empty for plain text. With `None`, an encrypted content must stay
+    /// the same, because the stored key belongs to it.
     pub encrypted_data_key: Option<Arc<str>>,
     pub usage: Option<Arc<str>>,
     pub effect: Option<Arc<str>>,
@@ -56,8 +56,8 @@ impl From<Details> for DetailsPatch {
 }
 
 impl DetailsPatch {
-    /// A patch that copies the details of another config or version. If that has no application or no tags, the target
-    /// keeps its own, as after a publish that does not name them.
+    /// A patch that copies the details of another config or version. If that has no application or
+    /// no tags, the target keeps its own, as after a publish that does not name them.
     #[must_use]
     pub fn copy_of(details: Details) -> Self {
         let mut patch = Self::from(details);
@@ -66,8 +66,9 @@ impl DetailsPatch {
         patch
     }
 
-    /// Treats an empty data key as a missing one, so that the patch cannot turn an encrypted config into plain text.
-    /// Nacos clients, archives and copies have an empty key without anybody having asked for that.
+    /// Treats an empty data key as a missing one, so that the patch cannot turn an encrypted config
+    /// into plain text. Nacos clients, archives and copies have an empty key without anybody having
+    /// asked for that.
     #[must_use]
     pub fn without_empty_key(mut self) -> Self {
         self.encrypted_data_key.take_if(|key| key.is_empty());
@@ -77,8 +78,9 @@ impl DetailsPatch {
     /// Details for the content with this md5, if it replaces `current`.
     ///
     /// # Errors
-    /// If another content replaces an encrypted one without a key. Clients encrypt contents themselves, so the server cannot
-    /// tell whether the new one is encrypted, or which key fits it.
+    /// If another content replaces an encrypted one without a key. Clients encrypt contents
+    /// themselves, so the server cannot tell whether the new one is encrypted, or which key fits
+    /// it.
     pub(crate) fn applied_to(&self, current: &Entry, md5: &str) -> Result<Box<Details>, Outcome> {
         let is_encrypted = !current.details.encrypted_data_key.is_empty();
         if is_encrypted && *current.md5 != *md5 && self.encrypted_data_key.is_none() {
@@ -164,8 +166,8 @@ impl Config {
         self.apply_publish_gray(Gray { rule, entry }, cas_md5.as_deref(), by)
     }
 
-    /// Makes a gray version the formal one, and removes it. The history allows one row per config and revision, so it shows
-    /// the removal only if the formal version stays the same.
+    /// Makes a gray version the formal one, and removes it. The history allows one row per config
+    /// and revision, so it shows the removal only if the formal version stays the same.
     pub(crate) fn apply_promote_gray(
         &mut self,
         (key, name): (ConfigKey, GrayName),
@@ -195,7 +197,8 @@ impl Config {
     }
 }
 
-/// New content for a gray version. Its details stay, or are those of the formal version if it is new.
+/// New content for a gray version. Its details stay, or are those of the formal version if it is
+/// new.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GrayPatch<C> {
     pub key: ConfigKey,
@@ -205,7 +208,8 @@ pub struct GrayPatch<C> {
     pub content: C,
     /// As in [`DetailsPatch`].
     pub encrypted_data_key: Option<Arc<str>>,
-    /// CAS condition: the md5 that the gray version must currently have. It fails if the version does not exist.
+    /// CAS condition: the md5 that the gray version must currently have. It fails if the version
+    /// does not exist.
     pub cas_md5: Option<Arc<str>>,
 }
 

@@ -20,15 +20,17 @@ pub enum Request {
         key: ConfigKey,
     },
     Review(ReviewRequest),
-    /// Notify this listener of changes of some keys. The reply contains the keys whose md5 already differs from the one
-    /// that the client knows. Each later change of the md5 causes one notification.
+    /// Notify this listener of changes of some keys. The reply contains the keys whose md5 already
+    /// differs from the one that the client knows. Each later change of the md5 causes one
+    /// notification.
     Listen {
-        /// Number of the listener within the connection. It is 0 for gRPC. For an HTTP long poll, it is the id of the call
-        /// plus 1.
+        /// Number of the listener within the connection. It is 0 for gRPC. For an HTTP long poll,
+        /// it is the id of the call plus 1.
         listener: u64,
         /// Keys with the md5 that the client knows. The md5 is empty if the client has no content.
         items: Vec<(ConfigKey, Arc<str>)>,
-        /// Properties of the client. They select the gray or formal version whose md5 is compared with the md5 in `items`.
+        /// Properties of the client. They select the gray or formal version whose md5 is compared
+        /// with the md5 in `items`.
         audience: Audience,
     },
     /// Record that a listener has received the content of a key. Without this request, listener
@@ -52,9 +54,11 @@ pub enum Request {
         before: Option<Revision>,
         limit: usize,
     },
-    /// List the next deleted configs of a namespace, in the order of their keys. An empty reply ends the list.
+    /// List the next deleted configs of a namespace, in the order of their keys. An empty reply
+    /// ends the list.
     Deleted {
-        /// The last key of the previous reply. At first, the namespace with an empty group and data id.
+        /// The last key of the previous reply. At first, the namespace with an empty group and data
+        /// id.
         after: ConfigKey,
     },
     /// Read a page of the changes of a key, newest first, with their total number.
@@ -69,9 +73,9 @@ pub enum Request {
     SetRetention {
         patch: RetentionPatch,
     },
-    /// Notify this connection whenever a config with a matching name is created or removed. The watch ends when the
-    /// connection closes or sends `Unwatch`. To miss no config, read the existing names from the views after the reply has
-    /// arrived.
+    /// Notify this connection whenever a config with a matching name is created or removed. The
+    /// watch ends when the connection closes or sends `Unwatch`. To miss no config, read the
+    /// existing names from the views after the reply has arrived.
     Watch {
         pattern: Pattern,
     },
@@ -98,8 +102,8 @@ impl Request {
     }
 }
 
-/// Replicated command. Contains everything that `apply` needs besides the replicated state, so that every node gets the
-/// same result.
+/// Replicated command. Contains everything that `apply` needs besides the replicated state, so that
+/// every node gets the same result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
     Write {
@@ -120,7 +124,8 @@ pub enum Command {
 }
 
 impl Command {
-    /// Whether the command is short and serves to remove data. Such a command may use the reserve of a full disk.
+    /// Whether the command is short and serves to remove data. Such a command may use the reserve
+    /// of a full disk.
     #[must_use]
     pub fn frees_space(&self) -> bool {
         match self {
@@ -136,15 +141,17 @@ impl Command {
 /// Result of a committed command, the same on every node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The command succeeded. Contains the revision of the change, which is the log index of the command.
+    /// The command succeeded. Contains the revision of the change, which is the log index of the
+    /// command.
     Published(Revision),
-    /// The command succeeded, but everything already was as requested. So there is no new revision, no history row and no
-    /// notification.
+    /// The command succeeded, but everything already was as requested. So there is no new revision,
+    /// no history row and no notification.
     Unchanged,
-    /// Nothing changed, because the config or gray version that the command builds on does not exist.
+    /// Nothing changed, because the config or gray version that the command builds on does not
+    /// exist.
     Missing,
-    /// The config, gray version or running rollout does not exist any more. Also the outcome of a rollout command that had
-    /// no effect.
+    /// The config, gray version or running rollout does not exist any more. Also the outcome of a
+    /// rollout command that had no effect.
     Removed {
         /// Whether the command removed something.
         existed: bool,
@@ -153,10 +160,12 @@ pub enum Outcome {
     Purged { versions: usize },
     /// Nothing changed, because the CAS conditions of these changes were not met.
     Conflicts(Vec<Conflict>),
-    /// Nothing changed, because this config is encrypted, and its new content has no key. That content may be an earlier
-    /// encrypted version, which no client could read, or a secret in plain text.
+    /// Nothing changed, because this config is encrypted, and its new content has no key. That
+    /// content may be an earlier encrypted version, which no client could read, or a secret in
+    /// plain text.
     KeyMissing(ConfigKey),
-    /// Nothing changed, because the contents of a namespace would exceed its quota, which is `bytes_max` at present.
+    /// Nothing changed, because the contents of a namespace would exceed its quota, which is
+    /// `bytes_max` at present.
     QuotaExceeded { bytes_max: u64 },
     /// Nothing changed, because the config has too many gray versions.
     TooManyVersions { limit: usize },
@@ -171,7 +180,8 @@ pub enum Outcome {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reply {
     Outcome(Outcome),
-    /// Reply to `Listen`, `Received` and `Unlisten`. For `Listen`: the keys whose md5 differs from the client's.
+    /// Reply to `Listen`, `Received` and `Unlisten`. For `Listen`: the keys whose md5 differs from
+    /// the client's.
     Listening(Vec<ConfigKey>),
     /// Changes, newest first. Empty if there are no more.
     History(Vec<HistoryRow>),
@@ -187,14 +197,16 @@ pub enum Reply {
     Watching,
     /// Listeners of a key, unordered.
     Listeners(Vec<KeyListener>),
-    /// The running rollout of a config. If no rollout is running, the result of the most recent rollout.
+    /// The running rollout of a config. If no rollout is running, the result of the most recent
+    /// rollout.
     Rollout(Option<Arc<Rollout>>),
     /// Reply to `CheckMany`: the outcome with which the changes would be refused, if any.
     Checked(Option<Outcome>),
     /// Newest first.
     ChangeRequests(Vec<Arc<ChangeRequest>>),
-    /// Reply to `ListenersAt`: the keys, each with the md5 of the content that the client holds. Contains at most
-    /// `LISTENERS_SHOWN_MAX` keys. If several clients listen to a key, the md5 is that of the first client.
+    /// Reply to `ListenersAt`: the keys, each with the md5 of the content that the client holds.
+    /// Contains at most `LISTENERS_SHOWN_MAX` keys. If several clients listen to a key, the md5 is
+    /// that of the first client.
     ListenersAt(BTreeMap<ConfigKey, Arc<str>>),
     /// The request was refused and changed nothing.
     Refused(Refusal),

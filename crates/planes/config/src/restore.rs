@@ -95,8 +95,8 @@ impl Config {
         self.history.insert(&key, summary);
     }
 
-    /// Ends a restore. Publishes the restored gray versions, and removes the views of old entries that the new state does
-    /// not contain.
+    /// Ends a restore. Publishes the restored gray versions, and removes the views of old entries
+    /// that the new state does not contain.
     pub(crate) fn finish_restore(&mut self) {
         if !std::mem::take(&mut self.restoring) {
             return;

@@ -1,7 +1,8 @@
 //! How much history is kept: the replicated settings, and the commands that drop rows.
 //!
-//! Each change drops a few rows that exceed the limits of count and size. The leader proposes commands for the rest, and for
-//! everything that depends on clocks or disks, which `apply` must not read.
+//! Each change drops a few rows that exceed the limits of count and size. The leader proposes
+//! commands for the rest, and for everything that depends on clocks or disks, which `apply` must
+//! not read.
 
 use crate::{
     Applied, ChangeKind, Command, Config, ConfigKey, Outcome, Output, Refusal, ViewUpdate,
@@ -14,7 +15,8 @@ use serde::{Deserialize, Serialize};
 
 /// Number of the latest versions of an existing config that never expire by age.
 pub const HISTORY_VERSIONS_KEPT: usize = 10;
-/// Maximum number of history rows of all deleted configs. No quota covers their names, which the index holds in memory.
+/// Maximum number of history rows of all deleted configs. No quota covers their names, which the
+/// index holds in memory.
 pub const HISTORY_DELETED_ROWS_MAX: u64 = 50_000;
 /// Maximum number of rows that are dropped when one row is added, or by one command of the leader.
 pub(crate) const DROPPED_ROWS_MAX: usize = 64;
@@ -23,10 +25,11 @@ const HOUR_MS: u64 = 3_600_000;
 const DAY_MS: u64 = 24 * HOUR_MS;
 /// Upper bound of the automatic size limit.
 const AUTOMATIC_BYTES_MAX: u64 = 8 << 30;
-/// The history gets one of this many parts of a disk. The disk also holds the current configs, the log and the cache, and a
-/// second copy of the tables while a snapshot arrives.
+/// The history gets one of this many parts of a disk. The disk also holds the current configs, the
+/// log and the cache, and a second copy of the tables while a snapshot arrives.
 const DISK_PARTS: u64 = 8;
-/// A history of this size fits every disk, so no limit is lower, and the leader proposes none before it is reached.
+/// A history of this size fits every disk, so no limit is lower, and the leader proposes none
+/// before it is reached.
 const BYTES_MIN: u64 = 1 << 20;
 /// Time after which the leader proposes its command again if it has not been applied.
 const RETRY_TIME: Duration = Duration::from_secs(5);
@@ -39,7 +42,8 @@ pub enum SizeLimit {
     Bytes(u64),
 }
 
-/// The replicated limits of the history, and what they have cost so far. Times are in milliseconds since 1970.
+/// The replicated limits of the history, and what they have cost so far. Times are in milliseconds
+/// since 1970.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Retention {
     /// Time for which a version is kept after it was replaced.
@@ -52,7 +56,8 @@ pub struct Retention {
     pub automatic_bytes: Option<u64>,
     /// Start of the hour in which the present size limit has last dropped a row.
     pub evicted_ms: Option<u64>,
-    /// Time of the latest deletion that the history has dropped. Before it, a config may have existed without a trace.
+    /// Time of the latest deletion that the history has dropped. Before it, a config may have
+    /// existed without a trace.
     pub forgotten_until_ms: u64,
 }
 
@@ -80,7 +85,8 @@ impl Retention {
         }
     }
 
-    /// Whether the size limit has dropped versions within the last day that the other limits would have kept.
+    /// Whether the size limit has dropped versions within the last day that the other limits would
+    /// have kept.
     #[must_use]
     pub fn is_evicting(&self, now_ms: u64) -> bool {
         self.evicted_ms.is_some_and(|at_ms| now_ms.saturating_sub(at_ms) < DAY_MS)

@@ -7,10 +7,12 @@
 //!   Review::Bypass ────────► log ─► admit ─► the write, if its user is an administrator
 //! ```
 //!
-//! [`Config::admit`] judges every command at its place in the log. So the rules do not depend on the route, and a node that
-//! has not learned of a protection or a revocation yet is no way around them.
+//! [`Config::admit`] judges every command at its place in the log. So the rules do not depend on
+//! the route, and a node that has not learned of a protection or a revocation yet is no way around
+//! them.
 //!
-//! An approval changes the configs and closes the request in one entry. So a retry after a leader change applies nothing twice.
+//! An approval changes the configs and closes the request in one entry. So a retry after a leader
+//! change applies nothing twice.
 
 mod admit;
 mod apply;

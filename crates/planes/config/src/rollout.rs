@@ -18,8 +18,8 @@
 //!                                                                └──► Unhealthy ─► log    the guard counts instances
 //! ```
 //!
-//! * All state is in the Raft log. A new leader restarts the timer of the current step, so a step may last longer than
-//!   requested, but never shorter.
+//! * All state is in the Raft log. A new leader restarts the timer of the current step, so a step
+//!   may last longer than requested, but never shorter.
 //! * The leader's commands are idempotent: `Continue` contains the number of the step to begin, and
 //!   `Unhealthy` contains the addresses of the instances.
 //! * If a command is lost, the leader proposes it again after the next `Observed`.
@@ -28,17 +28,18 @@
 //!
 //! # Guard
 //!
-//! A guard rolls back the rollout if too many instances of a chosen service become unhealthy. Before the first step, the
-//! leader writes the instances of this service to the log, as the baseline. After that, the guard
-//! counts each instance that was healthy and has become unhealthy, and each new instance that is
-//! unhealthy. It also counts healthy instances that have disappeared: when a gRPC client crashes,
-//! its instances are removed at once instead of turning unhealthy.
+//! A guard rolls back the rollout if too many instances of a chosen service become unhealthy.
+//! Before the first step, the leader writes the instances of this service to the log, as the
+//! baseline. After that, the guard counts each instance that was healthy and has become unhealthy,
+//! and each new instance that is unhealthy. It also counts healthy instances that have disappeared:
+//! when a gRPC client crashes, its instances are removed at once instead of turning unhealthy.
 //!
 //! # Other changes of the config
 //!
-//! If the config is removed, or a different content is published, that change takes effect for all clients at once and ends
-//! the rollout. So an urgent correction never waits, and an older rollout never overwrites an acknowledged publish.
-//! Publishing the content that is being rolled out completes the rollout.
+//! If the config is removed, or a different content is published, that change takes effect for all
+//! clients at once and ends the rollout. So an urgent correction never waits, and an older rollout
+//! never overwrites an acknowledged publish. Publishing the content that is being rolled out
+//! completes the rollout.
 
 mod apply;
 mod baseline;
@@ -57,9 +58,11 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum number of running rollouts. Not a setting, because `apply` must give the same result on every node.
+/// Maximum number of running rollouts. Not a setting, because `apply` must give the same result on
+/// every node.
 pub const ROLLOUTS_MAX: usize = 100;
-/// Maximum number of running rollouts in one namespace, so that one namespace cannot take all of [`ROLLOUTS_MAX`].
+/// Maximum number of running rollouts in one namespace, so that one namespace cannot take all of
+/// [`ROLLOUTS_MAX`].
 const ROLLOUTS_PER_NAMESPACE_MAX: usize = 20;
 /// Maximum number of ended rollouts whose result is kept.
 const ENDED_MAX: usize = 100;
@@ -73,10 +76,11 @@ pub(crate) const INTERVAL_MAX: Duration = Duration::from_secs(7 * 24 * 3600);
 /// Steps and guard of a rollout, as requested.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RolloutPlan {
-    /// Share of the clients that have the new content during each step, in percent. The values must increase, and the last
-    /// value must be 100.
+    /// Share of the clients that have the new content during each step, in percent. The values must
+    /// increase, and the last value must be 100.
     pub steps: Vec<u8>,
-    /// Duration of each step. The last step also lasts this long before the content becomes the formal version.
+    /// Duration of each step. The last step also lasts this long before the content becomes the
+    /// formal version.
     pub interval_ms: u64,
     pub guard: Option<RolloutGuard>,
 }
@@ -117,7 +121,8 @@ pub struct Rollout {
     pub plan: RolloutPlan,
     /// md5 of the new content.
     pub md5: Arc<str>,
-    /// Log index of the `Start` command. Distinguishes this rollout from other rollouts of the same config.
+    /// Log index of the `Start` command. Distinguishes this rollout from other rollouts of the same
+    /// config.
     pub started: Revision,
     /// Time of the start, in milliseconds since 1970.
     pub started_ms: u64,
@@ -127,7 +132,8 @@ pub struct Rollout {
     pub changed: Revision,
     /// Time of the last change of `state`, in milliseconds since 1970.
     pub changed_ms: u64,
-    /// Author of the last change of `state`. If the leader made the change automatically, this is `started_by`.
+    /// Author of the last change of `state`. If the leader made the change automatically, this is
+    /// `started_by`.
     pub changed_by: Author,
     /// Instances of the guarded service before the first step. Cleared when the rollout ends.
     pub baseline: Baseline,
@@ -137,8 +143,8 @@ pub struct Rollout {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RolloutState {
-    /// The first step has not begun, because the leader has not yet collected the listeners and the guarded instances. No
-    /// client has the new content.
+    /// The first step has not begun, because the leader has not yet collected the listeners and the
+    /// guarded instances. No client has the new content.
     Pending,
     /// Number of the current step, starting at 0.
     Step(u32),
@@ -156,10 +162,12 @@ pub enum RolloutState {
 /// milliseconds since 1970.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RolloutCommand {
-    /// Begins the next step. After the last step, makes the content the formal version. Proposed by the leader.
+    /// Begins the next step. After the last step, makes the content the formal version. Proposed by
+    /// the leader.
     Continue {
         key: ConfigKey,
-        /// `Rollout::started` of the intended rollout. The command has no effect on other rollouts of the config.
+        /// `Rollout::started` of the intended rollout. The command has no effect on other rollouts
+        /// of the config.
         started: Revision,
         /// Step to begin. The command takes effect only if this is the next step of the rollout.
         step: u32,
@@ -194,9 +202,11 @@ pub enum RolloutRefusal {
 /// Instances of a guarded service, as the leader knows them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum GuardedInstances {
-    /// The registry of this node may lack changes from its peers, for example after a start or a partition.
+    /// The registry of this node may lack changes from its peers, for example after a start or a
+    /// partition.
     Unknown,
-    /// The instance list still has the version that was given in `Effect::Observe`, or the rollout has no guard.
+    /// The instance list still has the version that was given in `Effect::Observe`, or the rollout
+    /// has no guard.
     Unchanged,
     Listed {
         version: u64,
@@ -219,14 +229,15 @@ impl Rollout {
         }
     }
 
-    /// Instances that have become unhealthy or have disappeared, and that `self.unhealthy` does not contain yet.
+    /// Instances that have become unhealthy or have disappeared, and that `self.unhealthy` does not
+    /// contain yet.
     fn newly_unhealthy(&self, instances: &BTreeMap<Arc<str>, bool>) -> Vec<Arc<str>> {
         let baseline: BTreeMap<Arc<str>, bool> =
             self.baseline.iter().map(|(address, healthy)| (address.into(), healthy)).collect();
         let was_healthy = baseline.iter().filter(|(_, healthy)| **healthy);
         let lost = was_healthy.filter(|(address, _)| instances.get(*address) != Some(&true));
-        // New instances are counted only if the baseline is below its size limit. A full baseline may have been truncated,
-        // so an instance that is missing from it may be old.
+        // New instances are counted only if the baseline is below its size limit. A full baseline
+        // may have been truncated, so an instance that is missing from it may be old.
         let is_complete = baseline.len() < GUARDED_INSTANCES_MAX;
         let new = instances.iter().filter(|(address, healthy)| {
             is_complete && !**healthy && !baseline.contains_key(*address)
@@ -238,8 +249,8 @@ impl Rollout {
 }
 
 impl Config {
-    /// Buckets of this node's listeners of a key. Those that see another gray version (beta, tag or labels) are left out,
-    /// because a rollout does not affect them.
+    /// Buckets of this node's listeners of a key. Those that see another gray version (beta, tag or
+    /// labels) are left out, because a rollout does not affect them.
     #[must_use]
     pub fn listener_buckets(&self, key: &ConfigKey) -> Vec<u64> {
         let grays =
@@ -252,8 +263,8 @@ impl Config {
     }
 }
 
-/// Bucket of a client address in the rollouts of a config; a number below 2^63. The formula must never change, because
-/// nodes with different program versions must compute the same bucket.
+/// Bucket of a client address in the rollouts of a config; a number below 2^63. The formula must
+/// never change, because nodes with different program versions must compute the same bucket.
 pub(crate) fn bucket_of(key: &ConfigKey, address: &str) -> u64 {
     let digest = Md5::digest(format!("{key} {address}").as_bytes());
     let (first, _) = digest.split_first_chunk().expect("an md5 has 16 bytes");

@@ -14,25 +14,26 @@ pub type LoadedRows = Result<Vec<crate::HistoryRow>, String>;
 pub enum Input {
     /// A connection closed. Its listeners, watches and unfinished queries about listeners end.
     Closed(ConnectionId),
-    /// A client request. The plane emits either one `Reply` or one `Propose`. After a `Propose`, the node sends the outcome
-    /// of the proposal to the client.
+    /// A client request. The plane emits either one `Reply` or one `Propose`. After a `Propose`,
+    /// the node sends the outcome of the proposal to the client.
     Request {
         from: ConnectionId,
         /// Unique within the connection.
         id: RequestId,
         request: Request,
     },
-    /// Some rows of the state tables. A content must arrive after the rows that refer to it, as it does in the order of the
-    /// tables. Used when the node starts, and while a snapshot is installed.
+    /// Some rows of the state tables. A content must arrive after the rows that refer to it, as it
+    /// does in the order of the tables. Used when the node starts, and while a snapshot is
+    /// installed.
     Restore(DecodedRows),
-    /// Clear the state. The rows of a snapshot follow as `Restore`. Each restored entry is published at once. Readers keep
-    /// all other old views until `Restored`.
+    /// Clear the state. The rows of a snapshot follow as `Restore`. Each restored entry is
+    /// published at once. Readers keep all other old views until `Restored`.
     Reset,
-    /// The restore is complete. The plane removes the views of old entries that the new state lacks, and notifies their
-    /// listeners. The first `apply` after a restore implies this input.
+    /// The restore is complete. The plane removes the views of old entries that the new state
+    /// lacks, and notifies their listeners. The first `apply` after a restore implies this input.
     Restored,
-    /// The node has started, so its state may be older than the contents that clients have. Notifications of listeners wait
-    /// until `CaughtUp`.
+    /// The node has started, so its state may be older than the contents that clients have.
+    /// Notifications of listeners wait until `CaughtUp`.
     CatchingUp,
     /// The node has applied everything that was committed before its start.
     CaughtUp,
@@ -46,9 +47,11 @@ pub enum Input {
         id: u64,
         rows: LoadedRows,
     },
-    /// Whether this node is the Raft leader. Must be sent whenever the node gains or loses the leadership.
+    /// Whether this node is the Raft leader. Must be sent whenever the node gains or loses the
+    /// leadership.
     Leads(bool),
-    /// A command was applied. If the command began a rollout step, the timer of that step starts now.
+    /// A command was applied. If the command began a rollout step, the timer of that step starts
+    /// now.
     Applied,
     /// Answer to an `Effect::Observe`.
     Observed {
@@ -62,7 +65,8 @@ pub enum Input {
     },
     /// Answer to an `Effect::Decide`.
     Decided(RolloutDecision),
-    /// This node leads, and the clocks of the cluster have reached this time, in milliseconds since 1970.
+    /// This node leads, and the clocks of the cluster have reached this time, in milliseconds
+    /// since 1970.
     MaintainHistory { reached_ms: u64, disks: Option<VoterDisks> },
     /// The deadline has passed.
     Wake,
@@ -111,11 +115,12 @@ pub enum Effect {
     Observe {
         /// Config that is rolled out.
         rollout: ConfigKey,
-        /// Log index at which the rollout started. The answer must repeat this index, because another rollout of the config
-        /// may begin in the meantime.
+        /// Log index at which the rollout started. The answer must repeat this index, because
+        /// another rollout of the config may begin in the meantime.
         started: Revision,
-        /// The guarded service, and the version of the last instance list in which the guard found no newly unhealthy
-        /// instance. If the list still has this version, the answer is `GuardedInstances::Unchanged`.
+        /// The guarded service, and the version of the last instance list in which the guard found
+        /// no newly unhealthy instance. If the list still has this version, the answer is
+        /// `GuardedInstances::Unchanged`.
         guard: Option<(GuardedService, Option<u64>)>,
         /// Whether the answer must contain the buckets of the listeners of all nodes.
         needs_listeners: bool,

@@ -1,11 +1,12 @@
 //! Tells "never seen" from "deleted".
 //!
-//! A cluster that starts with empty disks, or from a backup, lacks configs that running applications use. If it reported them
-//! as deleted, the SDKs would drop what may be the last copies. So a config is *unknown* if it has no version and was never
-//! deleted here, and a listener that arrives with content for it *keeps* that content. A publish or a deletion ends this.
+//! A cluster that starts with empty disks, or from a backup, lacks configs that running
+//! applications use. If it reported them as deleted, the SDKs would drop what may be the last
+//! copies. So a config is *unknown* if it has no version and was never deleted here, and a listener
+//! that arrives with content for it *keeps* that content. A publish or a deletion ends this.
 //!
-//! The history proves most deletions. The others are stored as [`DeletedNames`]: those whose history row was dropped, and those
-//! of configs that did not exist.
+//! The history proves most deletions. The others are stored as [`DeletedNames`]: those whose
+//! history row was dropped, and those of configs that did not exist.
 
 use crate::{
     Config, ConfigKey, DeletedNames, Output, ViewUpdate, deleted_names::Page, format::rows,
@@ -36,7 +37,8 @@ pub struct KeptConfigs {
 pub(crate) struct Deletions {
     /// Replicated. Equals the rows of its table.
     stored: DeletedNames,
-    /// Local: `stored`, and every other deletion that this process has applied or read. It never decides about a row.
+    /// Local: `stored`, and every other deletion that this process has applied or read. It never
+    /// decides about a row.
     known: DeletedNames,
     may_store: bool,
 }
@@ -68,7 +70,8 @@ impl Deletions {
 }
 
 impl Config {
-    /// Lets `apply` store the names of deleted configs, which older releases cannot read. All nodes must begin at the same entry.
+    /// Lets `apply` store the names of deleted configs, which older releases cannot read. All nodes
+    /// must begin at the same entry.
     pub fn store_deleted_names(&mut self) {
         self.deletions.may_store = true;
     }
@@ -89,7 +92,8 @@ impl Config {
             && !self.deletions.known.may_contain(key)
     }
 
-    /// Must precede the removal of a version, so that no reader finds the config unknown in between.
+    /// Must precede the removal of a version, so that no reader finds the config unknown in
+    /// between.
     pub(crate) fn record_deletion(&mut self, key: &ConfigKey) {
         if self.deletions.learn(key) {
             self.publish_deleted_names();

@@ -15,8 +15,8 @@ pub const WAITERS_PER_LOCK_MAX: usize = 1_000;
 pub const WAITERS_MAX: usize = 100_000;
 
 impl Lock {
-    /// Applies a log entry. The caller must then poll the outputs, report the outcome, and send `Input::Applied`, in
-    /// this order.
+    /// Applies a log entry. The caller must then poll the outputs, report the outcome, and send
+    /// `Input::Applied`, in this order.
     pub fn apply(&mut self, index: LogIndex, command: &Command) -> Applied {
         self.finish_restore();
         let mut rows = Vec::new();
@@ -108,8 +108,8 @@ impl Lock {
         Some(outcome)
     }
 
-    /// Ends a request that was decided without waiting. The node sends the outcome to the client. If the client no
-    /// longer waits, its grant is released.
+    /// Ends a request that was decided without waiting. The node sends the outcome to the client.
+    /// If the client no longer waits, its grant is released.
     pub(crate) fn settle(
         &mut self,
         key: &Arc<str>,

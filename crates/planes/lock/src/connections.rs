@@ -1,4 +1,5 @@
-//! Tracks the local connections that have requested `EndWithConnection`. Their leases end when they close.
+//! Tracks the local connections that have requested `EndWithConnection`. Their leases end when they
+//! close.
 
 use base::ConnectionId;
 use std::{
@@ -6,8 +7,8 @@ use std::{
     sync::Arc,
 };
 
-/// Lock keys of the leases of each tracked connection. After a snapshot, a listed lease may belong to another
-/// connection.
+/// Lock keys of the leases of each tracked connection. After a snapshot, a listed lease may belong
+/// to another connection.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Connections(BTreeMap<ConnectionId, BTreeSet<Arc<str>>>);
 

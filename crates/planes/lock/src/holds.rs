@@ -1,5 +1,5 @@
-//! Applies the commands for reentrant locks. These commands identify a lease by its owner instead of a token. Each
-//! acquire adds one hold, and each release removes one.
+//! Applies the commands for reentrant locks. These commands identify a lease by its owner instead
+//! of a token. Each acquire adds one hold, and each release removes one.
 
 use crate::{LOCKS_MAX, Lock, Outcome, Token, Waiter, rows};
 use base::{LogIndex, Row};
@@ -63,8 +63,8 @@ impl Lock {
         }
     }
 
-    /// Renews the owner's lease, and binds the lease to the connection of this request, because the owner may have
-    /// moved to another node.
+    /// Renews the owner's lease, and binds the lease to the connection of this request, because the
+    /// owner may have moved to another node.
     pub(crate) fn keep_alive(
         &mut self,
         index: LogIndex,

@@ -28,16 +28,17 @@
 //! * After a restart or a snapshot, a node does not know the age of the leases, and counts their
 //!   full ttl again. So a lease may last longer than its ttl, but never shorter. The same holds for
 //!   the waiting times of queued requests.
-//! * A lost `End` of a timer is proposed again. For a lost `Acquire`, `Renew` or `Release`, the node answers
-//!   "no leader" or "outcome unknown". Clients can safely repeat all three. If the current owner
-//!   acquires the lock again, this renews its lease and returns the same token.
+//! * A lost `End` of a timer is proposed again. For a lost `Acquire`, `Renew` or `Release`, the
+//!   node answers "no leader" or "outcome unknown". Clients can safely repeat all three. If the
+//!   current owner acquires the lock again, this renews its lease and returns the same token.
 //!
 //! # The queue
 //!
-//! A request for a held lock can wait for a limited time, in the order of the log. Its *ticket* is its log index. The
-//! request is answered when the lock is granted, or with `TimedOut`. The timeout is a command as well, so a request
-//! that has timed out is never granted afterwards. If the connection closes, its requests leave the queue. If such a
-//! request has just been granted the lock, the grant is released, unless it was renewed since.
+//! A request for a held lock can wait for a limited time, in the order of the log. Its *ticket* is
+//! its log index. The request is answered when the lock is granted, or with `TimedOut`. The timeout
+//! is a command as well, so a request that has timed out is never granted afterwards. If the
+//! connection closes, its requests leave the queue. If such a request has just been granted the
+//! lock, the grant is released, unless it was renewed since.
 //!
 //! # Counted holds
 //!
@@ -47,13 +48,15 @@
 //! client first sends `Acquire`. The lease that it gets has zero holds, and its next `Enter` adds
 //! the first one.
 //!
-//! After `EndWithConnection`, a connection's leases end when it closes. Only the node that serves the connection knows
-//! this setting. If that node fails, the leases expire, unless their owners renew them through another node.
+//! After `EndWithConnection`, a connection's leases end when it closes. Only the node that serves
+//! the connection knows this setting. If that node fails, the leases expire, unless their owners
+//! renew them through another node.
 //!
 //! # Clients without an owner
 //!
-//! Older clients of Nacos name no owner. `AcquireAnonymous` gives each request an owner of its own, and
-//! `ReleaseAnonymous` ends only such a lease. The log contains ordinary `Acquire` and `Release` commands for them.
+//! Older clients of Nacos name no owner. `AcquireAnonymous` gives each request an owner of its own,
+//! and `ReleaseAnonymous` ends only such a lease. The log contains ordinary `Acquire` and `Release`
+//! commands for them.
 //!
 //! # State
 //!
@@ -70,10 +73,11 @@
 //! * never early: `ended ≥ applied(grant or latest renewal, on the leader that ends the lease) +
 //!   ttl`, by that leader's clock. Exceptions are releases, and leases whose client is gone.
 //! * order: `ticket(granted waiter) = min(tickets of the key's queue)`.
-//! * bounded: `leases ≤ LOCKS_MAX`, `waiters of a key ≤ WAITERS_PER_LOCK_MAX`, `waiters ≤ WAITERS_MAX`. Every waiter
-//!   leaves the queue after its `wait`, counted anew after a change of the leader.
-//! * one reply: the node that received a request answers it exactly once. A node has at most `PENDING_MAX` unanswered
-//!   acquire requests.
+//! * bounded: `leases ≤ LOCKS_MAX`, `waiters of a key ≤ WAITERS_PER_LOCK_MAX`,
+//!   `waiters ≤ WAITERS_MAX`. Every waiter leaves the queue after its `wait`, counted anew after a
+//!   change of the leader.
+//! * one reply: the node that received a request answers it exactly once. A node has at most
+//!   `PENDING_MAX` unanswered acquire requests.
 //!
 //! # The journal
 //!

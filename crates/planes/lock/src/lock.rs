@@ -31,15 +31,16 @@ pub struct Lock {
     /// Waiters by key and ticket, which is the log index of their request. Queues are never empty.
     pub(crate) queues: BTreeMap<Arc<str>, BTreeMap<LogIndex, Waiter>>,
     pub(crate) waiters_len: usize,
-    /// Keys of locks that were held before the last `Reset` and are not restored yet. Keys that remain after the
-    /// restore are published as free.
+    /// Keys of locks that were held before the last `Reset` and are not restored yet. Keys that
+    /// remain after the restore are published as free.
     pub(crate) before_reset: BTreeSet<Arc<str>>,
     pub(crate) restoring: bool,
     pub(crate) pending: PendingAcquires,
     pub(crate) connections: Connections,
     is_leader: bool,
     timers: Timers,
-    /// Key at which the setting of timers continues after a restore. `None` once all timers are set.
+    /// Key at which the setting of timers continues after a restore. `None` once all timers are
+    /// set.
     pub(crate) scheduling: Option<Bound<Arc<str>>>,
     /// Leases and waiters that changed since the timers were last updated.
     pub(crate) changed: Vec<TimerKey>,
@@ -129,7 +130,8 @@ impl Lock {
         self.outputs.push_back(output);
     }
 
-    /// Command for a valid request. A request that needs no command is carried out here, and its reply is returned.
+    /// Command for a valid request. A request that needs no command is carried out here, and its
+    /// reply is returned.
     fn command(
         &mut self,
         now: Now,
@@ -188,8 +190,8 @@ impl Lock {
         }
     }
 
-    /// Proposes to end the leases of a closed connection that had requested `EndWithConnection`. If the proposal is
-    /// lost, the leases expire.
+    /// Proposes to end the leases of a closed connection that had requested `EndWithConnection`. If
+    /// the proposal is lost, the leases expire.
     fn end_leases_of(&mut self, now: Now, connection: ConnectionId) {
         let ends = self.connections.remove(connection).into_iter().filter_map(|key| {
             let lease = self.leases.get(&key)?;
@@ -203,8 +205,8 @@ impl Lock {
         }
     }
 
-    /// Proposes to remove abandoned waiters from their queues. If the proposal is lost, the waiters are removed when
-    /// their waiting time ends.
+    /// Proposes to remove abandoned waiters from their queues. If the proposal is lost, the waiters
+    /// are removed when their waiting time ends.
     fn remove_waiters(&mut self, now: Now, mut places: Vec<(Arc<str>, LogIndex)>) {
         while !places.is_empty() {
             let rest = places.split_off(places.len().min(ENDED_MAX));
@@ -214,8 +216,8 @@ impl Lock {
         }
     }
 
-    /// Sets the timers of the next `SCHEDULED_MAX` locks after a restore. Each timer starts with the
-    /// full time, so a lease may last longer than its ttl, but never shorter.
+    /// Sets the timers of the next `SCHEDULED_MAX` locks after a restore. Each timer starts with
+    /// the full time, so a lease may last longer than its ttl, but never shorter.
     fn schedule_timers(&mut self, now: Now) {
         let Some(from) = self.scheduling.take() else { return };
         let mut keys =
@@ -272,7 +274,8 @@ impl Lock {
         }
     }
 
-    /// Proposes to end expired leases and waiters. Repeats this after `END_RETRY` for those that still exist.
+    /// Proposes to end expired leases and waiters. Repeats this after `END_RETRY` for those that
+    /// still exist.
     fn propose_expired(&mut self, now: Now) {
         let due = self.timers.expired(now.instant, ENDED_MAX);
         if due.is_empty() {
@@ -316,8 +319,8 @@ impl Lock {
         self.outputs.push_back(Output::Reply { to, id, reply: Reply::Outcome(outcome) });
     }
 
-    /// Releases a grant whose client no longer waits. This has no effect if the lease was renewed after the grant,
-    /// because its owner may rely on the renewal.
+    /// Releases a grant whose client no longer waits. This has no effect if the lease was renewed
+    /// after the grant, because its owner may rely on the renewal.
     pub(crate) fn release_undelivered(&mut self, key: &Arc<str>, outcome: &Outcome, at_ms: u64) {
         if let Outcome::Granted { token, .. } | Outcome::Holds { token, .. } = outcome {
             let renewed = LogIndex(token.0);

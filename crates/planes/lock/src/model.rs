@@ -4,7 +4,8 @@ use base::{ConnectionId, LogIndex, RequestId};
 use serde::{Deserialize, Serialize};
 use std::{fmt, sync::Arc};
 
-/// Fencing token: the index of the log entry that granted the lock. Later grants of a lock have greater tokens.
+/// Fencing token: the index of the log entry that granted the lock. Later grants of a lock have
+/// greater tokens.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -43,8 +44,8 @@ pub struct Lease {
     pub granted_ms: u64,
     /// Wall clock at the latest renewal in milliseconds, for display only.
     pub renewed_ms: u64,
-    /// Number of times that the owner has entered the lock and not left it. Zero for a lease that was only acquired.
-    /// Stored behind the other fields, since version 2 of the row.
+    /// Number of times that the owner has entered the lock and not left it. Zero for a lease that
+    /// was only acquired. Stored behind the other fields, since version 2 of the row.
     #[serde(skip)]
     pub holds: u32,
 }

@@ -7,8 +7,8 @@ use std::{
     sync::Arc,
 };
 
-/// Extra time after the requested wait, before a request gets the reply "unknown". The outcome is normally known by
-/// then, unless there is no leader.
+/// Extra time after the requested wait, before a request gets the reply "unknown". The outcome is
+/// normally known by then, unless there is no leader.
 pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// An acquire request between its proposal and its reply.
@@ -32,14 +32,15 @@ pub(crate) struct PendingAcquires {
 /// Recipient of the outcome of an acquire request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Recipient {
-    /// This node does not reply: the request was received by another node or before a restart, or the reply was already
-    /// sent.
+    /// This node does not reply: the request was received by another node or before a restart, or
+    /// the reply was already sent.
     Foreign,
     /// This node replies to the client.
     Client,
     /// The client no longer waits, so a grant must be released.
     Abandoned,
-    /// The client has withdrawn the request. A grant must be released, and the client still needs a reply.
+    /// The client has withdrawn the request. A grant must be released, and the client still needs a
+    /// reply.
     Cancelled,
 }
 
@@ -69,8 +70,8 @@ impl PendingAcquires {
         Some(pending)
     }
 
-    /// Marks a request as abandoned. It is removed at `until`, unless its outcome is known earlier. Returns its key and
-    /// ticket, if it is queued.
+    /// Marks a request as abandoned. It is removed at `until`, unless its outcome is known earlier.
+    /// Returns its key and ticket, if it is queued.
     pub(crate) fn abandon(
         &mut self,
         requester: &Requester,
@@ -96,7 +97,8 @@ impl PendingAcquires {
         self.all.len()
     }
 
-    /// Marks all requests of a connection as abandoned. Returns the lock and the log index of those that are queued.
+    /// Marks all requests of a connection as abandoned. Returns the lock and the log index of those
+    /// that are queued.
     pub(crate) fn close(&mut self, connection: ConnectionId) -> Vec<(Arc<str>, LogIndex)> {
         let first = Requester { connection, id: RequestId(0) };
         let last = Requester { connection, id: RequestId(u64::MAX) };

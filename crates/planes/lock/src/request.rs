@@ -28,7 +28,8 @@ pub enum Request {
     },
     Release {
         key: Arc<str>,
-        /// Fencing token of the lease. `None` releases the current lease, whatever its token is. Operators use this.
+        /// Fencing token of the lease. `None` releases the current lease, whatever its token is.
+        /// Operators use this.
         token: Option<Token>,
     },
     /// Acquires a lock if it is free, or renews the owner's lease, and adds a hold.
@@ -43,19 +44,22 @@ pub enum Request {
     Leave { key: Arc<str>, owner: Arc<str> },
     /// Renews the owner's lease, whatever its token is.
     KeepAlive { key: Arc<str>, owner: Arc<str>, ttl: Duration },
-    /// Acquires a free lock for a client that names no owner. Such a client cannot acquire its own lock again.
+    /// Acquires a free lock for a client that names no owner. Such a client cannot acquire its own
+    /// lock again.
     AcquireAnonymous { key: Arc<str>, ttl: Duration },
-    /// Releases a lease that `AcquireAnonymous` created, whichever client holds it. A linearizable read must precede
-    /// the request, because this node looks up the lease in its local state.
+    /// Releases a lease that `AcquireAnonymous` created, whichever client holds it. A linearizable
+    /// read must precede the request, because this node looks up the lease in its local state.
     ReleaseAnonymous { key: Arc<str> },
-    /// Withdraws an `Acquire` of this connection. If it was granted and not renewed since, the lock is released.
+    /// Withdraws an `Acquire` of this connection. If it was granted and not renewed since, the lock
+    /// is released.
     Cancel { key: Arc<str>, id: RequestId },
-    /// Sets whether the leases of this connection end when it closes. Applies to leases that it acquires later.
+    /// Sets whether the leases of this connection end when it closes. Applies to leases that it
+    /// acquires later.
     EndWithConnection(bool),
 }
 
-/// Replicated command. Contains everything that `apply` needs besides the replicated state, so that every node gets the
-/// same result.
+/// Replicated command. Contains everything that `apply` needs besides the replicated state, so that
+/// every node gets the same result.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Replicated form of `Request::Acquire`.
@@ -84,8 +88,8 @@ pub enum Command {
         /// Wall clock of the proposer in milliseconds.
         at_ms: u64,
     },
-    /// Ends expired leases, and removes waiters that have expired or whose clients are gone. Leases that were renewed
-    /// in the meantime continue.
+    /// Ends expired leases, and removes waiters that have expired or whose clients are gone. Leases
+    /// that were renewed in the meantime continue.
     End {
         /// Leases to end. The next waiters are granted their locks.
         leases: Vec<LeaseEnd>,
@@ -142,7 +146,8 @@ pub enum Outcome {
         token: Token,
         count: u32,
     },
-    /// Another owner holds the lock, or the same owner and the lock is not reentrant; nothing changed.
+    /// Another owner holds the lock, or the same owner and the lock is not reentrant; nothing
+    /// changed.
     Held {
         owner: Arc<str>,
         token: Token,

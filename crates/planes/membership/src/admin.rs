@@ -12,7 +12,8 @@ pub const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 pub const TTL_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
 /// Maximum number of waiting leadership transfers. Further requests are answered with `TimedOut`.
 pub const TRANSFERS_MAX: usize = 64;
-/// Minimum time between two deletions of expired tokens. There is no hurry, because expired tokens are refused anyway.
+/// Minimum time between two deletions of expired tokens. There is no hurry, because expired tokens
+/// are refused anyway.
 const TOKEN_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A client that waits for a node to become leader.
@@ -31,8 +32,8 @@ impl Cluster {
                 self.refresh_view();
                 return self.reply(to, id, Reply::Members(self.view.clone()));
             }
-            // Only a node that knows no voters refuses. A learner accepts the request, because the voters commit the
-            // command.
+            // Only a node that knows no voters refuses. A learner accepts the request, because the
+            // voters commit the command.
             _ if self.membership.voters.is_empty() => Err(Refusal::NotFormed),
             Request::MakeToken { ttl, reusable } => self.make_token(ttl, reusable),
             Request::EndToken(token) if !self.replicated.tokens.contains_key(&token) => {
@@ -58,11 +59,13 @@ impl Cluster {
             return Err(Refusal::TtlTooLong);
         }
         if self.secret().is_none() {
-            // The first token creates the cluster secret, which new nodes receive when they present a token.
+            // The first token creates the cluster secret, which new nodes receive when they present
+            // a token.
             self.wanted.secret = Some(Secret::random(&mut self.rng));
             self.persist();
         }
-        // Of two clocks that disagree, the stamp follows the later one. For a credential, the earlier one is safe.
+        // Of two clocks that disagree, the stamp follows the later one. For a credential, the
+        // earlier one is safe.
         let made_ms = self.time(self.now).stamp_ms.min(self.now.unix_ms);
         let expires_ms = made_ms.saturating_add(ttl.as_millis() as u64);
         let (id, key) = (TokenId(self.rng.next_u64()), Secret::random(&mut self.rng));
@@ -73,7 +76,8 @@ impl Cluster {
         })
     }
 
-    /// Binds a single-use token to the node that presented it. The node is admitted once the binding is committed.
+    /// Binds a single-use token to the node that presented it. The node is admitted once the
+    /// binding is committed.
     pub(crate) fn token_used(&mut self, id: TokenId, node: NodeId) {
         let is_unused = |token: &Token| token.admits == Admission::First;
         if self.replicated.tokens.get(&id).is_some_and(is_unused) {

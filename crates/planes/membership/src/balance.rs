@@ -14,8 +14,8 @@ pub struct ClientCount {
     pub connections: u32,
     /// Clients with a gRPC stream. Only these can be asked to reconnect elsewhere.
     pub streams: u32,
-    /// Addresses of clients without a stream: they wait for changes of configs over HTTP, or receive service lists by
-    /// UDP.
+    /// Addresses of clients without a stream: they wait for changes of configs over HTTP, or
+    /// receive service lists by UDP.
     pub http_clients: u32,
     /// Subscriptions to services by the clients of the node.
     pub subscriptions: u32,
@@ -44,10 +44,11 @@ pub struct ClientMove {
     pub clients: u32,
 }
 
-/// Plans which nodes should hand over clients, and to which nodes. `tolerance` is in thousandths of the fair share.
+/// Plans which nodes should hand over clients, and to which nodes. `tolerance` is in thousandths of
+/// the fair share.
 ///
-/// A node above the tolerance hands over all clients above its share, first to the nodes with the fewest clients. Nodes
-/// that shut down are ignored: their clients reconnect elsewhere anyway.
+/// A node above the tolerance hands over all clients above its share, first to the nodes with the
+/// fewest clients. Nodes that shut down are ignored: their clients reconnect elsewhere anyway.
 #[must_use]
 pub fn plan_rebalance(counts: &[ClientCount], tolerance: u32) -> Vec<ClientMove> {
     let serving: Vec<&ClientCount> = counts.iter().filter(|count| count.serves).collect();

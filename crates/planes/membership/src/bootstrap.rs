@@ -2,10 +2,10 @@
 //!
 //! # Problem
 //!
-//! All nodes start with the same settings, in any order: the addresses of the others (*seeds*) and the number of
-//! founders (*expect*). Some nodes start minutes late, some restart in between, some lose their disk. Raft needs the
-//! same initial voters on all of them, exactly once. Two groups that each consider the other one late must not form two
-//! clusters.
+//! All nodes start with the same settings, in any order: the addresses of the others (*seeds*) and
+//! the number of founders (*expect*). Some nodes start minutes late, some restart in between, some
+//! lose their disk. Raft needs the same initial voters on all of them, exactly once. Two groups
+//! that each consider the other one late must not form two clusters.
 //!
 //! # Steps
 //!
@@ -16,37 +16,45 @@
 //!   └────(linked to a member of a cluster)──► Joining
 //! ```
 //!
-//! A node persists each step before it announces it. The module `survey` describes clusters that must not start empty.
+//! A node persists each step before it announces it. The module `survey` describes clusters that
+//! must not start empty.
 //!
-//! 1. A fresh node proposes a set S: the `expect` lowest ids among itself and the fresh nodes linked at seed addresses.
-//!    If another node has already adopted a set that contains this node, this node proposes that set. A proposal is not
-//!    binding.
-//! 2. When all other nodes of S have proposed or adopted S, the node adopts S. This is binding for its id.
-//! 3. When all other nodes of S have adopted S, or one of them has formed the cluster, the node forms it too.
+//! 1. A fresh node proposes a set S: the `expect` lowest ids among itself and the fresh nodes
+//!    linked at seed addresses. If another node has already adopted a set that contains this node,
+//!    this node proposes that set. A proposal is not binding.
+//! 2. When all other nodes of S have proposed or adopted S, the node adopts S. This is binding for
+//!    its id.
+//! 3. When all other nodes of S have adopted S, or one of them has formed the cluster, the node
+//!    forms it too.
 //!
 //! # Why there is at most one cluster
 //!
-//! * An id adopts at most one set: S is written once, and a node that gives up takes a new id. So if two sets have a
-//!   common id, at most one of them is adopted by all of its nodes. Only such a set forms a cluster.
-//! * As long as no disk is lost, two sets without a common id consist of nodes at different addresses. But all nodes of
-//!   a set are linked at seed addresses, and `expect` is more than half of these. So any two sets share an address.
-//! * After a disk loss, one address has had two ids. If the founders occupy all addresses, a second set would need a
-//!   node of the first set that still has its disk. Such a node is not fresh. With a smaller `expect`, a disk loss can
-//!   lead to a second cluster while some nodes have never been linked to a node of the first cluster. Operators must
-//!   wait for all nodes before they wipe a disk.
+//! * An id adopts at most one set: S is written once, and a node that gives up takes a new id. So
+//!   if two sets have a common id, at most one of them is adopted by all of its nodes. Only such a
+//!   set forms a cluster.
+//! * As long as no disk is lost, two sets without a common id consist of nodes at different
+//!   addresses. But all nodes of a set are linked at seed addresses, and `expect` is more than half
+//!   of these. So any two sets share an address.
+//! * After a disk loss, one address has had two ids. If the founders occupy all addresses, a second
+//!   set would need a node of the first set that still has its disk. Such a node is not fresh. With
+//!   a smaller `expect`, a disk loss can lead to a second cluster while some nodes have never been
+//!   linked to a node of the first cluster. Operators must wait for all nodes before they wipe a
+//!   disk.
 //!
 //! # Messages
 //!
-//! The only message is [`Forming`], with the sender's persisted bootstrap state (its *formation*) and its proposal. A
-//! node sends the message to all linked nodes every [`SEND_INTERVAL`] until the node belongs to a cluster, and
-//! afterwards only in reply to nodes without a cluster. A lost message is replaced by the next one. An old message is
-//! harmless: `Adopted` and `Formed` are final, and a proposal expires after [`PROPOSAL_TTL`] and is not binding.
+//! The only message is [`Forming`], with the sender's persisted bootstrap state (its *formation*)
+//! and its proposal. A node sends the message to all linked nodes every [`SEND_INTERVAL`] until the
+//! node belongs to a cluster, and afterwards only in reply to nodes without a cluster. A lost
+//! message is replaced by the next one. An old message is harmless: `Adopted` and `Formed` are
+//! final, and a proposal expires after [`PROPOSAL_TTL`] and is not binding.
 //!
 //! # When S cannot be completed
 //!
-//! If a founder loses its disk or has adopted another set, S never forms. A node gives up S after it has observed this
-//! for [`GRACE`], with all remaining founders linked. The node then takes a new id, which is as safe as a disk loss. It
-//! never gives up while a founder is merely absent, because that founder may have formed the cluster.
+//! If a founder loses its disk or has adopted another set, S never forms. A node gives up S after
+//! it has observed this for [`GRACE`], with all remaining founders linked. The node then takes a
+//! new id, which is as safe as a disk loss. It never gives up while a founder is merely absent,
+//! because that founder may have formed the cluster.
 //!
 //! # Invariants
 //!
@@ -71,9 +79,11 @@ use survey::Founding;
 pub(crate) const SEND_INTERVAL: Duration = Duration::from_millis(300);
 /// Validity of a received proposal.
 pub(crate) const PROPOSAL_TTL: Duration = Duration::from_secs(3);
-/// Time after which this node gives up a set of founders that cannot form a cluster, and takes a new id.
+/// Time after which this node gives up a set of founders that cannot form a cluster, and takes a
+/// new id.
 pub(crate) const GRACE: Duration = Duration::from_secs(30);
-/// Maximum number of other nodes that the bootstrap tracks. Further nodes are ignored until a tracked node is gone.
+/// Maximum number of other nodes that the bootstrap tracks. Further nodes are ignored until a
+/// tracked node is gone.
 pub(crate) const OTHERS_MAX: usize = 128;
 
 /// Effect requested by [`Bootstrap`].
@@ -144,7 +154,8 @@ impl Bootstrap {
         Forming { formation: self.formation.clone(), proposes: self.proposes.clone() }
     }
 
-    /// Time at which `wake` is due. `None` once the node belongs to a cluster, or while it has no links.
+    /// Time at which `wake` is due. `None` once the node belongs to a cluster, or while it has no
+    /// links.
     pub(crate) fn deadline(&self) -> Option<Instant> {
         let alone = self.others.values().all(|other| !other.linked);
         (!self.is_over() && !alone).then_some(self.send_at)
@@ -184,8 +195,8 @@ impl Bootstrap {
         }
     }
 
-    /// Whether `node` can be tracked. If too many nodes are tracked, first removes those that are gone: a node that
-    /// restarts with an empty disk has a new id each time.
+    /// Whether `node` can be tracked. If too many nodes are tracked, first removes those that are
+    /// gone: a node that restarts with an empty disk has a new id each time.
     fn has_room_for(&mut self, now: Instant, node: NodeId) -> bool {
         if self.others.len() >= OTHERS_MAX && !self.others.contains_key(&node) {
             let founders = match &self.formation {
@@ -209,8 +220,8 @@ impl Bootstrap {
         forming: Forming,
     ) -> Vec<Action> {
         if self.is_over() {
-            // Replies to a sender that has no cluster yet, because it needs this node's bootstrap state to make
-            // progress.
+            // Replies to a sender that has no cluster yet, because it needs this node's bootstrap
+            // state to make progress.
             return if forming.formation.cluster().is_none() {
                 vec![Action::Send(from)]
             } else {
@@ -227,7 +238,8 @@ impl Bootstrap {
             cluster: None,
             announcement: None,
         });
-        // Ignores a reordered message with an earlier bootstrap state, because that state only moves forward.
+        // Ignores a reordered message with an earlier bootstrap state, because that state only
+        // moves forward.
         let older = other.announcement.as_ref().is_some_and(|(_, announcement)| {
             rank(&announcement.formation) > rank(&forming.formation)
         });
@@ -332,8 +344,8 @@ impl Bootstrap {
         if node == self.me.node { self.me.clone() } else { Founder { node, address } }
     }
 
-    /// Founders to propose. Empty while fewer than `expect` nodes are available, or if this node is not among the
-    /// lowest ids.
+    /// Founders to propose. Empty while fewer than `expect` nodes are available, or if this node is
+    /// not among the lowest ids.
     fn choose(&self, now: Instant) -> Vec<NodeId> {
         let Some(expect) = self.expect else { return Vec::new() };
         let candidates = || self.others.iter().filter(|(_, other)| other.linked && other.at_seed);
@@ -400,8 +412,8 @@ impl Bootstrap {
         }
     }
 
-    /// Whether this founder can never adopt the set of founders, because it has chosen another cluster or another node
-    /// has its address.
+    /// Whether this founder can never adopt the set of founders, because it has chosen another
+    /// cluster or another node has its address.
     fn is_lost(&self, cluster: ClusterId, founder: &Founder) -> bool {
         let here = self.others.get(&founder.node);
         if let Some(other) = here {

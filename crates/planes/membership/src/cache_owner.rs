@@ -1,15 +1,18 @@
 //! The node that runs the cache.
 //!
-//! Only one node runs the cache, because caches on several nodes would share no data and clients would miss each
-//! other's keys. A node claims the cache in the Raft log before it opens the port, and the first claim wins.
+//! Only one node runs the cache, because caches on several nodes would share no data and clients
+//! would miss each other's keys. A node claims the cache in the Raft log before it opens the port,
+//! and the first claim wins.
 //!
-//! The claim outlives partitions and restarts. It ends when the owner starts with the cache disabled, or is removed
-//! from the cluster. An owner that is reported down keeps the claim, because it may be alive behind a partition.
+//! The claim outlives partitions and restarts. It ends when the owner starts with the cache
+//! disabled, or is removed from the cluster. An owner that is reported down keeps the claim,
+//! because it may be alive behind a partition.
 //!
-//! The stores of a Redis Cluster need no claim. Their nodes are recorded all the same, so that the others know that there
-//! is a cache while all of these nodes are down. No node claims the cache while another one runs such stores: a former
-//! replica would accept writes beside its primary. When a cache gives up its replicas, the node of the last primary keeps
-//! its record until it has the claim. Otherwise an empty spare could win.
+//! The stores of a Redis Cluster need no claim. Their nodes are recorded all the same, so that the
+//! others know that there is a cache while all of these nodes are down. No node claims the cache
+//! while another one runs such stores: a former replica would accept writes beside its primary.
+//! When a cache gives up its replicas, the node of the last primary keeps its record until it has
+//! the claim. Otherwise an empty spare could win.
 
 use crate::{Cluster, Command, Output};
 
@@ -26,16 +29,16 @@ impl Cluster {
         }
     }
 
-    /// Proposes to claim the cache for this node, or to release it. A lost proposal is repeated at the next
-    /// reconciliation.
+    /// Proposes to claim the cache for this node, or to release it. A lost proposal is repeated at
+    /// the next reconciliation.
     pub(crate) fn reconcile_cache(&mut self) {
         if let Some(command) = self.cache_change() {
             self.outputs.push_back(Output::ProposeInternal(command));
         }
     }
 
-    /// Claim, release or record that this node must propose to match its settings. `None` if none is needed, if no leader is
-    /// known, or if this node is not a member.
+    /// Claim, release or record that this node must propose to match its settings. `None` if none
+    /// is needed, if no leader is known, or if this node is not a member.
     pub(crate) fn cache_change(&self) -> Option<Command> {
         let me = self.me.node;
         if self.membership.leader.is_none() || !self.membership.is_member(me) {

@@ -233,7 +233,8 @@ impl Cluster {
         .min()
     }
 
-    /// Applies a committed command. The result depends only on the replicated state and the command.
+    /// Applies a committed command. The result depends only on the replicated state and the
+    /// command.
     pub fn apply(&mut self, _index: LogIndex, command: &Command) -> Applied {
         let applied = self.replicated.apply(command);
         self.view_is_old = true;
@@ -376,7 +377,8 @@ impl Cluster {
                 }
                 Action::Send(to) => self.send(to, Body::Forming(self.bootstrap.message())),
                 Action::GiveUp(why) => {
-                    // 32 bits suffice to distinguish the nodes of a cluster, and operators can read such an id aloud.
+                    // 32 bits suffice to distinguish the nodes of a cluster, and operators can read
+                    // such an id aloud.
                     let node = NodeId(1 + self.rng.below(u64::from(u32::MAX)));
                     let secret = self.wanted.secret.clone();
                     self.wanted = Identity { secret, ..Identity::fresh(node) };
@@ -435,7 +437,8 @@ impl Cluster {
         }
     }
 
-    /// Starts consensus and gossip, once the state tables are restored and the node belongs to a cluster.
+    /// Starts consensus and gossip, once the state tables are restored and the node belongs to a
+    /// cluster.
     fn start_consensus(&mut self) {
         if self.started || !self.restored {
             return;
@@ -482,7 +485,8 @@ impl Cluster {
         }
     }
 
-    /// Announces the departure once another node leads, no successor exists, or the transfer takes too long.
+    /// Announces the departure once another node leads, no successor exists, or the transfer takes
+    /// too long.
     pub(crate) fn continue_leaving(&mut self) {
         let Some(Leaving::Leads(until)) = self.leaving else { return };
         let waits = self.membership.leads && self.successor().is_some();

@@ -1,14 +1,15 @@
 //! Detects two running nodes with the same id, which happens when a data directory is copied.
 //!
-//! Every message carries the generation of its sender. A restart raises the generation, and messages of the old
-//! generation stop arriving. If messages of two generations keep arriving, two nodes are running. The one that started
-//! later counts as the copy and must stop, because two nodes voting under one id can elect two leaders and lose
-//! acknowledged writes.
+//! Every message carries the generation of its sender. A restart raises the generation, and
+//! messages of the old generation stop arriving. If messages of two generations keep arriving, two
+//! nodes are running. The one that started later counts as the copy and must stop, because two
+//! nodes voting under one id can elect two leaders and lose acknowledged writes.
 
 use crate::{Body, Cluster, Output};
 use base::{Duration, HybridTime, Instant, Lane, NodeId};
 
-/// Messages of an old generation may still arrive for this long after the first message of the next generation.
+/// Messages of an old generation may still arrive for this long after the first message of the next
+/// generation.
 const LATE_MESSAGES: Duration = Duration::from_secs(10);
 /// Maximum number of nodes whose activity is tracked.
 const TRACKED_NODES_MAX: usize = 4096;

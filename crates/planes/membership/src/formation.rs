@@ -42,7 +42,8 @@ pub struct Founder {
     pub address: Option<Address>,
 }
 
-/// Bootstrap state of a node. The node persists each state before it announces the state to other nodes.
+/// Bootstrap state of a node. The node persists each state before it announces the state to other
+/// nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Formation {
     /// The node belongs to no cluster.
@@ -65,7 +66,8 @@ pub enum Formation {
 }
 
 impl Formation {
-    /// Validates the founders of a decoded state, because they become the initial voters. Returns the problem, if any.
+    /// Validates the founders of a decoded state, because they become the initial voters. Returns
+    /// the problem, if any.
     pub(crate) fn fault(&self) -> Option<&'static str> {
         let founders = match self {
             Self::Fresh | Self::Joining { .. } => return None,

@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 
 /// Format version, the first byte of the record.
 const VERSION: u8 = 3;
-/// Version 2 lacks the engine at its start. Raft nodes still write it, so that they can return to an older release.
+/// Version 2 lacks the engine at its start. Raft nodes still write it, so that they can return to
+/// an older release.
 const VERSION_RAFT: u8 = 2;
 /// Maximum size of the record in bytes.
 pub const IDENTITY_BYTES_MAX: usize = 64 << 10;
@@ -18,16 +19,16 @@ pub struct Identity {
     /// Never reused after the disk was lost.
     pub node: NodeId,
     pub formation: Formation,
-    /// Cluster secret: received from a member, taken from the settings, or created by this node. A secret in the
-    /// settings of a later start replaces the stored secret.
+    /// Cluster secret: received from a member, taken from the settings, or created by this node. A
+    /// secret in the settings of a later start replaces the stored secret.
     pub secret: Option<Secret>,
     /// Last known addresses of the other members, so that a restart needs no seeds.
     pub peers: Vec<Address>,
     /// Consensus engine of the cluster. It can change only while the formation is `Fresh`.
     #[serde(skip)]
     pub engine: Engine,
-    /// Newest protocol version that each other member read when it was last seen. If there are any, they follow the record,
-    /// where older releases ignore them.
+    /// Newest protocol version that each other member read when it was last seen. If there are any,
+    /// they follow the record, where older releases ignore them.
     #[serde(skip)]
     pub protocols: BTreeMap<NodeId, u16>,
 }
@@ -47,8 +48,8 @@ impl Identity {
         }
     }
 
-    /// Applies the engine of the settings, if they name one. A node without a cluster takes this engine or the default.
-    /// Any other node keeps the engine of its cluster.
+    /// Applies the engine of the settings, if they name one. A node without a cluster takes this
+    /// engine or the default. Any other node keeps the engine of its cluster.
     ///
     /// # Errors
     /// [`Error::Engine`] if the cluster has another engine.
@@ -64,9 +65,9 @@ impl Identity {
         }
     }
 
-    /// Identity of this node as the only member of a new cluster, for recovery after all other nodes are lost.
-    /// Surviving members of the old cluster are refused. The secret is kept, so that they can still authenticate and
-    /// receive the reason for the refusal.
+    /// Identity of this node as the only member of a new cluster, for recovery after all other
+    /// nodes are lost. Surviving members of the old cluster are refused. The secret is kept, so
+    /// that they can still authenticate and receive the reason for the refusal.
     #[must_use]
     pub fn alone_in(&self, cluster: ClusterId) -> Self {
         let address = match &self.formation {

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 /// Format version, the first byte.
 const VERSION: u8 = 2;
-/// Version 1 lacks the engine at its start. Raft nodes still send it, so that older releases accept them.
+/// Version 1 lacks the engine at its start. Raft nodes still send it, so that older releases accept
+/// them.
 const VERSION_RAFT: u8 = 1;
 /// Maximum size of an encoded introduction in bytes.
 pub const INTRODUCTION_BYTES_MAX: usize = 256;
@@ -45,7 +46,8 @@ pub enum LinkRefusal {
         "another node with the same id is running, and one data directory is a copy of the other"
     )]
     DuplicateIdentity,
-    /// One of the two nodes cannot read the protocol version that the other node or the cluster uses.
+    /// One of the two nodes cannot read the protocol version that the other node or the cluster
+    /// uses.
     #[error("{}", describe_outdated(&.node.to_string(), *.reads, *.needs))]
     Outdated {
         node: NodeId,
@@ -54,7 +56,8 @@ pub enum LinkRefusal {
         /// Protocol version that the node must be able to read.
         needs: u16,
     },
-    /// The accepting node does not know the cluster secret, or the join token is not valid any more.
+    /// The accepting node does not know the cluster secret, or the join token is not valid any
+    /// more.
     #[error("the other node does not know this secret or join token")]
     UnknownKey,
     /// The nodes run these two consensus engines.

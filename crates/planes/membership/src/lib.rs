@@ -2,9 +2,9 @@
 //!
 //! # Problem
 //!
-//! Raft needs the same initial voters on every node, exactly once. The registry needs to know which nodes are alive.
-//! Operators want to start nodes in any order, add and remove nodes, and never end up with two clusters instead of one.
-//! No node may be special, because any node can fail.
+//! Raft needs the same initial voters on every node, exactly once. The registry needs to know which
+//! nodes are alive. Operators want to start nodes in any order, add and remove nodes, and never end
+//! up with two clusters instead of one. No node may be special, because any node can fail.
 //!
 //! # Parts
 //!
@@ -27,8 +27,8 @@
 //! | `time` | keep one wrong clock from deleting data | the median of the members' clocks |
 //! | `balance` | plan which clients move to other nodes | a pure function of the client counts |
 //!
-//! Gossip detects failures, but only Raft changes the membership. A `Down` node is listed as down, receives no
-//! leadership transfer, and its registrations become orphans, but it keeps its vote.
+//! Gossip detects failures, but only Raft changes the membership. A `Down` node is listed as down,
+//! receives no leadership transfer, and its registrations become orphans, but it keeps its vote.
 //!
 //! # Messages
 //!
@@ -45,22 +45,26 @@
 //!
 //! # Adding a node
 //!
-//! 1. The new node links to a member, authenticated by the cluster secret or a join token, and persists `Joining`.
+//! 1. The new node links to a member, authenticated by the cluster secret or a join token, and
+//!    persists `Joining`.
 //! 2. It starts its Raft engine without voters and sends `Join` to all linked nodes.
 //! 3. The leader adds it as a learner, which brings it the log or a snapshot.
-//! 4. The node repeats `Join` with its applied index. When it has caught up, the leader makes it a voter.
+//! 4. The node repeats `Join` with its applied index. When it has caught up, the leader makes it a
+//!    voter.
 //!
-//! A new leader continues at any step: it receives the same `Join` messages, and the members are in the log.
+//! A new leader continues at any step: it receives the same `Join` messages, and the members are in
+//! the log.
 //!
 //! # Removing a node
 //!
-//! * For good: `Command::Remove` is committed first, so that every later leader knows of it. Then the leader removes
-//!   the node from the Raft members. The node stops when it applies this membership change, or when any member sends it
-//!   `Removed`. A leader that is to be removed hands over first. The request is refused if it would leave no live
-//!   majority.
-//! * After a disk loss: the node returns with a new id and takes over the vote of the old one, see `replacement`.
-//! * For a planned stop: `Input::Leave` transfers the leadership and announces the departure, so that no failure
-//!   detection is needed.
+//! * For good: `Command::Remove` is committed first, so that every later leader knows of it. Then
+//!   the leader removes the node from the Raft members. The node stops when it applies this
+//!   membership change, or when any member sends it `Removed`. A leader that is to be removed hands
+//!   over first. The request is refused if it would leave no live majority.
+//! * After a disk loss: the node returns with a new id and takes over the vote of the old one, see
+//!   `replacement`.
+//! * For a planned stop: `Input::Leave` transfers the leadership and announces the departure, so
+//!   that no failure detection is needed.
 //!
 //! # Invariants
 //!
@@ -76,14 +80,15 @@
 //!
 //! # Limits
 //!
-//! [`SEEDS_MAX`], `expect`: the node refuses to start. [`TOKENS_MAX`], [`REMOVED_MAX`]: the command is refused.
-//! [`VOTERS_MAX`]: further nodes stay learners. [`LINKS_MAX`]: further addresses wait. [`TRANSFERS_MAX`]: the request
-//! is refused. `STRANGERS_MAX`: further strangers are refused without a warning.
+//! [`SEEDS_MAX`], `expect`: the node refuses to start. [`TOKENS_MAX`], [`REMOVED_MAX`]: the command
+//! is refused. [`VOTERS_MAX`]: further nodes stay learners. [`LINKS_MAX`]: further addresses
+//! wait. [`TRANSFERS_MAX`]: the request is refused. `STRANGERS_MAX`: further strangers are refused
+//! without a warning.
 //!
 //! # Left out
 //!
-//! Node roles, zones and witnesses; automatic removal of dead voters that no node replaces; changing the secret at run
-//! time.
+//! Node roles, zones and witnesses; automatic removal of dead voters that no node replaces;
+//! changing the secret at run time.
 #![forbid(unsafe_code)]
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]

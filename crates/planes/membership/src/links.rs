@@ -4,7 +4,8 @@ use crate::{Address, Cluster, Effect, Introduction, LinkRefusal, Output, View};
 use base::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Maximum number of links of a node. Further addresses wait until another link is no longer needed.
+/// Maximum number of links of a node. Further addresses wait until another link is no longer
+/// needed.
 pub const LINKS_MAX: usize = 128;
 /// Maximum number of addresses for which this node remembers the id of the node that answered.
 const MATCHED_MAX: usize = 1024;
@@ -46,7 +47,8 @@ impl Links {
             self.matched.insert(dialed.clone(), peer.node);
         }
         match self.up.get_mut(&peer.node) {
-            // A second link to the same process. Only the address of the first one stays in `Effect::Links`.
+            // A second link to the same process. Only the address of the first one stays in
+            // `Effect::Links`.
             Some(linked) if linked.peer.generation == peer.generation => linked.peer = peer,
             Some(_) | None => {
                 self.up.insert(peer.node, Linked { dialed, peer });
@@ -62,8 +64,9 @@ impl Links {
 }
 
 impl View {
-    /// Whether the address of one member has led to another member. This happens while a name still resolves to an IP that
-    /// has changed hands. Such a link must not stay, or the name would never be resolved again.
+    /// Whether the address of one member has led to another member. This happens while a name still
+    /// resolves to an IP that has changed hands. Such a link must not stay, or the name would never
+    /// be resolved again.
     #[must_use]
     pub fn is_misdirected(&self, dialed: &Address, peer: &Introduction) -> bool {
         *dialed != peer.address && self.peers.contains(dialed) && self.peers.contains(&peer.address)
@@ -80,8 +83,9 @@ impl Cluster {
         }
     }
 
-    /// Remembers the address of a member that sends messages to this node, but to which this node has no link. The
-    /// address in gossip may be outdated, for example after a copied node has stopped.
+    /// Remembers the address of a member that sends messages to this node, but to which this node
+    /// has no link. The address in gossip may be outdated, for example after a copied node has
+    /// stopped.
     pub(crate) fn note_address(&mut self, from: NodeId, address: &Address) {
         let is_other = from != self.me.node && self.membership.is_member(from);
         if is_other
@@ -93,8 +97,8 @@ impl Cluster {
         }
     }
 
-    /// Whether the address leads to this node itself. The address of another member does so only until its name is right
-    /// again, so it does not count.
+    /// Whether the address leads to this node itself. The address of another member does so only
+    /// until its name is right again, so it does not count.
     pub(crate) fn is_own_address(&self, address: &Address) -> bool {
         *address == self.settings.advertise
             || self.links.own_names.contains(address) && !self.identity.peers.contains(address)
@@ -107,11 +111,13 @@ impl Cluster {
             && members.all(|node| *node == self.me.node || self.links.up.contains_key(node))
     }
 
-    /// Addresses to connect to: all members that have not left. A linked member keeps the address that was dialed.
+    /// Addresses to connect to: all members that have not left. A linked member keeps the address
+    /// that was dialed.
     ///
-    /// Addresses whose node is unknown are included until all members are linked. Afterwards such an address can only
-    /// belong to a removed node, or to a new node that connects by itself. A node that is alone in its cluster keeps
-    /// dialing all such addresses, to detect nodes of another cluster.
+    /// Addresses whose node is unknown are included until all members are linked. Afterwards such
+    /// an address can only belong to a removed node, or to a new node that connects by itself. A
+    /// node that is alone in its cluster keeps dialing all such addresses, to detect nodes of
+    /// another cluster.
     fn wanted_links(&self) -> Vec<Address> {
         let is_fully_linked = self.is_fully_linked() && self.ignored_seeds().is_empty();
         let mut wanted = BTreeSet::new();

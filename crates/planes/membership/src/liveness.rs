@@ -8,8 +8,9 @@ use base::{Duration, HybridTime, Instant, NodeId};
 use gossip::{Change, Description, Event, Fact, Generation, Gossip, Roles};
 use journal::{Kind, Subject};
 
-/// Minimum time to refute a suspicion, as a number of probe intervals. These 3 s cover the pauses of 1 to 2 s seen on
-/// overloaded machines. A dead node is suspected after 1 s and declared down on all nodes after about 4 s.
+/// Minimum time to refute a suspicion, as a number of probe intervals. These 3 s cover the pauses
+/// of 1 to 2 s seen on overloaded machines. A dead node is suspected after 1 s and declared down on
+/// all nodes after about 4 s.
 const SUSPICION_FACTOR: u32 = 6;
 const PROBE_INTERVAL: Duration = Duration::from_millis(500);
 const PROBE_TIMEOUT: Duration = Duration::from_millis(250);
@@ -20,8 +21,8 @@ const RECONNECT_INTERVAL: Duration = Duration::from_secs(2);
 const EXCHANGE_INTERVAL: Duration = Duration::from_secs(10);
 /// Maximum time to announce the departure.
 const GOODBYE_TIME: Duration = Duration::from_secs(1);
-/// Assumed silence in `NodeGone` for a node from which nothing was ever received. Gossip takes about this long to
-/// declare a crashed node down.
+/// Assumed silence in `NodeGone` for a node from which nothing was ever received. Gossip takes
+/// about this long to declare a crashed node down.
 const DOWN_AFTER: Duration = Duration::from_secs(4);
 
 /// Shortened cluster id. Gossip rejects messages with a different one.
@@ -29,7 +30,8 @@ fn short(cluster: ClusterId) -> u32 {
     (cluster.0 ^ (cluster.0 >> 32)) as u32
 }
 
-/// Key of the `gossip::Fact` with the start time of a node: milliseconds since 1970, 8 bytes, little-endian.
+/// Key of the `gossip::Fact` with the start time of a node: milliseconds since 1970, 8 bytes,
+/// little-endian.
 const STARTED_FACT: u16 = 1;
 
 fn started_fact(started_ms: u64) -> Fact {
@@ -80,8 +82,8 @@ impl Cluster {
         let gossip = Gossip::new(self.now, settings, self.description(), Vec::new(), rng)
             .expect("the settings are ours, and an address is checked where it is made");
         self.gossip = Some(gossip);
-        // Runs gossip's first attempt to join, which is due now. Without seeds, the attempt sets no timer, so a single
-        // node never wakes up for gossip.
+        // Runs gossip's first attempt to join, which is due now. Without seeds, the attempt sets no
+        // timer, so a single node never wakes up for gossip.
         self.gossip_step(gossip::Input::Wake);
         let linked: Vec<Address> =
             self.links.up.values().map(|linked| linked.peer.address.clone()).collect();
@@ -192,7 +194,8 @@ impl Cluster {
         }
     }
 
-    /// Rebuilds the set of live nodes from the full member list, because gossip has dropped change events.
+    /// Rebuilds the set of live nodes from the full member list, because gossip has dropped change
+    /// events.
     fn resync_members(&mut self) {
         let members: Vec<gossip::Member> =
             self.gossip.iter().flat_map(Gossip::members).cloned().collect();
@@ -229,8 +232,8 @@ impl Cluster {
                 .is_some_and(|member| member.state.is_present())
     }
 
-    /// Notes the addresses of the other members for the next start. Those that have left count, too, because they return,
-    /// and `View::is_misdirected` must know them then.
+    /// Notes the addresses of the other members for the next start. Those that have left count,
+    /// too, because they return, and `View::is_misdirected` must know them then.
     fn remember_peers(&mut self) {
         let members = self.gossip.iter().flat_map(Gossip::members);
         let mut peers: Vec<Address> = members

@@ -1,27 +1,30 @@
 //! Raft membership: adding learners and voters, removing members, choosing the leader.
 //!
-//! The replicated state lists the removed ids, and Raft keeps its own member list. The leader reconciles the two,
-//! together with the pending join requests, by one membership change at a time. This needs no state of its own: after a
-//! leader failure, the next leader finds the same differences.
+//! The replicated state lists the removed ids, and Raft keeps its own member list. The leader
+//! reconciles the two, together with the pending join requests, by one membership change at a time.
+//! This needs no state of its own: after a leader failure, the next leader finds the same
+//! differences.
 
 use crate::{Body, Cluster, Effect, Formation, Output};
 use base::{Duration, Instant, LogIndex, MemberChange, NodeId};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Interval at which a joining node repeats its request, and the leader compares the Raft members with the wanted ones.
+/// Interval at which a joining node repeats its request, and the leader compares the Raft members
+/// with the wanted ones.
 pub(crate) const RECONCILE_INTERVAL: Duration = Duration::from_secs(1);
 /// Time after which a join request expires.
 const JOIN_TTL: Duration = Duration::from_secs(3);
 /// A learner may lack at most this many entries when it becomes a voter.
 const LAG_MAX: u64 = 256;
-/// Number of voters from which joining nodes stay learners, because more voters make commits slower. Founders always vote.
+/// Number of voters from which joining nodes stay learners, because more voters make commits
+/// slower. Founders always vote.
 pub const VOTERS_MAX: usize = 9;
 /// An unfinished membership change is repeated after this time.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum number of pending join requests.
 const JOINS_MAX: usize = 256;
-/// Minimum time between a leadership transfer and the next transfer because of a degraded disk. If this node is elected
-/// again within this time, it keeps the leadership.
+/// Minimum time between a leadership transfer and the next transfer because of a degraded disk. If
+/// this node is elected again within this time, it keeps the leadership.
 const HAND_OVER_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Raft membership as this node knows it.
@@ -80,8 +83,8 @@ impl Cluster {
         let membership = &self.membership;
         self.links.reported.retain(|node, _| membership.is_member(*node));
         self.clocks.retain(|node, _| membership.is_member(*node));
-        // Drops the pending join requests, because a new member sent them before it received the log. Each joining node
-        // reports its progress again.
+        // Drops the pending join requests, because a new member sent them before it received the
+        // log. Each joining node reports its progress again.
         self.membership.joins.clear();
         self.view_is_old = true;
         self.links_are_old = true;
@@ -133,8 +136,9 @@ impl Cluster {
             && !self.membership.voters.contains(&self.me.node)
     }
 
-    /// Sends `Join` to all linked nodes, because the leader may be unknown. If all votes are taken, a learner asks only its
-    /// leader: it may wait forever, and the traffic would grow with the square of the cluster.
+    /// Sends `Join` to all linked nodes, because the leader may be unknown. If all votes are taken,
+    /// a learner asks only its leader: it may wait forever, and the traffic would grow with the
+    /// square of the cluster.
     pub(crate) fn request_join(&mut self) {
         if self.wants_vote() {
             let applied = self.membership.applied;
@@ -202,14 +206,16 @@ impl Cluster {
         None
     }
 
-    /// Whether a learner has asked to become a voter (`Join`) and is at most `LAG_MAX` entries behind.
+    /// Whether a learner has asked to become a voter (`Join`) and is at most `LAG_MAX` entries
+    /// behind.
     pub(crate) fn is_ready(&self, node: NodeId) -> bool {
         let Membership { learners, applied, joins, .. } = &self.membership;
         let its = joins.get(&node).map_or(0, |(_, its)| its.0);
         learners.contains(&node) && its > 0 && its + LAG_MAX >= applied.0
     }
 
-    /// Changes that remove a member. If another node has replaced the member, that node receives the vote.
+    /// Changes that remove a member. If another node has replaced the member, that node receives
+    /// the vote.
     fn removal(&self, old: NodeId) -> Vec<MemberChange> {
         let voters = &self.membership.voters;
         let next = self.replaced_by(old).filter(|new| !voters.contains(new));
@@ -221,7 +227,8 @@ impl Cluster {
         }
     }
 
-    /// Best successor of this leader: a live voter, serving if possible, with the fewest broken links.
+    /// Best successor of this leader: a live voter, serving if possible, with the fewest broken
+    /// links.
     pub(crate) fn successor(&self) -> Option<NodeId> {
         let voters = self.membership.voters.iter().copied();
         let others = voters.filter(|node| *node != self.me.node);
@@ -235,15 +242,16 @@ impl Cluster {
         others.filter(fit).min_by_key(|node| (is_unwell(node), self.broken_links(*node), *node))
     }
 
-    /// Transfers the leadership because of a degraded disk. Transfers are rate-limited, because the successor's disk
-    /// may be no better.
+    /// Transfers the leadership because of a degraded disk. Transfers are rate-limited, because the
+    /// successor's disk may be no better.
     pub(crate) fn hand_over(&mut self, why: &str) {
         if let Some(next) = self.successor().filter(|next| self.membership.serving.contains(next)) {
             self.hand_over_to(next, why, HAND_OVER_INTERVAL);
         }
     }
 
-    /// Transfers the leadership to `next`, if this node leads and has made no transfer within the last `interval`.
+    /// Transfers the leadership to `next`, if this node leads and has made no transfer within the
+    /// last `interval`.
     pub(crate) fn hand_over_to(&mut self, next: NodeId, why: &str, interval: Duration) {
         let now = self.now.instant;
         let recently = self.membership.handed_over.is_some_and(|at| now.since(at) < interval);

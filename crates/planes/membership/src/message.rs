@@ -18,7 +18,8 @@ pub struct Message {
     /// Address where other nodes reach the sender.
     pub address: Address,
     pub body: Body,
-    /// The wall clock of the sender, in milliseconds since 1970; `None` from builds that do not send it.
+    /// The wall clock of the sender, in milliseconds since 1970; `None` from builds that do not
+    /// send it.
     pub sent_ms: Option<u64>,
 }
 
@@ -39,7 +40,8 @@ pub enum Body {
     Removed,
     /// Notice that two running nodes have the receiver's id.
     DuplicateIdentity {
-        /// Generation of the node that started later. The later node counts as the copy and must stop.
+        /// Generation of the node that started later. The later node counts as the copy and must
+        /// stop.
         copy: HybridTime,
     },
 }

@@ -1,8 +1,9 @@
 //! Names of nodes, for people. Protocols identify a node only by its id.
 //!
-//! Each node requests the name of its settings in the Raft log. So all nodes show the same names, also for members that
-//! are down. If another node has the name, the requester gets a suffix: `web-2`. It asks again when the name is
-//! free, for example after the removal of its predecessor. A node without a name is shown by its id.
+//! Each node requests the name of its settings in the Raft log. So all nodes show the same names,
+//! also for members that are down. If another node has the name, the requester gets a suffix:
+//! `web-2`. It asks again when the name is free, for example after the removal of its predecessor.
+//! A node without a name is shown by its id.
 
 use crate::{Cluster, Command, Output};
 use base::NodeId;
@@ -15,7 +16,8 @@ use std::{
 /// Maximum length of a requested name, as for a label of a host name.
 pub const NAME_CHARS_MAX: usize = 63;
 
-/// Checks the name that a node requests. Names appear in paths of URLs, in lists and on command lines.
+/// Checks the name that a node requests. Names appear in paths of URLs, in lists and on command
+/// lines.
 ///
 /// # Errors
 /// The rule that the name breaks.
@@ -37,7 +39,8 @@ pub(crate) struct Name {
     pub(crate) granted: Arc<str>,
 }
 
-/// Names of the nodes. Removed nodes keep their entries, because journals and logs still mention them.
+/// Names of the nodes. Removed nodes keep their entries, because journals and logs still mention
+/// them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Names(pub(crate) Arc<BTreeMap<NodeId, Name>>);
 
@@ -54,7 +57,8 @@ impl Names {
         self.get(node).map_or_else(|| node.to_string(), str::to_owned)
     }
 
-    /// The names that identify a machine. If nodes share a name, as on one host, chance decides which gets a suffix.
+    /// The names that identify a machine. If nodes share a name, as on one host, chance decides
+    /// which gets a suffix.
     #[must_use]
     pub fn unambiguous(&self) -> BTreeMap<NodeId, &str> {
         let suffixed = self.0.values().filter(|name| name.granted != name.requested);
@@ -68,7 +72,8 @@ impl Names {
         nodes.into_iter().map(|node| self.of(*node)).collect()
     }
 
-    /// Gives `node` the requested name, or the first free one with a suffix. The names of `removed` nodes are free.
+    /// Gives `node` the requested name, or the first free one with a suffix. The names of `removed`
+    /// nodes are free.
     pub fn grant(&mut self, node: NodeId, requested: &Arc<str>, removed: &BTreeSet<NodeId>) {
         if self.is_settled(node, requested, removed) {
             return;
@@ -81,7 +86,8 @@ impl Names {
         self.insert(node, Name { requested: Arc::clone(requested), granted });
     }
 
-    /// Whether `node` has the requested name, or has a suffix because another node still has that name.
+    /// Whether `node` has the requested name, or has a suffix because another node still has that
+    /// name.
     fn is_settled(&self, node: NodeId, requested: &Arc<str>, removed: &BTreeSet<NodeId>) -> bool {
         let Some(own) = self.0.get(&node).filter(|own| own.requested == *requested) else {
             return false;
@@ -113,7 +119,8 @@ impl Cluster {
         let is_recorded = self.replicated.names.is_settled(node, name, &self.replicated.removed)
             && self.replicated.addresses.get(&node) == Some(address);
         let can_propose = self.membership.leader.is_some() && self.membership.is_member(node);
-        // A node that replaces a lost member waits for the removal of that member, which frees its name.
+        // A node that replaces a lost member waits for the removal of that member, which frees its
+        // name.
         (!is_recorded && can_propose && !self.has_predecessor()).then(|| Command::Introduce {
             node,
             name: Arc::clone(name),

@@ -2,32 +2,37 @@
 //!
 //! # Problem
 //!
-//! During a rolling upgrade, members with different versions of Trine share one log and send messages to each other. A
-//! member halts at a log entry that it cannot read, and closes the link when it receives an unreadable message.
+//! During a rolling upgrade, members with different versions of Trine share one log and send
+//! messages to each other. A member halts at a log entry that it cannot read, and closes the link
+//! when it receives an unreadable message.
 //!
 //! # Rules
 //!
-//! * Every build reads a range of protocol versions ([`PROTOCOLS`]), and announces it in its introduction and in its
-//!   gossip record.
-//! * Every command and every message has the protocol version that introduced it. A node sends a message only if the
-//!   receiver reads its version.
-//! * The previous release reads all commands up to `PROTOCOLS.min`, so these are always allowed. Newer commands, rows and
-//!   files wait until the operator *finalizes* the upgrade. Until then, any node can return to the previous release.
+//! * Every build reads a range of protocol versions ([`PROTOCOLS`]), and announces it in its
+//!   introduction and in its gossip record.
+//! * Every command and every message has the protocol version that introduced it. A node sends a
+//!   message only if the receiver reads its version.
+//! * The previous release reads all commands up to `PROTOCOLS.min`, so these are always allowed.
+//!   Newer commands, rows and files wait until the operator *finalizes* the upgrade. Until then,
+//!   any node can return to the previous release.
 //! * Finalizing needs fresh evidence that every member runs the new release, see `roll_call.rs`.
-//! * A new cluster has nothing to return to. It starts finalized, unless a founder is known to run the previous release.
-//! * The newest version of an applied command is *in use*. This is part of the replicated state, so a majority can use the
-//!   version even if nothing is known about the other members. A node that does not read the version is refused.
+//! * A new cluster has nothing to return to. It starts finalized, unless a founder is known to run
+//!   the previous release.
+//! * The newest version of an applied command is *in use*. This is part of the replicated state, so
+//!   a majority can use the version even if nothing is known about the other members. A node that
+//!   does not read the version is refused.
 
 use crate::{Cluster, Introduction, LinkRefusal, Protocols, View};
 use base::{NodeId, Row};
 use std::collections::BTreeSet;
 
-/// Protocol versions that this build can use with other nodes: that of the previous release, and its own. It reads the
-/// stored data of all earlier versions, too.
+/// Protocol versions that this build can use with other nodes: that of the previous release, and
+/// its own. It reads the stored data of all earlier versions, too.
 pub const PROTOCOLS: Protocols = Protocols { min: 4, max: 5 };
 
 impl Cluster {
-    /// Whether the formats of a protocol version may be written. This depends only on the applied entries.
+    /// Whether the formats of a protocol version may be written. This depends only on the applied
+    /// entries.
     #[must_use]
     pub fn may_write(&self, protocol: u16) -> bool {
         protocol <= self.replicated.protocol.max(PROTOCOLS.min)
@@ -85,7 +90,8 @@ impl View {
         self.protocol >= self.me.protocols.max
     }
 
-    /// Checks that this node and `other` can read each other's messages, and that `other` can read the log.
+    /// Checks that this node and `other` can read each other's messages, and that `other` can read
+    /// the log.
     pub(crate) fn check_protocols(&self, other: &Introduction) -> Result<(), LinkRefusal> {
         let (mine, its) = (self.me.protocols, other.protocols);
         let needs = mine.min.max(self.protocol);

@@ -1,22 +1,25 @@
 //! Detection of broken links between live voters.
 //!
-//! A single link can break while both nodes stay reachable through others, so gossip reports both as alive. If one of
-//! them is the leader, the other cannot forward writes or follow the log until the link recovers. Therefore each node
-//! publishes in its gossip record the live voters from which it receives nothing, and the leader hands over to a voter
-//! with fewer broken links. The number falls with each transfer, so the leadership does not oscillate.
+//! A single link can break while both nodes stay reachable through others, so gossip reports both
+//! as alive. If one of them is the leader, the other cannot forward writes or follow the log until
+//! the link recovers. Therefore each node publishes in its gossip record the live voters from which
+//! it receives nothing, and the leader hands over to a voter with fewer broken links. The number
+//! falls with each transfer, so the leadership does not oscillate.
 
 use crate::{Cluster, membership::VOTERS_MAX};
 use base::{Duration, NodeId};
 use gossip::{Description, Fact, State};
 
-/// A live node counts as unreachable after this much silence on its bulk lane. On a working link, that lane carries a
-/// registry digest every 2 s. Traffic on the urgent lane does not count, because some faults drop only long messages.
+/// A live node counts as unreachable after this much silence on its bulk lane. On a working link,
+/// that lane carries a registry digest every 2 s. Traffic on the urgent lane does not count,
+/// because some faults drop only long messages.
 const UNREACHABLE_AFTER: Duration = Duration::from_millis(2_500);
-/// Minimum time between a leadership transfer and the next transfer because of broken links. If this node is elected
-/// again within this time, it keeps the leadership.
+/// Minimum time between a leadership transfer and the next transfer because of broken links. If
+/// this node is elected again within this time, it keeps the leadership.
 const HAND_OVER_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Key of the `gossip::Fact` that lists the unreachable voters: their ids, 8 bytes each, little-endian.
+/// Key of the `gossip::Fact` that lists the unreachable voters: their ids, 8 bytes each,
+/// little-endian.
 const UNREACHABLE_FACT: u16 = 2;
 const _: () = assert!((VOTERS_MAX - 1) * 8 <= gossip::FACT_BYTES_MAX);
 
@@ -33,7 +36,8 @@ fn unreachable_by(description: &Description) -> impl Iterator<Item = NodeId> {
 }
 
 impl Cluster {
-    /// Publishes the unreachable voters and hands over the leadership if another voter has fewer broken links.
+    /// Publishes the unreachable voters and hands over the leadership if another voter has fewer
+    /// broken links.
     pub(crate) fn update_reachability(&mut self) {
         let unreachable = self.find_unreachable();
         if unreachable != self.unreachable {
@@ -55,8 +59,8 @@ impl Cluster {
         unreachable.take(VOTERS_MAX - 1).collect()
     }
 
-    /// Whether a node is alive and not even suspected. Gossip suspects a crashed node within 1 s, so a crash does not
-    /// look like a broken link.
+    /// Whether a node is alive and not even suspected. Gossip suspects a crashed node within 1 s,
+    /// so a crash does not look like a broken link.
     fn is_surely_alive(&self, node: NodeId) -> bool {
         let member = self.gossip.as_ref().and_then(|gossip| gossip.member(node));
         node == self.me.node || member.is_some_and(|member| member.state == State::Alive)

@@ -1,20 +1,22 @@
 //! Replacement of a voter that lost its disk and came back with a new id at the same address.
 //!
-//! Without a replacement, the old id would remain a voter that never answers. A three-node cluster would have four
-//! voters, one of them dead, and the next failure would stop all writes. Therefore the leader removes the old id for
-//! good, and gives its vote to the new id in the same membership change.
+//! Without a replacement, the old id would remain a voter that never answers. A three-node cluster
+//! would have four voters, one of them dead, and the next failure would stop all writes. Therefore
+//! the leader removes the old id for good, and gives its vote to the new id in the same membership
+//! change.
 //!
 //! # Conditions
 //!
 //! The leader must observe all of this itself:
 //!
 //! * The old node is down or unknown to gossip, and there is no link to it.
-//! * The old node has sent nothing for [`REPLACED_AFTER`], and this node has been leader for all of that time.
+//! * The old node has sent nothing for [`REPLACED_AFTER`], and this node has been leader for all of
+//!   that time.
 //! * Another node is linked at the last known address of the old one.
 //! * That node is a voter, or a learner that has caught up.
 //!
-//! A slow node does not meet these conditions, nor does a node whose disk was moved to another machine: it would be
-//! alive at another address.
+//! A slow node does not meet these conditions, nor does a node whose disk was moved to another
+//! machine: it would be alive at another address.
 //!
 //! # Safety
 //!
@@ -27,7 +29,8 @@
 //!   nodes of that majority still have it.
 //! * The new node has caught up first, so the number of complete copies never falls.
 //!
-//! The last known address comes from gossip, or else from the log, or else from the list of founders.
+//! The last known address comes from gossip, or else from the log, or else from the list of
+//! founders.
 
 use crate::{Address, Cluster, Command, Formation, Output};
 use base::{Duration, NodeId};
@@ -54,8 +57,9 @@ impl Cluster {
         }
     }
 
-    /// Whether a learner may get a vote of its own, because it is known not to replace a member. That needs a link to it.
-    /// Without one, the learner may be a replacement that has died too, and two dead voters of four would end the quorum.
+    /// Whether a learner may get a vote of its own, because it is known not to replace a member.
+    /// That needs a link to it. Without one, the learner may be a replacement that has died too,
+    /// and two dead voters of four would end the quorum.
     pub(crate) fn is_additional(&self, newcomer: NodeId) -> bool {
         let Some(linked) = self.links.up.get(&newcomer) else { return false };
         let members = self.membership.voters.iter().chain(&self.membership.learners).copied();
@@ -79,14 +83,16 @@ impl Cluster {
         self.membership.voters.iter().any(|voter| self.replicated.removed.contains(voter))
     }
 
-    /// Number of voters at other addresses. A predecessor does not count, because this node will inherit its vote.
+    /// Number of voters at other addresses. A predecessor does not count, because this node will
+    /// inherit its vote.
     #[must_use]
     pub fn voters_elsewhere(&self) -> usize {
         let here = Some(&self.settings.advertise);
         self.membership.voters.iter().filter(|voter| self.address_of(**voter) != here).count()
     }
 
-    /// The node that has replaced a member: it is alive at the member's address, and is a voter or has caught up.
+    /// The node that has replaced a member: it is alive at the member's address, and is a voter or
+    /// has caught up.
     pub(crate) fn replaced_by(&self, old: NodeId) -> Option<NodeId> {
         let address = self.address_of(old)?;
         let at_address = self.links.up.iter().filter(|(node, linked)| {

@@ -1,5 +1,5 @@
-//! Replicated state of the plane: join tokens, removed node ids, the protocol version in use, the nodes that run the
-//! cache, and the names and addresses of the nodes.
+//! Replicated state of the plane: join tokens, removed node ids, the protocol version in use, the
+//! nodes that run the cache, and the names and addresses of the nodes.
 
 use crate::{
     Address, Admission, Applied, Command, Error, JoinToken, Names, Outcome, Secret, TokenId,
@@ -111,7 +111,8 @@ impl ReplicatedState {
         }
     }
 
-    /// Forgets the state before a snapshot is read. The protocol version never decreases, so it stays in use meanwhile.
+    /// Forgets the state before a snapshot is read. The protocol version never decreases, so it
+    /// stays in use meanwhile.
     pub(crate) fn reset(&mut self) {
         *self = Self { protocol: self.protocol, ..Self::default() };
     }
@@ -135,7 +136,8 @@ impl ReplicatedState {
         is_changed.then(|| Row { value: row.value.filter(|_| runs), ..row })
     }
 
-    /// Records the protocol version of a command. Version 1 needs no row, because every build reads it.
+    /// Records the protocol version of a command. Version 1 needs no row, because every build reads
+    /// it.
     pub(crate) fn use_protocol(&mut self, protocol: u16) -> Vec<Row> {
         if protocol <= self.protocol {
             return Vec::new();
@@ -320,7 +322,8 @@ mod tests {
         assert_eq!(replicated.names.of_all(&[NodeId(8), NodeId(9)]), ["web", "web-2"]);
     }
 
-    /// Each sample is a state with a single row: a token, a removed node, a protocol version, the cache's node, or a name.
+    /// Each sample is a state with a single row: a token, a removed node, a protocol version, the
+    /// cache's node, or a name.
     #[test]
     fn rows_keep_their_encoding() {
         let format: Format<ReplicatedState> = Format {

@@ -26,7 +26,8 @@ pub enum Request {
     },
     /// Transfer the leadership to this voter.
     TransferLeader(NodeId),
-    /// Start to use the newest formats of this build. No node can return to the previous release afterwards.
+    /// Start to use the newest formats of this build. No node can return to the previous release
+    /// afterwards.
     FinalizeUpgrade,
 }
 
@@ -53,9 +54,11 @@ pub enum Refusal {
     UnknownToken(TokenId),
     /// The node is the last voter.
     LastVoter,
-    /// Fewer than a majority of the remaining voters are alive, so the cluster could not commit any more.
+    /// Fewer than a majority of the remaining voters are alive, so the cluster could not commit any
+    /// more.
     NoMajority,
-    /// These remaining voters have sent nothing since the request. They may have crashed a moment ago.
+    /// These remaining voters have sent nothing since the request. They may have crashed a moment
+    /// ago.
     Silent(Vec<NodeId>),
     /// These nodes run an older release, so the upgrade cannot be finalized.
     Outdated(Vec<NodeId>),
@@ -98,7 +101,8 @@ pub enum Command {
     ClaimCache(NodeId),
     /// End the claim of a node.
     ReleaseCache(NodeId),
-    /// Give a node a name; with a suffix if another node has it. No release writes this, but later variants need their positions.
+    /// Give a node a name; with a suffix if another node has it. No release writes this, but later
+    /// variants need their positions.
     Name { node: NodeId, name: Arc<str> },
     /// Record whether a node runs stores of a Redis Cluster.
     RunStores { node: NodeId, runs: bool },

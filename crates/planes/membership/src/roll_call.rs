@@ -1,11 +1,12 @@
-//! Requests that cannot be undone, and therefore wait until other members have sent something after the request.
+//! Requests that cannot be undone, and therefore wait until other members have sent something after
+//! the request.
 //!
 //! Gossip needs some seconds to detect that a node has stopped.
 //!
-//! * Removing another voter during that time could leave the cluster without a majority for good. So a removal waits for
-//!   every remaining voter. An operator can force it.
-//! * The node may have been stopped for a rollback, and finalizing the upgrade would lock it out. So a finalization waits
-//!   for every member, whichever release it ran before.
+//! * Removing another voter during that time could leave the cluster without a majority for good.
+//!   So a removal waits for every remaining voter. An operator can force it.
+//! * The node may have been stopped for a rollback, and finalizing the upgrade would lock it out.
+//!   So a finalization waits for every member, whichever release it ran before.
 
 use crate::{Cluster, Command, Output, PROTOCOLS, Refusal, Reply};
 use base::{ConnectionId, Duration, Instant, NodeId, RequestId};

@@ -38,8 +38,8 @@ impl Secret {
         Self::new(line.strip_suffix(b"\r").unwrap_or(line))
     }
 
-    /// Stands in for the cluster secret if nodes authenticate by certificates. The value is public, so it proves and
-    /// protects nothing.
+    /// Stands in for the cluster secret if nodes authenticate by certificates. The value is public,
+    /// so it proves and protects nothing.
     #[must_use]
     pub fn placeholder() -> Self {
         Self(b"certificates of both sides, checked by TLS".as_slice().into())

@@ -21,16 +21,19 @@ pub struct Settings {
     pub api: Option<Address>,
     /// Addresses of other nodes (`--join`). May include this node's own address.
     pub seeds: Vec<Address>,
-    /// Number of founders: the nodes that bootstrap the cluster and become its first voters (`--expect`).
+    /// Number of founders: the nodes that bootstrap the cluster and become its first voters
+    /// (`--expect`).
     pub expect: Option<u32>,
     pub founding: Founding,
     /// Cluster secret from the settings. Takes precedence over the one on disk.
     pub secret: Option<Secret>,
-    /// Whether this node should run the cache. The node does so only if no other node has claimed the cache.
+    /// Whether this node should run the cache. The node does so only if no other node has claimed
+    /// the cache.
     pub cache: bool,
     /// Whether this node runs stores of a Redis Cluster.
     pub stores: bool,
-    /// Protocol versions that this node reads. Only tests of mixed clusters deviate from [`PROTOCOLS`].
+    /// Protocol versions that this node reads. Only tests of mixed clusters deviate from
+    /// [`PROTOCOLS`].
     pub protocols: Protocols,
 }
 
@@ -54,7 +57,8 @@ impl Settings {
         }
     }
 
-    /// Whether the settings name no other node, so that this node has no cluster to join if its disk is empty.
+    /// Whether the settings name no other node, so that this node has no cluster to join if its
+    /// disk is empty.
     pub(crate) fn is_alone(&self) -> bool {
         let others = self.seeds.iter().any(|seed| *seed != self.advertise);
         let expected = self.expect.is_some_and(|expect| expect > 1);

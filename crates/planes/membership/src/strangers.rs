@@ -1,11 +1,13 @@
-//! Detects *strangers*: nodes of another cluster that this node dials or is dialed by. Either a stranger answers at the
-//! address of an expected member, or a stranger expects one of its own members at the address of this node.
+//! Detects *strangers*: nodes of another cluster that this node dials or is dialed by. Either a
+//! stranger answers at the address of an expected member, or a stranger expects one of its own
+//! members at the address of this node.
 //!
-//! Both happen when a node has formed a cluster of its own by mistake: it lost its disk and started without `join`, or
-//! it started once before it had the settings of the cluster. Such a node is ready and serves clients, but has no data.
+//! Both happen when a node has formed a cluster of its own by mistake: it lost its disk and started
+//! without `join`, or it started once before it had the settings of the cluster. Such a node is
+//! ready and serves clients, but has no data.
 //!
-//! A node with another consensus engine is a stranger too, even if it has no cluster yet. So is a node whose certificate has
-//! expired, because it cannot prove who it is.
+//! A node with another consensus engine is a stranger too, even if it has no cluster yet. So is a
+//! node whose certificate has expired, because it cannot prove who it is.
 
 use crate::{Address, Cluster};
 use base::{Duration, Engine, Instant};
@@ -13,8 +15,8 @@ use std::collections::BTreeMap;
 
 /// Time after which a contact is forgotten. Nodes repeat refused attempts within 30 s.
 const STRANGER_TTL: Duration = Duration::from_secs(120);
-/// Maximum number of remembered addresses. Further addresses are ignored. The limit is needed because any
-/// unauthenticated host can cause [`Stranger::ExpectsMember`].
+/// Maximum number of remembered addresses. Further addresses are ignored. The limit is needed
+/// because any unauthenticated host can cause [`Stranger::ExpectsMember`].
 const STRANGERS_MAX: usize = 32;
 
 /// Relation to a node that does not belong to this cluster.
@@ -24,7 +26,8 @@ pub enum Stranger {
     OtherCluster,
     /// The other node does not know this node's secret or join token.
     RefusesKey,
-    /// The other node expects a member of its cluster at the address of this one. Not authenticated.
+    /// The other node expects a member of its cluster at the address of this one. Not
+    /// authenticated.
     ExpectsMember,
     /// The other node runs another consensus engine.
     OtherEngine { own: Engine, other: Engine },
@@ -40,8 +43,8 @@ pub(crate) struct Strangers(BTreeMap<String, Contact>);
 struct Contact {
     stranger: Stranger,
     at: Instant,
-    /// Whether the node is confirmed as a stranger, and therefore reported. `RefusesKey` needs two refusals, because a
-    /// network failure during authentication looks the same as a refusal.
+    /// Whether the node is confirmed as a stranger, and therefore reported. `RefusesKey` needs two
+    /// refusals, because a network failure during authentication looks the same as a refusal.
     is_certain: bool,
 }
 
@@ -126,8 +129,9 @@ impl Cluster {
         self.view_is_old |= self.strangers.0.len() != len;
     }
 
-    /// Addresses in `join` that this node ignores, because it is already the only member of a cluster. Either the node
-    /// formed its cluster before `join` was set, or all other members are lost.
+    /// Addresses in `join` that this node ignores, because it is already the only member of a
+    /// cluster. Either the node formed its cluster before `join` was set, or all other members are
+    /// lost.
     pub(crate) fn ignored_seeds(&self) -> Vec<Address> {
         let mut members = self.membership.voters.iter().chain(&self.membership.learners);
         if self.membership.voters.is_empty() || members.any(|node| *node != self.me.node) {

@@ -29,7 +29,8 @@ pub enum Input {
         address: Address,
         why: LinkRefusal,
     },
-    /// An unauthenticated node expects a member of its cluster here, while this node has no cluster secret.
+    /// An unauthenticated node expects a member of its cluster here, while this node has no cluster
+    /// secret.
     MemberExpected { by: IpAddr },
     /// A message of this plane from another node.
     Peer { from: NodeId, message: Message },
@@ -51,8 +52,8 @@ pub enum Input {
     Members { voters: Vec<NodeId>, learners: Vec<NodeId>, is_joint: bool },
     /// All entries up to this index are applied.
     Applied(LogIndex),
-    /// A client request. The plane answers it with one `Reply`, or emits one `Propose`. Then the node sends the outcome
-    /// of the proposal to the client.
+    /// A client request. The plane answers it with one `Reply`, or emits one `Propose`. Then the
+    /// node sends the outcome of the proposal to the client.
     Request {
         from: ConnectionId,
         /// Unique within the connection.
@@ -65,13 +66,17 @@ pub enum Input {
     Reset,
     /// The peers that report good health have changed. They are preferred as leaders.
     ServingPeers(BTreeSet<NodeId>),
-    /// This node is not the last primary of a replicated `single` cache, so another node may claim the cache.
+    /// This node is not the last primary of a replicated `single` cache, so another node may claim
+    /// the cache.
     YieldCache,
-    /// The node has caught up, and its cache settings hide no keys. It may now record them in the log.
+    /// The node has caught up, and its cache settings hide no keys. It may now record them in the
+    /// log.
     CacheSettingsAccepted,
-    /// The disk is full or slow, so a serving peer should lead. The text is the reason, for operators.
+    /// The disk is full or slow, so a serving peer should lead. The text is the reason, for
+    /// operators.
     DiskDegraded(&'static str),
-    /// Put these bytes of another plane into the gossip record of this node: at most [`crate::ANNOUNCEMENT_BYTES_MAX`].
+    /// Put these bytes of another plane into the gossip record of this node: at most
+    /// [`crate::ANNOUNCEMENT_BYTES_MAX`].
     Announce(Vec<u8>),
     /// Leave the cluster for a planned stop.
     Leave,

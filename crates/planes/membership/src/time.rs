@@ -1,16 +1,19 @@
 //! The wall clock time that the members agree on, for decisions that delete data or end logins.
 //!
-//! Every message carries the wall clock of its sender. A node keeps the last reading of each member, and advances it with
-//! its own monotonic clock. The *cluster time* is the median of these readings and the node's own clock, so a minority of
-//! wrong clocks cannot move it out of the range of the right ones.
+//! Every message carries the wall clock of its sender. A node keeps the last reading of each
+//! member, and advances it with its own monotonic clock. The *cluster time* is the median of these
+//! readings and the node's own clock, so a minority of wrong clocks cannot move it out of the range
+//! of the right ones.
 //!
-//! An even number of clocks has two medians. Data is dated by the later one and expires by the earlier one, so a
-//! disagreement can only delay an expiry. A single node compares its clock with the reading from its own start.
+//! An even number of clocks has two medians. Data is dated by the later one and expires by the
+//! earlier one, so a disagreement can only delay an expiry. A single node compares its clock with
+//! the reading from its own start.
 
 use crate::Cluster;
 use base::{NodeId, Now};
 
-/// A clock within this distance of the median counts as right. Readings are behind by the delay of their messages.
+/// A clock within this distance of the median counts as right. Readings are behind by the delay of
+/// their messages.
 const TOLERANCE_MS: u64 = 60_000;
 /// An [`AgreedClock`] that is further from the cluster time than this is set again.
 const DRIFT_MAX_MS: u64 = 5_000;
@@ -20,16 +23,19 @@ const DRIFT_MAX_MS: u64 = 5_000;
 pub struct ClusterTime {
     /// Time that a majority of the known clocks has reached. Data expires by this time.
     pub reached_ms: u64,
-    /// Time for dating new data. It is that of the node's own clock, unless the other clocks contradict it.
+    /// Time for dating new data. It is that of the node's own clock, unless the other clocks
+    /// contradict it.
     pub stamp_ms: u64,
-    /// How far the node's own clock is ahead of the more distant median; negative if it is behind. 0 within the tolerance,
-    /// and for a single node.
+    /// How far the node's own clock is ahead of the more distant median; negative if it is behind.
+    /// 0 within the tolerance, and for a single node.
     pub skew_ms: i64,
-    /// The time between the medians that is closest to the node's own. `None` if too few clocks are known to outvote one.
+    /// The time between the medians that is closest to the node's own. `None` if too few clocks are
+    /// known to outvote one.
     majority_ms: Option<u64>,
 }
 
-/// A reading of the cluster time, with which sessions correct the wall clock. The default corrects nothing.
+/// A reading of the cluster time, with which sessions correct the wall clock. The default corrects
+/// nothing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct AgreedClock(Option<Now>);
 

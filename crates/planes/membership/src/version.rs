@@ -1,4 +1,5 @@
-//! The version of Trine that each member runs. It only informs operators: [`crate::PROTOCOLS`] decides what nodes send.
+//! The version of Trine that each member runs. It only informs operators: [`crate::PROTOCOLS`]
+//! decides what nodes send.
 
 use gossip::{Description, Fact};
 use std::sync::Arc;
@@ -6,8 +7,8 @@ use std::sync::Arc;
 /// Key of the `gossip::Fact` with the version of a node, as text.
 const VERSION_FACT: u16 = 3;
 
-/// Adds the version to the sorted facts of a record. It is left out while the record is full, because the cluster needs all
-/// other facts to work.
+/// Adds the version to the sorted facts of a record. It is left out while the record is full,
+/// because the cluster needs all other facts to work.
 pub(crate) fn add_version(facts: &mut Vec<Fact>, version: &str) {
     if facts.len() < gossip::FACTS_LEN_MAX && version.len() <= gossip::FACT_BYTES_MAX {
         let position = facts.partition_point(|fact| fact.key < VERSION_FACT);

@@ -24,7 +24,8 @@ pub struct View {
     pub finding: Option<Finding>,
     /// All known nodes including this one, sorted by id.
     pub members: Vec<Member>,
-    /// Addresses that the other members advertise. Unlike `members`, they are known right after a restart.
+    /// Addresses that the other members advertise. Unlike `members`, they are known right after a
+    /// restart.
     pub peers: Vec<Address>,
     /// Secret by which members authenticate to each other. `None` until one exists.
     pub secret: Option<Secret>,
@@ -36,9 +37,11 @@ pub struct View {
     pub duplicates: BTreeMap<NodeId, HybridTime>,
     /// Recent contacts with nodes that do not belong to this cluster, by their address.
     pub strangers: BTreeMap<String, Stranger>,
-    /// Addresses in `join` that this node ignores, because it is already the only member of a cluster.
+    /// Addresses in `join` that this node ignores, because it is already the only member of a
+    /// cluster.
     pub ignored_seeds: Vec<Address>,
-    /// Whether this node would form a new cluster after a loss of its disk: `join` names no other node.
+    /// Whether this node would form a new cluster after a loss of its disk: `join` names no other
+    /// node.
     pub lacks_seeds: bool,
     /// Newest protocol version in use, see [`crate::PROTOCOLS`].
     pub protocol: u16,
@@ -46,7 +49,8 @@ pub struct View {
     pub cache: Option<NodeId>,
     /// Nodes that run stores of a Redis Cluster. They may be down.
     pub with_stores: BTreeSet<NodeId>,
-    /// Whether a joint change is in progress. Decisions then also need a majority of the former voters.
+    /// Whether a joint change is in progress. Decisions then also need a majority of the former
+    /// voters.
     pub is_joint: bool,
     pub names: Names,
 }
@@ -59,8 +63,8 @@ pub struct Member {
     pub peer: Option<Address>,
     /// Address for clients, if known.
     pub api: Option<Address>,
-    /// Hybrid clock of the node at its start. Later than every timestamp of earlier generations, so it may be ahead of
-    /// `started_ms`.
+    /// Hybrid clock of the node at its start. Later than every timestamp of earlier generations, so
+    /// it may be ahead of `started_ms`.
     pub generation: Option<HybridTime>,
     /// Wall clock of the node at its start, in milliseconds since 1970.
     pub started_ms: Option<u64>,

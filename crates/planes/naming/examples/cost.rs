@@ -1,5 +1,5 @@
-//! Sends requests to a registry with 100 000 instances, without a network. Valgrind counts the instructions of each
-//! kind of request, and they are the same in every run:
+//! Sends requests to a registry with 100 000 instances, without a network. Valgrind counts the
+//! instructions of each kind of request, and they are the same in every run:
 //!
 //! ```sh
 //! cargo build --release -p naming --example cost
@@ -139,7 +139,8 @@ macro_rules! counted {
         $(
             #[inline(never)]
             fn $name(node: &mut Node, inputs: Vec<Input>) {
-                // Makes the code of each function unique, because the compiler would merge identical functions.
+                // Makes the code of each function unique, because the compiler would merge
+                // identical functions.
                 std::hint::black_box(stringify!($name));
                 node.run(inputs);
             }

@@ -23,7 +23,8 @@ const JOBS: &[fn(&mut Naming)] = &[
 ];
 
 impl Naming {
-    /// Runs the jobs with a full budget. The job that exhausts it comes last in the next wake-up, so that no job starves.
+    /// Runs the jobs with a full budget. The job that exhausts it comes last in the next wake-up,
+    /// so that no job starves.
     pub(crate) fn run_jobs(&mut self) {
         self.context.budget.refill();
         let first = std::mem::take(&mut self.next_job);
@@ -38,7 +39,8 @@ impl Naming {
     }
 
     fn push_due(&mut self) {
-        // Pushes wait for the end of a restore, because an incomplete list would make callers drop live instances.
+        // Pushes wait for the end of a restore, because an incomplete list would make callers drop
+        // live instances.
         if !self.is_restoring() {
             self.views.push_due(&mut self.context);
         }

@@ -1,6 +1,8 @@
-//! Lists of clients for operators: all clients, their registrations and subscriptions, and the clients of a service.
+//! Lists of clients for operators: all clients, their registrations and subscriptions, and the
+//! clients of a service.
 //!
-//! Lists that grow with the registry are returned in pages. A request contains the last entry of the previous page.
+//! Lists that grow with the registry are returned in pages. A request contains the last entry of
+//! the previous page.
 
 use crate::{
     ClientId, InstanceAddress, Naming, Refusal, Reply, ServiceKey, Subscriber,
@@ -10,8 +12,8 @@ use crate::{
 use base::ConnectionId;
 use std::{ops::Bound, sync::Arc};
 
-/// Identifies a client of any kind. Connections come first, then HTTP clients, then the clients of persistent
-/// instances.
+/// Identifies a client of any kind. Connections come first, then HTTP clients, then the clients of
+/// persistent instances.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ClientName {
     /// A gRPC connection, or a subscriber by UDP.
@@ -120,8 +122,9 @@ impl Naming {
         Ok(Reply::Published { registrations, last })
     }
 
-    /// Returns a page of a client's registrations. A service is never split across pages. Pages still stay small,
-    /// because a connection has a limited number of instances and an HTTP client has one per service.
+    /// Returns a page of a client's registrations. A service is never split across pages. Pages
+    /// still stay small, because a connection has a limited number of instances and an HTTP client
+    /// has one per service.
     fn registrations_after(
         &self,
         client: ClientId,
@@ -146,7 +149,8 @@ impl Naming {
         (registrations, None)
     }
 
-    /// Returns the services that a client subscribes to, each with the description that the client sent.
+    /// Returns the services that a client subscribes to, each with the description that the client
+    /// sent.
     pub(crate) fn subscribed_by(&self, client: &ClientName) -> Result<Reply, Refusal> {
         if !self.knows(client) {
             return Err(Refusal::NoSuchClient);

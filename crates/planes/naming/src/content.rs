@@ -1,5 +1,5 @@
-//! Content of service lists. It combines the registrations of clients, persistent instances with their health statuses,
-//! and instance overrides.
+//! Content of service lists. It combines the registrations of clients, persistent instances with
+//! their health statuses, and instance overrides.
 
 use crate::{
     Instance, InstanceAddress, health_check::HealthChecks, replicated::state::ReplicatedState,
@@ -19,8 +19,9 @@ impl<'a> PersistentContent<'a> {
         Self { state, health_checks }
     }
 
-    /// Returns the instance that is shown at an address. `registered` returns the instance that clients registered
-    /// there. A persistent instance takes precedence, because it is the same on every node.
+    /// Returns the instance that is shown at an address. `registered` returns the instance that
+    /// clients registered there. A persistent instance takes precedence, because it is the same on
+    /// every node.
     pub(crate) fn instance_at(
         self,
         service: &ServiceRef,
@@ -36,7 +37,8 @@ impl<'a> PersistentContent<'a> {
         Some(instance_override.map_or_else(|| instance.clone(), |change| change.over(&instance)))
     }
 
-    /// Returns the complete list of a service. `registered` contains the instances that clients registered.
+    /// Returns the complete list of a service. `registered` contains the instances that clients
+    /// registered.
     pub(crate) fn list(
         self,
         service: &ServiceRef,

@@ -1,4 +1,5 @@
-//! Shared by all parts of the registry: settings, time, the other nodes, and the outputs of the current step.
+//! Shared by all parts of the registry: settings, time, the other nodes, and the outputs of the
+//! current step.
 
 use crate::{
     Effect, InstanceAddress, InstanceList, Output, PeerMessage, RegistrationKey, ServiceKey,
@@ -69,7 +70,8 @@ impl Context {
         self.changes.entry(service).or_default()
     }
 
-    /// Marks the address of a registration for publishing, and its service for the warm-start snapshot.
+    /// Marks the address of a registration for publishing, and its service for the warm-start
+    /// snapshot.
     pub(crate) fn registration_changed(&mut self, key: RegistrationKey) {
         let changes = self.changes_of(key.service);
         changes.addresses.push(key.address);

@@ -9,7 +9,8 @@ use distro::RecordState;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, hash::Hasher, sync::Arc};
 
-/// Number of instances at which a page of checksums ends. The service that reaches this total is still included.
+/// Number of instances at which a page of checksums ends. The service that reaches this total is
+/// still included.
 pub(crate) const DIGESTED_INSTANCES_PER_PAGE: usize = 20_000;
 
 /// Size that the encoding of most instances does not exceed.
@@ -39,7 +40,8 @@ pub struct InstanceDigest {
     pub orphan: bool,
 }
 
-/// Addresses at which two nodes list different instances, or only one of them lists an instance, in order.
+/// Addresses at which two nodes list different instances, or only one of them lists an instance, in
+/// order.
 #[must_use]
 pub fn differing_addresses(
     ours: &[InstanceDigest],

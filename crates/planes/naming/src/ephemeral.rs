@@ -1,7 +1,8 @@
 //! Ephemeral instances: the registrations of clients, and their removal.
 //!
-//! `distro::Distro` stores and replicates the registrations. This module writes the registrations of this node's
-//! clients. It also tracks these clients: connections, and HTTP clients with their beats.
+//! `distro::Distro` stores and replicates the registrations. This module writes the registrations
+//! of this node's clients. It also tracks these clients: connections, and HTTP clients with their
+//! beats.
 
 mod beat;
 mod closed;
@@ -121,8 +122,8 @@ impl Ephemeral {
         [next, self.fallbacks.deadline(now), report].into_iter().flatten().min()
     }
 
-    /// Begins a request that a peer has forwarded. Until `end_forwarded`, writes carry `at`, the time of the request on
-    /// the peer's clock.
+    /// Begins a request that a peer has forwarded. Until `end_forwarded`, writes carry `at`, the
+    /// time of the request on the peer's clock.
     pub(crate) fn begin_forwarded(&mut self, at: HybridTime) {
         self.forwarded = Some(ForwardedWrites { at, changed: Vec::new() });
     }
@@ -163,7 +164,8 @@ impl Ephemeral {
         }
     }
 
-    /// Follows a change of a record. Returns the registrations that have turned out to be superseded.
+    /// Follows a change of a record. Returns the registrations that have turned out to be
+    /// superseded.
     fn changed(
         &mut self,
         context: &mut Context,
@@ -195,8 +197,8 @@ impl Ephemeral {
         Vec::new()
     }
 
-    /// Whether a live registration at the same address is newer than this one. An older one may be outdated: the same
-    /// client may have made it before it moved to another node.
+    /// Whether a live registration at the same address is newer than this one. An older one may be
+    /// outdated: the same client may have made it before it moved to another node.
     fn is_superseded(&self, key: &RegistrationKey) -> bool {
         self.has_successor(key, self.registrations.get(key).map(|entry| entry.version.incarnation))
     }
@@ -207,7 +209,8 @@ impl Ephemeral {
         })
     }
 
-    /// Takes over a registration from a stopping node. `silent` is the time since the last sign of life of the client.
+    /// Takes over a registration from a stopping node. `silent` is the time since the last sign of
+    /// life of the client.
     pub(crate) fn take_over(
         &mut self,
         context: &mut Context,
@@ -234,7 +237,8 @@ impl Ephemeral {
         self.watch_beats(context, key);
     }
 
-    /// Deletes a registration, which another node may own, and adds the event `kind` to the journal.
+    /// Deletes a registration, which another node may own, and adds the event `kind` to the
+    /// journal.
     fn remove(&mut self, context: &mut Context, key: RegistrationKey, kind: Kind) {
         if kind == Kind::Adopted {
             self.closed.count_arrival(context.time.activity().instant, &key.client);
@@ -256,9 +260,9 @@ impl Ephemeral {
 
     /// The input for a change that a client has requested; without a value, a deletion.
     ///
-    /// An HTTP client may have been served by another node since this one became the owner, and the record from there may
-    /// not have arrived. So each of its changes gets an incarnation with the time of the request. The records of a
-    /// connection are written by one node only.
+    /// An HTTP client may have been served by another node since this one became the owner, and the
+    /// record from there may not have arrived. So each of its changes gets an incarnation with the
+    /// time of the request. The records of a connection are written by one node only.
     fn requested(
         &self,
         key: RegistrationKey,
@@ -275,8 +279,8 @@ impl Ephemeral {
         }
     }
 
-    /// Gives the client's registrations in the service an incarnation of time `at`, if this node owns them with an older
-    /// one.
+    /// Gives the client's registrations in the service an incarnation of time `at`, if this node
+    /// owns them with an older one.
     pub(crate) fn renew(
         &mut self,
         context: &mut Context,
@@ -352,7 +356,8 @@ impl Ephemeral {
         all.into_values().map(|entry| entry.value.instance.clone()).collect()
     }
 
-    /// The addresses with registrations in a service, from `first` on, each with the registration that is shown there.
+    /// The addresses with registrations in a service, from `first` on, each with the registration
+    /// that is shown there.
     pub(crate) fn shown_from(
         &self,
         service: &ServiceRef,
@@ -377,8 +382,8 @@ impl Ephemeral {
         self.registrations.from(&first).take_while(move |(key, _)| key.is_of(&first.service))
     }
 
-    /// Finds the registration that a client refers to. An HTTP client has one per service, so its cluster name need not
-    /// match.
+    /// Finds the registration that a client refers to. An HTTP client has one per service, so its
+    /// cluster name need not match.
     pub(crate) fn find(
         &self,
         key: &RegistrationKey,
@@ -394,7 +399,8 @@ impl Ephemeral {
         })
     }
 
-    /// Number of instances that this node's open connections have registered, from the counters of the connections.
+    /// Number of instances that this node's open connections have registered, from the counters of
+    /// the connections.
     #[cfg(test)]
     pub(crate) fn registrations_of_connections(&self) -> usize {
         self.connections.values().map(|connection| connection.registrations_count).sum()

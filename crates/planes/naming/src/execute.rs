@@ -10,8 +10,8 @@ use base::{ConnectionId, RequestId};
 use journal::Kind;
 use std::sync::Arc;
 
-/// Number of instances of a refused batch that get an event. Clients repeat refused batches, and must not displace other
-/// events.
+/// Number of instances of a refused batch that get an event. Clients repeat refused batches, and
+/// must not displace other events.
 const REFUSED_PER_BATCH: usize = 10;
 
 /// What follows from a request that this node executed.
@@ -36,9 +36,9 @@ impl From<Command> for Execution {
     }
 }
 
-/// Service and addresses of the instances that a request registers; `None` for other requests. For a batch, only the
-/// first `REFUSED_PER_BATCH` instances are returned. The first address is separate, because most requests have only
-/// one, and an empty vector needs no allocation.
+/// Service and addresses of the instances that a request registers; `None` for other requests. For
+/// a batch, only the first `REFUSED_PER_BATCH` instances are returned. The first address is
+/// separate, because most requests have only one, and an empty vector needs no allocation.
 fn registered_instances(
     request: &Request,
 ) -> Option<(ServiceKey, InstanceAddress, Vec<InstanceAddress>)> {
@@ -59,8 +59,8 @@ impl Naming {
         }
     }
 
-    /// Turns a full beat into a light beat (one without the instance data) shortly after a pause of the node. Such a
-    /// beat may be old, so it must not register an instance.
+    /// Turns a full beat into a light beat (one without the instance data) shortly after a pause of
+    /// the node. Such a beat may be old, so it must not register an instance.
     fn ignore_stale_beat(&self, request: Request) -> Request {
         match request {
             Request::Beat { client, service, full: Some(_), ip, port, cluster_name }
@@ -104,7 +104,8 @@ impl Naming {
         }
     }
 
-    /// Replies to a request. Changed views are published first, so a read after the reply sees the write.
+    /// Replies to a request. Changed views are published first, so a read after the reply sees the
+    /// write.
     pub(crate) fn reply(&mut self, to: ConnectionId, id: RequestId, reply: Reply) {
         self.publish_changed();
         self.context.output(Output::Reply { to, id, reply });
@@ -184,7 +185,8 @@ impl Naming {
         })
     }
 
-    /// Key of a client's registration at this address. Reuses stored `Arc`s of the service and the client.
+    /// Key of a client's registration at this address. Reuses stored `Arc`s of the service and the
+    /// client.
     fn key_of(
         &self,
         client: ClientId,
@@ -235,7 +237,8 @@ impl Naming {
             service = self.views.intern(context.time.now(), self.ephemeral.clock(), &service);
         }
         self.ephemeral.replace(context, client, &service, replacement);
-        // `intern` may have created the service. Publishing removes it again if it has no instances.
+        // `intern` may have created the service. Publishing removes it again if it has no
+        // instances.
         context.changes_of(service);
         Ok(Reply::Done)
     }
@@ -245,7 +248,8 @@ impl Naming {
         Reply::Done
     }
 
-    /// Keeps an instance of an HTTP client alive. Registers an unknown instance if the beat contains it.
+    /// Keeps an instance of an HTTP client alive. Registers an unknown instance if the beat
+    /// contains it.
     pub(crate) fn beat(
         &mut self,
         key: &RegistrationKey,

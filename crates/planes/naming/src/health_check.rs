@@ -1,25 +1,27 @@
 //! Health checks of persistent instances. One node checks each instance and replicates the result.
 //!
-//! Rendezvous hashing over the live nodes selects the checking node. So all nodes share the work, and a failed node is
-//! replaced without coordination. The results do not go through the Raft log: they depend on the observer, are also
-//! needed in a minority partition, and can change often. Each health status is a record in a second `Distro`. The
-//! checking node owns the record, the latest status wins, and digests repair lost updates. If the checking node fails,
-//! its results stay valid until the next node has checked the instance.
+//! Rendezvous hashing over the live nodes selects the checking node. So all nodes share the work,
+//! and a failed node is replaced without coordination. The results do not go through the Raft log:
+//! they depend on the observer, are also needed in a minority partition, and can change often. Each
+//! health status is a record in a second `Distro`. The checking node owns the record, the latest
+//! status wins, and digests repair lost updates. If the checking node fails, its results stay valid
+//! until the next node has checked the instance.
 //!
-//! A failed check may be the fault of the checking node. So it asks the voters for second opinions ([`opinions`]), and the
-//! check succeeds if any of them reaches the instance. A failure is replicated only if a majority confirms it
-//! ([`verdict`]). That also stops a node that has not yet noticed that it is partitioned.
+//! A failed check may be the fault of the checking node. So it asks the voters for second opinions
+//! ([`opinions`]), and the check succeeds if any of them reaches the instance. A failure is
+//! replicated only if a majority confirms it ([`verdict`]). That also stops a node that has not yet
+//! noticed that it is partitioned.
 //!
-//! A node that knows that it is in a minority checks all instances itself, and keeps the results as *local statuses*. It
-//! sends them to no one, and drops them when it rejoins a majority.
+//! A node that knows that it is in a minority checks all instances itself, and keeps the results as
+//! *local statuses*. It sends them to no one, and drops them when it rejoins a majority.
 //!
 //! ```text
 //! due ─► Effect::Check ─► (the server connects or sends a request) ─► Input::Checked ─► second opinions, if it failed
 //!     ─► CHECKS_PER_STATUS_CHANGE equal findings ─► record or local status ─► views, pushes
 //! ```
 //!
-//! The intervals and their adaptation are those of Nacos: an instance that answers fast is checked more often than one
-//! that does not answer.
+//! The intervals and their adaptation are those of Nacos: an instance that answers fast is checked
+//! more often than one that does not answer.
 
 mod key;
 mod opinions;
@@ -50,8 +52,8 @@ pub const CHECK_TIMEOUT: Duration = Duration::from_millis(500);
 /// Number of consecutive checks that must contradict the health status to change it.
 pub const CHECKS_PER_STATUS_CHANGE: u8 = 3;
 
-/// Delay until a skipped or lost health check is due again. A node skips a check if checks are switched off, or if
-/// another node checks the instance.
+/// Delay until a skipped or lost health check is due again. A node skips a check if checks are
+/// switched off, or if another node checks the instance.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A health check, to be executed by the server.
@@ -82,8 +84,8 @@ pub(crate) struct HealthChecks {
 
 impl HealthChecks {
     pub(crate) fn new(now: Now, node: NodeId, clock: HybridClock) -> Self {
-        // A status stays valid without the node that ran the check. It must stay listed too, because only listed records
-        // are compared with the peers.
+        // A status stays valid without the node that ran the check. It must stay listed too,
+        // because only listed records are compared with the peers.
         let statuses = Distro::new(now, node, clock).with_orphan_listed_time(|_| ORPHAN_KEEP_TIME);
         Self {
             statuses,
@@ -113,7 +115,8 @@ impl HealthChecks {
         let has_rejoined = !self.local_statuses.is_empty() && context.nodes.shares_checks();
         let cleanup = has_rejoined.then(|| context.time.instant());
         let checks = [checks, self.inquiries.deadline(), cleanup].into_iter().flatten().min();
-        // A backlog of checks is due now. Its old due times would make the node appear to have been paused.
+        // A backlog of checks is due now. Its old due times would make the node appear to have been
+        // paused.
         let checks = checks.map(|at| at.max(context.time.instant()));
         statuses.into_iter().chain(checks).min()
     }
@@ -124,7 +127,8 @@ impl HealthChecks {
         while let Some(output) = self.statuses.poll() {
             match output {
                 distro::Output::Tombstone { .. } => {}
-                // Any kind of change can bring a new status: one from a node that is not known yet arrives as an orphan.
+                // Any kind of change can bring a new status: one from a node that is not known yet
+                // arrives as an orphan.
                 distro::Output::Changed { key, change: _ } => {
                     context.changes_of(key.service).addresses.push(key.address);
                 }
@@ -136,8 +140,8 @@ impl HealthChecks {
         }
     }
 
-    /// Starts or ends the checks of a persistent instance. Must be called when the instance may have been added or
-    /// removed.
+    /// Starts or ends the checks of a persistent instance. Must be called when the instance may
+    /// have been added or removed.
     pub(crate) fn review(
         &mut self,
         context: &mut Context,
@@ -297,7 +301,8 @@ impl HealthChecks {
             return;
         }
         self.local_statuses.remove(&key);
-        // A record whose owner is gone would expire, so this node takes it over even if it is right.
+        // A record whose owner is gone would expire, so this node takes it over even if it is
+        // right.
         let is_orphan =
             self.statuses.get(&key).is_some_and(|entry| entry.state != RecordState::Living);
         if is_orphan || self.status(state, &key) != Some(is_healthy) {

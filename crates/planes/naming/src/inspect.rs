@@ -1,4 +1,5 @@
-//! A read-only view of the registrations and of messages about them, for tools that show Distro at work.
+//! A read-only view of the registrations and of messages about them, for tools that show Distro at
+//! work.
 
 use crate::{Instance, Naming, PeerMessage, Registration, RegistrationKey, peers::PeerBody};
 use distro::{Message, Record, Summary, Version};

@@ -1,4 +1,5 @@
-//! The instances of a service, as a persistent tree: a changed list shares all but one path with the former one.
+//! The instances of a service, as a persistent tree: a changed list shares all but one path with
+//! the former one.
 
 use crate::{Instance, InstanceAddress, Size, digest::checksum, model::compare};
 use immutable_chunkmap::{map::NodeRef, set::Set};
@@ -30,11 +31,12 @@ impl InstanceList {
         self.instances.into_iter().map(|listed| &listed.0)
     }
 
-    /// The instances in order, from an address on. The library's `range` is not used, because it visits all chunks before
-    /// its start.
+    /// The instances in order, from an address on. The library's `range` is not used, because it
+    /// visits all chunks before its start.
     pub(crate) fn iter_from(&self, first: InstanceAddress) -> impl Iterator<Item = &Arc<Instance>> {
         let is_before = |listed: &ByAddress| <dyn HasAddress>::lt(listed, &first);
-        // Chunks to visit, the next one last, each with the number of its instances to skip. Their right subtrees follow them.
+        // Chunks to visit, the next one last, each with the number of its instances to skip. Their
+        // right subtrees follow them.
         let (mut path, mut next) = (Vec::new(), self.instances.root());
         while let Some(chunk) = next {
             let skipped = partition_point(&chunk, is_before);
@@ -88,8 +90,8 @@ impl InstanceList {
         self.fallbacks.len() > 0 && self.fallbacks.contains(&InstanceAddress::of(instance))
     }
 
-    /// Whether there is evidence that an instance is healthy. Callers receive a fallback as healthy,
-    /// but operators and rollout guards must not take it for that.
+    /// Whether there is evidence that an instance is healthy. Callers receive a fallback as
+    /// healthy, but operators and rollout guards must not take it for that.
     #[must_use]
     pub fn is_known_healthy(&self, instance: &Instance) -> bool {
         instance.healthy && !self.is_fallback(instance)
@@ -118,13 +120,15 @@ impl InstanceList {
         true
     }
 
-    /// Estimated memory that this list does not share with a `newer` one, which was made from it. 0 if nothing has changed.
+    /// Estimated memory that this list does not share with a `newer` one, which was made from it. 0
+    /// if nothing has changed.
     #[must_use]
     pub fn bytes_beyond(&self, newer: &Self) -> usize {
         newer.removed_bytes.saturating_sub(self.removed_bytes) as usize
     }
 
-    /// Puts an instance at its address, or empties the address. Returns whether the list has changed.
+    /// Puts an instance at its address, or empties the address. Returns whether the list has
+    /// changed.
     pub fn set(&mut self, address: &InstanceAddress, instance: Option<Arc<Instance>>) -> bool {
         let former = self.get(address).cloned();
         if former == instance {

@@ -2,9 +2,10 @@
 //!
 //! # The problem
 //!
-//! Callers need the current list of live instances. A registry that drops a live instance by mistake stops everything
-//! that calls it. So an instance ends only for an observed reason: it was deregistered, its connection closed, or its
-//! beats stopped while this node was able to receive them. A restart of the registry is not such a reason.
+//! Callers need the current list of live instances. A registry that drops a live instance by
+//! mistake stops everything that calls it. So an instance ends only for an observed reason: it was
+//! deregistered, its connection closed, or its beats stopped while this node was able to receive
+//! them. A restart of the registry is not such a reason.
 //!
 //! # From a registration to a push
 //!
@@ -13,44 +14,47 @@
 //!                                                                    └─► after the push window: Push
 //! ```
 //!
-//! A *registration* is one client's statement that an instance exists at an address (ip, port, cluster name) of a
-//! service. Several clients can register the same address. The view shows each address once, from the registration
-//! whose ownership began last (greatest [`distro::Incarnation`]). Views are rebuilt in the step that changed a
-//! registration, and published before the reply, so a client reads its own write. Pushes are less urgent: all changes
+//! A *registration* is one client's statement that an instance exists at an address (ip, port,
+//! cluster name) of a service. Several clients can register the same address. The view shows each
+//! address once, from the registration whose ownership began last (greatest
+//! [`distro::Incarnation`]). Views are rebuilt in the step that changed a registration, and
+//! published before the reply, so a client reads its own write. Pushes are less urgent: all changes
 //! within a window share one push.
 //!
 //! # Two write paths
 //!
-//! Ephemeral instances are written by this node and replicated by Distro. Persistent instances and the changes of
-//! operators go through the Raft log: `step` turns such a request into a `Command`, and `apply` executes the committed
-//! command. `apply` is a pure function of the replicated state and the command. It never reads ephemeral instances,
-//! because these can differ between nodes.
+//! Ephemeral instances are written by this node and replicated by Distro. Persistent instances and
+//! the changes of operators go through the Raft log: `step` turns such a request into a `Command`,
+//! and `apply` executes the committed command. `apply` is a pure function of the replicated state
+//! and the command. It never reads ephemeral instances, because these can differ between nodes.
 //!
 //! ```text
 //! request ─► Propose(command) ─► the log ─► apply ─► rows ─► state tables
 //!                                             └─► view of the service ─► Publish ─► outcome
 //! ```
 //!
-//! A view shows the registrations and the persistent instances, each with its *instance override*: an operator's change
-//! to the instance at that address. All instances of a service are of one kind. `step` checks this, because only it
-//! sees both kinds. If two nodes accept the first registrations of both kinds at the same time, the service shows both
-//! kinds until one is deregistered.
+//! A view shows the registrations and the persistent instances, each with its *instance override*:
+//! an operator's change to the instance at that address. All instances of a service are of one
+//! kind. `step` checks this, because only it sees both kinds. If two nodes accept the first
+//! registrations of both kinds at the same time, the service shows both kinds until one is
+//! deregistered.
 //!
 //! # How an instance ends
 //!
 //! * A persistent instance ends only when it is deregistered or replaced.
 //! * The client of an ephemeral instance deregisters or replaces it.
-//! * Its connection closes. The instance ends in the same step, or in one of the next steps if there are many.
-//!   Silence on an open connection ends nothing here; the session detects it and closes the connection.
-//! * An instance registered over HTTP stops sending beats. It becomes unhealthy and is removed later. Silence is
-//!   measured on a clock that stops while the node is not running (`LATE_MAX`), so no instance expires because the node
-//!   was paused or overloaded.
-//! * It is an orphan, for example after a restart of the node (`Input::WarmStart`), and its client does not come back
-//!   in time. A registration or deregistration at the same address ends the orphan for good. For an HTTP client, any
-//!   beat adopts it.
+//! * Its connection closes. The instance ends in the same step, or in one of the next steps if
+//!   there are many. Silence on an open connection ends nothing here; the session detects it and
+//!   closes the connection.
+//! * An instance registered over HTTP stops sending beats. It becomes unhealthy and is removed
+//!   later. Silence is measured on a clock that stops while the node is not running (`LATE_MAX`),
+//!   so no instance expires because the node was paused or overloaded.
+//! * It is an orphan, for example after a restart of the node (`Input::WarmStart`), and its client
+//!   does not come back in time. A registration or deregistration at the same address ends the
+//!   orphan for good. For an HTTP client, any beat adopts it.
 //!
-//! The last three reasons can also have their cause in the network. `preservation::listing` decides whether such an
-//! instance stays listed, why, and until when.
+//! The last three reasons can also have their cause in the network. `preservation::listing` decides
+//! whether such an instance stays listed, why, and until when.
 //!
 //! # Several nodes
 //!
@@ -62,13 +66,13 @@
 //! stop           hands off the registrations of HTTP clients and completes the warm-start snapshot
 //! ```
 //!
-//! Each of these messages can be lost with a link. Digests repair registrations and health statuses. The sender of an
-//! unanswered forwarded request executes it itself.
+//! Each of these messages can be lost with a link. Digests repair registrations and health
+//! statuses. The sender of an unanswered forwarded request executes it itself.
 //!
 //! # Parts
 //!
-//! [`Naming`] passes each input to the parts that it concerns. A part changes only its own fields, and marks the
-//! services that changed. `publish` then composes their new lists.
+//! [`Naming`] passes each input to the parts that it concerns. A part changes only its own fields,
+//! and marks the services that changed. `publish` then composes their new lists.
 //!
 //! ```text
 //! ephemeral      registrations, connections, beats                    uses `view` to share service keys
@@ -112,18 +116,22 @@
 //!
 //! # Limits
 //!
-//! * Refused: more than `INSTANCES_PER_CONNECTION_MAX` instances or `SUBSCRIPTIONS_PER_CONNECTION_MAX` subscriptions of
-//!   a connection, and watches over `plane::PATTERNS_PER_CONNECTION_MAX` or `plane::PATTERNS_MAX`.
-//! * Refused by `apply`: more than `PERSISTENT_INSTANCES_MAX`, `SERVICES_WITH_METADATA_MAX`, `OVERRIDES_MAX` or
-//!   `CLUSTERS_WITH_SETTINGS_MAX`.
-//! * Refused: more than `REBUILD_WAITERS_MAX` requests that wait for a rebuilt list, or `VERIFICATIONS_MAX` comparisons.
-//! * Executed by this node instead of forwarded: requests while `FORWARDS_PENDING_MAX` others wait for a reply.
+//! * Refused: more than `INSTANCES_PER_CONNECTION_MAX` instances or
+//!   `SUBSCRIPTIONS_PER_CONNECTION_MAX` subscriptions of a connection, and watches over
+//!   `plane::PATTERNS_PER_CONNECTION_MAX` or `plane::PATTERNS_MAX`.
+//! * Refused by `apply`: more than `PERSISTENT_INSTANCES_MAX`, `SERVICES_WITH_METADATA_MAX`,
+//!   `OVERRIDES_MAX` or `CLUSTERS_WITH_SETTINGS_MAX`.
+//! * Refused: more than `REBUILD_WAITERS_MAX` requests that wait for a rebuilt list, or
+//!   `VERIFICATIONS_MAX` comparisons.
+//! * Executed by this node instead of forwarded: requests while `FORWARDS_PENDING_MAX` others wait
+//!   for a reply.
 //! * Delayed: health checks over `Settings::checks_at_once_max`.
 //! * Truncated: a warm-start snapshot over `WARM_START_BYTES_MAX`.
 //!
-//! Long work (a closed connection, expired beats, a warm-start snapshot, pushes to many subscribers or watchers, idle
-//! services, rebuilt lists, the switch to a Raft snapshot) uses one budget, `Settings::work_per_wake`. `Input::Wake` refills it
-//! and continues the work. A query reads its answer in one step.
+//! Long work (a closed connection, expired beats, a warm-start snapshot, pushes to many subscribers
+//! or watchers, idle services, rebuilt lists, the switch to a Raft snapshot) uses one budget,
+//! `Settings::work_per_wake`. `Input::Wake` refills it and continues the work. A query reads its
+//! answer in one step.
 //!
 //! # What is left out
 //!

@@ -19,23 +19,27 @@ pub const INSTANCES: Limit = Limit::new("instances");
 pub const INSTANCES_PER_CONNECTION_MAX: usize = 10_000;
 /// Maximum number of services that one connection can subscribe to.
 pub const SUBSCRIPTIONS_PER_CONNECTION_MAX: usize = 10_000;
-/// Maximum number of ephemeral instances in all services, with a quota for each namespace. A node counts the instances that it
-/// knows, so the nodes together can exceed it by those that are not replicated yet.
+/// Maximum number of ephemeral instances in all services, with a quota for each namespace. A node
+/// counts the instances that it knows, so the nodes together can exceed it by those that are not
+/// replicated yet.
 pub const EPHEMERAL_INSTANCES_MAX: usize = 2_000_000;
-/// Maximum [size](crate::Size) of all ephemeral instances in bytes. It is counted like [`EPHEMERAL_INSTANCES_MAX`].
+/// Maximum [size](crate::Size) of all ephemeral instances in bytes. It is counted like
+/// [`EPHEMERAL_INSTANCES_MAX`].
 pub const EPHEMERAL_BYTES_MAX: usize = 2 << 30;
-/// Maximum number of characters of an instance id. The default id of an instance with the longest names fits.
+/// Maximum number of characters of an instance id. The default id of an instance with the longest
+/// names fits.
 pub const INSTANCE_ID_CHARS_MAX: usize = 1_024;
-/// Maximum number of subscriptions of all connections of a node. A connection with more than [`USUAL_SUBSCRIPTIONS_MAX`] gets
-/// only the first half, so that room remains for usual clients.
+/// Maximum number of subscriptions of all connections of a node. A connection with more than
+/// [`USUAL_SUBSCRIPTIONS_MAX`] gets only the first half, so that room remains for usual clients.
 pub const SUBSCRIPTIONS_MAX: usize = 4_000_000;
 /// See [`SUBSCRIPTIONS_MAX`].
 pub const USUAL_SUBSCRIPTIONS_MAX: usize = 100;
-/// Maximum number of forwarded requests without a reply. At the limit this node executes further requests itself.
+/// Maximum number of forwarded requests without a reply. At the limit this node executes further
+/// requests itself.
 pub const FORWARDS_PENDING_MAX: usize = 10_000;
 
-// Limits for operators and for the size of log entries. They are equal on all nodes, because `apply` checks them.
-// Each namespace has a quota of the totals: see `plane::Usage`.
+// Limits for operators and for the size of log entries. They are equal on all nodes, because
+// `apply` checks them. Each namespace has a quota of the totals: see `plane::Usage`.
 
 /// Maximum number of persistent instances in all services.
 pub const PERSISTENT_INSTANCES_MAX: usize = 200_000;
@@ -45,32 +49,37 @@ pub const SERVICES_WITH_METADATA_MAX: usize = 100_000;
 pub const OVERRIDES_MAX: usize = 200_000;
 /// Maximum number of cluster names with settings.
 pub const CLUSTERS_WITH_SETTINGS_MAX: usize = 100_000;
-/// Maximum number of characters in the metadata of one instance or service in the log (keys and values). The limit for
-/// requests is `Settings::metadata_chars_max`, which cannot be greater.
+/// Maximum number of characters in the metadata of one instance or service in the log (keys and
+/// values). The limit for requests is `Settings::metadata_chars_max`, which cannot be greater.
 pub const METADATA_CHARS_MAX: usize = 65_536;
-/// Maximum number of instances in one edit. With the limits of names and metadata, an edit has at most 11 MiB and fits
-/// into a log entry.
+/// Maximum number of instances in one edit. With the limits of names and metadata, an edit has at
+/// most 11 MiB and fits into a log entry.
 pub const INSTANCES_EDITED_MAX: usize = 10_000;
-/// Maximum [size](crate::Size) of one edit in bytes: the stored and the new metadata, summed over all of its instances.
-/// An edit of a single instance always fits.
+/// Maximum [size](crate::Size) of one edit in bytes: the stored and the new metadata, summed over
+/// all of its instances. An edit of a single instance always fits.
 pub const EDIT_BYTES_MAX: u64 = 32 << 20;
-/// Maximum [size](crate::Size) of all persistent instances, overrides, and settings of services and cluster names, in bytes.
+/// Maximum [size](crate::Size) of all persistent instances, overrides, and settings of services and
+/// cluster names, in bytes.
 pub const REPLICATED_BYTES_MAX: u64 = 512 << 20;
 
 // Work in the background.
 
 /// Maximum number of running health checks on a node. At the limit further checks wait.
 pub const CHECKS_AT_ONCE_MAX: usize = 256;
-/// Maximum number of waiting health checks that other nodes have asked for. At the limit this node abstains.
+/// Maximum number of waiting health checks that other nodes have asked for. At the limit this node
+/// abstains.
 pub const OPINION_REQUESTS_MAX: usize = 3 * CHECKS_AT_ONCE_MAX;
-/// Maximum number of records that a stopping node examines for the handoff before it pauses for other messages.
+/// Maximum number of records that a stopping node examines for the handoff before it pauses for
+/// other messages.
 pub const HANDOFF_BURST_MAX: usize = 1_000;
-/// Maximum number of verifications (`trine cluster verify`) that one node runs at once. Further ones are refused.
+/// Maximum number of verifications (`trine cluster verify`) that one node runs at once. Further
+/// ones are refused.
 pub const VERIFICATIONS_MAX: usize = 16;
-/// Maximum number of requests that wait until a list shows a changed health checker. Further ones are refused.
+/// Maximum number of requests that wait until a list shows a changed health checker. Further ones
+/// are refused.
 pub const REBUILD_WAITERS_MAX: usize = 128;
-/// Maximum total size of the pieces that hold the full list of a warm-start snapshot. At the limit, writing stops. The
-/// remaining services are missing from the snapshot until they change.
+/// Maximum total size of the pieces that hold the full list of a warm-start snapshot. At the limit,
+/// writing stops. The remaining services are missing from the snapshot until they change.
 pub const WARM_START_BYTES_MAX: usize = 64 << 20;
 
 // Sizes of pages and replies.

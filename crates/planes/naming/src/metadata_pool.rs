@@ -1,4 +1,5 @@
-//! Stores equal metadata once. Where metadata differs, as by the timestamp of Dubbo, its equal keys and values are shared.
+//! Stores equal metadata once. Where metadata differs, as by the timestamp of Dubbo, its equal keys
+//! and values are shared.
 
 use crate::Instance;
 use siphasher::sip::SipHasher13;
@@ -8,7 +9,8 @@ use std::{
     sync::{Arc, Weak},
 };
 
-/// Number of entries that are checked for each new one. With two, at most about half of the entries are unused.
+/// Number of entries that are checked for each new one. With two, at most about half of the entries
+/// are unused.
 const SWEPT_PER_INSERT: usize = 2;
 
 #[derive(Debug, Default)]

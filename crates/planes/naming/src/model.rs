@@ -1,4 +1,5 @@
-//! The data model of the registry: Nacos's hierarchy of namespace, group, service, cluster name and instance.
+//! The data model of the registry: Nacos's hierarchy of namespace, group, service, cluster name and
+//! instance.
 
 use crate::InstanceList;
 use base::ConnectionId;
@@ -11,7 +12,8 @@ use std::{
     sync::{Arc, LazyLock},
 };
 
-/// Identifies a service. The namespace is canonical: `public`, never empty. Edges return the form that the client used.
+/// Identifies a service. The namespace is canonical: `public`, never empty. Edges return the form
+/// that the client used.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ServiceKey {
     /// Isolates applications. It does not have to be created first.
@@ -78,7 +80,8 @@ impl fmt::Display for ServiceKey {
     }
 }
 
-/// Identifies the client that owns a registration. The kind of client determines when the registration ends.
+/// Identifies the client that owns a registration. The kind of client determines when the
+/// registration ends.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum ClientId {
     /// A gRPC connection. Its instances end when it closes.
@@ -103,14 +106,15 @@ pub struct Instance {
     pub cluster_name: Arc<str>,
     /// Share of the traffic, 0 to 10 000; 0 means none.
     pub weight: f64,
-    /// Whether callers can use the instance. For instances with beats, the registry updates this value.
+    /// Whether callers can use the instance. For instances with beats, the registry updates this
+    /// value.
     pub healthy: bool,
     /// Whether callers see the instance.
     pub enabled: bool,
     /// Whether the instance ends with its client. Persistent instances are stored in the Raft log.
     pub ephemeral: bool,
-    /// Metadata set by the application, passed on unchanged. `preserved.*` keys set the times for beats. The registry
-    /// stores equal metadata once.
+    /// Metadata set by the application, passed on unchanged. `preserved.*` keys set the times for
+    /// beats. The registry stores equal metadata once.
     pub metadata: Arc<BTreeMap<Arc<str>, Arc<str>>>,
     /// Id given by the client; `None` means `ip#port#cluster#group@@service`.
     pub instance_id: Option<Arc<str>>,
@@ -187,10 +191,12 @@ pub enum ServiceKind {
     Persistent,
 }
 
-/// Properties of a service, set by an operator. A service with such properties stays listed until it is removed.
+/// Properties of a service, set by an operator. A service with such properties stays listed until
+/// it is removed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ServiceMetadata {
-    /// Protect threshold, 0 to 1. If the share of healthy instances is not greater, all instances are shown as healthy.
+    /// Protect threshold, 0 to 1. If the share of healthy instances is not greater, all instances
+    /// are shown as healthy.
     pub protect_threshold: f64,
     /// Metadata of the service, passed on unchanged.
     pub metadata: BTreeMap<Arc<str>, Arc<str>>,
@@ -220,12 +226,14 @@ impl Default for Selector {
 pub struct ServiceView {
     /// The service that is shown.
     pub key: ServiceKey,
-    /// `lastRefTime`: milliseconds of the hybrid clock. It is greater than in every earlier view of the service,
-    /// because a client ignores a list whose version is older than that of its current list.
+    /// `lastRefTime`: milliseconds of the hybrid clock. It is greater than in every earlier view of
+    /// the service, because a client ignores a list whose version is older than that of its current
+    /// list.
     pub version: u64,
     /// Instances, ordered by ip, port and cluster name, without duplicates.
     pub instances: InstanceList,
-    /// Protect threshold, 0 to 1. If the share of healthy instances is not greater, all instances are shown as healthy.
+    /// Protect threshold, 0 to 1. If the share of healthy instances is not greater, all instances
+    /// are shown as healthy.
     pub protect_threshold: f64,
     /// Properties set by an operator; `None` if the service was never created or edited by one.
     pub metadata: Option<Arc<ServiceMetadata>>,
@@ -243,7 +251,8 @@ impl ServiceView {
         Self { key, version, instances, protect_threshold, metadata }
     }
 
-    /// Whether the service has neither instances nor properties. Such a service is listed only for a while.
+    /// Whether the service has neither instances nor properties. Such a service is listed only for
+    /// a while.
     #[must_use]
     pub fn is_blank(&self) -> bool {
         self.instances.is_empty() && self.metadata.is_none()

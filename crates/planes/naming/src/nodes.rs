@@ -1,4 +1,5 @@
-//! The nodes of the cluster, as this node sees them. Selects the responsible node for a client or a health check.
+//! The nodes of the cluster, as this node sees them. Selects the responsible node for a client or a
+//! health check.
 
 use crate::{ClientId, health_check::OPINIONS_PROTOCOL};
 use base::NodeId;
@@ -37,7 +38,8 @@ impl Nodes {
         self.alive.union(&self.linked).copied().collect()
     }
 
-    /// The node that is responsible for the client. `None` if that is this node, or if there is no link to it.
+    /// The node that is responsible for the client. `None` if that is this node, or if there is no
+    /// link to it.
     pub(crate) fn responsible_peer(&self, client: &ClientId) -> Option<NodeId> {
         let ClientId::Address { ip, port } = client else { return None };
         // A stopping node is responsible for no client.
@@ -52,8 +54,8 @@ impl Nodes {
         2 * self.voters.iter().filter(|voter| condition(voter)).count() > self.voters.len()
     }
 
-    /// Whether all members give second opinions. Until then, each node decides alone about its share of the instances and
-    /// replicates every result, because older members rely on that.
+    /// Whether all members give second opinions. Until then, each node decides alone about its
+    /// share of the instances and replicates every result, because older members rely on that.
     pub(crate) fn has_second_opinions(&self) -> bool {
         self.protocol >= OPINIONS_PROTOCOL
     }
@@ -63,7 +65,8 @@ impl Nodes {
         if self.has_second_opinions() { &self.voters & &self.linked } else { BTreeSet::new() }
     }
 
-    /// Whether this node shares the health checks and their results with the others. In a minority, it does not.
+    /// Whether this node shares the health checks and their results with the others. In a minority,
+    /// it does not.
     pub(crate) fn shares_checks(&self) -> bool {
         !self.has_second_opinions()
             || self.is_majority(|voter| *voter == self.this || self.alive.contains(voter))

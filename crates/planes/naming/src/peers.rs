@@ -38,7 +38,8 @@ pub(crate) enum PeerBody {
     Registrations(distro::Message<RegistrationKey, Registration>),
     /// Distro message about the health statuses of persistent instances.
     HealthStatuses(distro::Message<CheckKey, bool>),
-    /// Forwards a client's request to the responsible node. If lost, the sender executes the request itself.
+    /// Forwards a client's request to the responsible node. If lost, the sender executes the
+    /// request itself.
     ForwardRequest(Box<ForwardRequest>),
     /// Requests a comparison of service lists. If lost, the sender reports the peer as silent.
     VerifyRequest(VerifyRequest),
@@ -52,12 +53,13 @@ pub(crate) enum PeerBody {
     HandoffAck,
     /// Only release 0.1.0 sends this. The tombstones of the connection follow, so it is ignored.
     ConnectionClosed(ConnectionId),
-    /// Requests that the receiver builds all its lists anew, as part of a repair. If lost, the operator's next comparison
-    /// still shows the difference.
+    /// Requests that the receiver builds all its lists anew, as part of a repair. If lost, the
+    /// operator's next comparison still shows the difference.
     RebuildViews,
     /// The members that the sender cannot reach. It is repeated for as long as there are any.
     Absences(Vec<Absence>),
-    /// Asks for a second opinion after a failed health check. If lost, the sender concludes without it.
+    /// Asks for a second opinion after a failed health check. If lost, the sender concludes without
+    /// it.
     OpinionRequest(OpinionRequest),
     /// Reply to `OpinionRequest`. If lost, the requesting node concludes without it.
     Opinion(OpinionRequest, Opinion),
@@ -93,7 +95,8 @@ impl PeerMessage {
         }
     }
 
-    /// Estimated size of a message whose encoding reads whole lists, and so must not happen within a step.
+    /// Estimated size of a message whose encoding reads whole lists, and so must not happen within
+    /// a step.
     #[must_use]
     pub fn deferred_bytes(&self) -> Option<usize> {
         if let PeerBody::VerifyReply(reply) = &self.0 { Some(reply.bytes) } else { None }
@@ -104,7 +107,8 @@ impl PeerMessage {
     pub fn is_awaited(&self) -> bool {
         match &self.0 {
             PeerBody::ForwardRequest(_) | PeerBody::ForwardReply(_) => true,
-            // These messages must not overtake the deltas. Otherwise records in transit would look like differences.
+            // These messages must not overtake the deltas. Otherwise records in transit would look
+            // like differences.
             PeerBody::VerifyRequest(_) | PeerBody::VerifyReply(_) => false,
             PeerBody::Registrations(_)
             | PeerBody::HealthStatuses(_)
@@ -174,9 +178,9 @@ impl Naming {
     pub(crate) fn node_alive(&mut self, owner: NodeId, generation: HybridTime) {
         if owner != self.context.nodes.this {
             self.context.nodes.alive.insert(owner);
-            // Advances this node's clock past the peer's generation, which is later than all versions that the peer
-            // issued before its restart. Otherwise subscribers that move here from that peer could ignore this node's
-            // views as outdated.
+            // Advances this node's clock past the peer's generation, which is later than all
+            // versions that the peer issued before its restart. Otherwise subscribers that move
+            // here from that peer could ignore this node's views as outdated.
             self.ephemeral.clock().observe(self.context.time.now(), generation);
         }
         self.ephemeral.step(&mut self.context, Input::OwnerAlive { owner, generation });

@@ -101,7 +101,8 @@ impl Naming {
         self.ephemeral.receive_loss_report(context, context.nodes.this, report);
     }
 
-    /// Ends the silences that are over, and passes all changes on: to Distro, the snapshot and the peers.
+    /// Ends the silences that are over, and passes all changes on: to Distro, the snapshot and the
+    /// peers.
     pub(crate) fn review_absences(&mut self) {
         let context = &mut self.context;
         let now = context.time.instant();

@@ -18,13 +18,14 @@ pub struct Provider {
     pub owner: NodeId,
     /// Time at which `owner` began to own the registration, in milliseconds since 1970.
     pub since_ms: u64,
-    /// Time since the last beat; `None` unless the client uses HTTP and the local node is the owner.
+    /// Time since the last beat; `None` unless the client uses HTTP and the local node is the
+    /// owner.
     pub silent: Option<Duration>,
 }
 
 impl Naming {
-    /// Returns the client of each listed ephemeral instance. If several clients registered the same instance, returns
-    /// the client whose registration is shown.
+    /// Returns the client of each listed ephemeral instance. If several clients registered the same
+    /// instance, returns the client whose registration is shown.
     pub(crate) fn providers(&self, service: &ServiceKey) -> Reply {
         let service = self.views.shared_key(service);
         let addresses = self.ephemeral.shown_from(&service, InstanceAddress::first());

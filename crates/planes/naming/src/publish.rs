@@ -1,7 +1,7 @@
 //! Publishes services whose content has changed.
 //!
-//! All parts mark their changes in `Context::changes_of`. At the end of a step, and before each reply, the changed
-//! services get new views.
+//! All parts mark their changes in `Context::changes_of`. At the end of a step, and before each
+//! reply, the changed services get new views.
 
 use crate::{
     Instance, InstanceAddress, Naming, ViewUpdate, content::PersistentContent,
@@ -70,8 +70,8 @@ impl Naming {
         self.views.publish(&mut self.context, clock, key, instances, metadata);
     }
 
-    /// Builds the list of a service. Each address appears once, with its persistent instance or the registration whose
-    /// ownership began last.
+    /// Builds the list of a service. Each address appears once, with its persistent instance or the
+    /// registration whose ownership began last.
     pub(crate) fn instances(&self, service: &ServiceRef) -> Vec<Arc<Instance>> {
         let persistent = PersistentContent::new(self.replicated.state(), &self.health_checks);
         persistent.list(service, self.ephemeral.list(persistent, service))

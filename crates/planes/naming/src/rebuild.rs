@@ -1,6 +1,8 @@
-//! Service lists that are built from scratch. Normally only the changed addresses of a list are updated.
+//! Service lists that are built from scratch. Normally only the changed addresses of a list are
+//! updated.
 //!
-//! Both ways must give the same list. The simulator checks that, and an operator's repair enforces it.
+//! Both ways must give the same list. The simulator checks that, and an operator's repair enforces
+//! it.
 
 use crate::{
     InstanceAddress, InstanceList, Naming, Refusal, Reply, Request, ServiceKey, ServiceView,
@@ -16,7 +18,8 @@ use std::{
 /// Progress of building lists anew, after a change of a checker or for a repair.
 #[derive(Debug, Default)]
 pub(crate) struct Rebuild {
-    /// Lists that are partly built, each with its next address. It has at most one entry for each service.
+    /// Lists that are partly built, each with its next address. It has at most one entry for each
+    /// service.
     unfinished: BTreeMap<ServiceRef, Arc<InstanceAddress>>,
     /// Service of the last piece. The lists take turns.
     last: Option<ServiceRef>,
@@ -62,7 +65,8 @@ impl Naming {
         Ok(Execution::Later)
     }
 
-    /// Retries the waiting requests, and marks one service, so that `publish_changed` builds the next piece of its list.
+    /// Retries the waiting requests, and marks one service, so that `publish_changed` builds the
+    /// next piece of its list.
     pub(crate) fn continue_rebuild(&mut self) {
         for (from, id, service) in std::mem::take(&mut self.rebuild.waiters) {
             self.execute(from, id, Request::Clusters { service });
@@ -90,7 +94,8 @@ impl Naming {
         Some((next?, InstanceAddress::first()))
     }
 
-    /// Returns the next addresses from `first` on that a list has or should have, and notes where to continue.
+    /// Returns the next addresses from `first` on that a list has or should have, and notes where
+    /// to continue.
     pub(crate) fn rebuild_piece(
         &mut self,
         service: &ServiceRef,
@@ -115,8 +120,9 @@ impl Naming {
         piece
     }
 
-    /// Builds the switches and the views of all services with instances or properties, without using any earlier view. All
-    /// versions are 0. This is for checkers: its time grows with the registry.
+    /// Builds the switches and the views of all services with instances or properties, without
+    /// using any earlier view. All versions are 0. This is for checkers: its time grows with the
+    /// registry.
     #[must_use]
     pub fn views_from_scratch(&self) -> Vec<ViewUpdate> {
         let state = self.replicated.state();

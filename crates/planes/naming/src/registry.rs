@@ -1,4 +1,5 @@
-//! The registry of one node: passes each input to the parts that need it, and publishes the changes.
+//! The registry of one node: passes each input to the parts that need it, and publishes the
+//! changes.
 
 use crate::{
     Applied, Command, Counts, Input, InstanceList, Outcome, Output, ServiceKey, ServiceView,
@@ -41,8 +42,8 @@ pub struct Naming {
 }
 
 impl Naming {
-    /// Creates an empty registry. `clock` must be ahead of every time that an earlier generation of the node may have
-    /// issued (see [`warm_start_high_water`]).
+    /// Creates an empty registry. `clock` must be ahead of every time that an earlier generation of
+    /// the node may have issued (see [`warm_start_high_water`]).
     #[must_use]
     pub fn new(settings: Settings, now: Now, node: NodeId, clock: HybridClock) -> Self {
         Self {
@@ -115,7 +116,8 @@ impl Naming {
         let is_busy = self.rebuild.is_running() || self.is_switching();
         let deadlines = [
             self.ephemeral.deadline(context),
-            // Timers that have waited for a switch are due now. Their old times would look like a pause of the node.
+            // Timers that have waited for a switch are due now. Their old times would look like a
+            // pause of the node.
             self.replicated.deadline().map(|at| at.max(context.time.instant())),
             self.health_checks.deadline(context),
             self.views.deadline(context),
@@ -128,7 +130,8 @@ impl Naming {
         deadlines.into_iter().flatten().min()
     }
 
-    /// Applies an entry of the Raft log. The caller must execute the outputs before it reports the outcome.
+    /// Applies an entry of the Raft log. The caller must execute the outputs before it reports the
+    /// outcome.
     pub fn apply(&mut self, index: LogIndex, command: Command) -> Applied {
         self.end_restore();
         let removed = if let Command::RemoveService { service } = &command {
@@ -158,8 +161,8 @@ impl Naming {
         self.views.get(key).filter(|service| service.is_listed).map(|service| &service.view)
     }
 
-    /// Whether a warm-start snapshot is still being restored. Until then services may look smaller than they are,
-    /// nothing is pushed, and the node should not report that it is ready.
+    /// Whether a warm-start snapshot is still being restored. Until then services may look smaller
+    /// than they are, nothing is pushed, and the node should not report that it is ready.
     #[must_use]
     pub fn is_restoring(&self) -> bool {
         self.warm_start.is_restoring()
@@ -170,13 +173,14 @@ impl Naming {
         self.ephemeral.clock().last().max(self.health_checks.clock().last())
     }
 
-    /// The hybrid clock that issues the versions of views and registrations. Events that must be ordered with them use
-    /// it too.
+    /// The hybrid clock that issues the versions of views and registrations. Events that must be
+    /// ordered with them use it too.
     pub fn clock(&mut self) -> &mut HybridClock {
         self.ephemeral.clock()
     }
 
-    /// Stamps an outgoing message with the hybrid clock. The stamp is later than all versions issued so far.
+    /// Stamps an outgoing message with the hybrid clock. The stamp is later than all versions
+    /// issued so far.
     pub fn stamp(&mut self, now: Now) -> HybridTime {
         let statuses = self.health_checks.clock().last();
         let clock = self.ephemeral.clock();
@@ -184,15 +188,16 @@ impl Naming {
         clock.tick(now)
     }
 
-    /// Moves the hybrid clocks past the stamp of a peer's message, so that later views and records have greater
-    /// versions. Returns false if the stamp is too far ahead ([`HybridClock::observe`]).
+    /// Moves the hybrid clocks past the stamp of a peer's message, so that later views and records
+    /// have greater versions. Returns false if the stamp is too far ahead
+    /// ([`HybridClock::observe`]).
     pub fn observe(&mut self, now: Now, at: HybridTime) -> bool {
         self.health_checks.clock().observe(now, at);
         self.ephemeral.clock().observe(now, at)
     }
 
-    /// The time when the registrations of a linked peer last matched those of this node, and the number of records not
-    /// yet sent to it.
+    /// The time when the registrations of a linked peer last matched those of this node, and the
+    /// number of records not yet sent to it.
     #[must_use]
     pub fn replication_status(&self, peer: NodeId) -> (Option<Instant>, usize) {
         let registrations = self.ephemeral.registrations();
@@ -201,7 +206,8 @@ impl Naming {
         (agreed_at, registrations.unsent_count(peer))
     }
 
-    /// Number of persistent instances that fail the health checks of this node, but pass those of another.
+    /// Number of persistent instances that fail the health checks of this node, but pass those of
+    /// another.
     #[must_use]
     pub fn unreachable_instances(&self) -> usize {
         self.health_checks.overruled_count()

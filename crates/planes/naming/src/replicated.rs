@@ -1,7 +1,7 @@
 //! The replicated state of the registry, and the commands that change it.
 //!
-//! `propose` turns a request into a command, `apply` executes a committed command, and `rows` encodes the changes for
-//! the state tables.
+//! `propose` turns a request into a command, `apply` executes a committed command, and `rows`
+//! encodes the changes for the state tables.
 
 mod apply;
 mod cluster_settings;

@@ -117,6 +117,7 @@ pub struct Counts {
     pub address_clients: usize,
     /// Clients with persistent instances. All nodes own them, as in Nacos.
     pub persistent_clients: usize,
-    /// Value for `responsibleClientCount` of Nacos. It is `clients` without the HTTP clients of other nodes.
+    /// Value for `responsibleClientCount` of Nacos. It is `clients` without the HTTP clients of
+    /// other nodes.
     pub responsible_clients: usize,
 }

@@ -8,10 +8,12 @@ use crate::{
 use base::NodeId;
 use std::{collections::BTreeMap, sync::Arc};
 
-/// A request to the registry. It owns its values, because this node keeps a forwarded request until the reply arrives.
+/// A request to the registry. It owns its values, because this node keeps a forwarded request until
+/// the reply arrives.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Request {
-    /// Registers one ephemeral instance. It replaces all registrations of this client in the service.
+    /// Registers one ephemeral instance. It replaces all registrations of this client in the
+    /// service.
     Register {
         /// Owner of the instance.
         client: ClientId,
@@ -20,7 +22,8 @@ pub enum Request {
         /// The instance to register.
         instance: Instance,
     },
-    /// Replaces all instances that this connection has registered in the service. An empty list removes them.
+    /// Replaces all instances that this connection has registered in the service. An empty list
+    /// removes them.
     RegisterBatch {
         /// Owner of the instances, always a connection.
         client: ClientId,
@@ -48,7 +51,8 @@ pub enum Request {
         client: ClientId,
         /// Service of the instance.
         service: ServiceKey,
-        /// The complete instance, if the client sent a full beat. An unknown instance is then registered.
+        /// The complete instance, if the client sent a full beat. An unknown instance is then
+        /// registered.
         full: Option<Instance>,
         /// Address of the instance.
         ip: Arc<str>,
@@ -57,8 +61,8 @@ pub enum Request {
         /// Cluster name of the instance.
         cluster_name: Arc<str>,
     },
-    /// Subscribes this connection to the views of a service. A connection has one subscription per service; a second
-    /// one replaces the cluster names.
+    /// Subscribes this connection to the views of a service. A connection has one subscription per
+    /// service; a second one replaces the cluster names.
     Subscribe {
         /// The service. It does not have to exist.
         service: ServiceKey,
@@ -91,8 +95,9 @@ pub enum Request {
         /// The new properties. They replace all earlier ones, except the kind of the service.
         metadata: ServiceMetadata,
     },
-    /// Changes some properties of a service, and creates the service if it does not exist. The other properties are read
-    /// when the command is applied, so concurrent changes of them are kept.
+    /// Changes some properties of a service, and creates the service if it does not exist. The
+    /// other properties are read when the command is applied, so concurrent changes of them are
+    /// kept.
     PatchService {
         /// The service to create or change.
         service: ServiceKey,
@@ -101,8 +106,9 @@ pub enum Request {
         /// The new metadata; `None` keeps the current one.
         metadata: Option<BTreeMap<Arc<str>, Arc<str>>>,
     },
-    /// Registers a persistent instance, which stays until it is deregistered. A service has one persistent instance per
-    /// `ip:port`: a registration with another cluster name replaces the earlier one.
+    /// Registers a persistent instance, which stays until it is deregistered. A service has one
+    /// persistent instance per `ip:port`: a registration with another cluster name replaces the
+    /// earlier one.
     RegisterPersistent {
         /// Service of the instance.
         service: ServiceKey,
@@ -127,8 +133,9 @@ pub enum Request {
         /// The change of each override.
         edit: Edit,
     },
-    /// Sets how the instances of a cluster name are checked. From then on the service stays listed until it is removed.
-    /// The list of a large service follows in several steps. `Clusters` waits for them.
+    /// Sets how the instances of a cluster name are checked. From then on the service stays listed
+    /// until it is removed. The list of a large service follows in several steps. `Clusters` waits
+    /// for them.
     UpdateCluster {
         /// The service. It does not have to exist.
         service: ServiceKey,
@@ -137,7 +144,8 @@ pub enum Request {
         /// The new settings. They replace all earlier ones.
         settings: ClusterSettings,
     },
-    /// Sets the health status of a persistent instance. Refused if health checks are enabled for its cluster name.
+    /// Sets the health status of a persistent instance. Refused if health checks are enabled for
+    /// its cluster name.
     SetHealth {
         /// Service of the instance.
         service: ServiceKey,
@@ -148,12 +156,14 @@ pub enum Request {
     },
     /// Sets a switch.
     Switch(Switch),
-    /// Returns the settings of a service's cluster names. The reply follows the views that show their effect.
+    /// Returns the settings of a service's cluster names. The reply follows the views that show
+    /// their effect.
     Clusters {
         /// Service of the cluster names.
         service: ServiceKey,
     },
-    /// Returns a page of clients: the connections of this node, all HTTP clients, and the clients of persistent instances.
+    /// Returns a page of clients: the connections of this node, all HTTP clients, and the clients
+    /// of persistent instances.
     Clients {
         /// Last client of the previous page.
         after: Option<ClientName>,
@@ -180,7 +190,8 @@ pub enum Request {
         /// Service of the subscribers.
         service: ServiceKey,
     },
-    /// Returns the node to which this node passes the writes of a client. That can be this node itself.
+    /// Returns the node to which this node passes the writes of a client. That can be this node
+    /// itself.
     ResponsibleFor {
         /// The client.
         client: ClientId,
@@ -195,7 +206,8 @@ pub enum Request {
         /// Service of the instances.
         service: ServiceKey,
     },
-    /// Notifies this connection when a service that matches the pattern is added to the lists or removed from them.
+    /// Notifies this connection when a service that matches the pattern is added to the lists or
+    /// removed from them.
     Watch {
         /// The watched pattern.
         pattern: Pattern,
@@ -205,7 +217,8 @@ pub enum Request {
         /// The watched pattern.
         pattern: Pattern,
     },
-    /// Returns a page of checksums of all services, which show whether nodes list the same instances.
+    /// Returns a page of checksums of all services, which show whether nodes list the same
+    /// instances.
     Digests {
         /// Last service of the previous page.
         after: Option<ServiceKey>,
@@ -215,8 +228,8 @@ pub enum Request {
         /// Service of the instances.
         service: ServiceKey,
     },
-    /// Compares the lists of all nodes for a page of services. The reply follows when all nodes have replied, or after
-    /// [`VERIFY_TIMEOUT`](crate::VERIFY_TIMEOUT).
+    /// Compares the lists of all nodes for a page of services. The reply follows when all nodes
+    /// have replied, or after [`VERIFY_TIMEOUT`](crate::VERIFY_TIMEOUT).
     Verify {
         /// Last service of the previous page.
         after: Option<ServiceKey>,
@@ -233,7 +246,8 @@ pub enum Request {
         /// Address of the instance.
         address: InstanceAddress,
     },
-    /// Ends the silence of a node that is known to be dead, here and on the reachable peers. It needs no quorum.
+    /// Ends the silence of a node that is known to be dead, here and on the reachable peers. It
+    /// needs no quorum.
     DeclareDead {
         /// The silent node.
         node: NodeId,
@@ -261,7 +275,8 @@ impl Request {
         }
     }
 
-    /// Checks the lengths of metadata and instance ids. Longer ones might not fit into a message to another node.
+    /// Checks the lengths of metadata and instance ids. Longer ones might not fit into a message to
+    /// another node.
     pub(crate) fn check_lengths(&self, metadata_chars_max: usize) -> Result<(), Refusal> {
         if !self.metadata_within(metadata_chars_max) {
             return Err(Refusal::TooLong {
@@ -278,8 +293,8 @@ impl Request {
         Ok(())
     }
 
-    /// Whether each instance or service in the request has at most `chars_max` characters of metadata (keys and
-    /// values).
+    /// Whether each instance or service in the request has at most `chars_max` characters of
+    /// metadata (keys and values).
     fn metadata_within(&self, chars_max: usize) -> bool {
         let fits = |metadata| chars_within(metadata, chars_max);
         match self {
@@ -363,7 +378,7 @@ pub enum PushTransport {
     Grpc,
     /// UDP to the address of the subscriber. The client confirms a list, or polls the next one.
     Udp,
-    /// A response over HTTP that stays open. The client cannot confirm a list, so the server knows only that the list
-    /// was sent.
+    /// A response over HTTP that stays open. The client cannot confirm a list, so the server knows
+    /// only that the list was sent.
     Http,
 }

@@ -21,8 +21,9 @@ impl ServiceView {
         Selected { is_protected: self.reaches_threshold(healthy, enabled.len()), enabled }
     }
 
-    /// Whether this share of healthy instances is at or below the protect threshold. As in Nacos, only a service with stored
-    /// properties has a threshold, and one of 0 is reached when no instance is healthy.
+    /// Whether this share of healthy instances is at or below the protect threshold. As in Nacos,
+    /// only a service with stored properties has a threshold, and one of 0 is reached when no
+    /// instance is healthy.
     #[must_use]
     pub fn reaches_threshold(&self, healthy: usize, all: usize) -> bool {
         self.metadata.is_some() && all > 0 && healthy as f64 / all as f64 <= self.protect_threshold
@@ -30,8 +31,8 @@ impl ServiceView {
 }
 
 impl<'a> Selected<'a> {
-    /// Whether all instances count as healthy, because so few are. Either the checks are wrong, or the traffic would
-    /// overload the remaining instances.
+    /// Whether all instances count as healthy, because so few are. Either the checks are wrong, or
+    /// the traffic would overload the remaining instances.
     #[must_use]
     pub fn is_protected(&self) -> bool {
         self.is_protected

@@ -13,17 +13,20 @@ use std::{
     },
 };
 
-/// Maximum distance between the number of a new service and that of its neighbour. Without this limit, each service
-/// added before the first or after the last one would use up half of the free numbers.
+/// Maximum distance between the number of a new service and that of its neighbour. Without this
+/// limit, each service added before the first or after the last one would use up half of the free
+/// numbers.
 const DISTANCE_MAX: u64 = 1 << 32;
 
-/// Reference to the key of a service. References sort like the texts of their keys, which is also the order in which
-/// nodes exchange records.
+/// Reference to the key of a service. References sort like the texts of their keys, which is also
+/// the order in which nodes exchange records.
 ///
-/// `Views` gives each of its services a number. Numbers have the same order as the texts, so two numbered references are
-/// compared without reading texts. All other references, such as those in messages from peers, have no number.
+/// `Views` gives each of its services a number. Numbers have the same order as the texts, so two
+/// numbered references are compared without reading texts. All other references, such as those in
+/// messages from peers, have no number.
 ///
-/// Numbers are valid within one registry, so a reference may be passed to another registry only in serialized form.
+/// Numbers are valid within one registry, so a reference may be passed to another registry only in
+/// serialized form.
 #[derive(Clone, Deserialize)]
 #[serde(from = "ServiceKey")]
 pub(crate) struct ServiceRef(Arc<NumberedKey>);
@@ -40,8 +43,8 @@ impl ServiceRef {
         self.0.number.load(Relaxed)
     }
 
-    /// Chooses a number between those of the previous and the next service. Returns false if there is none left. Then
-    /// all services must be renumbered.
+    /// Chooses a number between those of the previous and the next service. Returns false if there
+    /// is none left. Then all services must be renumbered.
     pub(crate) fn set_number_between(&self, last: Option<&Self>, next: Option<&Self>) -> bool {
         let (min, max) = (last.map_or(0, Self::number), next.map_or(u64::MAX, Self::number));
         let half = (max - min) / 2;
@@ -56,7 +59,8 @@ impl ServiceRef {
         half > 0
     }
 
-    /// Distributes the numbers evenly. The order of the services stays the same, so ordered maps remain valid.
+    /// Distributes the numbers evenly. The order of the services stays the same, so ordered maps
+    /// remain valid.
     pub(crate) fn renumber<'a>(in_order: impl ExactSizeIterator<Item = &'a Self>) {
         let distance = u64::MAX / (in_order.len() as u64 + 1);
         for (position, service) in (1..).zip(in_order) {
@@ -64,8 +68,9 @@ impl ServiceRef {
         }
     }
 
-    /// Removes the number of a service that is no longer in memory. If the service returns, it gets a new reference
-    /// with another number. Old references then compare by text, so they still equal the new one.
+    /// Removes the number of a service that is no longer in memory. If the service returns, it gets
+    /// a new reference with another number. Old references then compare by text, so they still
+    /// equal the new one.
     pub(crate) fn remove_number(&self) {
         self.0.number.store(0, Relaxed);
     }

@@ -6,7 +6,8 @@ use crate::{
 };
 use base::Duration;
 
-/// Times and limits of the registry. Where clients can notice a difference, the defaults are those of Nacos.
+/// Times and limits of the registry. Where clients can notice a difference, the defaults are those
+/// of Nacos.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// Interval between beats that HTTP clients are asked to use.
@@ -15,7 +16,8 @@ pub struct Settings {
     pub unhealthy_after: Duration,
     /// Time without a beat after which an instance is removed.
     pub removed_after: Duration,
-    /// Time for which instances stay listed in their last known state while a peer is silent. Zero turns self-preservation off.
+    /// Time for which instances stay listed in their last known state while a peer is silent. Zero
+    /// turns self-preservation off.
     pub hold_time: Duration,
     /// Time after which a silent peer counts as gone; at least `hold_time`.
     pub silence_limit: Duration,
@@ -23,18 +25,19 @@ pub struct Settings {
     pub push_delay: Duration,
     /// Maximum interval between two pushes of a service that changes constantly.
     pub push_window_max: Duration,
-    /// Time after which a service without instances and subscribers is removed from the lists. A service with properties
-    /// set by an operator stays.
+    /// Time after which a service without instances and subscribers is removed from the lists. A
+    /// service with properties set by an operator stays.
     pub empty_service_kept: Duration,
     /// Interval at which changes are written to the warm-start snapshot.
     pub warm_start_interval: Duration,
-    /// Maximum number of simultaneous health checks of persistent instances. With the default of 0 nothing is checked,
-    /// and the instances keep the health status they were registered with. A server that executes `Effect::Check` sets
-    /// [`CHECKS_AT_ONCE_MAX`](crate::CHECKS_AT_ONCE_MAX).
+    /// Maximum number of simultaneous health checks of persistent instances. With the default of 0
+    /// nothing is checked, and the instances keep the health status they were registered with. A
+    /// server that executes `Effect::Check` sets [`CHECKS_AT_ONCE_MAX`](crate::CHECKS_AT_ONCE_MAX).
     pub checks_at_once_max: usize,
     /// Maximum number of instances per connection, by default [`INSTANCES_PER_CONNECTION_MAX`].
     pub instances_per_connection_max: usize,
-    /// Maximum number of subscriptions per connection, by default [`SUBSCRIPTIONS_PER_CONNECTION_MAX`].
+    /// Maximum number of subscriptions per connection, by default
+    /// [`SUBSCRIPTIONS_PER_CONNECTION_MAX`].
     pub subscriptions_per_connection_max: usize,
     /// Maximum number of ephemeral instances, by default [`EPHEMERAL_INSTANCES_MAX`].
     pub instances_max: usize,
@@ -42,12 +45,13 @@ pub struct Settings {
     pub instances_bytes_max: usize,
     /// Maximum number of subscriptions, by default [`SUBSCRIPTIONS_MAX`].
     pub subscriptions_max: usize,
-    /// Maximum number of characters in the metadata of one instance or service (keys and values). The default is 16 384,
-    /// because Dubbo lists every method of a provider there, and soon exceeds the 1 024 of Nacos. The maximum is
+    /// Maximum number of characters in the metadata of one instance or service (keys and values).
+    /// The default is 16 384, because Dubbo lists every method of a provider there, and soon
+    /// exceeds the 1 024 of Nacos. The maximum is
     /// [`METADATA_CHARS_MAX`](crate::METADATA_CHARS_MAX).
     pub metadata_chars_max: usize,
-    /// Maximum number of instances in one reply to a peer that compares service lists. For a service with more
-    /// instances, the reply contains only their number.
+    /// Maximum number of instances in one reply to a peer that compares service lists. For a
+    /// service with more instances, the reply contains only their number.
     pub instances_per_verify_reply_max: usize,
     /// Size of the [`plane::WorkBudget`]; at least 1.
     pub work_per_wake: usize,

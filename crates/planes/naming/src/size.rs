@@ -1,7 +1,7 @@
 //! Estimated sizes of the registry's data in memory, for quotas.
 //!
-//! `apply` decides by these numbers, so they are the same on every node. Shared texts count each time they are used, because
-//! rows, messages and responses repeat them.
+//! `apply` decides by these numbers, so they are the same on every node. Shared texts count each
+//! time they are used, because rows, messages and responses repeat them.
 
 use crate::{
     Checker, ClusterSettings, Edit, Instance, InstanceAddress, ServiceKey, ServiceMetadata,
@@ -13,7 +13,8 @@ const PAIR_BYTES: u64 = 96;
 
 /// Data whose size a client chooses.
 pub trait Size {
-    /// Estimated size in bytes. Parts of a fixed size are left out, because limits on the number of items cover them.
+    /// Estimated size in bytes. Parts of a fixed size are left out, because limits on the number of
+    /// items cover them.
     fn size(&self) -> u64;
 }
 

@@ -9,8 +9,8 @@ use std::sync::Arc;
 pub struct SubscribingClients {
     /// Newest view of the service; `None` if this node does not know the service.
     pub view: Option<Arc<ServiceView>>,
-    /// Version of the first view with the current content. A subscriber that confirmed this version, or a later one, is
-    /// up to date.
+    /// Version of the first view with the current content. A subscriber that confirmed this
+    /// version, or a later one, is up to date.
     pub changed_at: u64,
     /// Number of all subscribers, even if `clients` is shortened.
     pub count: usize,

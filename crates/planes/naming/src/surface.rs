@@ -17,11 +17,13 @@ pub enum Input {
     Opened(ConnectionId),
     /// A connection closed. Its instances and subscriptions end.
     Closed(ConnectionId),
-    /// The client of this connection was asked to move to another node. After the connection closes, its instances stay
-    /// listed until the client has registered them there, at most for as long as orphans.
+    /// The client of this connection was asked to move to another node. After the connection
+    /// closes, its instances stay listed until the client has registered them there, at most for as
+    /// long as orphans.
     Moving(ConnectionId),
-    /// The client of this connection needs up to 30 s to register again after it has lost its node. The instances that it
-    /// registers from now on stay listed as orphans for [`SLOW_ORPHAN_LISTED_TIME`](crate::SLOW_ORPHAN_LISTED_TIME).
+    /// The client of this connection needs up to 30 s to register again after it has lost its node.
+    /// The instances that it registers from now on stay listed as orphans for
+    /// [`SLOW_ORPHAN_LISTED_TIME`](crate::SLOW_ORPHAN_LISTED_TIME).
     SlowClient(ConnectionId),
     /// Data arrived on the connection (reported at most once a second).
     Activity(ConnectionId),
@@ -34,8 +36,8 @@ pub enum Input {
         /// The confirmed `ServiceView::version`.
         version: u64,
     },
-    /// A request of a client. It leads to exactly one `Output::Reply` or `Output::Propose` with the same connection and
-    /// id. After a `Propose`, the node sends the outcome to the client.
+    /// A request of a client. It leads to exactly one `Output::Reply` or `Output::Propose` with the
+    /// same connection and id. After a `Propose`, the node sends the outcome to the client.
     Request {
         /// Connection that sent the request.
         from: ConnectionId,
@@ -44,15 +46,18 @@ pub enum Input {
         /// The request itself.
         request: Request,
     },
-    /// Restores the warm-start snapshot of an earlier generation: the bytes of each [`WarmStartPiece`] on disk, oldest
-    /// first. Its registrations are orphans until their clients are back. Unreadable pieces are ignored.
+    /// Restores the warm-start snapshot of an earlier generation: the bytes of each
+    /// [`WarmStartPiece`] on disk, oldest first. Its registrations are orphans until their clients
+    /// are back. Unreadable pieces are ignored.
     WarmStart(Vec<Vec<u8>>),
-    /// A part of the state tables, in any order. Sent only at start or while a snapshot is installed.
+    /// A part of the state tables, in any order. Sent only at start or while a snapshot is
+    /// installed.
     Restore(Vec<Row>),
-    /// Clears the replicated state. A snapshot follows as `Restore`. Readers keep their views until `Restored`.
+    /// Clears the replicated state. A snapshot follows as `Restore`. Readers keep their views until
+    /// `Restored`.
     Reset,
-    /// All `Restore` inputs were sent. The first `apply` after a restore implies it. The views of a snapshot follow in
-    /// several steps, see [`Naming::is_switching`](crate::Naming::is_switching).
+    /// All `Restore` inputs were sent. The first `apply` after a restore implies it. The views of a
+    /// snapshot follow in several steps, see [`Naming::is_switching`](crate::Naming::is_switching).
     Restored,
     /// A link to a peer is open. It replaces an earlier link to the same peer.
     PeerUp(NodeId),
@@ -60,13 +65,15 @@ pub enum Input {
     PeerDown(NodeId),
     /// A peer has closed its link and refused the next dial, so its process has ended.
     PeerEnded(NodeId),
-    /// Replaces the other members of the cluster. Instances are preserved while one of them is silent.
+    /// Replaces the other members of the cluster. Instances are preserved while one of them is
+    /// silent.
     Members(BTreeMap<NodeId, Member>),
     /// Replaces the voters of the cluster. They confirm failed health checks.
     Voters(BTreeSet<NodeId>),
     /// Sets the protocol version that the cluster uses.
     Protocol(u16),
-    /// A peer has reported that it serves the registry. A starting node keeps waiting for the records of such a peer.
+    /// A peer has reported that it serves the registry. A starting node keeps waiting for the
+    /// records of such a peer.
     PeerServes(NodeId),
     /// A message arrived on the link to a peer.
     Peer {
@@ -98,8 +105,8 @@ pub enum Input {
     },
     /// Result of an [`Effect::Compare`].
     Compared(Comparison),
-    /// The node is about to stop. The registry hands off the registrations of HTTP clients, completes the warm-start
-    /// snapshot, and then emits `Effect::Left`.
+    /// The node is about to stop. The registry hands off the registrations of HTTP clients,
+    /// completes the warm-start snapshot, and then emits `Effect::Left`.
     Leave,
     /// The deadline has passed.
     Wake,
@@ -122,7 +129,8 @@ pub enum ViewUpdate {
 /// Output that only this plane has.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
-    /// Sends a view to a subscriber. The session keeps only the newest unsent view per subscription.
+    /// Sends a view to a subscriber. The session keeps only the newest unsent view per
+    /// subscription.
     Push {
         /// Connection of the subscriber.
         to: ConnectionId,
@@ -138,19 +146,21 @@ pub enum Effect {
         /// The added or removed service.
         service: ServiceKey,
     },
-    /// Sends a message to a peer. Messages with the same [`PeerMessage::is_awaited`] keep their order.
+    /// Sends a message to a peer. Messages with the same [`PeerMessage::is_awaited`] keep their
+    /// order.
     Peer {
         /// The receiving peer.
         to: NodeId,
         /// The message to send.
         message: PeerMessage,
     },
-    /// Checks the health of an instance in the background. `Input::Checked` returns the result once.
+    /// Checks the health of an instance in the background. `Input::Checked` returns the result
+    /// once.
     Check(Check),
     /// Compares lists in the background. `Input::Compared` returns the result once.
     Compare(Deferred<Comparison>),
-    /// Writes a piece of the warm-start snapshot to disk in the background. `Input::WarmStart` returns it after a
-    /// restart.
+    /// Writes a piece of the warm-start snapshot to disk in the background. `Input::WarmStart`
+    /// returns it after a restart.
     WarmStart(WarmStartPiece),
     /// The work started by `Input::Leave` is finished or timed out.
     Left,

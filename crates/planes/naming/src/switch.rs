@@ -1,14 +1,15 @@
 //! The switch of the lists to the state of a Raft snapshot.
 //!
-//! Steps update a *draft* of each list, a few addresses at a time. The drafts are published when all are complete, because a
-//! mixture of both states could lack every usable instance. Other changes meanwhile go to the list and to its draft.
+//! Steps update a *draft* of each list, a few addresses at a time. The drafts are published when
+//! all are complete, because a mixture of both states could lack every usable instance. Other
+//! changes meanwhile go to the list and to its draft.
 
 use crate::{InstanceAddress, Naming, ServiceKey};
 use std::sync::Arc;
 
 impl Naming {
-    /// Whether the lists still lack changes of a Raft snapshot, although `Input::Restored` has ended it. Until then, the
-    /// node must not confirm a read.
+    /// Whether the lists still lack changes of a Raft snapshot, although `Input::Restored` has
+    /// ended it. Until then, the node must not confirm a read.
     #[must_use]
     pub fn is_switching(&self) -> bool {
         self.replicated.has_outdated() || !self.drafts.is_empty()

@@ -1,7 +1,7 @@
 //! The time of the current step, and the activity clock.
 //!
-//! The activity clock stops while the node is paused or overloaded. The silence of clients is measured on this clock,
-//! so no instance expires because the node could not receive its beats.
+//! The activity clock stops while the node is paused or overloaded. The silence of clients is
+//! measured on this clock, so no instance expires because the node could not receive its beats.
 
 use base::{Duration, Instant, Now};
 
@@ -53,8 +53,8 @@ impl Time {
         Instant::START.after(instant.since(paused))
     }
 
-    /// Converts a time from the activity clock, which stops during pauses, to the monotonic clock. The result is exact
-    /// if no pause lies between that time and now.
+    /// Converts a time from the activity clock, which stops during pauses, to the monotonic clock.
+    /// The result is exact if no pause lies between that time and now.
     pub(crate) fn on_real_clock(&self, instant: Instant) -> Instant {
         instant.after(self.paused)
     }

@@ -1,6 +1,7 @@
 //! Published views of services: their instances, whether they are listed, and their subscribers.
 //!
-//! This module does not know where instances come from. The registry composes the content and calls `publish`.
+//! This module does not know where instances come from. The registry composes the content and calls
+//! `publish`.
 
 mod idle;
 mod push;
@@ -43,8 +44,8 @@ pub(crate) struct Views {
     pushes_since: Instant,
     /// Times at which idle services are removed from the lists.
     idle: BTreeSet<(Instant, ServiceRef)>,
-    /// Greatest view version of all services that were removed from `services`. The versions of a new service start
-    /// above this value.
+    /// Greatest view version of all services that were removed from `services`. The versions of a
+    /// new service start above this value.
     forgotten_version_max: u64,
     listed_count: usize,
     instances_count: usize,
@@ -60,8 +61,8 @@ impl Views {
     pub(crate) fn find(&self, key: &ServiceKey) -> Option<(&ServiceRef, &Service)> {
         let (near, _) = self.services.first_key_value()?;
         let mut key = key.clone();
-        // Most services have the same namespace and group. Sharing these texts lets the search compare pointers instead
-        // of bytes.
+        // Most services have the same namespace and group. Sharing these texts lets the search
+        // compare pointers instead of bytes.
         share(&mut key.namespace, &near.namespace);
         share(&mut key.group, &near.group);
         self.services.get_key_value(&key)
@@ -84,8 +85,9 @@ impl Views {
         self.services.get(key).is_some_and(|service| service.is_listed)
     }
 
-    /// Time of the next work: now if subscriptions of closed connections remain to be removed or watchers to be
-    /// notified, otherwise the time at which the next idle service is removed from the lists.
+    /// Time of the next work: now if subscriptions of closed connections remain to be removed or
+    /// watchers to be notified, otherwise the time at which the next idle service is removed from
+    /// the lists.
     pub(crate) fn deadline(&self, context: &Context) -> Option<Instant> {
         let unfinished =
             (self.has_closed() || self.watchers.is_announcing()).then(|| context.time.instant());
@@ -108,7 +110,8 @@ impl Views {
         self.find(key).map_or_else(|| key.clone().into(), |(shared, _)| shared.clone())
     }
 
-    /// Returns the shared reference to a service. Creates the service if it is unknown, without listing it.
+    /// Returns the shared reference to a service. Creates the service if it is unknown, without
+    /// listing it.
     pub(crate) fn intern<K>(&mut self, now: Now, clock: &mut HybridClock, key: &K) -> ServiceRef
     where
         ServiceRef: Borrow<K>,
@@ -171,7 +174,8 @@ impl Views {
         context.service_event(Kind::Listed { version, instances }, key);
     }
 
-    /// Returns a page of checksums of the services after `after`, and whether more follow up to `until`.
+    /// Returns a page of checksums of the services after `after`, and whether more follow up to
+    /// `until`.
     pub(crate) fn digests(
         &self,
         after: Option<&ServiceKey>,
@@ -198,8 +202,8 @@ impl Views {
     }
 }
 
-/// Issues a version for a view that replaces version `former`. Also advances the hybrid clock to this version, so that
-/// the clock's high-water mark is never below the version of a view.
+/// Issues a version for a view that replaces version `former`. Also advances the hybrid clock to
+/// this version, so that the clock's high-water mark is never below the version of a view.
 fn next_version(now: Now, clock: &mut HybridClock, former: u64) -> u64 {
     let version = clock.tick(now).unix_ms().max(former + 1);
     clock.raise(HybridTime::from_unix_ms(version));

@@ -1,4 +1,5 @@
-//! The warm-start snapshot: the listed registrations on disk. A restarted node shows them until its clients are back.
+//! The warm-start snapshot: the listed registrations on disk. A restarted node shows them until its
+//! clients are back.
 //!
 //! ```text
 //! snapshot = piece, piece, …           each is written once and never changed; the first ones list everything
@@ -6,18 +7,21 @@
 //! section  = service key | whether it is the first one of the service | length of the rest, 4 bytes | registration, …
 //! ```
 //!
-//! A newer piece replaces everything that older pieces contain about a service. So the cost of a change depends on the
-//! size of the service, not of the registry. When the pieces with changes exceed the size of the full list, a new
-//! snapshot is started. The old one stays on disk until the new one is complete.
+//! A newer piece replaces everything that older pieces contain about a service. So the cost of a
+//! change depends on the size of the service, not of the registry. When the pieces with changes
+//! exceed the size of the full list, a new snapshot is started. The old one stays on disk until the
+//! new one is complete.
 //!
-//! A piece ends with `+` if its last service goes on in the next one. If a crash has lost that one, the older pieces apply.
+//! A piece ends with `+` if its last service goes on in the next one. If a crash has lost that one,
+//! the older pieces apply.
 //!
-//! While a peer is absent, each piece is followed by an *annex*: a piece that begins with `TRP1`, has the absences and recent
-//! deletions before its sections, and contains the fallbacks of the same services. Release 0.1.0-rc.1 skips it as unreadable.
-//! After a mass loss there is an annex, too. It begins with `TRP2`, and also has the remaining time of the fallbacks.
+//! While a peer is absent, each piece is followed by an *annex*: a piece that begins with `TRP1`,
+//! has the absences and recent deletions before its sections, and contains the fallbacks of the
+//! same services. Release 0.1.0-rc.1 skips it as unreadable. After a mass loss there is an annex,
+//! too. It begins with `TRP2`, and also has the remaining time of the fallbacks.
 //!
-//! The registry changes while the snapshot is written, so the snapshot is not consistent across services. This is
-//! sufficient, because peers and clients correct it after a restart.
+//! The registry changes while the snapshot is written, so the snapshot is not consistent across
+//! services. This is sufficient, because peers and clients correct it after a restart.
 
 mod piece;
 mod restore;
@@ -35,7 +39,8 @@ pub struct WarmStartPiece {
     pub begins: bool,
     /// Content of the piece, to be returned unchanged in `Input::WarmStart`.
     pub bytes: Vec<u8>,
-    /// Whether the new snapshot is complete with this piece and replaces the old one. Later pieces are appended to it.
+    /// Whether the new snapshot is complete with this piece and replaces the old one. Later pieces
+    /// are appended to it.
     pub completes: bool,
 }
 

@@ -1,7 +1,8 @@
 //! Common types of all planes: their outputs, and the result of applying a command.
 //!
-//! A plane is the state machine of one feature of the server: `naming`, `config`, `access`, `lock`, `membership` or `shards`. `node`
-//! carries out the outputs of every plane with the same code. Only [`Output::Effect`] differs from plane to plane.
+//! A plane is the state machine of one feature of the server: `naming`, `config`, `access`, `lock`,
+//! `membership` or `shards`. `node` carries out the outputs of every plane with the same code. Only
+//! [`Output::Effect`] differs from plane to plane.
 #![forbid(unsafe_code)]
 
 pub mod limits;
@@ -33,8 +34,8 @@ pub enum Output<Command, Reply, View, Effect = Infallible> {
         /// The change to replicate through Raft.
         command: Command,
     },
-    /// Propose a command without a client. The proposal can be lost, so the plane must either repeat it or tolerate the
-    /// loss.
+    /// Propose a command without a client. The proposal can be lost, so the plane must either
+    /// repeat it or tolerate the loss.
     ProposeInternal(Command),
     /// Reply to a request.
     Reply {

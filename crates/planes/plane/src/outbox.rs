@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Recipients that must learn that something with a name, such as a config, has changed.
 ///
-/// A notification carries no state, so a recipient waits at most once for each name. The limits on listeners and watches
-/// therefore also limit the outbox.
+/// A notification carries no state, so a recipient waits at most once for each name. The limits on
+/// listeners and watches therefore also limit the outbox.
 #[derive(Debug)]
 pub struct Outbox<Name, Recipient> {
     /// Oldest first. No queue is empty.
@@ -21,7 +21,8 @@ impl<Name, Recipient> Default for Outbox<Name, Recipient> {
 }
 
 impl<Name: Ord + Clone, Recipient: Ord> Outbox<Name, Recipient> {
-    /// Adds recipients. Those that already wait keep their place, so frequent changes starve nobody.
+    /// Adds recipients. Those that already wait keep their place, so frequent changes starve
+    /// nobody.
     pub fn push(&mut self, name: &Name, mut recipients: BTreeSet<Recipient>) {
         if recipients.is_empty() {
             return;

@@ -1,7 +1,8 @@
 //! Quotas per namespace.
 //!
-//! A namespace may grow to half of what the other namespaces leave of a total. So a single team has half of the total
-//! without any setting, and however many namespaces fill their quotas, room remains for one more.
+//! A namespace may grow to half of what the other namespaces leave of a total. So a single team has
+//! half of the total without any setting, and however many namespaces fill their quotas, room
+//! remains for one more.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -47,8 +48,9 @@ impl Usage {
         self.of(namespace) > quota(total_max, self.total - self.of(namespace))
     }
 
-    /// Checks changes that happen together. Each one is a namespace with the size of an item before and after the change. Only
-    /// growth is refused, so a namespace above its quota can still replace and remove items.
+    /// Checks changes that happen together. Each one is a namespace with the size of an item before
+    /// and after the change. Only growth is refused, so a namespace above its quota can still
+    /// replace and remove items.
     ///
     /// # Errors
     /// The quota of a namespace that would exceed it.

@@ -9,12 +9,13 @@ use std::{
 
 /// Maximum number of patterns per connection, as in Nacos. Further ones are rejected.
 pub const PATTERNS_PER_CONNECTION_MAX: usize = 20;
-/// Maximum number of different patterns in one [`Watchers`], because each new or removed name is compared with all of
-/// them. Further ones are rejected.
+/// Maximum number of different patterns in one [`Watchers`], because each new or removed name is
+/// compared with all of them. Further ones are rejected.
 pub const PATTERNS_MAX: usize = 1_024;
 
-/// Maximum number of announced names that wait. Above it, the oldest ones are delivered regardless of the budget, because a
-/// change of the names cannot be refused, and its watchers must not miss it.
+/// Maximum number of announced names that wait. Above it, the oldest ones are delivered regardless
+/// of the budget, because a change of the names cannot be refused, and its watchers must not miss
+/// it.
 const ANNOUNCEMENTS_MAX: usize = 65_536;
 
 /// Selects names, such as those of configs or services.
@@ -32,8 +33,9 @@ pub trait NamePattern: Ord + Clone {
 pub struct Watchers<P: NamePattern> {
     by_connection: BTreeMap<ConnectionId, BTreeSet<P>>,
     by_pattern: BTreeMap<P, BTreeSet<ConnectionId>>,
-    /// Names whose watchers are not selected yet, oldest first. They enter the outbox one at a time, because a snapshot can
-    /// announce all names at once, and each can have every connection as a watcher.
+    /// Names whose watchers are not selected yet, oldest first. They enter the outbox one at a
+    /// time, because a snapshot can announce all names at once, and each can have every connection
+    /// as a watcher.
     announcements: VecDeque<P::Name>,
     outbox: Outbox<P::Name, ConnectionId>,
 }

@@ -1,11 +1,15 @@
-//! Limits the work that a plane does between two wake-ups, so that requests and consensus never wait long for the node.
+//! Limits the work that a plane does between two wake-ups, so that requests and consensus never
+//! wait long for the node.
 
-/// Default size of a [`WorkBudget`]. The most expensive item, a changed instance, takes about 30 000 instructions.
+/// Default size of a [`WorkBudget`]. The most expensive item, a changed instance, takes about
+/// 30 000 instructions.
 pub const WORK_PER_WAKE: usize = 256;
 
-/// Number of items, such as instances or notifications, that a plane may still process before its next wake-up.
+/// Number of items, such as instances or notifications, that a plane may still process before its
+/// next wake-up.
 ///
-/// Only work that can wait uses the budget. A plane with such work left reports a deadline that is already due.
+/// Only work that can wait uses the budget. A plane with such work left reports a deadline that is
+/// already due.
 #[derive(Debug)]
 pub struct WorkBudget {
     per_wake: usize,

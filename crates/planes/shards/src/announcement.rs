@@ -27,7 +27,8 @@ pub struct NodeStores {
     pub memory_mib: u32,
     /// The settings of this node. The map takes them once all nodes of the cache agree.
     pub policy: Policy,
-    /// Whether the node has the setting `manual`. Its stores then follow the map only if it has their cache.
+    /// Whether the node has the setting `manual`. Its stores then follow the map only if it has
+    /// their cache.
     pub has_bus: bool,
     /// Whether the number of replicas in `policy` is only the default for a new cache.
     pub keeps_replicas: bool,

@@ -108,7 +108,8 @@ pub enum Command {
         /// Version of the map that the operator has seen. A later loss stays open.
         seen: LogIndex,
     },
-    /// Records that the log continues without the majority that these nodes formed. See [`Shard::lost_nodes`].
+    /// Records that the log continues without the majority that these nodes formed. See
+    /// [`Shard::lost_nodes`].
     Recover(BTreeSet<NodeId>),
     /// Records what a returning store has of the writes that a promotion may have lost.
     VerifyLoss {
@@ -141,7 +142,8 @@ pub enum ShardChange {
     SetInSync(BTreeSet<StoreName>),
     /// Begins a new epoch.
     Promote(Primary),
-    /// Empties the in-sync list. The primary has stopped acknowledging writes at this position. See [`Shard::is_frozen`].
+    /// Empties the in-sync list. The primary has stopped acknowledging writes at this position. See
+    /// [`Shard::is_frozen`].
     Freeze(Position),
     /// Sets [`Shard::is_linearizable`]. Every write beyond this position has waited for the disks.
     Linearize(Position),
@@ -251,7 +253,8 @@ impl Map {
 
     fn set_policy(&mut self, index: LogIndex, cache: Arc<str>, policy: Policy) {
         if policy.acks != Acks::Durable {
-            // Acknowledgements may become weaker. The new version also voids a late `Freeze` or `Linearize`.
+            // Acknowledgements may become weaker. The new version also voids a late `Freeze` or
+            // `Linearize`.
             for shard in self.shards.values_mut().filter(|shard| shard.cache == cache) {
                 let shard = Arc::make_mut(shard);
                 shard.is_frozen &= policy.acks.needs_replica();
@@ -339,7 +342,8 @@ impl Map {
             let Primary { position: kept, unix_ms, .. } = primary;
             self.record_loss(Loss { shard: id, lineage, epoch: index, kept, unix_ms, state });
         }
-        // A new source would serve the slots during the pause, and a new target may lack what its predecessor has imported.
+        // A new source would serve the slots during the pause, and a new target may lack what its
+        // predecessor has imported.
         if let Some((open, _)) = self.moves.of(id) {
             self.moves.end(open, (index, primary.unix_ms), Some(Obstacle::Promotion));
         }
@@ -424,7 +428,8 @@ impl Shard {
         match primary.cause {
             Cause::Failover => {}
             Cause::Handover => self.floor = primary.position,
-            // The history begins anew. A store that returns with more keys must not undo the writes since.
+            // The history begins anew. A store that returns with more keys must not undo the writes
+            // since.
             Cause::First | Cause::Loss => {
                 self.floor = Some(Position { lineage: self.lineage, epoch, offset: 0 });
                 self.in_sync.clear();

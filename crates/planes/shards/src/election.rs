@@ -1,6 +1,7 @@
 //! Chooses the next primary of a shard, from the positions of its stores.
 //!
-//! Several nodes may do so at once. Their entries expect the same version, so only the first has an effect.
+//! Several nodes may do so at once. Their entries expect the same version, so only the first has an
+//! effect.
 
 mod decision;
 
@@ -32,7 +33,8 @@ pub(crate) struct Election {
     round: Option<Round>,
     /// The stores without which no choice is safe.
     pub(crate) awaited: Vec<StoreName>,
-    /// Whether a linearizable shard has no store to promote. If none is awaited, only an operator can help.
+    /// Whether a linearizable shard has no store to promote. If none is awaited, only an operator
+    /// can help.
     is_undecided: bool,
 }
 
@@ -65,7 +67,8 @@ impl Election {
         }
     }
 
-    /// Starts over if the shard has changed. The operator's consent remains, because it is about the failed primary.
+    /// Starts over if the shard has changed. The operator's consent remains, because it is about
+    /// the failed primary.
     pub(crate) fn follow(&mut self, now: Instant, shard: &Shard) {
         if shard.version != self.version {
             *self = Self {
@@ -91,7 +94,8 @@ impl Election {
         }
     }
 
-    /// The change to propose, once in a round. `holders` are the stores that may have keys of the shard.
+    /// The change to propose, once in a round. `holders` are the stores that may have keys of the
+    /// shard.
     pub(crate) fn decide(
         &mut self,
         now: Now,

@@ -1,4 +1,5 @@
-//! A lagging node hands its primaries over to serving nodes. It announces that it leaves, so that it gets no new ones.
+//! A lagging node hands its primaries over to serving nodes. It announces that it leaves, so that
+//! it gets no new ones.
 
 use crate::Shards;
 use base::{Duration, Instant, NodeId};

@@ -1,14 +1,16 @@
 //! The primary's judgement of its replicas: which of them keep up, and may therefore replace it.
 //!
-//! The primary awaits a replica *before* it proposes to list it, and until an entry has taken it off the list. So with
-//! [`crate::Acks::Replica`], a listed replica has every acknowledged write. With [`crate::Acks::Durable`] it has them
-//! on disk, because the store then reports only what its replicas have synced.
+//! The primary awaits a replica *before* it proposes to list it, and until an entry has taken it
+//! off the list. So with [`crate::Acks::Replica`], a listed replica has every acknowledged write.
+//! With [`crate::Acks::Durable`] it has them on disk, because the store then reports only what its
+//! replicas have synced.
 
 use crate::{Cause, Report, Shard, StoreName, View, stores::REPORT_AGE_MAX};
 use base::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A replica is late if it has not confirmed an offset after this time. It confirms at least once a second.
+/// A replica is late if it has not confirmed an offset after this time. It confirms at least once a
+/// second.
 const LAG_MAX: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Default)]
@@ -22,14 +24,16 @@ struct Progress {
     since: Instant,
     /// Time of the primary's last report.
     observed: Instant,
-    /// The longest delay since `since` that was the primary's own. The replica has this much more time.
+    /// The longest delay since `since` that was the primary's own. The replica has this much more
+    /// time.
     grace: Duration,
     /// Whether the writes after `target` wait for the replica.
     is_awaited: bool,
 }
 
 impl Progress {
-    /// A busy primary reports its `delay`. One that was hung or suspended shows it by the gap between its reports.
+    /// A busy primary reports its `delay`. One that was hung or suspended shows it by the gap
+    /// between its reports.
     fn extend_grace(&mut self, now: Instant, delay: Duration) {
         let gap = now.since(self.observed);
         let hang = if gap > REPORT_AGE_MAX { gap } else { Duration::ZERO };

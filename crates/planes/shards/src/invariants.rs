@@ -4,8 +4,8 @@ use crate::{Acks, AssignedRole, LEASE, Map, SLOTS, Shard, Shards, StoreName, sto
 use std::collections::BTreeSet;
 
 impl Shards {
-    /// Asserts the invariants that one node can check alone. Tests and the simulator call it after each step. A server never
-    /// does, so bad input cannot trigger these assertions in production.
+    /// Asserts the invariants that one node can check alone. Tests and the simulator call it after
+    /// each step. A server never does, so bad input cannot trigger these assertions in production.
     ///
     /// # Panics
     /// If an invariant is broken.

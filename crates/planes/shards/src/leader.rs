@@ -1,4 +1,5 @@
-//! The tasks of the consensus leader: it keeps the list of voters current, and carries out the planner's steps.
+//! The tasks of the consensus leader: it keeps the list of voters current, and carries out the
+//! planner's steps.
 
 use crate::{
     Action, Command, Effect, Map, Notice, SILENCE, Shards, Step,
@@ -10,7 +11,8 @@ use crate::{
 use base::{Duration, Instant, LogIndex};
 use std::collections::BTreeMap;
 
-/// Without a known number of nodes, a new cache is placed when no node has come or gone for this long.
+/// Without a known number of nodes, a new cache is placed when no node has come or gone for this
+/// long.
 const QUIET_TIME: Duration = Duration::from_secs(10);
 
 /// What a leader remembers. A new leader starts without it.
@@ -53,8 +55,9 @@ impl Shards {
         self.leading = Some(Leader { steps, ..leader });
     }
 
-    /// Treats a node that has lost a primary since the map `before` like one that has just started, unless the planner
-    /// wanted that. Otherwise the next plan would undo the handover of an operator, or choose a node that has just died.
+    /// Treats a node that has lost a primary since the map `before` like one that has just started,
+    /// unless the planner wanted that. Otherwise the next plan would undo the handover of an
+    /// operator, or choose a node that has just died.
     pub(crate) fn postpone_balancing(&mut self, before: &Map) {
         for (id, shard) in &self.map.shards {
             let Some(primary) = shard.primary else { continue };
@@ -77,8 +80,8 @@ impl Shards {
 
     /// The list changes in two entries. Between them, a primary needs both lists.
     ///
-    /// A voter that knows the first entry no longer counts for a primary that does not. So [`SILENCE`] after a majority
-    /// knows it, no lease rests on the former list alone.
+    /// A voter that knows the first entry no longer counts for a primary that does not. So
+    /// [`SILENCE`] after a majority knows it, no lease rests on the former list alone.
     fn change_voters(&self, leader: &mut Leader) -> Option<Command> {
         let now = self.now.instant;
         let voters = &self.map.voters;
@@ -88,8 +91,9 @@ impl Shards {
             return differs
                 .then(|| Command::SetVoters { expected, voters: self.members.voters.clone() });
         };
-        // The majority will never answer. After `trine cluster recover`, the operator has declared it dead. One of two
-        // voters has applied its own removal before it has agreed to the new list, and confirms nothing since.
+        // The majority will never answer. After `trine cluster recover`, the operator has declared
+        // it dead. One of two voters has applied its own removal before it has agreed to the new
+        // list, and confirms nothing since.
         let is_lost = !is_majority(former, |node| !self.members.removed.contains(&node));
         let knows = |node| {
             node == self.me

@@ -1,14 +1,16 @@
 //! The lease of one primary.
 //!
-//! It *begins* with the votes of more than half of the voters. It *lasts* while at least half have confirmed a recent
-//! request. The two groups always overlap, and a voter of both votes only after its confirmation has run out. Half
-//! suffices for the second, so each of two nodes keeps its own shards when the other is lost.
+//! It *begins* with the votes of more than half of the voters. It *lasts* while at least half have
+//! confirmed a recent request. The two groups always overlap, and a voter of both votes only after
+//! its confirmation has run out. Half suffices for the second, so each of two nodes keeps its own
+//! shards when the other is lost.
 
 use crate::{Voters, map::is_majority, message::Grant};
 use base::{Duration, Instant, LogIndex, NodeId};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A confirmation counts for this long after its request was *sent*. The answer may have taken any time.
+/// A confirmation counts for this long after its request was *sent*. The answer may have taken any
+/// time.
 pub const LEASE: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Default)]

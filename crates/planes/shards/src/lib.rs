@@ -1,7 +1,8 @@
-//! The cache mode `auto`: places shards on the stores of all nodes, replaces a primary that fails or stops, and moves slots.
+//! The cache mode `auto`: places shards on the stores of all nodes, replaces a primary that fails
+//! or stops, and moves slots.
 //!
-//! **Gossip spreads failure reports and the map. A majority of nodes grants leases, without a leader. The consensus log
-//! only puts the changes of the map in order.**
+//! **Gossip spreads failure reports and the map. A majority of nodes grants leases, without a
+//! leader. The consensus log only puts the changes of the map in order.**
 //!
 //! | file | runs on | decides |
 //! |---|---|---|
@@ -22,8 +23,10 @@
 //!
 //! # A failover
 //!
-//! 1. A voter that has received no request for a shard's lease for [`SILENCE`] says so in its gossip record.
-//! 2. When a majority does, the nodes of the shard ask its stores for their [`Position`]s, and propose the best one.
+//! 1. A voter that has received no request for a shard's lease for [`SILENCE`] says so in its
+//!    gossip record.
+//! 2. When a majority does, the nodes of the shard ask its stores for their [`Position`]s, and
+//!    propose the best one.
 //! 3. The entry gives the shard a new *epoch*. Voters no longer confirm the old one.
 //! 4. The new primary starts once a majority is sure that the old lease has ended.
 //!
@@ -32,11 +35,12 @@
 //! # Invariants
 //!
 //! 1. An epoch belongs to one run of one store. A restarted store is a candidate like the others.
-//! 2. At any instant, at most one store has the lease of a shard, if the rates of the clocks differ by less than 5 %.
-//! 3. A store becomes primary only if it has reached the floor, and is in sync or the shard is frozen. The exceptions are
-//!    recorded as a [`Loss`].
-//! 4. With [`Acks::Replica`], each replica that is in sync has received every acknowledged write. In a
-//!    linearizable shard, it has them on disk.
+//! 2. At any instant, at most one store has the lease of a shard, if the rates of the clocks differ
+//!    by less than 5 %.
+//! 3. A store becomes primary only if it has reached the floor, and is in sync or the shard is
+//!    frozen. The exceptions are recorded as a [`Loss`].
+//! 4. With [`Acks::Replica`], each replica that is in sync has received every acknowledged write.
+//!    In a linearizable shard, it has them on disk.
 //! 5. Each command names the version that it expects. So it may be lost, late or repeated.
 //!
 //! `invariants.rs` asserts what they imply for the state of one node.

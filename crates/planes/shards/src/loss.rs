@@ -1,8 +1,8 @@
 //! Promotions that may have lost acknowledged writes.
 //!
-//! A promotion with [`crate::Cause::Loss`] stays visible until an operator acknowledges it. A promotion that has only skipped
-//! silent stores is *unverified* until they return. Each of them then waits, with its files untouched, until the map has its
-//! [`Finding`].
+//! A promotion with [`crate::Cause::Loss`] stays visible until an operator acknowledges it. A
+//! promotion that has only skipped silent stores is *unverified* until they return. Each of them
+//! then waits, with its files untouched, until the map has its [`Finding`].
 //!
 //! | finding | effect on an unverified loss |
 //! |---|---|
@@ -56,7 +56,8 @@ pub enum LossState {
 pub struct Skipped {
     /// They were the primary or in sync.
     pub stores: BTreeSet<StoreName>,
-    /// Whether the loss is reported meanwhile. False if only undetected damage to the promoted files could have caused one.
+    /// Whether the loss is reported meanwhile. False if only undetected damage to the promoted
+    /// files could have caused one.
     pub is_reported: bool,
 }
 
@@ -98,7 +99,8 @@ impl Loss {
         match report.last_write.filter(|position| position.lineage == self.lineage) {
             Some(position) if self.concerns(position) => Finding::FurtherWrites,
             Some(_) => Finding::NoFurtherWrites,
-            // A full sync has broken off. The files still hold the earlier keys, which may be the last copy.
+            // A full sync has broken off. The files still hold the earlier keys, which may be the
+            // last copy.
             None if report.disk == DiskState::Replacing => Finding::FurtherWrites,
             None => Finding::NoFiles,
         }
@@ -149,7 +151,8 @@ impl Map {
         Ok(())
     }
 
-    /// A skipped store can win a later election, if the promoted one has failed in turn. Its writes are then kept after all.
+    /// A skipped store can win a later election, if the promoted one has failed in turn. Its writes
+    /// are then kept after all.
     pub(crate) fn keep_writes_of(&mut self, primary: Primary) {
         let Some(position) = primary.position else { return };
         for loss in self.losses.iter_mut().filter(|loss| loss.lineage == position.lineage) {

@@ -19,7 +19,8 @@ pub const SHARDS_MAX: u16 = 512;
 pub type ShardId = u16;
 /// Log index of the entry that has named a primary. So no two primaries have the same epoch.
 pub type Epoch = LogIndex;
-/// Random number of a shard. It tells its keys from those of another shard, or of an earlier cluster.
+/// Random number of a shard. It tells its keys from those of another shard, or of an earlier
+/// cluster.
 pub type Lineage = u64;
 /// Random number that a store draws at each start.
 pub type Run = u64;
@@ -60,7 +61,8 @@ impl StoreName {
     }
 }
 
-/// The point of a replication stream whose keys a store has. Within a lineage, a greater position is newer.
+/// The point of a replication stream whose keys a store has. Within a lineage, a greater position
+/// is newer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Position {
     /// The shard of the stream.
@@ -72,7 +74,8 @@ pub struct Position {
 }
 
 impl Position {
-    /// Whether a store at this position has everything up to `other`, as far as later primaries have kept it.
+    /// Whether a store at this position has everything up to `other`, as far as later primaries
+    /// have kept it.
     #[must_use]
     pub fn reaches(self, other: Self) -> bool {
         self.lineage == other.lineage && self >= other
@@ -160,7 +163,8 @@ pub enum Cause {
     Failover,
     /// The former primary has handed over, and the store has all its writes.
     Handover,
-    /// No store was in sync and at the floor, or the map was recovered, so acknowledged writes may be missing.
+    /// No store was in sync and at the floor, or the map was recovered, so acknowledged writes may
+    /// be missing.
     Loss,
 }
 
@@ -202,14 +206,17 @@ pub struct Shard {
     pub in_sync: BTreeSet<StoreName>,
     /// A store below this position must not become primary. `None` while the shard is new.
     pub floor: Option<Position>,
-    /// Whether no write beyond the floor is acknowledged, because writes lack the replica that they need. Any store that reaches
-    /// the floor may then take over, like Kafka's eligible leader replicas (KIP-966).
+    /// Whether no write beyond the floor is acknowledged, because writes lack the replica that they
+    /// need. Any store that reaches the floor may then take over, like Kafka's eligible leader
+    /// replicas (KIP-966).
     pub is_frozen: bool,
-    /// The nodes that `trine cluster recover` has removed since the last promotion. They may have changed the shard in any
-    /// way that this map has missed, so each of them may have its newest keys.
+    /// The nodes that `trine cluster recover` has removed since the last promotion. They may have
+    /// changed the shard in any way that this map has missed, so each of them may have its newest
+    /// keys.
     pub lost_nodes: BTreeSet<NodeId>,
-    /// Whether [`Acks::Durable`] is in force: the floor lies beyond all writes that were acknowledged under a weaker policy. An
-    /// eligible store then has every acknowledged write, even if it has restarted.
+    /// Whether [`Acks::Durable`] is in force: the floor lies beyond all writes that were
+    /// acknowledged under a weaker policy. An eligible store then has every acknowledged write,
+    /// even if it has restarted.
     pub is_linearizable: bool,
 }
 
@@ -275,7 +282,8 @@ pub struct Voters {
     pub version: LogIndex,
     /// The present list.
     pub current: BTreeSet<NodeId>,
-    /// The list before, until every lease that it has granted alone has ended. Meanwhile, each quorum is needed in both.
+    /// The list before, until every lease that it has granted alone has ended. Meanwhile, each
+    /// quorum is needed in both.
     pub former: Option<BTreeSet<NodeId>>,
 }
 
@@ -285,8 +293,9 @@ impl Voters {
         [&self.current].into_iter().chain(&self.former)
     }
 
-    /// Whether `node` and the `removed` nodes could keep each other's leases alive without knowing of their removal.
-    /// With up to three voters they cannot: `node` is then one of the last two, and must agree to its removal.
+    /// Whether `node` and the `removed` nodes could keep each other's leases alive without knowing
+    /// of their removal. With up to three voters they cannot: `node` is then one of the last two,
+    /// and must agree to its removal.
     #[must_use]
     pub fn needs(&self, node: NodeId, removed: &BTreeSet<NodeId>) -> bool {
         let stays = |voter| voter != node && !removed.contains(&voter);
@@ -305,7 +314,8 @@ pub(crate) fn is_majority(list: &BTreeSet<NodeId>, agrees: impl Fn(NodeId) -> bo
     list.iter().filter(|node| agrees(**node)).count() * 2 > list.len()
 }
 
-/// Changes of the layout that take many steps. They are in the map, so that a new leader goes on with them.
+/// Changes of the layout that take many steps. They are in the map, so that a new leader goes on
+/// with them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Goals {
     /// Log index of the last change.

@@ -22,9 +22,11 @@ pub(crate) enum Body {
     Version,
     /// Asks for the changes of the map after the sender's version.
     Fetch,
-    /// A map, without the shards that have not changed after `since`. `unchanged` has a bit for each of those.
+    /// A map, without the shards that have not changed after `since`. `unchanged` has a bit for
+    /// each of those.
     Changes { since: LogIndex, map: Box<Map>, unchanged: ShardBits },
-    /// Asks a voter to confirm the primaries of the sender. `sent` is the sender's clock in nanoseconds.
+    /// Asks a voter to confirm the primaries of the sender. `sent` is the sender's clock in
+    /// nanoseconds.
     Renew { sent: u64, claims: Vec<Claim> },
     /// Answers `Renew`. `voters` is the version of the voter's list.
     Confirm { sent: u64, voters: LogIndex, grants: Vec<Grant> },
@@ -83,7 +85,8 @@ impl Message {
         }
     }
 
-    /// The shard epochs that it claims, confirms or gives up, for tools that show the protocol at work.
+    /// The shard epochs that it claims, confirms or gives up, for tools that show the protocol at
+    /// work.
     #[must_use]
     pub fn epochs(&self) -> Vec<Epoch> {
         match &self.body {

@@ -1,7 +1,9 @@
-//! The moves of slots between shards, as the map records them. The stores copy the keys (`store::cluster::moves`).
+//! The moves of slots between shards, as the map records them. The stores copy the keys
+//! (`store::cluster::moves`).
 //!
-//! **A move changes only which shard has the slots, and every promotion in either shard cancels it.** So each fault has one
-//! of two outcomes, and the order of the log decides which: the source keeps the slots, or the target has all their keys.
+//! **A move changes only which shard has the slots, and every promotion in either shard cancels
+//! it.** So each fault has one of two outcomes, and the order of the log decides which: the source
+//! keeps the slots, or the target has all their keys.
 
 use crate::{
     Map, Position, Shard, ShardId,
@@ -114,7 +116,8 @@ pub struct Moves {
 pub struct MoveReport {
     /// The move that is meant.
     pub id: MoveId,
-    /// The position from which the target's disk and replicas have all keys, or the reason to cancel.
+    /// The position from which the target's disk and replicas have all keys, or the reason to
+    /// cancel.
     pub result: Result<Position, Obstacle>,
 }
 
@@ -165,7 +168,8 @@ impl Moves {
 }
 
 impl Shard {
-    /// Whether keys of `source` would survive as many failures here, as far as that is none or some.
+    /// Whether keys of `source` would survive as many failures here, as far as that is none or
+    /// some.
     pub(crate) fn may_receive_from(&self, source: &Self) -> bool {
         if source.is_linearizable {
             return self.is_linearizable && !self.in_sync.is_empty();

@@ -1,4 +1,5 @@
-//! What a node and one of its stores tell each other. An order describes the whole wanted state, so only the newest counts.
+//! What a node and one of its stores tell each other. An order describes the whole wanted state, so
+//! only the newest counts.
 
 use crate::{
     Acks, Consent, Epoch, Lineage, Mode, MoveReport, Position, Run, StoreName, Veto, View,
@@ -10,7 +11,8 @@ use std::{
     sync::Arc,
 };
 
-/// Map, lease and role in one value, so that a store never has a new lease with an old map. A [`Report`] follows.
+/// Map, lease and role in one value, so that a store never has a new lease with an old map. A
+/// [`Report`] follows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Order {
     /// Increases with each order to this store.
@@ -50,7 +52,8 @@ pub struct Leading {
     pub lease_end: Instant,
     /// Whether writes wait for the replicas in `awaited`.
     pub acks: Acks,
-    /// The replicas that are in sync, and those that may become so by an entry that is not applied yet.
+    /// The replicas that are in sync, and those that may become so by an entry that is not applied
+    /// yet.
     pub awaited: BTreeSet<StoreName>,
     /// Whether the map lists any replica as in sync, and the shard is not about to be frozen.
     pub has_replica: bool,
@@ -72,7 +75,8 @@ pub enum KeyState {
     Restarted(Position),
     /// It has written the stream in this run, or has caught up with it.
     Running(Position),
-    /// Like `Restarted`, but it synced each write of this epoch before acknowledging it, and has found no damage.
+    /// Like `Restarted`, but it synced each write of this epoch before acknowledging it, and has
+    /// found no damage.
     Durable(Position),
 }
 
@@ -103,7 +107,8 @@ pub enum DiskState {
     Failed,
 }
 
-/// State of a store. It reports at its start, after each order, and when a handover or a move makes progress.
+/// State of a store. It reports at its start, after each order, and when a handover or a move makes
+/// progress.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
     /// The present run of the store.
@@ -112,7 +117,8 @@ pub struct Report {
     pub order: u64,
     /// Where its keys come from.
     pub key_state: KeyState,
-    /// None of its writes lies beyond this position. Heartbeats can move the position in `key_state` further.
+    /// None of its writes lies beyond this position. Heartbeats can move the position in
+    /// `key_state` further.
     pub last_write: Option<Position>,
     /// The state of its files.
     pub disk: DiskState,
@@ -128,7 +134,8 @@ pub struct Report {
     pub has_databases: bool,
     /// The replicas that receive its stream.
     pub replicas: BTreeMap<StoreName, ReplicaReport>,
-    /// Time for which the store itself has been holding up their confirmations, with a script or a slow disk.
+    /// Time for which the store itself has been holding up their confirmations, with a script or a
+    /// slow disk.
     pub delay: Duration,
     /// `Some` if its move should end.
     pub moved: Option<MoveReport>,
@@ -141,7 +148,8 @@ pub struct Report {
 pub struct ReplicaReport {
     /// The present run of the replica.
     pub run: Run,
-    /// Offset up to which it has confirmed the stream. With [`Acks::Durable`], only its disk counts.
+    /// Offset up to which it has confirmed the stream. With [`Acks::Durable`], only its disk
+    /// counts.
     pub offset: u64,
 }
 

@@ -13,7 +13,8 @@ use base::{Duration, Instant, LogIndex, NodeId};
 const GOSSIP_INTERVAL: Duration = Duration::from_secs(1);
 /// A node that is behind asks for the changes at most this often.
 const FETCH_INTERVAL: Duration = Duration::from_millis(100);
-/// Shortest interval at which a new primary asks for votes. It grows with the time that the primary has waited.
+/// Shortest interval at which a new primary asks for votes. It grows with the time that the primary
+/// has waited.
 const ASK_INTERVAL_MIN: Duration = Duration::from_millis(5);
 
 impl Shards {
@@ -94,7 +95,8 @@ impl Shards {
         }
     }
 
-    /// The log is usually faster. Gossip serves a node that cannot reach the leader, or is loading a snapshot.
+    /// The log is usually faster. Gossip serves a node that cannot reach the leader, or is loading
+    /// a snapshot.
     pub(crate) fn spread_version(&mut self) {
         if self.now.instant.since(self.last_gossip) < GOSSIP_INTERVAL {
             return;
@@ -112,7 +114,8 @@ impl Shards {
         }
     }
 
-    /// Asks the voters to confirm the primaries of this node. A hung store is left out, so it alone loses its lease.
+    /// Asks the voters to confirm the primaries of this node. A hung store is left out, so it alone
+    /// loses its lease.
     pub(crate) fn renew_leases(&mut self) {
         let now = self.now.instant;
         self.last_renewal = now;

@@ -1,4 +1,5 @@
-//! Which stores form a shard, and which of them leads. A *group* lists the stores of a shard, the primary first.
+//! Which stores form a shard, and which of them leads. A *group* lists the stores of a shard, the
+//! primary first.
 
 use crate::StoreName;
 use base::NodeId;
@@ -43,10 +44,12 @@ impl Spares {
         }
     }
 
-    /// Takes the best store to add to a group: never on a node of the group, and in another zone if possible.
+    /// Takes the best store to add to a group: never on a node of the group, and in another zone if
+    /// possible.
     ///
-    /// The fullest zone and node give first, so that the last spares are not all in one place. Among equals, nodes that
-    /// share few shards pair up, so that the load of a failed node spreads.
+    /// The fullest zone and node give first, so that the last spares are not all in one place.
+    /// Among equals, nodes that share few shards pair up, so that the load of a failed node
+    /// spreads.
     pub(crate) fn take(&mut self, group: &[StoreName]) -> Option<StoreName> {
         self.take_from_full(group, 1)
     }
@@ -71,19 +74,22 @@ impl Spares {
         store
     }
 
-    /// Number of spares that fit into `count` groups, each of which takes at most one store of a node.
+    /// Number of spares that fit into `count` groups, each of which takes at most one store of a
+    /// node.
     fn usable(&self, count: usize) -> usize {
         self.free.values().map(|free| free.len().min(count)).sum()
     }
 
-    /// Forms at most `count_max` groups of `size` stores, or of one store on each node if there are fewer nodes.
+    /// Forms at most `count_max` groups of `size` stores, or of one store on each node if there are
+    /// fewer nodes.
     pub(crate) fn form_groups(mut self, size: usize, count_max: usize) -> Vec<Vec<StoreName>> {
         let size = size.min(self.free.len()).max(1);
         let mut groups = Vec::new();
         let counts = (1..=count_max).take_while(|count| self.usable(*count) >= count * size);
         for left in (1..=counts.count()).rev() {
             let mut group = Vec::new();
-            // A node with a store for each remaining group wastes one if it sits out. Only the surplus may be wasted.
+            // A node with a store for each remaining group wastes one if it sits out. Only the
+            // surplus may be wasted.
             let full = self.free.values().filter(|free| free.len() >= left).count();
             let needed = full.saturating_sub(self.usable(left) - left * size);
             for place in 0..size {
@@ -99,10 +105,12 @@ impl Spares {
     }
 }
 
-/// The next handover towards equal numbers of primaries, as a group and the place of the successor in it.
+/// The next handover towards equal numbers of primaries, as a group and the place of the successor
+/// in it.
 ///
-/// A busy node may share no shard with an idle one. So this searches a chain of handovers from a node to one with at least
-/// two primaries fewer, and returns its last link. The chain gets shorter with each call.
+/// A busy node may share no shard with an idle one. So this searches a chain of handovers from a
+/// node to one with at least two primaries fewer, and returns its last link. The chain gets shorter
+/// with each call.
 pub(crate) fn next_handover(groups: &[Vec<StoreName>]) -> Option<(usize, usize)> {
     let mut led: BTreeMap<NodeId, Vec<usize>> = BTreeMap::new();
     for (number, group) in groups.iter().enumerate() {

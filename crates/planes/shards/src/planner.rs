@@ -1,9 +1,11 @@
-//! The planner: a pure function from the state of the cluster to the next steps, each with its reason.
+//! The planner: a pure function from the state of the cluster to the next steps, each with its
+//! reason.
 //!
 //! For each cache, the first rule that finds something to do wins:
 //!
 //! 1. Create the cache, or follow a change of its settings.
-//! 2. Give each shard its number of replicas, and replace stores that are gone or drained (`replicas.rs`).
+//! 2. Give each shard its number of replicas, and replace stores that are gone or drained
+//!    (`replicas.rs`).
 //! 3. Have as many shards as the stores allow (`size.rs`).
 //! 4. Even out the primaries by one handover, and move slots of the other shards (`balance.rs`).
 
@@ -38,7 +40,8 @@ pub(crate) struct Cluster<'a> {
     pub(crate) removed: &'a BTreeSet<NodeId>,
     /// Shards without a working primary.
     pub(crate) failed: BTreeSet<ShardId>,
-    /// Shards whose primary this node has not heard recently. After a start, the failure reports lag behind this.
+    /// Shards whose primary this node has not heard recently. After a start, the failure reports
+    /// lag behind this.
     pub(crate) unheard: BTreeSet<ShardId>,
     /// Shards without a replica that is in sync, and for how long they have had none.
     pub(crate) unreplicated: BTreeMap<ShardId, Duration>,
@@ -130,7 +133,8 @@ impl Cluster<'_> {
 
     /// A setting changes when a rolling restart has brought it to the last node.
     fn plan_policy_change(&self, cache: &Arc<str>, present: Policy) -> Option<Step> {
-        // A node that has only just started may not know yet that its stores have several databases.
+        // A node that has only just started may not know yet that its stores have several
+        // databases.
         let is_informed =
             |node: &&Node<'_>| !present.is_single || node.is_up && node.age >= START_TIME;
         let wish = |node: NodeId| {

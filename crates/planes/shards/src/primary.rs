@@ -3,21 +3,24 @@
 //! # Handover
 //!
 //! 1. The primary holds new writes, and replies to the earlier ones. Its position is then *final*.
-//! 2. When a replica has confirmed that position, the primary proposes it as the successor. If none does in time, it resumes.
-//! 3. After proposing, it resumes only when an entry has changed the shard. A timeout would not do: the proposal could
-//!    still be applied, and the writes since would be lost.
+//! 2. When a replica has confirmed that position, the primary proposes it as the successor. If none
+//!    does in time, it resumes.
+//! 3. After proposing, it resumes only when an entry has changed the shard. A timeout would not do:
+//!    the proposal could still be applied, and the writes since would be lost.
 //!
-//! A primary whose node stops never resumes. If it finds no successor, it leaves the list as it is, so that its shard fails
-//! over as after a crash.
+//! A primary whose node stops never resumes. If it finds no successor, it leaves the list as it is,
+//! so that its shard fails over as after a crash.
 //!
 //! # Losing the last replica when writes need one
 //!
 //! 1. The primary stops acknowledging writes, and reports how far it has got.
-//! 2. It proposes to freeze the shard at that position. As in a handover, only an entry lets it resume.
+//! 2. It proposes to freeze the shard at that position. As in a handover, only an entry lets it
+//!    resume.
 //!
 //! # Becoming linearizable
 //!
-//! 1. The primary obeys `Acks::Durable`, and reports its position. Earlier writes may still be on one disk only.
+//! 1. The primary obeys `Acks::Durable`, and reports its position. Earlier writes may still be on
+//!    one disk only.
 //! 2. When all in-sync replicas have that position on disk, it proposes it as the floor.
 
 use crate::{
@@ -65,7 +68,8 @@ struct DurableStart {
     reached_by: BTreeSet<StoreName>,
 }
 
-/// What was proposed for one version of the shard. Any of it can be applied as long as the shard has that version.
+/// What was proposed for one version of the shard. Any of it can be applied as long as the shard
+/// has that version.
 #[derive(Debug, Default)]
 struct Proposals {
     version: LogIndex,
@@ -126,7 +130,8 @@ impl Leadership {
         }
     }
 
-    /// The entry to propose now, if any. `last` is the report of the store if its position is final.
+    /// The entry to propose now, if any. `last` is the report of the store if its position is
+    /// final.
     pub(crate) fn propose(
         &mut self,
         now: Now,
@@ -195,7 +200,8 @@ impl Leadership {
         if self.proposals.is_freezing {
             return self.proposals.frozen_at.map(ShardChange::Freeze);
         }
-        // A primary that receives no confirmations must not blame its replicas: only a listed one can replace it.
+        // A primary that receives no confirmations must not blame its replicas: only a listed one
+        // can replace it.
         if !self.lease.is_fresh(now) {
             return None;
         }
@@ -244,7 +250,8 @@ impl Leadership {
         })
     }
 
-    /// Whether a stopping node may still find a successor. A replica that is not in sync yet can catch up in time.
+    /// Whether a stopping node may still find a successor. A replica that is not in sync yet can
+    /// catch up in time.
     pub(crate) fn delays_stop(&self, view: &View, shard: &Shard) -> bool {
         self.proposals.successor.is_some() || shard.replicas().any(|store| view.is_fit(store))
     }

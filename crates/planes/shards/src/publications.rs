@@ -1,11 +1,13 @@
-//! `PUBLISH` across the stores of a cache. A message travels once to each node, and is lost if that node is slow or away.
+//! `PUBLISH` across the stores of a cache. A message travels once to each node, and is lost if that
+//! node is slow or away.
 
 use crate::{Effect, Notice, Shards, message::Body};
 use base::{Duration, NodeId};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// A node receives no more messages while it has not confirmed this many bytes. So they cannot fill its link.
+/// A node receives no more messages while it has not confirmed this many bytes. So they cannot fill
+/// its link.
 pub const PUBLISHED_BYTES_MAX: usize = 8 << 20;
 /// Shortest time between two notices about dropped messages for one node.
 const NOTICE_INTERVAL: Duration = Duration::from_secs(10);
@@ -21,7 +23,8 @@ pub struct Publication {
     pub message: Vec<u8>,
 }
 
-/// Encodes bytes with one copy. By default, `serde` handles each byte alone, and a flood then delays the leases.
+/// Encodes bytes with one copy. By default, `serde` handles each byte alone, and a flood then
+/// delays the leases.
 mod whole {
     use serde::{Deserializer, Serializer, de::Visitor};
     use std::fmt;

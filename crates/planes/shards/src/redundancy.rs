@@ -1,6 +1,8 @@
-//! Which stores of this node count as a copy of their shard, and whether the node's start has restored redundancy.
+//! Which stores of this node count as a copy of their shard, and whether the node's start has
+//! restored redundancy.
 //!
-//! Kubernetes stops the next node as soon as this one is ready, so each answer here needs positive evidence.
+//! Kubernetes stops the next node as soon as this one is ready, so each answer here needs positive
+//! evidence.
 
 use crate::{Action, DiskState, Effect, KeyState, Reason, SLOTS, ShardId, Shards, Step, StoreName};
 use base::Duration;
@@ -17,7 +19,8 @@ impl Shards {
         complete.map(|(_, id)| *id).collect()
     }
 
-    /// Lets other nodes claim an unreplicated cache, unless its newest keys are in the files of this node.
+    /// Lets other nodes claim an unreplicated cache, unless its newest keys are in the files of
+    /// this node.
     pub(crate) fn yield_cache(&mut self) {
         if self.has_yielded_cache || !self.is_caught_up || self.settings.stores.is_some() {
             return;
@@ -41,8 +44,8 @@ impl Shards {
 
     /// Whether all copies that this node's start has to restore are complete.
     ///
-    /// A shard that waits for another node does not count, because that would keep the registry and the configs of this
-    /// node out of service, too.
+    /// A shard that waits for another node does not count, because that would keep the registry and
+    /// the configs of this node out of service, too.
     pub(crate) fn are_stores_ready(&self) -> bool {
         let Some(own) = &self.settings.stores else { return true };
         // The planner's steps below depend on the gossip record.
@@ -56,11 +59,12 @@ impl Shards {
             && !self.steps().iter().any(restores_replicas)
     }
 
-    /// Whether a new node can stand in for a lost one. With a broken store it cannot, and the next node may lose its files too.
+    /// Whether a new node can stand in for a lost one. With a broken store it cannot, and the next
+    /// node may lose its files too.
     fn has_taken_its_place(&self) -> bool {
         let voters = &self.map.voters;
-        // Gossip does not tell a new node the addresses of dead members, so any of them may be its predecessor.
-        // It gets no vote before the leader has settled that.
+        // Gossip does not tell a new node the addresses of dead members, so any of them may be its
+        // predecessor. It gets no vote before the leader has settled that.
         let is_settled = self.members.voters.contains(&self.me)
             || self.peers.values().all(|peer| peer.is_up)
             || self.members.has_all_voters
@@ -78,7 +82,8 @@ impl Shards {
             || is_loaded && self.view.waiting.contains_key(&id)
     }
 
-    /// Whether a working shard has yet to replace a lost store. The new copy need not be on this node.
+    /// Whether a working shard has yet to replace a lost store. The new copy need not be on this
+    /// node.
     fn is_being_restored(&self, id: ShardId) -> bool {
         let shard = &self.map.shards[&id];
         let is_copying = |store| self.view.is_fit(store) && !shard.in_sync.contains(&store);

@@ -1,8 +1,9 @@
 //! A node that returns with a new id, after it has lost its log or after `trine cluster recover`.
 //!
-//! The map still names the stores of its predecessor, and its own stores are spares. They may hold the last copy of a shard.
-//! So the node withholds its spares from the planner until each has read its files, and those with such keys have joined
-//! their shards. From then on, it answers for its predecessor: whatever it has not brought does not exist any more.
+//! The map still names the stores of its predecessor, and its own stores are spares. They may hold
+//! the last copy of a shard. So the node withholds its spares from the planner until each has read
+//! its files, and those with such keys have joined their shards. From then on, it answers for its
+//! predecessor: whatever it has not brought does not exist any more.
 
 use crate::{
     Command, KeyState, Shard, ShardChange, ShardId, Shards, StoreName, announcement::Announcement,
@@ -10,7 +11,8 @@ use crate::{
 use base::NodeId;
 
 impl Shards {
-    /// Whether the planner must not act on the stores that this node announces. Until it has caught up, it may still refuse its settings.
+    /// Whether the planner must not act on the stores that this node announces. Until it has caught
+    /// up, it may still refuse its settings.
     pub(crate) fn withholds_spares(&self) -> bool {
         if !self.is_caught_up {
             return self.settings.stores.is_some() || !self.local_shards.is_empty();
@@ -41,8 +43,8 @@ impl Shards {
         self.members.removed.contains(&node) || self.members.successors.contains_key(&node)
     }
 
-    /// The stores that may have keys of a shard, so that an election must hear them. If the map names no store of a lost
-    /// node, its first one stands for them all.
+    /// The stores that may have keys of a shard, so that an election must hear them. If the map
+    /// names no store of a lost node, its first one stands for them all.
     pub(crate) fn possible_holders(&self, shard: &Shard) -> Vec<StoreName> {
         let mut holders = shard.stores.clone();
         // A successor that runs without stores has not looked at their files.
@@ -56,7 +58,8 @@ impl Shards {
         holders
     }
 
-    /// The announcement of a removed node's successor, once that has shown all keys that are left of the node.
+    /// The announcement of a removed node's successor, once that has shown all keys that are left
+    /// of the node.
     fn answer_for(&self, node: NodeId) -> Option<&Announcement> {
         let successor = self.peers.get(self.members.successors.get(&node)?)?;
         let announcement = &successor.announcement;

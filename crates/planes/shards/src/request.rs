@@ -19,21 +19,25 @@ pub enum Request {
         /// `None` if any replica will do.
         to: Option<StoreName>,
     },
-    /// Promote the best store that answers, although only a silent store can have all keys of the failed shard.
+    /// Promote the best store that answers, although only a silent store can have all keys of the
+    /// failed shard.
     AcceptLoss(ShardId),
-    /// End the warning about the losses of a shard up to an epoch, or else about the oldest one: a store may be waiting to
-    /// set the keys of the next loss aside. The caller repeats this with the returned epoch until the map shows it.
+    /// End the warning about the losses of a shard up to an epoch, or else about the oldest one: a
+    /// store may be waiting to set the keys of the next loss aside. The caller repeats this with
+    /// the returned epoch until the map shows it.
     AcknowledgeLoss(ShardId, Option<Epoch>),
     /// Memory and CPU time of the shards that have reported. Only voters know them.
     Loads,
-    /// Begin the next move that brings slots to a shard. The caller repeats this until the shard has them all.
+    /// Begin the next move that brings slots to a shard. The caller repeats this until the shard
+    /// has them all.
     Move {
         /// First and last slot.
         slots: (u16, u16),
         /// Number of the shard.
         to: ShardId,
     },
-    /// Begin or stop taking a node's stores out of all shards. The caller repeats this until the map shows it.
+    /// Begin or stop taking a node's stores out of all shards. The caller repeats this until the
+    /// map shows it.
     Drain {
         /// A node with stores.
         node: NodeId,
@@ -54,8 +58,8 @@ pub enum Reply {
     Plan(Vec<Step>),
     /// Reply to `Loads`.
     Loads(BTreeMap<ShardId, SlotLoad>),
-    /// The change has begun. A promotion has succeeded once the shard has a later epoch than this one. For other changes,
-    /// this is the version of the map before them.
+    /// The change has begun. A promotion has succeeded once the shard has a later epoch than this
+    /// one. For other changes, this is the version of the map before them.
     Begun(Epoch),
     /// Nothing has changed.
     Refused(Refusal),
@@ -121,7 +125,8 @@ enum Change {
 type Decision = Result<(Epoch, Option<Change>), Refusal>;
 
 impl Shards {
-    /// Whether the request would have an effect now. A repetition that only follows the progress has none.
+    /// Whether the request would have an effect now. A repetition that only follows the progress
+    /// has none.
     ///
     /// # Errors
     /// If it would be refused.

@@ -26,7 +26,8 @@ fn decode<T: DeserializeOwned>(row: &Row) -> Result<T, String> {
 }
 
 impl Map {
-    /// The rows that the entry at `index` has changed. `before` has the shards that existed before it.
+    /// The rows that the entry at `index` has changed. `before` has the shards that existed before
+    /// it.
     pub(crate) fn rows_of(&self, index: LogIndex, before: &[ShardId]) -> Vec<Row> {
         let shards = self.shards.iter().filter(|(_, shard)| shard.version == index);
         let shards = shards.map(|(id, shard)| row(SHARDS, &id.to_be_bytes(), &(id, shard)));

@@ -1,4 +1,5 @@
-//! The plane of one node. Each input changes a little state; `settle` then derives everything that follows from it.
+//! The plane of one node. Each input changes a little state; `settle` then derives everything that
+//! follows from it.
 
 use crate::{
     Command, Effect, Input, Map, Members, NodeStores, NodeView, Notice, Output, Reply, SILENCE,
@@ -25,7 +26,8 @@ use std::{
 pub(crate) const TICK: Duration = Duration::from_millis(500);
 /// A tick that is this late means that the process was paused.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
-/// Longest time for which the handovers delay a stop, unless [`Input::HandOverAll`] has named another.
+/// Longest time for which the handovers delay a stop, unless [`Input::HandOverAll`] has named
+/// another.
 const LEAVE_TIME_MAX: Duration = Duration::from_secs(7);
 
 /// Settings of the plane on one node.
@@ -33,7 +35,8 @@ const LEAVE_TIME_MAX: Duration = Duration::from_secs(7);
 pub struct Settings {
     /// `None` if the node has no stores in this mode. It can still be a voter.
     pub stores: Option<NodeStores>,
-    /// Number of nodes with which the cluster starts, if it is known. A new cache waits for no more.
+    /// Number of nodes with which the cluster starts, if it is known. A new cache waits for no
+    /// more.
     pub expect: Option<u32>,
 }
 
@@ -72,11 +75,13 @@ pub struct Shards {
     pub(crate) now: Now,
     pub(crate) rng: Rng,
     pub(crate) started: Instant,
-    /// Whether the node has started without a map. It may then replace a node that has lost its disk.
+    /// Whether the node has started without a map. It may then replace a node that has lost its
+    /// disk.
     pub(crate) is_new: bool,
     has_read_disk: bool,
     pub(crate) has_yielded_cache: bool,
-    /// Time of the last `settle`. Deadlines after it are still open, even if a later input has arrived.
+    /// Time of the last `settle`. Deadlines after it are still open, even if a later input has
+    /// arrived.
     settled: Instant,
     pub(crate) phase: Phase,
     /// Whether the map is at least as new as that of any earlier run of this node.
@@ -357,7 +362,8 @@ impl Shards {
             let announcement = Announcement::decode(&member.announcement);
             let peer = match before.remove(node) {
                 Some(peer) if (peer.generation, peer.is_up) == (generation, is_up) => {
-                    // The planner takes a leaving node for absent, and `replace_after` counts from then.
+                    // The planner takes a leaving node for absent, and `replace_after` counts from
+                    // then.
                     let is_same = announcement.is_leaving == peer.announcement.is_leaving;
                     let since = if is_same { peer.since } else { self.now.instant };
                     Peer { announcement, since, ..peer }
@@ -416,7 +422,8 @@ impl Shards {
             return;
         };
         self.next_tick = Some(now.after(TICK));
-        // The requests of that time are still unread. If all nodes were paused, all primaries would be replaced.
+        // The requests of that time are still unread. If all nodes were paused, all primaries would
+        // be replaced.
         if now.since(due) > PAUSE_MIN {
             self.voter.stop_watching();
         }
@@ -514,7 +521,8 @@ impl Shards {
         self.outputs.push_back(Output::Effect(effect));
     }
 
-    /// Proposes an entry. Without a leader it would only wait in a queue, and its sender repeats it anyway.
+    /// Proposes an entry. Without a leader it would only wait in a queue, and its sender repeats it
+    /// anyway.
     pub(crate) fn propose(&mut self, command: Command) {
         if self.leader.is_some() {
             self.outputs.push_back(Output::ProposeInternal(command));

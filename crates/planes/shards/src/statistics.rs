@@ -1,4 +1,5 @@
-//! Memory and CPU time of each slot, from the reports of the primaries. Every voter keeps them, so a new leader has them too.
+//! Memory and CPU time of each slot, from the reports of the primaries. Every voter keeps them, so
+//! a new leader has them too.
 
 use crate::{Map, SLOTS, Shard, ShardId};
 use base::{Duration, Instant, LogIndex};
@@ -72,7 +73,8 @@ pub struct HotSlot {
     pub key: Vec<u8>,
 }
 
-/// Whether a shard has too much of something. It begins and ends at different limits, so that the planner can rest.
+/// Whether a shard has too much of something. It begins and ends at different limits, so that the
+/// planner can rest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Strain {
     #[default]
@@ -134,8 +136,8 @@ impl Statistics {
         ranges.flatten().copied().sum()
     }
 
-    /// How full a shard is, in thousandths. A shard that evicts is always full, so its number of slots counts instead, as if
-    /// all shards together were just full.
+    /// How full a shard is, in thousandths. A shard that evicts is always full, so its number of
+    /// slots counts instead, as if all shards together were just full.
     pub(crate) fn fullness(&self, id: ShardId, shard: &Shard, (capacity, all): (u64, u64)) -> u64 {
         let bytes = match self.shards.get(&id) {
             Some(reported) if reported.evicts => all / u64::from(SLOTS) * shard.slots_len() as u64,
@@ -180,20 +182,23 @@ impl Statistics {
         let reported = self.shards.entry(id).or_default();
         let is_full = fullness > 700 && fullness * 4 > mean_fullness * 5;
         reported.memory.update(now, is_full, fullness, mean_fullness);
-        // The aim is 1.25 times the mean. With that as the limit, noise would hide a shard that is just above it.
+        // The aim is 1.25 times the mean. With that as the limit, noise would hide a shard that is
+        // just above it.
         let is_busy = cpu_ns > BUSY_CPU_NS && cpu_ns * 5 > mean_cpu_ns * 6;
         reported.cpu.update(now, is_busy, cpu_ns, mean_cpu_ns);
         // The first key stays, so that the view does not change with each report.
         let known =
             reported.hot_slot.take().filter(|it| Some(it.slot) == hot && !it.key.is_empty());
-        // The slot is hot on average, but the key is from the last report, in which another slot can be the busiest.
+        // The slot is hot on average, but the key is from the last report, in which another slot
+        // can be the busiest.
         let busiest = load.slots.iter().min_by_key(|(_, it)| Reverse(it.cpu_ns)).map(|it| it.0);
         let key = if busiest == hot { load.hot_key } else { Vec::new() };
         reported.hot_slot = known.or(hot.map(|slot| HotSlot { slot, key }));
     }
 }
 
-/// Replaces the sizes of the slots of a shard, and adds `period` to averages of CPU time that cover `observed` with it.
+/// Replaces the sizes of the slots of a shard, and adds `period` to averages of CPU time that cover
+/// `observed` with it.
 fn spread(
     slots: &mut [SlotLoad],
     shard: &Shard,

@@ -30,7 +30,8 @@ pub(crate) struct LocalStore {
     /// Number of the first order that holds its writes, while they are held.
     held_from: Option<u64>,
     pub(crate) leadership: Option<Leadership>,
-    /// Epochs that it has led. Each is released once the store has obeyed the order with this number.
+    /// Epochs that it has led. Each is released once the store has obeyed the order with this
+    /// number.
     ended: Vec<(ShardId, Epoch, u64)>,
     /// The open question of each node, with the number of the order whose report answers it.
     questions: BTreeMap<NodeId, (ShardId, u64, u64)>,
@@ -53,7 +54,8 @@ impl LocalStore {
 
     pub(crate) fn claim(&self, now: Instant, view: &View) -> Option<Claim> {
         let Leadership { shard, epoch, lease, .. } = self.leadership.as_ref()?;
-        // Its replies wait for the disk, so it cannot hand over. Giving up the lease causes a failover.
+        // Its replies wait for the disk, so it cannot hand over. Giving up the lease causes a
+        // failover.
         let can_be_replaced =
             || view.map.shards.get(shard).is_some_and(|it| view.has_successor(it));
         if self.report.disk == DiskState::Hung && can_be_replaced() {
@@ -90,7 +92,8 @@ impl LocalStore {
             Some(primary) if primary.store != name => {
                 AssignedRole::Follow(primary.store, shard.epoch)
             }
-            // Until it has its votes, the old primary may acknowledge writes that wait for this store.
+            // Until it has its votes, the old primary may acknowledge writes that wait for this
+            // store.
             Some(_) => match self.order.as_ref().map(|order| &order.role) {
                 Some(role @ AssignedRole::Follow(..)) if self.leadership.is_some() => role.clone(),
                 Some(_) | None => AssignedRole::Wait,
@@ -150,8 +153,8 @@ impl Shards {
         }
     }
 
-    /// The stores as the settings describe them. But a cache keeps its single shard while one of them may have keys outside
-    /// of database 0, which clients of a sharded cache cannot reach.
+    /// The stores as the settings describe them. But a cache keeps its single shard while one of
+    /// them may have keys outside of database 0, which clients of a sharded cache cannot reach.
     pub(crate) fn announced_stores(&self) -> Option<NodeStores> {
         let mut own = self.settings.stores.clone()?;
         let may_be_sharded = |name: StoreName| {
@@ -170,7 +173,8 @@ impl Shards {
         }
     }
 
-    /// The last report will not do for an election: a replica may have received acknowledged writes since.
+    /// The last report will not do for an election: a replica may have received acknowledged writes
+    /// since.
     pub(crate) fn ask_store(&mut self, number: u8, from: NodeId, shard: ShardId, round: u64) {
         if let Some(store) = self.stores.get_mut(&number) {
             store.questions.insert(from, (shard, round, store.next_order()));
@@ -227,7 +231,8 @@ impl Shards {
     fn role(&mut self, name: StoreName, store: &mut LocalStore) -> AssignedRole {
         let map = self.map.clone();
         let now = self.now;
-        // With an old map, the store could follow a replaced primary, whose keys would then replace newer ones.
+        // With an old map, the store could follow a replaced primary, whose keys would then replace
+        // newer ones.
         let id = self.local_shards.get(&name.number).filter(|_| self.is_caught_up);
         let shard = id.map(|id| (*id, &*map.shards[id]));
         store.update_leadership(now.instant, name, shard);

@@ -33,7 +33,8 @@ pub enum Input {
     PeerUp(NodeId),
     /// A report of the store with this number.
     Report(u8, Report),
-    /// The reason why the store with this number cannot use its files, or `None` when it tries again.
+    /// The reason why the store with this number cannot use its files, or `None` when it tries
+    /// again.
     Damage(u8, Option<Arc<str>>),
     /// The load of the store with this number, which is a primary.
     Load(u8, Load),
@@ -73,7 +74,8 @@ pub struct Members {
     pub removed: BTreeSet<NodeId>,
     /// For nodes that have returned with a new id: that id, by the former one.
     pub successors: BTreeMap<NodeId, NodeId>,
-    /// Whether a member owns a `single` cache without replicas. No other cache is created beside it.
+    /// Whether a member owns a `single` cache without replicas. No other cache is created beside
+    /// it.
     pub has_standalone_cache: bool,
 }
 
@@ -94,13 +96,15 @@ pub type Output = plane::Output<Command, Reply, Arc<View>, Effect>;
 /// Output that only this plane has.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
-    /// This node runs no stores of this mode, and did not run the last primary of a cache with one shard. Sent once.
+    /// This node runs no stores of this mode, and did not run the last primary of a cache with one
+    /// shard. Sent once.
     YieldCache,
     /// Send a message to another node.
     Peer(NodeId, Message),
     /// Put these bytes into the gossip record of this node.
     Announce(Vec<u8>),
-    /// Pass an order to the store with this number. It replaces an earlier one that has not reached the store.
+    /// Pass an order to the store with this number. It replaces an earlier one that has not reached
+    /// the store.
     Order(u8, Box<Order>),
     /// Pass published messages to the stores of this node.
     Deliver {
@@ -144,7 +148,8 @@ pub enum Notice {
     Waiting {
         /// Number of the shard.
         shard: ShardId,
-        /// The stores that are silent or loading. Empty if no store has the keys, and an operator must accept that.
+        /// The stores that are silent or loading. Empty if no store has the keys, and an operator
+        /// must accept that.
         stores: Vec<StoreName>,
     },
     /// A move of a shard with a store on this node has ended.
@@ -157,6 +162,7 @@ pub enum Notice {
     Released,
     /// The settings ask for shards, but a store has keys outside of database 0.
     HasDatabases,
-    /// Published messages were not sent to this node, because it has not confirmed the earlier ones.
+    /// Published messages were not sent to this node, because it has not confirmed the earlier
+    /// ones.
     PublicationsDropped(NodeId),
 }

@@ -1,13 +1,17 @@
-//! A *switch* changes who assigns the slots of a running cache: the cluster bus (`manual`) or the map (`auto`).
+//! A *switch* changes who assigns the slots of a running cache: the cluster bus (`manual`) or the
+//! map (`auto`).
 //!
 //! It is a two-phase commit, with the consensus log as its record:
 //!
 //! 1. An entry opens the switch, and names all stores of the cache.
-//! 2. Each store stops acknowledging writes, makes its keys durable, and sends its [`Consent`] or a [`Veto`] to the leader.
-//!    A store with a running bus first seals it, which lasts beyond a restart.
-//! 3. If all have consented, and their slots add up, one entry adopts or releases the cache. Any other entry cancels the switch.
+//! 2. Each store stops acknowledging writes, makes its keys durable, and sends its [`Consent`] or a
+//!    [`Veto`] to the leader. A store with a running bus first seals it, which lasts beyond a
+//!    restart.
+//! 3. If all have consented, and their slots add up, one entry adopts or releases the cache. Any
+//!    other entry cancels the switch.
 //!
-//! A store resumes only when it has seen one of these entries. So the leases of bus and map never overlap, and no write is lost.
+//! A store resumes only when it has seen one of these entries. So the leases of bus and map never
+//! overlap, and no write is lost.
 
 mod coordinator;
 

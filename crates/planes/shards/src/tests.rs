@@ -1,4 +1,5 @@
-//! Tests. Most run the plane of several nodes in a [`world::World`], which checks the [`laws`] at every step.
+//! Tests. Most run the plane of several nodes in a [`world::World`], which checks the [`laws`] at
+//! every step.
 
 mod balance;
 mod failover;

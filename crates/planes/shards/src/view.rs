@@ -21,8 +21,8 @@ pub struct View {
     pub waiting: BTreeMap<ShardId, Vec<StoreName>>,
     /// The shards with a hot slot. Only voters know them.
     pub hot_slots: BTreeMap<ShardId, HotSlot>,
-    /// True from the start of a node with stores until it can vote and its replicas are in sync. Stopping another node
-    /// meanwhile can interrupt the cache.
+    /// True from the start of a node with stores until it can vote and its replicas are in sync.
+    /// Stopping another node meanwhile can interrupt the cache.
     pub is_starting: bool,
     /// The shards of which this node has a complete copy: in sync, and on a working disk.
     pub copies: BTreeSet<ShardId>,
@@ -39,7 +39,8 @@ pub struct NodeView {
     pub is_up: bool,
     /// Whether it gives up its primaries, because it stops or lags.
     pub is_leaving: bool,
-    /// Its stores that cannot keep keys, because their disks have failed or hang, or because they do not run.
+    /// Its stores that cannot keep keys, because their disks have failed or hang, or because they
+    /// do not run.
     pub unfit: StoreSet,
 }
 
@@ -66,7 +67,8 @@ impl View {
         shard.capacity(|node| Some(&self.nodes.get(&node)?.stores))
     }
 
-    /// The only shard of the cache of `node`, if that cache is for clients without support for Redis Cluster.
+    /// The only shard of the cache of `node`, if that cache is for clients without support for
+    /// Redis Cluster.
     #[must_use]
     pub fn single_shard(&self, node: NodeId) -> Option<(ShardId, &Shard)> {
         let cache = &self.nodes.get(&node)?.stores.cache;

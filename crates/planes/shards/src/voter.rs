@@ -1,7 +1,7 @@
 //! The voter: confirms leases, votes for new primaries, and reports failed ones. It needs no disk.
 //!
-//! It confirms only the epoch in its own map, which never goes back. So once it knows a new epoch, its support for the old
-//! lease runs out. It votes when that has happened.
+//! It confirms only the epoch in its own map, which never goes back. So once it knows a new epoch,
+//! its support for the old lease runs out. It votes when that has happened.
 
 use crate::{
     Epoch, Map, ShardId,
@@ -10,9 +10,11 @@ use crate::{
 use base::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Time after a confirmation by which its lease has surely ended. It exceeds [`crate::LEASE`] by the drift of two clocks.
+/// Time after a confirmation by which its lease has surely ended. It exceeds [`crate::LEASE`] by
+/// the drift of two clocks.
 pub const SILENCE: Duration = Duration::from_millis(3400);
-/// A primary that asks but has no lease for this long has failed, too. For example, the answers do not reach it.
+/// A primary that asks but has no lease for this long has failed, too. For example, the answers do
+/// not reach it.
 const WITHOUT_LEASE_MAX: Duration = Duration::from_secs(4);
 
 #[derive(Debug)]
@@ -43,8 +45,9 @@ impl Voter {
         Self { started, confirmed: BTreeMap::new(), watches: BTreeMap::new() }
     }
 
-    /// Confirms a claim if it names the epoch in `map`. That map must be at least as new as any of an earlier run.
-    /// `is_alone` means that every lease of an earlier run has ended with that run's process.
+    /// Confirms a claim if it names the epoch in `map`. That map must be at least as new as any of
+    /// an earlier run. `is_alone` means that every lease of an earlier run has ended with that
+    /// run's process.
     pub(crate) fn confirm(
         &mut self,
         now: Instant,

@@ -5,9 +5,11 @@ use base::LogIndex;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, ops::Bound, sync::Arc};
 
-/// Maximum number of events in one backlog. Not a setting, because all nodes must drop the same events.
+/// Maximum number of events in one backlog. Not a setting, because all nodes must drop the same
+/// events.
 pub const BACKLOG_EVENTS_MAX: usize = 10_000;
-/// Maximum size of one backlog. With [`WEBHOOKS_MAX`](crate::WEBHOOKS_MAX), all take at most 64 MiB.
+/// Maximum size of one backlog. With [`WEBHOOKS_MAX`](crate::WEBHOOKS_MAX), all take at most
+/// 64 MiB.
 pub const BACKLOG_BYTES_MAX: usize = 8 << 20;
 
 /// What a full backlog has dropped.

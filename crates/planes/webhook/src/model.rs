@@ -9,10 +9,12 @@ use std::{
 
 /// Maximum number of webhooks in the settings of a node.
 pub const WEBHOOKS_MAX: usize = 8;
-/// Estimated memory of an event without its texts. It is a constant, because all nodes must drop the same events.
+/// Estimated memory of an event without its texts. It is a constant, because all nodes must drop
+/// the same events.
 const EVENT_BYTES_MIN: usize = 256;
 
-/// All types of events. Every node must queue the same events, so a further type needs a new protocol version.
+/// All types of events. Every node must queue the same events, so a further type needs a new
+/// protocol version.
 pub const EVENT_TYPES: &[&str] = &[
     "config.publish",
     "config.remove",
@@ -68,7 +70,8 @@ pub(crate) struct Position {
 }
 
 impl Event {
-    /// The same in each attempt and on each node. It includes the time, because a restored cluster reuses log indexes.
+    /// The same in each attempt and on each node. It includes the time, because a restored cluster
+    /// reuses log indexes.
     #[must_use]
     pub fn id(&self) -> String {
         match self.part {

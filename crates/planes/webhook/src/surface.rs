@@ -17,7 +17,8 @@ pub enum Input {
     },
     /// Whether this node is the leader.
     Leads(bool),
-    /// The node has replayed its log. Until then, it would send events whose acknowledgements follow.
+    /// The node has replayed its log. Until then, it would send events whose acknowledgements
+    /// follow.
     CaughtUp,
     /// The members of the cluster.
     Members(BTreeSet<NodeId>),

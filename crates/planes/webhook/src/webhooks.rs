@@ -10,7 +10,8 @@ use std::{
     sync::Arc,
 };
 
-/// Minimum time between proposals. It batches acknowledgements, and paces the repetition of lost proposals.
+/// Minimum time between proposals. It batches acknowledgements, and paces the repetition of lost
+/// proposals.
 const PROPOSAL_INTERVAL: Duration = Duration::from_secs(1);
 /// Time for which operators are warned about dropped events.
 const LOSS_WARNING_TIME: Duration = Duration::from_secs(24 * 3600);

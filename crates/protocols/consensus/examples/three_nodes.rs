@@ -1,6 +1,8 @@
-//! Three nodes elect a leader and replicate a value, with each engine: `cargo run -p consensus --example three_nodes`.
+//! Three nodes elect a leader and replicate a value, with each engine:
+//! `cargo run -p consensus --example three_nodes`.
 //!
-//! The driver is the same for all engines. Its network is a queue, its disks forget everything, and its time is virtual.
+//! The driver is the same for all engines. Its network is a queue, its disks forget everything, and
+//! its time is virtual.
 #![forbid(unsafe_code)]
 
 use base::{Duration, Engine, Instant, NodeId, Now, ProposalId, RecoveredLog};
@@ -75,7 +77,8 @@ impl Cluster {
                     println!("  n{} applies {value:?} at index {}", me.0, index.0);
                     self.values.insert(me, value);
                 }
-                // The crate documentation describes the other outputs, such as those for reads and snapshots.
+                // The crate documentation describes the other outputs, such as those for reads and
+                // snapshots.
                 _ => {}
             }
         }

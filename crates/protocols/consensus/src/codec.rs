@@ -1,10 +1,12 @@
-//! Encoding of peer messages and disk records: postcard after one byte, which names the engine and its format version.
+//! Encoding of peer messages and disk records: postcard after one byte, which names the engine and
+//! its format version.
 
 use crate::Error;
 use base::{Engine, RecoveredLog};
 use serde::{Deserialize, Serialize};
 
-/// Limit for terms and indexes, so that incrementing them never overflows. Larger ones come from a faulty peer.
+/// Limit for terms and indexes, so that incrementing them never overflows. Larger ones come from a
+/// faulty peer.
 pub(crate) const NUMBER_MAX: u64 = 1 << 62;
 
 /// Typical size of an encoded message without its entries. Only used to reserve memory.
@@ -12,7 +14,8 @@ pub(crate) const MESSAGE_BYTES: usize = 96;
 /// Typical size of an encoded entry without its data. Only used to reserve memory.
 pub(crate) const ENTRY_BYTES: usize = 32;
 
-/// First byte of the messages and records of an engine. Two bits name the engine, and six the format version.
+/// First byte of the messages and records of an engine. Two bits name the engine, and six the
+/// format version.
 #[must_use]
 pub const fn format_byte(engine: Engine) -> u8 {
     match engine {

@@ -27,9 +27,9 @@ impl Consensus {
     /// Creates a node from the data on its disk.
     ///
     /// # Errors
-    /// [`Error::Settings`] for contradictory settings, and [`Error::Engine`] for the log of another engine.
-    /// [`Error::Version`], [`Error::Malformed`] or [`Error::Log`] if the data on disk is inconsistent; the node must not
-    /// take part then.
+    /// [`Error::Settings`] for contradictory settings, and [`Error::Engine`] for the log of another
+    /// engine. [`Error::Version`], [`Error::Malformed`] or [`Error::Log`] if the data on disk is
+    /// inconsistent; the node must not take part then.
     pub fn recover(settings: Settings, now: Now, recovered: RecoveredLog) -> Result<Self, Error> {
         settings.check()?;
         let configured = settings.engine;
@@ -48,7 +48,8 @@ impl Consensus {
         protocol::step(&mut *self.0, now, input);
     }
 
-    /// Next output to carry out, if any. Inputs that are stepped without a `poll` in between share one disk write.
+    /// Next output to carry out, if any. Inputs that are stepped without a `poll` in between share
+    /// one disk write.
     pub fn poll(&mut self) -> Option<Output> {
         protocol::poll(&mut *self.0)
     }
@@ -66,8 +67,8 @@ impl Consensus {
         LogIndex(self.0.replica().reported)
     }
 
-    /// Commit index in the durable hard state. A checkpoint of the tables may contain later entries, because a restart
-    /// raises the commit index to match it.
+    /// Commit index in the durable hard state. A checkpoint of the tables may contain later
+    /// entries, because a restart raises the commit index to match it.
     #[must_use]
     pub fn durable_commit(&self) -> LogIndex {
         LogIndex(self.0.replica().writes.durable().commit)
@@ -91,11 +92,12 @@ impl Consensus {
         self.0.is_leader()
     }
 
-    /// On the leader: number of log entries that each member lacks. On other nodes: number of committed entries that
-    /// this node has not applied.
+    /// On the leader: number of log entries that each member lacks. On other nodes: number of
+    /// committed entries that this node has not applied.
     ///
-    /// A member that has acknowledged nothing to this leader is left out. Its log is unknown, and the last index is no
-    /// count of entries, because the log of a restored cluster starts at a high index.
+    /// A member that has acknowledged nothing to this leader is left out. Its log is unknown, and
+    /// the last index is no count of entries, because the log of a restored cluster starts at a
+    /// high index.
     #[must_use]
     pub fn behind(&self) -> Vec<(NodeId, u64)> {
         self.0.behind()
@@ -119,8 +121,8 @@ impl Consensus {
         self.0.log_bytes()
     }
 
-    /// Asserts the invariants that one node can check alone. Tests and the simulator call it after each step. A server never
-    /// does, so bad input cannot trigger these assertions in production.
+    /// Asserts the invariants that one node can check alone. Tests and the simulator call it after
+    /// each step. A server never does, so bad input cannot trigger these assertions in production.
     ///
     /// # Panics
     /// If an invariant is broken.

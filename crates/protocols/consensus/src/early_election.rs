@@ -1,11 +1,13 @@
 //! An early election, after the leader's process has ended ([`crate::Input::PeerEnded`]).
 //!
-//! A follower with this hint forgets its leader, so it grants pre-votes. It tells nobody: the other followers still reject
-//! pre-votes until they have the hint themselves, or their timeout passes. So a wrong hint at a minority deposes no leader, and
-//! the next heartbeat corrects it. Safety never depends on the timeout, because a majority confirms every read.
+//! A follower with this hint forgets its leader, so it grants pre-votes. It tells nobody: the other
+//! followers still reject pre-votes until they have the hint themselves, or their timeout passes.
+//! So a wrong hint at a minority deposes no leader, and the next heartbeat corrects it. Safety
+//! never depends on the timeout, because a majority confirms every read.
 //!
-//! All followers get the hint at about the same time. If they all campaigned then, they would split the vote. So they take
-//! turns, in the order of their ids. A turn fails if the node's log is too old, or if the others have no hint yet.
+//! All followers get the hint at about the same time. If they all campaigned then, they would split
+//! the vote. So they take turns, in the order of their ids. A turn fails if the node's log is too
+//! old, or if the others have no hint yet.
 
 use crate::protocol::Protocol;
 use base::NodeId;
@@ -45,7 +47,8 @@ pub(crate) fn begin(engine: &mut dyn Protocol, leader: NodeId) {
     replica.next_tick = replica.now.instant.after(replica.settings.tick());
 }
 
-/// Starts a pre-vote if it is this node's turn. The turns end when there is a leader or a candidate.
+/// Starts a pre-vote if it is this node's turn. The turns end when there is a leader or a
+/// candidate.
 pub(crate) fn tick(engine: &mut dyn Protocol) {
     let Some(mut early_election) = engine.replica_mut().early_election.take() else { return };
     let leadership = engine.leadership();

@@ -56,8 +56,8 @@ pub enum Error {
 pub enum MessageFault {
     /// The message contradicts itself or the log of this node.
     Invalid(&'static str),
-    /// The message proves that this term had two leaders, so this node has ended the term. The cause is a copied data
-    /// directory.
+    /// The message proves that this term had two leaders, so this node has ended the term. The
+    /// cause is a copied data directory.
     TwoLeaders(&'static str),
     /// A disk write must complete first. The peer repeats the message.
     Busy,

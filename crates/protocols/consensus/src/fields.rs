@@ -1,4 +1,5 @@
-//! Named fields of nodes and messages, for tools that show them. A field has the name from its protocol's paper, if there is one.
+//! Named fields of nodes and messages, for tools that show them. A field has the name from its
+//! protocol's paper, if there is one.
 
 use base::NodeId;
 

@@ -1,14 +1,18 @@
-//! Numbered heartbeats of a leader. Neither Multi-Paxos nor ZAB defines them; they serve two additions from Raft:
+//! Numbered heartbeats of a leader. Neither Multi-Paxos nor ZAB defines them; they serve two
+//! additions from Raft:
 //!
-//! * **Check quorum** (Raft dissertation §6.2). A leader steps down if no majority answers for an election timeout.
-//! * **ReadIndex** (§6.4). The leader notes its commit index, and then sends a heartbeat. If a majority answers that
-//!   heartbeat, no later leader existed when the index was noted, so the index covers all acknowledged writes.
+//! * **Check quorum** (Raft dissertation §6.2). A leader steps down if no majority answers for an
+//!   election timeout.
+//! * **ReadIndex** (§6.4). The leader notes its commit index, and then sends a heartbeat. If a
+//!   majority answers that heartbeat, no later leader existed when the index was noted, so the
+//!   index covers all acknowledged writes.
 
 use crate::{Members, Settings, reads::RoundName, settings::TICKS_PER_HEARTBEAT};
 use base::NodeId;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Maximum number of read rounds that wait on a leader. Further ones are dropped, and their nodes repeat them.
+/// Maximum number of read rounds that wait on a leader. Further ones are dropped, and their nodes
+/// repeat them.
 const READ_ROUNDS_MAX: usize = 4096;
 
 /// A node's request for a read index.
@@ -45,7 +49,8 @@ impl Heartbeats {
         self.ticks
     }
 
-    /// Whether an election timeout has just ended in which no majority has answered. Call this after each tick.
+    /// Whether an election timeout has just ended in which no majority has answered. Call this
+    /// after each tick.
     pub(crate) fn has_lost_quorum(&mut self, settings: &Settings, members: &Members) -> bool {
         if !self.ticks.is_multiple_of(settings.election_ticks()) {
             return false;
@@ -72,7 +77,8 @@ impl Heartbeats {
         }
     }
 
-    /// Gives all waiting rounds this read index. If there were any, the caller must send a heartbeat.
+    /// Gives all waiting rounds this read index. If there were any, the caller must send a
+    /// heartbeat.
     pub(crate) fn start_reads(&mut self, index: u64) -> bool {
         let (has_any, heartbeat) = (!self.waiting.is_empty(), self.number + 1);
         self.started.extend(self.waiting.drain(..).map(|round| (round, index, heartbeat)));

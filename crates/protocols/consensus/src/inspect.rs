@@ -1,4 +1,5 @@
-//! A read-only view of a node's role, timer and log, and of messages, for tools that show the protocol at work.
+//! A read-only view of a node's role, timer and log, and of messages, for tools that show the
+//! protocol at work.
 
 use crate::content::Content;
 use base::{Duration, Instant, LogIndex, Term};
@@ -33,7 +34,8 @@ pub struct Inspection {
     pub quorum: usize,
     /// Whether the node counts towards a majority, as far as it knows.
     pub is_voter: bool,
-    /// Time at which the node starts an election, unless it hears from a leader. `None` on leaders and learners.
+    /// Time at which the node starts an election, unless it hears from a leader. `None` on leaders
+    /// and learners.
     pub election_at: Option<Instant>,
     /// Longest possible election timeout.
     pub election_timeout_max: Duration,
@@ -43,7 +45,8 @@ pub struct Inspection {
     pub durable: LogIndex,
     /// The variables that differ between the engines.
     pub variables: crate::Variables,
-    /// Durable entries from the requested index on, except compacted ones. Multi-Paxos can have gaps.
+    /// Durable entries from the requested index on, except compacted ones. Multi-Paxos can have
+    /// gaps.
     pub entries: Vec<InspectedEntry>,
 }
 
@@ -78,7 +81,8 @@ pub struct InspectedMessage {
     pub purpose: Purpose,
     /// Whether the message answers another one.
     pub is_reply: bool,
-    /// Term or ballot that the receiver compares with its own. `None` in pre-votes, which change no term, and in ZAB.
+    /// Term or ballot that the receiver compares with its own. `None` in pre-votes, which change no
+    /// term, and in ZAB.
     pub term: Option<Term>,
     /// Raft: index and term of the entry that must precede `entries` in the receiver's log.
     pub previous: Option<(LogIndex, Term)>,

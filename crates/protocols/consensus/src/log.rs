@@ -1,5 +1,5 @@
-//! The log of Multi-Paxos and ZAB since the last compaction. It is held in memory, and every change goes into the next
-//! disk write. The two engines differ only in the [`Stamp`] of an entry.
+//! The log of Multi-Paxos and ZAB since the last compaction. It is held in memory, and every change
+//! goes into the next disk write. The two engines differ only in the [`Stamp`] of an entry.
 
 pub(crate) mod records;
 mod snapshots;
@@ -18,7 +18,8 @@ use std::{
     fmt::Debug,
 };
 
-/// Maximum number of entries that one check of the invariants visits, so that its cost does not grow with the log.
+/// Maximum number of entries that one check of the invariants visits, so that its cost does not
+/// grow with the log.
 const CHECKED_ENTRIES_MAX: usize = 16;
 
 /// The numbers that a protocol stores with each entry. Stamps of later terms are greater.
@@ -33,8 +34,8 @@ pub(crate) trait Stamp:
     fn new(term: u64, number: u64) -> Self;
     /// Term in which the entry was proposed.
     fn term(self) -> u64;
-    /// Whether an uncommitted entry with this stamp is known to continue the entry `before` it, which is `None` for the
-    /// first uncommitted entry. Only then may a last survivor keep it.
+    /// Whether an uncommitted entry with this stamp is known to continue the entry `before` it,
+    /// which is `None` for the first uncommitted entry. Only then may a last survivor keep it.
     fn continues(self, before: Option<Self>) -> bool;
     /// Whether a node whose newest term is `term` can have this stamp.
     fn is_possible(self, term: u64) -> bool;
@@ -111,7 +112,8 @@ impl<S: Stamp> Log<S> {
         }
     }
 
-    /// The snapshot that precedes the first entry. Its index is 0 on a node that has not received the log yet.
+    /// The snapshot that precedes the first entry. Its index is 0 on a node that has not received
+    /// the log yet.
     pub(crate) fn start(&self) -> &Snapshot<S> {
         &self.start
     }
@@ -150,7 +152,8 @@ impl<S: Stamp> Log<S> {
         (first..self.last() + 1).map(|index| (index, self.get(index).expect("within the log")))
     }
 
-    /// As many of the entries from `first` to `last` as fit into one message. At least one, if there is any.
+    /// As many of the entries from `first` to `last` as fit into one message. At least one, if
+    /// there is any.
     pub(crate) fn batch(&self, first: u64, last: u64) -> Vec<Entry<S>> {
         assert!(first > self.start.index, "entry {first} is compacted");
         let mut bytes = 0;
@@ -219,8 +222,9 @@ impl<S: Stamp> Log<S> {
         is_new
     }
 
-    /// Applies a batch of entries that are committed and on this node's disk. `counts` receives the stamp of an entry and
-    /// the greatest term before it; an entry that does not count is skipped. Returns whether there was any entry.
+    /// Applies a batch of entries that are committed and on this node's disk. `counts` receives the
+    /// stamp of an entry and the greatest term before it; an entry that does not count is skipped.
+    /// Returns whether there was any entry.
     pub(crate) fn apply(&mut self, replica: &mut Replica, counts: impl Fn(S, u64) -> bool) -> bool {
         let (before, end) = (self.applied, self.commit.min(self.durable(replica)));
         let mut bytes = 0;
@@ -234,7 +238,8 @@ impl<S: Stamp> Log<S> {
                     replica.apply_members(index, stamp.term(), replica.members().changed(changes));
                 }
             }
-            // Entries that the tables already contain cost nothing, so one batch restores the members at start.
+            // Entries that the tables already contain cost nothing, so one batch restores the
+            // members at start.
             if index >= replica.applied {
                 bytes += content.cost() as u64;
             }
@@ -262,7 +267,8 @@ impl<S: Stamp> Log<S> {
         }
     }
 
-    /// The entries from `index` on whose current content is on disk, and the index at which the disk's log ends.
+    /// The entries from `index` on whose current content is on disk, and the index at which the
+    /// disk's log ends.
     pub(crate) fn inspect(&self, replica: &Replica, index: u64) -> (Vec<InspectedEntry>, u64) {
         let durable = self.durable(replica);
         let entries = self.from(index).take_while(|(index, _)| *index <= durable);

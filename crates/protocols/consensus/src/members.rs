@@ -14,7 +14,8 @@ pub struct Members {
     pub voters: Vec<NodeId>,
     /// Nodes that receive the log without a vote.
     pub learners: Vec<NodeId>,
-    /// Voters before a joint change. During the change, decisions need a majority of these voters and of the new ones.
+    /// Voters before a joint change. During the change, decisions need a majority of these voters
+    /// and of the new ones.
     pub voters_outgoing: Vec<NodeId>,
     /// Former voters that become learners when the joint change ends.
     pub learners_next: Vec<NodeId>,

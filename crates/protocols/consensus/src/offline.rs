@@ -1,16 +1,19 @@
-//! Work on the log of a node that is not running: restoring a backup, and recovery after a majority is lost for good.
+//! Work on the log of a node that is not running: restoring a backup, and recovery after a majority
+//! is lost for good.
 //!
-//! An entry is committed once a majority has it. With only one log left, nobody can tell which of its last entries were
-//! committed: the commit index on disk is only a lower bound. Therefore recovery keeps the whole log and treats it as
-//! committed. Dropping the tail could lose acknowledged writes, for example those of a leader that counted this node's
-//! copy and then died. Keeping the tail can at most apply writes whose outcome was reported as unknown.
+//! An entry is committed once a majority has it. With only one log left, nobody can tell which of
+//! its last entries were committed: the commit index on disk is only a lower bound. Therefore
+//! recovery keeps the whole log and treats it as committed. Dropping the tail could lose
+//! acknowledged writes, for example those of a leader that counted this node's copy and then died.
+//! Keeping the tail can at most apply writes whose outcome was reported as unknown.
 //!
-//! Only Multi-Paxos can have a log that is no prefix of any leader's log, because an acceptor takes slots in any order.
-//! There the tail ends before the first slot that may follow a missed value. Keeping more could apply a write without an
-//! earlier one, or a repeated write twice. The other engines would have refused those slots.
+//! Only Multi-Paxos can have a log that is no prefix of any leader's log, because an acceptor takes
+//! slots in any order. There the tail ends before the first slot that may follow a missed value.
+//! Keeping more could apply a write without an earlier one, or a repeated write twice. The other
+//! engines would have refused those slots.
 //!
-//! The driver applies the kept entries to its state tables, and then starts a new log, as after a restore. Membership
-//! changes are left out, because the new log has only one member.
+//! The driver applies the kept entries to its state tables, and then starts a new log, as after a
+//! restore. Membership changes are left out, because the new log has only one member.
 
 use crate::{
     Data, Error, codec::engine_of_log, log::records, paxos, raft, replica::FIRST_SNAPSHOT_INDEX,
@@ -100,7 +103,8 @@ pub(crate) fn is_blank(recovered: &RecoveredLog) -> Result<bool, Error> {
     Ok(is_blank)
 }
 
-/// Checks the applied index of the tables against a log from `start` to `last`. Returns the index to continue from.
+/// Checks the applied index of the tables against a log from `start` to `last`. Returns the index
+/// to continue from.
 pub(crate) fn check_applied(start: u64, applied: u64, last: u64) -> Result<u64, Error> {
     // The initial snapshot is an exception, because its empty tables are never written.
     if applied < start && start > FIRST_SNAPSHOT_INDEX {

@@ -1,7 +1,8 @@
-//! Multi-Paxos, after "Paxos Made Moderately Complex" (van Renesse and Altinbuken, 2015) and "Paxos vs Raft" (Howard and
-//! Mortier, 2020).
+//! Multi-Paxos, after "Paxos Made Moderately Complex" (van Renesse and Altinbuken, 2015) and "Paxos
+//! vs Raft" (Howard and Mortier, 2020).
 //!
-//! The log is a sequence of *slots*, and each slot is one instance of Paxos. Every node plays all roles:
+//! The log is a sequence of *slots*, and each slot is one instance of Paxos. Every node plays all
+//! roles:
 //!
 //! | file | role | messages |
 //! |---|---|---|
@@ -11,18 +12,19 @@
 //! | `acceptor.rs` | promises and accepts; holds all durable state | |
 //! | `learner.rs` | learns which slots are chosen, and applies them | `Chosen`, `Snapshot` |
 //!
-//! A node sends `Prepare` and `Accepted` to itself like to any other, so its own vote counts only after its fsync. Messages
-//! may be lost, duplicated, delayed and reordered.
+//! A node sends `Prepare` and `Accepted` to itself like to any other, so its own vote counts only
+//! after its fsync. Messages may be lost, duplicated, delayed and reordered.
 //!
 //! # Invariants
 //!
-//! 1. An acceptor's promise never decreases. It accepts nothing in a lower ballot, and it gives the promise of a ballot to
-//!    one candidate only. So a ballot is a plain number, and has at most one leader.
+//! 1. An acceptor's promise never decreases. It accepts nothing in a lower ballot, and it gives the
+//!    promise of a ballot to one candidate only. So a ballot is a plain number, and has at most one
+//!    leader.
 //! 2. A promise or an acceptance is durable before it is sent.
-//! 3. A leader proposes one value for each slot. If a majority's promises report any value for the slot, it is the value
-//!    that was accepted in the highest ballot.
-//! 4. A value is *chosen* once a majority has accepted it in one ballot. By 1 to 3, every higher ballot proposes the same
-//!    value for this slot.
+//! 3. A leader proposes one value for each slot. If a majority's promises report any value for the
+//!    slot, it is the value that was accepted in the highest ballot.
+//! 4. A value is *chosen* once a majority has accepted it in one ballot. By 1 to 3, every higher
+//!    ballot proposes the same value for this slot.
 //! 5. Slots are chosen in any order, and applied in order.
 //! 6. A node that knows a slot as chosen has promised at least the ballot that has chosen it.
 //!
@@ -31,12 +33,13 @@
 //! # Additions to the papers
 //!
 //! * **The origin rule** (`learner.rs`) keeps an old write from returning after a newer one.
-//! * **Changes of the members** are values in the log. A leader proposes nothing after such a value until it is applied, and
-//!   then repeats phase 1 with the new voters. So the voters of a slot follow from the slots before it.
-//! * **Compaction.** A compacted slot is chosen, not empty. An acceptor that cannot report a slot gives no promise, and
-//!   sends a snapshot instead.
-//! * Pre-vote, check quorum, ReadIndex and the transfer of leadership are Raft's (`election.rs`). The pre-vote compares no
-//!   logs, because any node can lead.
+//! * **Changes of the members** are values in the log. A leader proposes nothing after such a value
+//!   until it is applied, and then repeats phase 1 with the new voters. So the voters of a slot
+//!   follow from the slots before it.
+//! * **Compaction.** A compacted slot is chosen, not empty. An acceptor that cannot report a slot
+//!   gives no promise, and sends a snapshot instead.
+//! * Pre-vote, check quorum, ReadIndex and the transfer of leadership are Raft's (`election.rs`).
+//!   The pre-vote compares no logs, because any node can lead.
 //! * A node halts if its log is shorter than what it has acknowledged to the current leader.
 
 mod acceptor;

@@ -58,7 +58,8 @@ pub(crate) fn admit(engine: &dyn Protocol, content: &Content) -> Result<(), Refu
         Content::Data(data) if data.len() > settings.entry_bytes_max => Err(Refusal::TooLarge),
         Content::Data(_) if bytes > settings.log_bytes_max => Err(Refusal::LogFull),
         Content::Data(_) => Ok(()),
-        // Membership changes are allowed even when the log is full, because they may be needed to shrink the log.
+        // Membership changes are allowed even when the log is full, because they may be needed to
+        // shrink the log.
         Content::Members(changes) => {
             replica.members().check_changes(changes).map_err(Refusal::InvalidMembers)?;
             let is_queued = proposals.queued.iter().any(|(_, queued)| queued.changes_members());
@@ -74,8 +75,8 @@ impl Replica {
         }
     }
 
-    /// Ends the proposals up to `index`, which is committed. Returns the proposal that the entry holds, if any. All others
-    /// are lost. `term` is `None` if the entry is skipped.
+    /// Ends the proposals up to `index`, which is committed. Returns the proposal that the entry
+    /// holds, if any. All others are lost. `term` is `None` if the entry is skipped.
     pub(crate) fn decide(&mut self, index: u64, term: Option<u64>) -> Option<ProposalId> {
         let mut own = None;
         while let Some(((at, of), id)) = self.proposals.take_through(index) {

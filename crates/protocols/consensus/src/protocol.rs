@@ -30,7 +30,8 @@ pub(crate) trait Protocol: Send {
     /// See [`crate::Consensus::behind`].
     fn behind(&self) -> Vec<(NodeId, u64)>;
     fn inspect(&self, from: LogIndex) -> Inspection;
-    /// See [`crate::Consensus::check_invariants`]. Raft has none here, because the `raft` crate asserts its own.
+    /// See [`crate::Consensus::check_invariants`]. Raft has none here, because the `raft` crate
+    /// asserts its own.
     fn check_invariants(&self) {}
 
     /// Handles a message. An error means that the message was dropped.
@@ -46,8 +47,8 @@ pub(crate) trait Protocol: Send {
     fn compact(&mut self, checkpoint: LogIndex);
     fn snapshot_ready(&mut self, to: NodeId, index: LogIndex);
     fn snapshot_sent(&mut self, to: NodeId, ok: bool);
-    /// Does the work that results from all inputs since the last call, as one batch. Returns whether it must be called
-    /// again even without outputs.
+    /// Does the work that results from all inputs since the last call, as one batch. Returns
+    /// whether it must be called again even without outputs.
     fn pump(&mut self) -> bool;
 
     fn persisted(&mut self, write: CompletedWrite) {

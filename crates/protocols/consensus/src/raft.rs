@@ -1,18 +1,19 @@
 //! Raft (Ongaro and Ousterhout, 2014), with pre-vote, ReadIndex, learners and joint consensus.
 //!
-//! The `raft` crate, a descendant of etcd's, implements the algorithm. In this folder, *the engine* means that crate. This
-//! module is its only importer, and adds what it leaves to its user: the order of disk writes and messages, validation of
-//! untrusted bytes, and deterministic randomness.
+//! The `raft` crate, a descendant of etcd's, implements the algorithm. In this folder, *the engine*
+//! means that crate. This module is its only importer, and adds what it leaves to its user: the
+//! order of disk writes and messages, validation of untrusted bytes, and deterministic randomness.
 //!
-//! Messages may be lost, duplicated, delayed and reordered. Timers retransmit whatever is lost; [`MessageKind`] has the
-//! details.
+//! Messages may be lost, duplicated, delayed and reordered. Timers retransmit whatever is lost;
+//! [`MessageKind`] has the details.
 //!
 //! # Copied data directories
 //!
-//! If a data directory is copied and both nodes run, two processes vote under one id, and two majorities need not
-//! overlap. Then one term can have two leaders, and different entries can have the same index and term, which Raft
-//! considers equal. The cluster plane stops the copy after some seconds. Until then both sides may acknowledge writes,
-//! and some of these must be lost. These rules limit the damage:
+//! If a data directory is copied and both nodes run, two processes vote under one id, and two
+//! majorities need not overlap. Then one term can have two leaders, and different entries can have
+//! the same index and term, which Raft considers equal. The cluster plane stops the copy after some
+//! seconds. Until then both sides may acknowledge writes, and some of these must be lost. These
+//! rules limit the damage:
 //!
 //! * **Logs are compared by content.** A running checksum covers each entry and all entries before
 //!   it. An append message carries the checksum of the entry that precedes its entries. The
@@ -135,7 +136,8 @@ impl Protocol for Raft {
         if self.raw.raft.state == StateRole::Candidate && !self.replica.writes.is_durable() {
             return;
         }
-        // A node with unpersisted entries must not campaign, because it could lose these entries after winning.
+        // A node with unpersisted entries must not campaign, because it could lose these entries
+        // after winning.
         if self.is_leader() || !self.replica.writes.has_unpersisted_log() {
             self.raw.tick();
             self.pin_election_timeout();
@@ -244,7 +246,8 @@ impl Raft {
 
     fn pass_gate(&mut self, from: NodeId, mut message: Message) -> Result<(), MessageFault> {
         if message.kind == MessageKind::Append {
-            // The gate compares the message with the stored log, so store the entries of earlier messages first.
+            // The gate compares the message with the stored log, so store the entries of earlier
+            // messages first.
             while !self.raw.raft.raft_log.unstable_entries().is_empty() && self.raw.has_ready() {
                 self.take_ready();
                 self.pin_election_timeout();
@@ -287,7 +290,8 @@ impl Raft {
         taken.map_err(|_| MessageFault::Invalid("its sender is not a member"))
     }
 
-    /// Starts a new term without a leader. Leaders of the old term step down when they receive the new one.
+    /// Starts a new term without a leader. Leaders of the old term step down when they receive the
+    /// new one.
     fn end_term(&mut self) {
         let next = self.raw.raft.term + 1;
         self.raw.raft.become_follower(next, 0);

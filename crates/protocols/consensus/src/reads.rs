@@ -1,4 +1,5 @@
-//! Linearizable reads (ReadIndex). One round of heartbeats confirms all reads that waited when it started.
+//! Linearizable reads (ReadIndex). One round of heartbeats confirms all reads that waited when it
+//! started.
 //!
 //! A read that arrives during a round must wait for the next round, because entries may have been
 //! committed since the running round took its read index. If a round is overdue, the next round
@@ -41,8 +42,8 @@ pub(crate) struct Reads {
     node: NodeId,
     counter: u64,
     waiting: VecDeque<Read>,
-    /// Rounds in progress, oldest first. All have the same leader and term. Confirming a round also confirms the
-    /// earlier ones.
+    /// Rounds in progress, oldest first. All have the same leader and term. Confirming a round also
+    /// confirms the earlier ones.
     rounds: VecDeque<Round>,
 }
 
@@ -63,7 +64,8 @@ impl Reads {
     /// Starts a new round, or repeats the newest round if it is overdue. Returns the round's name
     /// (the ReadIndex context that its heartbeats carry), or `None` if nothing is due.
     ///
-    /// A repeated round keeps its name, because a late answer to the first request is equally valid.
+    /// A repeated round keeps its name, because a late answer to the first request is equally
+    /// valid.
     pub(crate) fn start(
         &mut self,
         now: Instant,

@@ -17,10 +17,11 @@ pub(crate) const FIRST_SNAPSHOT_INDEX: u64 = 1;
 
 /// A checkpoint is requested when the log exceeds `log_bytes_max` divided by this number.
 const CHECKPOINT_AT: usize = 2;
-/// After a checkpoint, the log must grow by `log_bytes_max` divided by this number before the next one is requested.
+/// After a checkpoint, the log must grow by `log_bytes_max` divided by this number before the next
+/// one is requested.
 const REPEAT_AFTER: usize = 8;
-/// Compaction keeps about `log_bytes_max` divided by this number, so that slightly slower followers still receive
-/// entries.
+/// Compaction keeps about `log_bytes_max` divided by this number, so that slightly slower followers
+/// still receive entries.
 const KEEP: usize = 4;
 
 /// A term, and its leader if that is known.
@@ -33,7 +34,8 @@ pub(crate) struct Leadership {
 #[derive(Clone, Debug, Default)]
 struct Checkpoints {
     is_requested: bool,
-    /// Write that must complete before the checkpoint is requested, because the write contains the commit index.
+    /// Write that must complete before the checkpoint is requested, because the write contains the
+    /// commit index.
     after: Option<WriteId>,
     /// Size of the log that triggers the next checkpoint, in bytes.
     next_at: usize,
@@ -57,7 +59,8 @@ pub(crate) struct Replica {
     checkpoints: Checkpoints,
     /// Membership by the log index at which it took effect, back to the last compaction.
     members: BTreeMap<u64, Members>,
-    /// Index of the last committed entry that was processed. At start, the applied index of the tables.
+    /// Index of the last committed entry that was processed. At start, the applied index of the
+    /// tables.
     pub(crate) applied: u64,
     /// Last applied index that the driver has received, by `Advance` or `Apply`.
     pub(crate) reported: u64,
@@ -181,8 +184,9 @@ impl Replica {
     }
 }
 
-/// Committed entries, which the engine passes in order and once they are on this node's disk. At start, it passes the
-/// entries that the tables already contain, too, because they may change the members.
+/// Committed entries, which the engine passes in order and once they are on this node's disk. At
+/// start, it passes the entries that the tables already contain, too, because they may change the
+/// members.
 impl Replica {
     pub(crate) fn apply_data(&mut self, index: u64, term: u64, data: Data) {
         let proposal = self.decide(index, Some(term));
@@ -255,8 +259,9 @@ impl Replica {
 
     /// Last index that compaction may remove, given the sizes of the entries after `start`.
     ///
-    /// Compaction keeps the entries after each snapshot that is being sent, because its receiver needs them next. But if the
-    /// log is close to its size limit, compaction takes precedence so that writes can continue, and the transfer starts over.
+    /// Compaction keeps the entries after each snapshot that is being sent, because its receiver
+    /// needs them next. But if the log is close to its size limit, compaction takes precedence so
+    /// that writes can continue, and the transfer starts over.
     pub(crate) fn compaction_point(
         &self,
         (start, log_bytes): (u64, usize),
@@ -278,7 +283,8 @@ impl Replica {
         through
     }
 
-    /// Removes the log up to `index` from the disk, and stores the snapshot record that stands for it.
+    /// Removes the log up to `index` from the disk, and stores the snapshot record that stands for
+    /// it.
     pub(crate) fn compact(&mut self, index: u64, members: Members, record: Vec<u8>) {
         self.members = self.members.split_off(&(index + 1));
         self.members.insert(index, members);
@@ -286,7 +292,8 @@ impl Replica {
         self.writes.flush();
     }
 
-    /// Replaces tables and log on disk by a received snapshot. The driver has already staged its rows.
+    /// Replaces tables and log on disk by a received snapshot. The driver has already staged its
+    /// rows.
     pub(crate) fn install(&mut self, index: u64, members: Members, record: Vec<u8>) {
         self.members = BTreeMap::from([(index, members)]);
         self.writes.put_install(index, record);

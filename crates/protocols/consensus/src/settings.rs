@@ -17,13 +17,14 @@ const FAILURES_BEFORE_DOUBLING: u64 = 2;
 /// An election timeout doubles at most this often.
 pub(crate) const DOUBLINGS_MAX: u64 = 5;
 
-/// A timeout after this many elections in a row without a leader. It doubles, because votes wait for disks: if these are
-/// slower than the timeout, no election would ever end.
+/// A timeout after this many elections in a row without a leader. It doubles, because votes wait
+/// for disks: if these are slower than the timeout, no election would ever end.
 pub(crate) fn backed_off(ticks: usize, failures: u64) -> usize {
     ticks << failures.saturating_sub(FAILURES_BEFORE_DOUBLING).min(DOUBLINGS_MAX)
 }
 
-/// Ticks per heartbeat. With two, a late wake-up delays a heartbeat by half an interval instead of a whole one.
+/// Ticks per heartbeat. With two, a late wake-up delays a heartbeat by half an interval instead of
+/// a whole one.
 pub(crate) const TICKS_PER_HEARTBEAT: usize = 2;
 
 /// Settings of a node. The crate documentation describes what happens at each limit.
@@ -33,13 +34,15 @@ pub struct Settings {
     pub engine: Engine,
     /// Id of this node. Never 0, and never reused after a data loss.
     pub id: NodeId,
-    /// Initial voters, identical on all of them. Empty on a node that joins a cluster. Ignored unless the disk is
-    /// empty.
+    /// Initial voters, identical on all of them. Empty on a node that joins a cluster. Ignored
+    /// unless the disk is empty.
     pub voters: Vec<NodeId>,
-    /// A different number at each start. Seeds the election timeouts and the ids of linearizable reads.
+    /// A different number at each start. Seeds the election timeouts and the ids of linearizable
+    /// reads.
     pub seed: u64,
-    /// Minimum election timeout. A follower campaigns after a silence of one to two times this duration; in ZAB, which
-    /// needs no random timeouts, after exactly this duration. While elections fail, they get more and more time.
+    /// Minimum election timeout. A follower campaigns after a silence of one to two times this
+    /// duration; in ZAB, which needs no random timeouts, after exactly this duration. While
+    /// elections fail, they get more and more time.
     pub election_timeout: Duration,
     /// Interval between heartbeats of the leader.
     pub heartbeat_interval: Duration,

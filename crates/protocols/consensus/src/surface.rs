@@ -10,8 +10,8 @@ pub struct WriteId(pub u64);
 /// Event for a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Input {
-    /// Propose data. Results in at most one of `Apply` (with the id), `Refused`, `Lost` or `Unknown`. An isolated node
-    /// may not answer at all, so the client needs a timeout.
+    /// Propose data. Results in at most one of `Apply` (with the id), `Refused`, `Lost` or
+    /// `Unknown`. An isolated node may not answer at all, so the client needs a timeout.
     Propose {
         /// Id chosen by the caller.
         id: ProposalId,
@@ -37,7 +37,8 @@ pub enum Input {
         /// The decoded message.
         message: Message,
     },
-    /// Write the commit index now, if it has changed. Otherwise it is only written together with the next change of the log.
+    /// Write the commit index now, if it has changed. Otherwise it is only written together with
+    /// the next change of the log.
     PersistCommit,
     /// This write is durable.
     Persisted(WriteId),
@@ -46,7 +47,8 @@ pub enum Input {
         /// Applied index of the durable tables.
         applied: LogIndex,
     },
-    /// Like `Checkpointed`, but the entries are removed even if the log is short. A follower that lacks them needs a snapshot.
+    /// Like `Checkpointed`, but the entries are removed even if the log is short. A follower that
+    /// lacks them needs a snapshot.
     Compact {
         /// Applied index of a checkpoint.
         through: LogIndex,
@@ -70,8 +72,9 @@ pub enum Input {
         /// The unreachable peer.
         peer: NodeId,
     },
-    /// The process of a peer has probably ended: its connection was closed, and a new one was refused. If it was the leader,
-    /// the election begins early. This hint may be wrong, repeated or missing.
+    /// The process of a peer has probably ended: its connection was closed, and a new one was
+    /// refused. If it was the leader, the election begins early. This hint may be wrong, repeated
+    /// or missing.
     PeerEnded {
         /// The peer that refuses connections.
         peer: NodeId,
@@ -81,7 +84,8 @@ pub enum Input {
         /// Designated next leader.
         to: NodeId,
     },
-    /// The election timer expires early. A leader ignores this. Only simulations use it; safety never depends on the timer.
+    /// The election timer expires early. A leader ignores this. Only simulations use it; safety
+    /// never depends on the timer.
     ElectionTimeout,
     /// The deadline has passed.
     Wake,
@@ -109,7 +113,8 @@ pub enum Refusal {
     InvalidMembers(&'static str),
 }
 
-/// Effect to carry out. The driver starts outputs in order and waits for none; the crate documentation describes each.
+/// Effect to carry out. The driver starts outputs in order and waits for none; the crate
+/// documentation describes each.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
     /// Make a write durable, then step `Persisted`.
@@ -126,12 +131,14 @@ pub enum Output {
         /// Message to send.
         message: Message,
     },
-    /// Open a consistent read view of the state tables, then step `SnapshotReady`, or `SnapshotSent { ok: false }`.
+    /// Open a consistent read view of the state tables, then step `SnapshotReady`, or
+    /// `SnapshotSent { ok: false }`.
     SnapshotWanted {
         /// Receiver of the snapshot.
         to: NodeId,
     },
-    /// Send the rows of the read view for this receiver in pieces, and then `message`. Then step `SnapshotSent`.
+    /// Send the rows of the read view for this receiver in pieces, and then `message`. Then step
+    /// `SnapshotSent`.
     SendSnapshot {
         /// Receiver of the snapshot.
         to: NodeId,
@@ -151,7 +158,8 @@ pub enum Output {
         /// The proposed data.
         data: Data,
     },
-    /// Record this applied index for the state tables. The entries since the last `Apply` contain nothing to apply.
+    /// Record this applied index for the state tables. The entries since the last `Apply` contain
+    /// nothing to apply.
     Advance {
         /// New applied index.
         index: LogIndex,
@@ -213,9 +221,9 @@ pub enum Output {
     },
     /// Make the state tables durable and step `Checkpointed`, because the log has grown long.
     Checkpoint,
-    /// The leader's log replaces the log of this node. The two logs have different entries at the same index, although
-    /// the terms are equal or the local entry is committed. Raft excludes this, unless a data directory was copied and
-    /// both copies have voted.
+    /// The leader's log replaces the log of this node. The two logs have different entries at the
+    /// same index, although the terms are equal or the local entry is committed. Raft excludes
+    /// this, unless a data directory was copied and both copies have voted.
     LogReplaced {
         /// Leader that provides the new state.
         leader: NodeId,

@@ -1,4 +1,5 @@
-//! Pipelining: a leader sends entries to a follower without waiting for each acknowledgement, up to a limit.
+//! Pipelining: a leader sends entries to a follower without waiting for each acknowledgement, up to
+//! a limit.
 
 use crate::{
     APPENDS_IN_FLIGHT_MAX,

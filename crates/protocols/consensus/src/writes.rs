@@ -1,7 +1,7 @@
 //! Order of disk writes and of the messages that depend on them.
 //!
-//! Only one write is in progress at a time. Later changes are merged into the next one, so slower disks get larger
-//! groups (group commit).
+//! Only one write is in progress at a time. Later changes are merged into the next one, so slower
+//! disks get larger groups (group commit).
 
 use crate::{Message, Output, WriteId};
 use base::{Deferred, LogIndex, LogRecord, LogWrite, NodeId};
@@ -136,7 +136,8 @@ impl Writes {
         }
     }
 
-    /// Holds a message back until all urgent changes are durable. Returns the message if they already are.
+    /// Holds a message back until all urgent changes are durable. Returns the message if they
+    /// already are.
     pub(crate) fn hold(&mut self, to: NodeId, message: Message) -> Option<Message> {
         let Some(waits_for) = self.newest_urgent() else { return Some(message) };
         self.held.push_back((waits_for, to, message));

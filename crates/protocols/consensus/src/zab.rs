@@ -1,6 +1,8 @@
-//! ZAB, ZooKeeper's atomic broadcast, as ZooKeeper runs it ("Zab 1.0"; the paper is Junqueira, Reed and Serafini, 2011).
+//! ZAB, ZooKeeper's atomic broadcast, as ZooKeeper runs it ("Zab 1.0"; the paper is Junqueira, Reed
+//! and Serafini, 2011).
 //!
-//! A leader passes through four phases, and so does each follower that connects to it, even much later:
+//! A leader passes through four phases, and so does each follower that connects to it, even much
+//! later:
 //!
 //! | file | phase | messages |
 //! |---|---|---|
@@ -9,30 +11,35 @@
 //! | `synchronization.rs` | a majority takes over the leader's history | `DIFF`, `TRUNC`, `SNAP`, `NEWLEADER`, `UPTODATE` |
 //! | `broadcast.rs` | the leader proposes, and commits in order | `PROPOSAL`, `ACK`, `COMMIT` |
 //!
-//! The last three phases need an ordered *session* (`session.rs`). After a lost message, the session ends, and the follower
-//! returns to the election.
+//! The last three phases need an ordered *session* (`session.rs`). After a lost message, the
+//! session ends, and the follower returns to the election.
 //!
 //! # Invariants
 //!
-//! 1. `accepted_epoch` never decreases, and is durable before a node acts on it. A node promises each epoch once, so at
-//!    most one leader finishes the discovery of an epoch.
-//! 2. That leader's history is at least as new as the history of each node in a majority, by `current_epoch` and then by the
-//!    last zxid. So it contains every committed entry.
-//! 3. `current_epoch` becomes durable together with the initial history of that epoch, never before it.
-//! 4. A leader commits and proposes nothing until a majority has its initial history and its epoch on disk.
-//! 5. A leader sends its log in order, and a follower appends only the next entry. So equal zxids imply equal prefixes.
+//! 1. `accepted_epoch` never decreases, and is durable before a node acts on it. A node promises
+//!    each epoch once, so at most one leader finishes the discovery of an epoch.
+//! 2. That leader's history is at least as new as the history of each node in a majority, by
+//!    `current_epoch` and then by the last zxid. So it contains every committed entry.
+//! 3. `current_epoch` becomes durable together with the initial history of that epoch, never before
+//!    it.
+//! 4. A leader commits and proposes nothing until a majority has its initial history and its epoch
+//!    on disk.
+//! 5. A leader sends its log in order, and a follower appends only the next entry. So equal zxids
+//!    imply equal prefixes.
 //! 6. An entry is committed once it is durable on a majority whose `current_epoch` is the leader's.
 //!
 //! `invariants.rs` asserts what they imply for the state of one node.
 //!
 //! # Additions to ZooKeeper's protocol
 //!
-//! * Each entry has a log index beside its zxid, and both halves of a zxid have 64 bits. A new leader proposes a no-op.
-//! * Heartbeats travel outside the session, so that a long proposal cannot delay them. They also confirm linearizable
-//!   reads (`heartbeats.rs`). ZooKeeper reads locally.
-//! * A leader can transfer its leadership, and invites the members that have no session (`election.rs`).
-//! * Until a change of the members is committed, every decision needs majorities of the old and of the new voters (after
-//!   Shraer et al., 2012).
+//! * Each entry has a log index beside its zxid, and both halves of a zxid have 64 bits. A new
+//!   leader proposes a no-op.
+//! * Heartbeats travel outside the session, so that a long proposal cannot delay them. They also
+//!   confirm linearizable reads (`heartbeats.rs`). ZooKeeper reads locally.
+//! * A leader can transfer its leadership, and invites the members that have no session
+//!   (`election.rs`).
+//! * Until a change of the members is committed, every decision needs majorities of the old and of
+//!   the new voters (after Shraer et al., 2012).
 //! * A node halts if its log is shorter than what it has acknowledged to the current leader.
 
 mod broadcast;

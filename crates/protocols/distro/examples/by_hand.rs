@@ -1,7 +1,8 @@
 //! Two nodes, driven by hand: both accept a write during a partition, and converge after it.
 //!
-//! A [`Distro`] has no socket, clock or thread: the caller passes the time and delivers the messages.
-//! Records arrive as `Orphaned` (listed for 15 s), because the example never reports the other node as alive.
+//! A [`Distro`] has no socket, clock or thread: the caller passes the time and delivers the
+//! messages. Records arrive as `Orphaned` (listed for 15 s), because the example never reports the
+//! other node as alive.
 
 use base::{Duration, HybridClock, HybridTime, NodeId, Now};
 use distro::{Distro, Input, Output};

@@ -1,8 +1,8 @@
-//! Anti-entropy: finds the differences between two nodes. It compares the digest of each owner, then its buckets, then
-//! the versions in the buckets that differ, and finally sends the records.
+//! Anti-entropy: finds the differences between two nodes. It compares the digest of each owner,
+//! then its buckets, then the versions in the buckets that differ, and finally sends the records.
 //!
-//! The node that receives a different digest starts the exchange and stores its progress. The other side is stateless,
-//! so a lost reply costs one repetition and leaves nothing behind.
+//! The node that receives a different digest starts the exchange and stores its progress. The other
+//! side is stateless, so a lost reply costs one repetition and leaves nothing behind.
 //!
 //! As long as the owner of some records is reachable, a node compares these records only with the
 //! owner. The owner sends its digest after its deltas on the same link, so a mismatch means that a
@@ -159,8 +159,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
         owner == self.node && self.issued(version.incarnation) && !repairs
     }
 
-    /// Starts an exchange about the records of `owner`, replacing a running one. If `sums` is empty, the peer lists all
-    /// records of this owner.
+    /// Starts an exchange about the records of `owner`, replacing a running one. If `sums` is
+    /// empty, the peer lists all records of this owner.
     pub(crate) fn request_versions(
         &mut self,
         now: Instant,
@@ -169,7 +169,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
         sums: Vec<u64>,
     ) {
         let Some(peer) = self.peers.get_mut(&from) else { return };
-        // The sums are empty after an operator's request, and if this node has no records of the owner.
+        // The sums are empty after an operator's request, and if this node has no records of the
+        // owner.
         let repairs = sums.is_empty();
         let exchange =
             Exchange { progress_at: now, repairs, pulls: false, pushes: false, piece: None };
@@ -214,8 +215,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
             && buckets.contains(KeyHash::of(key).bucket())
     }
 
-    /// Compares the versions that a peer listed with the local ones. Requests records that are newer on the peer, and
-    /// queues those that are newer here.
+    /// Compares the versions that a peer listed with the local ones. Requests records that are
+    /// newer on the peer, and queues those that are newer here.
     pub(crate) fn compare_versions(&mut self, from: NodeId, owner: NodeId, piece: Piece<K>) {
         for (key, version) in &piece.versions {
             self.confirm(key, *version);

@@ -1,5 +1,5 @@
-//! Self-preservation: while a node is silent, orphans stay listed for longer. Their clients may still be connected to that
-//! node, or may have moved there.
+//! Self-preservation: while a node is silent, orphans stay listed for longer. Their clients may
+//! still be connected to that node, or may have moved there.
 
 use crate::{Distro, Key, Record, RecordState, orphan::Sweep};
 use alloc::collections::BTreeMap;
@@ -20,8 +20,8 @@ pub struct Holds {
 impl Holds {
     /// End of the hold for an orphan of `owner`; `None` if no node is silent.
     ///
-    /// It is never later than the end for the newest silence. A restart or a relay renews `last_seen`, and could otherwise
-    /// keep a dead record listed for ever.
+    /// It is never later than the end for the newest silence. A restart or a relay renews
+    /// `last_seen`, and could otherwise keep a dead record listed for ever.
     pub(crate) fn end_for(&self, owner: NodeId, last_seen: Instant) -> Option<Instant> {
         let latest = *self.ends.values().max()?;
         Some(self.ends.get(&owner).copied().unwrap_or(latest.min(last_seen.after(self.time))))
@@ -29,9 +29,11 @@ impl Holds {
 }
 
 impl<K: Key, V: Clone> Distro<K, V> {
-    /// Whether this deletion only says that the other side of a partition has not heard a client which this side serves.
+    /// Whether this deletion only says that the other side of a partition has not heard a client
+    /// which this side serves.
     ///
-    /// Both sides can own the record of a client without a connection. Its expiry on one side must not remove it on the other.
+    /// Both sides can own the record of a client without a connection. Its expiry on one side must
+    /// not remove it on the other.
     pub(crate) fn is_foreign_expiry(&self, record: &Record<K, V>) -> bool {
         let is_healing = !self.holds.ends.is_empty() || self.stepped < self.healing_until;
         // A deletion that a client has requested begins a new incarnation.

@@ -18,7 +18,8 @@ pub trait Key: Ord + Clone {
     /// The node that the client is connected to, or `None` if the client may contact any node.
     fn connected_node(&self) -> Option<NodeId>;
 
-    /// Whether both records describe the same thing, so that one can replace the other. Siblings are adjacent in key order.
+    /// Whether both records describe the same thing, so that one can replace the other. Siblings
+    /// are adjacent in key order.
     fn is_sibling(&self, _other: &Self) -> bool {
         false
     }

@@ -1,12 +1,12 @@
-//! Distro: an eventually consistent store of records. Every node holds a replica of every record; only the owner of a
-//! record writes to it.
+//! Distro: an eventually consistent store of records. Every node holds a replica of every record;
+//! only the owner of a record writes to it.
 //!
 //! # The problem
 //!
-//! A registry must accept writes on every side of a partition: an instance that starts while the cluster is split must
-//! be discoverable at least on its own side. So writes cannot wait for a majority. Instead, all states of a record are
-//! totally ordered by version. Nodes that were separated converge on the greatest version, whatever the order and
-//! number of messages.
+//! A registry must accept writes on every side of a partition: an instance that starts while the
+//! cluster is split must be discoverable at least on its own side. So writes cannot wait for a
+//! majority. Instead, all states of a record are totally ordered by version. Nodes that were
+//! separated converge on the greatest version, whatever the order and number of messages.
 //!
 //! # Roles
 //!
@@ -23,14 +23,15 @@
 //! incarnation = (hybrid time, node)         issued when a node becomes the owner of the record
 //! ```
 //!
-//! A node takes over a record by issuing a new incarnation. The node's hybrid clock is always ahead of the incarnations
-//! it has received, so the new incarnation is greater. The former owner loses ownership as soon as it receives the
-//! record. No permission is needed: two nodes may own the same record during a partition, and the greater incarnation
-//! wins afterwards.
+//! A node takes over a record by issuing a new incarnation. The node's hybrid clock is always ahead
+//! of the incarnations it has received, so the new incarnation is greater. The former owner loses
+//! ownership as soon as it receives the record. No permission is needed: two nodes may own the same
+//! record during a partition, and the greater incarnation wins afterwards.
 //!
-//! So an owner may have been replaced without knowing it, and the next `seq` of its incarnation then loses. That is
-//! right for its own conclusions, such as an expiry. What a client requests must win against all that the client did
-//! before, on whichever node: `Claim` and `Revoke` always issue a new incarnation.
+//! So an owner may have been replaced without knowing it, and the next `seq` of its incarnation
+//! then loses. That is right for its own conclusions, such as an expiry. What a client requests
+//! must win against all that the client did before, on whichever node: `Claim` and `Revoke` always
+//! issue a new incarnation.
 //!
 //! The hybrid clock ignores incarnations that are more than a day ahead, which come from a node
 //! with a wrong wall clock. Their records are stored all the same. To take over such a record, a
@@ -104,21 +105,22 @@
 //! When an owner crashes, or this node restarts, the clients are usually alive and about to connect
 //! to another node. So their records stay listed as *orphans* until `ORPHAN_LISTED_TIME` has passed
 //! since the last sign of life of the owner or the client. After that they are hidden. A hidden
-//! record is kept for `ORPHAN_KEEP_TIME`, because its version still rejects outdated states. Records
-//! whose clients need longer to return can stay listed for longer (`with_orphan_listed_time`).
-//! So do all orphans of an owner while its clients return in large numbers ([`Storm`]). Each node
-//! sees the returns at all nodes in their deltas, so this needs no message.
+//! record is kept for `ORPHAN_KEEP_TIME`, because its version still rejects outdated states.
+//! Records whose clients need longer to return can stay listed for longer
+//! (`with_orphan_listed_time`). So do all orphans of an owner while its clients return in large
+//! numbers ([`Storm`]). Each node sees the returns at all nodes in their deltas, so this needs no
+//! message.
 //!
-//! Silence of a node is no evidence that its clients have died. So while a node is silent, orphans are
-//! *held* for longer ([`Holds`]). When an owner returns, its hidden records are listed again only after a
-//! peer has confirmed them, because the owner may have deleted them meanwhile.
+//! Silence of a node is no evidence that its clients have died. So while a node is silent, orphans
+//! are *held* for longer ([`Holds`]). When an owner returns, its hidden records are listed again
+//! only after a peer has confirmed them, because the owner may have deleted them meanwhile.
 //!
 //! When the client contacts a node, this node writes the record and becomes its owner (*adoption*).
 //! A client that returns with a different identity, such as a new connection, writes a record with
 //! a different key. The layer above knows that both records describe the same instance, and deletes
-//! the orphan. The deletion has a new incarnation, so it wins on all nodes. It never
-//! arrives before the new record, whichever node sends it: a delta with a deletion also contains the
-//! newest listed sibling of the deleted record (`Key::is_sibling`).
+//! the orphan. The deletion has a new incarnation, so it wins on all nodes. It never arrives before
+//! the new record, whichever node sends it: a delta with a deletion also contains the newest listed
+//! sibling of the deleted record (`Key::is_sibling`).
 //!
 //! Such a deletion can be wrong: the seemingly new record may be outdated, and the owner of the
 //! deleted record may be alive but unreachable. So the owner of a record rejects its deletion by
@@ -248,8 +250,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
         }
     }
 
-    /// Replaces [`ORPHAN_LISTED_TIME`] by a time that depends on the record's value. It must be the same on all nodes, and
-    /// at most [`ORPHAN_KEEP_TIME`].
+    /// Replaces [`ORPHAN_LISTED_TIME`] by a time that depends on the record's value. It must be the
+    /// same on all nodes, and at most [`ORPHAN_KEEP_TIME`].
     #[must_use]
     pub fn with_orphan_listed_time(self, orphan_listed_time: fn(&V) -> Duration) -> Self {
         Self { orphan_listed_time, ..self }

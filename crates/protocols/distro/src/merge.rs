@@ -33,7 +33,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
         if junk || self.known_version(&record.key) >= Some(record.version) {
             return;
         }
-        // A long restore goes on after `OwnerAlive`, whose scan does not come back for later records.
+        // A long restore goes on after `OwnerAlive`, whose scan does not come back for later
+        // records.
         if record.version.incarnation.node != self.node
             && self.orphaned_since(now.instant, record.version.incarnation).is_none()
         {
@@ -53,8 +54,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
         let Record { key, version, value } = record;
         let Some(value) = value else { return self.mark_deleted(now, key, version) };
         if let Some(last_seen) = self.orphaned_since(now.instant, incarnation) {
-            // After a partition, the states of an owner can arrive before the news that it is alive. They must not
-            // hide a record that this node had reason to list.
+            // After a partition, the states of an owner can arrive before the news that it is
+            // alive. They must not hide a record that this node had reason to list.
             let known = self.last_sign_of_life(now.instant, &key);
             let last_seen = known.map_or(last_seen, |known| known.max(last_seen));
             return self.put_orphan(now.instant, key, version, value, last_seen);

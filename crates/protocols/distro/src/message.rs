@@ -43,8 +43,8 @@ pub enum Message<K, V> {
     Buckets {
         /// Owner of the records.
         owner: NodeId,
-        /// One checksum per bucket. Empty if the sender has no records of this owner, or if an operator requested a
-        /// full comparison.
+        /// One checksum per bucket. Empty if the sender has no records of this owner, or if an
+        /// operator requested a full comparison.
         sums: Vec<u64>,
     },
     /// Reply to `Buckets` or `More`: the sender's versions in the buckets that differ, for one

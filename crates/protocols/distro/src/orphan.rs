@@ -82,7 +82,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
         value: V,
         last_seen: Instant,
     ) {
-        // A peer may hold a record whose end this node has seen and forgotten. The hold must not bring it back.
+        // A peer may hold a record whose end this node has seen and forgotten. The hold must not
+        // bring it back.
         let may_be_held = self.holds.ends.contains_key(&version.incarnation.node)
             || self.entries.get(&key).is_some_and(Entry::listed);
         let mut entry = Entry { version, value, last_seen, state: RecordState::Orphan };
@@ -105,8 +106,9 @@ impl<K: Key, V: Clone> Distro<K, V> {
         self.orphans.insert((usual.max(self.stepped), key));
     }
 
-    /// Notes that a state was replaced by the version `newer`. An orphan gets a new incarnation when its client has returned: the
-    /// client's new node adopts it, or deletes it in favour of a sibling.
+    /// Notes that a state was replaced by the version `newer`. An orphan gets a new incarnation
+    /// when its client has returned: the client's new node adopts it, or deletes it in favour of a
+    /// sibling.
     pub(crate) fn count_return(&mut self, former: &Entry<V>, newer: Version) {
         let incarnation = former.version.incarnation;
         if former.state != RecordState::Living && newer.incarnation != incarnation {
@@ -114,7 +116,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
         }
     }
 
-    /// Time at which an orphan is hidden, unless more clients of its owner return or the holds change.
+    /// Time at which an orphan is hidden, unless more clients of its owner return or the holds
+    /// change.
     #[must_use]
     pub fn listed_until(&self, orphan: &Entry<V>) -> Instant {
         let held = self.holds.end_for(orphan.version.incarnation.node, orphan.last_seen);
@@ -128,7 +131,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
         storm.map_or(usual, |storm| usual.max(storm.keeps_until(orphan.last_seen)))
     }
 
-    /// Notes that a peer lists this version. If the record is hidden here and its owner is back, it is listed again.
+    /// Notes that a peer lists this version. If the record is hidden here and its owner is back, it
+    /// is listed again.
     pub(crate) fn confirm(&mut self, key: &K, version: Version) {
         if self.entries.get(key).is_some_and(|entry| entry.version == version && !entry.listed())
             && self.orphaned_since(self.stepped, version.incarnation).is_none()
@@ -172,7 +176,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
             RecordState::Living => {}
             RecordState::Orphan if hide <= now => {
                 self.set_state(&key, RecordState::Hidden);
-                // After a long hold, `drop` has passed. The caller must still find the record when it reads the change.
+                // After a long hold, `drop` has passed. The caller must still find the record when
+                // it reads the change.
                 self.orphans.insert((drop.max(now.after(ORPHAN_LISTED_TIME)), key.clone()));
                 self.notify(key, Change::Hidden);
             }

@@ -6,8 +6,8 @@ use base::{HybridTime, Instant, NodeId};
 /// Liveness of one owner, as known to this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Owner {
-    /// The owner is alive. Its records with an incarnation up to `generation` are from earlier runs, so they are
-    /// orphans.
+    /// The owner is alive. Its records with an incarnation up to `generation` are from earlier
+    /// runs, so they are orphans.
     Alive {
         /// Start time of the current generation, by the owner's hybrid clock.
         generation: HybridTime,
@@ -46,7 +46,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
     /// the owner is alive, `OwnerAlive` follows soon.
     pub(crate) fn orphaned_since(&self, now: Instant, incarnation: Incarnation) -> Option<Instant> {
         if incarnation.node == self.node {
-            // A peer may have held the record for minutes. Its client has had all that time to return.
+            // A peer may have held the record for minutes. Its client has had all that time to
+            // return.
             let since = now.min(self.started.after(ORPHAN_LISTED_TIME));
             return (!self.issued(incarnation)).then_some(since);
         }

@@ -1,13 +1,14 @@
-//! Reconnect storms. When a large node is lost, the others may need minutes to register all its clients again. A client that
-//! has not returned in the usual time is then probably still waiting, so its records stay listed while many others return.
+//! Reconnect storms. When a large node is lost, the others may need minutes to register all its
+//! clients again. A client that has not returned in the usual time is then probably still waiting,
+//! so its records stay listed while many others return.
 
 use base::{Duration, Instant};
 
 /// Number of records that must return within [`STORM_WINDOW`] to begin or prolong a storm.
 pub const STORM_RETURNS_MIN: u32 = 100;
 
-/// Time in which returns are counted, and for which a storm lasts after them. It is well below `ORPHAN_LISTED_TIME`, so
-/// clients that return quickly delay no expiry.
+/// Time in which returns are counted, and for which a storm lasts after them. It is well below
+/// `ORPHAN_LISTED_TIME`, so clients that return quickly delay no expiry.
 pub const STORM_WINDOW: Duration = Duration::from_secs(10);
 
 /// Time after its last sign of life at which a record expires even in a storm.

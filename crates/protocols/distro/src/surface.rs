@@ -43,8 +43,9 @@ pub enum Input<K, V> {
         /// The reason, which [`Version::expiry`] returns.
         why: Expiry,
     },
-    /// Like `Delete`, but always issues a new incarnation, and leaves a tombstone even if the record
-    /// is unknown. So it also wins against earlier writes of other nodes that have not arrived here.
+    /// Like `Delete`, but always issues a new incarnation, and leaves a tombstone even if the
+    /// record is unknown. So it also wins against earlier writes of other nodes that have not
+    /// arrived here.
     Revoke {
         /// Key of the record.
         key: K,
@@ -112,8 +113,8 @@ pub enum Input<K, V> {
         /// The disconnected peer.
         peer: NodeId,
     },
-    /// Restores a record that this node had before it stopped. The record becomes an orphan, even if its former owner
-    /// is alive.
+    /// Restores a record that this node had before it stopped. The record becomes an orphan, even
+    /// if its former owner is alive.
     Restore(Record<K, V>),
     /// The owner is down. Its records become orphans.
     OwnerGone {
@@ -175,7 +176,8 @@ pub enum Output<K, V> {
 pub enum Change {
     /// The record has a new state or a new owner.
     Written,
-    /// The record was deleted by its owner, or by another node whose tombstone has a greater incarnation.
+    /// The record was deleted by its owner, or by another node whose tombstone has a greater
+    /// incarnation.
     Deleted,
     /// The owner is gone. The record stays listed for `ORPHAN_LISTED_TIME`.
     Orphaned,

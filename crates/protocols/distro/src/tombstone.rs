@@ -5,8 +5,8 @@ use crate::Version;
 use alloc::collections::BTreeMap;
 use base::{Duration, Instant};
 
-/// Usual lifetime of a tombstone. A node that was disconnected for longer may bring the deleted record
-/// back. If the record's owner is still running, the owner then deletes it again.
+/// Usual lifetime of a tombstone. A node that was disconnected for longer may bring the deleted
+/// record back. If the record's owner is still running, the owner then deletes it again.
 pub const TOMBSTONE_KEEP_TIME: Duration = Duration::from_secs(600);
 
 /// Maximum number of tombstones. Above it, the oldest ones are dropped early.
@@ -16,8 +16,8 @@ pub const TOMBSTONES_MAX: usize = 200_000;
 #[derive(Debug)]
 pub(crate) struct Tombstones<K> {
     by_key: BTreeMap<K, (Version, Instant)>,
-    /// Expiry times, oldest first. A key that was deleted repeatedly has several entries. This is a map by
-    /// sequence number, because a `VecDeque` copies its entries when it grows.
+    /// Expiry times, oldest first. A key that was deleted repeatedly has several entries. This is a
+    /// map by sequence number, because a `VecDeque` copies its entries when it grows.
     queue: BTreeMap<u64, (Instant, K)>,
     keep_time: Duration,
 }

@@ -1,4 +1,5 @@
-//! Measures gossip in virtual time, at 3 to 1000 nodes. The crate documentation compares the results with the theory.
+//! Measures gossip in virtual time, at 3 to 1000 nodes. The crate documentation compares the
+//! results with the theory.
 //!
 //! ```sh
 //! cargo run -p gossip --example measure --release              # all, in a few minutes

@@ -20,8 +20,8 @@ use base::{NodeId, Now};
 /// Maximum size of the members in one message. The next exchange sends the rest.
 pub const EXCHANGE_BYTES_MAX: usize = 512 << 10;
 
-/// Average number of members per bucket. Smaller buckets make the digest longer. Larger buckets make the summary
-/// longer.
+/// Average number of members per bucket. Smaller buckets make the digest longer. Larger buckets
+/// make the summary longer.
 const MEMBERS_PER_BUCKET: usize = 8;
 
 impl Gossip {
@@ -147,8 +147,8 @@ impl Gossip {
         self.send(Some(from), address, Body::Delta(delta));
     }
 
-    /// Merges the received members, and sends the requested ones. Returns `true` if the sender has outdated information
-    /// about this node.
+    /// Merges the received members, and sends the requested ones. Returns `true` if the sender has
+    /// outdated information about this node.
     pub(crate) fn merge_delta(
         &mut self,
         now: Now,

@@ -49,7 +49,8 @@ impl Gossip {
         self.join_tick(now);
     }
 
-    /// Contacts seeds and one member that is down, and schedules the next attempt while there are no live members.
+    /// Contacts seeds and one member that is down, and schedules the next attempt while there are
+    /// no live members.
     pub(crate) fn join_tick(&mut self, now: Now) {
         let own = &self.own.record.description.addresses;
         let addresses = self.seeds.addresses.iter().filter(|seed| !own.contains(seed));
@@ -112,8 +113,8 @@ impl Gossip {
         self.timers.join = Some(now.instant.after(wait));
     }
 
-    /// Contacts one member that is down, or one seed address that belongs to no alive or suspect member. This
-    /// reconnects the sides of a partition, and clusters that formed separately.
+    /// Contacts one member that is down, or one seed address that belongs to no alive or suspect
+    /// member. This reconnects the sides of a partition, and clusters that formed separately.
     pub(crate) fn reconnect_tick(&mut self, now: Now) {
         let interval = self.settings.reconnect_interval;
         let wait = interval * 9 / 10 + self.random_below(interval / 5);

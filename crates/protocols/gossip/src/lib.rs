@@ -7,8 +7,8 @@
 //! with the cluster. A dead node cannot be told apart from a slow or disconnected one. So a node is
 //! first suspected, notified, and given time to refute.
 //!
-//! Gossip informs, Raft decides. The membership view controls routing and display; by itself it never changes the set
-//! of Raft voters.
+//! Gossip informs, Raft decides. The membership view controls routing and display; by itself it
+//! never changes the set of Raft voters.
 //!
 //! # Roles
 //!
@@ -77,10 +77,10 @@
 //! * A node without live members contacts its seeds and the members that are down, with exponential
 //!   backoff and jitter.
 //! * Other nodes occasionally start an exchange with a member that is down, or with a seed that is
-//!   not a member. After a partition one such contact is enough: both nodes learn that they are listed
-//!   as down, refute, and spread the members of their sides.
-//! * A message from an unlisted node is answered with an exchange. A node that is listed as down and sends a message is
-//!   notified that it is listed as down.
+//!   not a member. After a partition one such contact is enough: both nodes learn that they are
+//!   listed as down, refute, and spread the members of their sides.
+//! * A message from an unlisted node is answered with an exchange. A node that is listed as down
+//!   and sends a message is notified that it is listed as down.
 //!
 //! # Two nodes with one id
 //!
@@ -110,8 +110,8 @@
 //!
 //! # Limits
 //!
-//! * [`MEMBERS_LEN_MAX`]: the member that has been down or left for longest is removed. If all are present, new members
-//!   are rejected and counted.
+//! * [`MEMBERS_LEN_MAX`]: the member that has been down or left for longest is removed. If all are
+//!   present, new members are rejected and counted.
 //! * [`RELAYS_LEN_MAX`]: further indirect probes are rejected.
 //! * [`OUTPUTS_LEN_MAX`]: messages are dropped, and changes are replaced by [`Event::Overflowed`].
 //! * [`EXCHANGE_BYTES_MAX`]: the next exchange sends the rest.
@@ -376,7 +376,8 @@ impl Gossip {
         self.table.get(node)
     }
 
-    /// Smoothed round-trip times of the probes, by member. Members that have never answered a probe are missing.
+    /// Smoothed round-trip times of the probes, by member. Members that have never answered a probe
+    /// are missing.
     pub fn round_trips(&self) -> impl Iterator<Item = (base::NodeId, Duration)> {
         let times = |listed: &table::Listed| Some((listed.member.node(), listed.round_trip?));
         self.table.iter().filter_map(times)

@@ -303,8 +303,9 @@ impl Gossip {
         true
     }
 
-    /// Raises this node's incarnation above the given one, or starts a new generation if no greater incarnation exists.
-    /// Returns `false` if the generation is exhausted too, which only a faulty peer can cause.
+    /// Raises this node's incarnation above the given one, or starts a new generation if no greater
+    /// incarnation exists. Returns `false` if the generation is exhausted too, which only a faulty
+    /// peer can cause.
     pub(crate) fn raise_above(&mut self, generation: Generation, incarnation: Incarnation) -> bool {
         if incarnation.0 < NUMBER_MAX {
             self.own.incarnation = Incarnation(incarnation.0 + 1);

@@ -4,8 +4,8 @@ use crate::{Address, Body, Gossip, Seq, State};
 use alloc::{collections::BTreeMap, vec::Vec};
 use base::{Instant, NodeId, Now};
 
-/// Maximum number of concurrent probes on behalf of other nodes. Further requests are ignored, because the prober has
-/// other helpers.
+/// Maximum number of concurrent probes on behalf of other nodes. Further requests are ignored,
+/// because the prober has other helpers.
 pub const RELAYS_LEN_MAX: usize = 256;
 
 /// A helper without an ack sends its nack after this many tenths of the probe timeout, so that the

@@ -24,8 +24,8 @@ pub const NUMBER_MAX: u64 = 1 << 62;
 /// Maximum size of a record without its addresses and facts.
 const RECORD_FRAME_BYTES: usize = 64;
 
-/// Address of a node: `host:port`, where `host` is a name or an IP address. The program that runs this state machine
-/// resolves names.
+/// Address of a node: `host:port`, where `host` is a name or an IP address. The program that runs
+/// this state machine resolves names.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Address(Arc<str>);
 
@@ -84,8 +84,8 @@ impl<'de> Deserialize<'de> for Address {
     }
 }
 
-/// Start time of the process, by the node's hybrid clock, so that each run normally has a greater generation than the
-/// last.
+/// Start time of the process, by the node's hybrid clock, so that each run normally has a greater
+/// generation than the last.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]

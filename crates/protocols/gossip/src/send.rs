@@ -135,7 +135,8 @@ impl Gossip {
             let member =
                 if node == self.own.node() { Some(&self.own) } else { self.table.get(node) };
             let member = member.expect("removed members have no queued updates");
-            // `Update::Suspect` does not include the record, so a queued record is sent as a separate update.
+            // `Update::Suspect` does not include the record, so a queued record is sent as a
+            // separate update.
             let record = (member.state == State::Suspect && self.spread.includes_record(node))
                 .then(|| Update::Member(Member { state: State::Alive, ..member.clone() }));
             let updates = record.into_iter().chain([self.update_of(member)]);

@@ -36,7 +36,8 @@ pub struct Settings {
     pub probe_timeout: Duration,
     /// Number of helpers for an indirect probe: SWIM's `k`.
     pub indirect_probes: usize,
-    /// The shortest suspicion is this many probe intervals times `max(1, log10(members))`: Lifeguard's `α`.
+    /// The shortest suspicion is this many probe intervals times `max(1, log10(members))`:
+    /// Lifeguard's `α`.
     pub suspicion_factor: u32,
     /// The longest suspicion is this many times the shortest: Lifeguard's `β`.
     pub suspicion_max_factor: u32,

@@ -131,7 +131,8 @@ struct Changes {
 }
 
 impl Bus {
-    /// Creates the bus of a store. Without a nodes file, the store gets a new id and is alone in its cluster.
+    /// Creates the bus of a store. Without a nodes file, the store gets a new id and is alone in
+    /// its cluster.
     ///
     /// # Panics
     /// If `file` describes no store as `myself`. [`NodesFile::parse`] never returns such a file.
@@ -186,8 +187,8 @@ impl Bus {
         bus
     }
 
-    /// Returns the next action for the host. After every method with the parameter `now`, the host must call `poll`
-    /// until it returns `None`.
+    /// Returns the next action for the host. After every method with the parameter `now`, the host
+    /// must call `poll` until it returns `None`.
     pub fn poll(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
@@ -244,7 +245,8 @@ impl Bus {
         self.now = now;
     }
 
-    /// Ends a call: proceeds with elections, then outputs the changed nodes file before the messages that depend on it.
+    /// Ends a call: proceeds with elections, then outputs the changed nodes file before the
+    /// messages that depend on it.
     fn finish(&mut self) {
         if core::mem::take(&mut self.changes.election) && self.sealed.is_none() {
             self.proceed_with_failover();

@@ -7,11 +7,12 @@ use crc::{CRC_16_XMODEM, Crc, Table};
 /// Number of slots.
 pub const SLOTS: usize = 16384;
 
-/// CRC16 with 16 lookup tables. Speed matters, because a slot is computed for every command with keys.
+/// CRC16 with 16 lookup tables. Speed matters, because a slot is computed for every command with
+/// keys.
 static CRC: Crc<u16, Table<16>> = Crc::<u16, Table<16>>::new(&CRC_16_XMODEM);
 
-/// Returns the slot of a key. If the key contains a hash tag, such as `{user7}` in `{user7}:name`, only the tag counts,
-/// so that related keys share a slot.
+/// Returns the slot of a key. If the key contains a hash tag, such as `{user7}` in `{user7}:name`,
+/// only the tag counts, so that related keys share a slot.
 #[must_use]
 pub fn slot(key: &[u8]) -> u16 {
     CRC.checksum(hash_tag(key).unwrap_or(key)) % SLOTS as u16

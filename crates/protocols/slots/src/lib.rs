@@ -2,9 +2,10 @@
 //!
 //! # The problem
 //!
-//! Each key belongs to one of 16384 slots, and each slot to one primary. All stores must agree on the owners of the
-//! slots. If an owner fails, one of its replicas must replace it. There is no coordinator. The protocol is that of
-//! Redis 7.0 (header version 1), so stores of Trine, Redis and Valkey can form one cluster.
+//! Each key belongs to one of 16384 slots, and each slot to one primary. All stores must agree on
+//! the owners of the slots. If an owner fails, one of its replicas must replace it. There is no
+//! coordinator. The protocol is that of Redis 7.0 (header version 1), so stores of Trine, Redis and
+//! Valkey can form one cluster.
 //!
 //! # Roles
 //!
@@ -32,13 +33,13 @@
 //!
 //! # A failover, step by step
 //!
-//! 1. Each store suspects a primary that has not answered for a node timeout (`PFAIL`), and reports the suspicion in
-//!    its pings.
+//! 1. Each store suspects a primary that has not answered for a node timeout (`PFAIL`), and reports
+//!    the suspicion in its pings.
 //! 2. A store that has such reports from a majority declares the primary failed (`FAIL`).
-//! 3. The replica with the newest data increments the epoch and requests votes. A voter votes once per epoch, and saves
-//!    the vote before it answers.
-//! 4. With the votes of a majority, the replica claims the slots with the new epoch. All stores accept the claim with
-//!    the highest epoch.
+//! 3. The replica with the newest data increments the epoch and requests votes. A voter votes once
+//!    per epoch, and saves the vote before it answers.
+//! 4. With the votes of a majority, the replica claims the slots with the new epoch. All stores
+//!    accept the claim with the highest epoch.
 //!
 //! # Additions to the protocol
 //!
@@ -49,15 +50,16 @@
 //!   ([`Bus::write_lease`]). The lease ends before another store can win the same slots. Redis has
 //!   no lease: a primary that is cut off continues to acknowledge writes for a while, and these
 //!   writes are lost later.
-//! * **Order of elections.** If several primaries fail, their replicas request votes one after another. In Redis,
-//!   simultaneous candidates split the votes.
-//! * **Introductions.** All members learn of a new store at once, and the new store receives the list of all members.
-//!   In Redis, both take seconds, because each message lists only a few random stores.
+//! * **Order of elections.** If several primaries fail, their replicas request votes one after
+//!   another. In Redis, simultaneous candidates split the votes.
+//! * **Introductions.** All members learn of a new store at once, and the new store receives the
+//!   list of all members. In Redis, both take seconds, because each message lists only a few random
+//!   stores.
 //! * **Slots always have an owner during a planned failover.** A store that sees a primary become a
 //!   replica assigns that primary's slots to the successor at once, as in Valkey 8. In Redis 7.0,
 //!   the cluster can be down for a moment.
-//! * **Majorities do not shrink** while roles change. In Redis, a candidate can win with two of five votes when a voter
-//!   becomes a replica during the election.
+//! * **Majorities do not shrink** while roles change. In Redis, a candidate can win with two of
+//!   five votes when a voter becomes a replica during the election.
 //!
 //! # Invariants
 //!
@@ -74,7 +76,8 @@
 //!
 //! # Limits
 //!
-//! * [`FRAME_BYTES_MAX`], [`PUBLISH_BYTES_MAX`]: a longer frame is an error, and the host closes the connection.
+//! * [`FRAME_BYTES_MAX`], [`PUBLISH_BYTES_MAX`]: a longer frame is an error, and the host closes
+//!   the connection.
 //! * [`MEMBERS_LEN_MAX`]: further stores are ignored.
 //!
 //! The bus has no authentication: any process that can connect can join the cluster. The host must
@@ -82,7 +85,8 @@
 //!
 //! # Left out
 //!
-//! The bus never sends module messages, the light header of Valkey, or extensions other than the host name.
+//! The bus never sends module messages, the light header of Valkey, or extensions other than the
+//! host name.
 #![no_std]
 #![forbid(unsafe_code)]
 extern crate alloc;

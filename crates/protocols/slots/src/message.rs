@@ -1,6 +1,7 @@
 //! Messages of the cluster bus, header version 1.
 //!
-//! Source: messages recorded from Redis 7.0 and Valkey 9, in `tests/frames`. All numbers are big-endian.
+//! Source: messages recorded from Redis 7.0 and Valkey 9, in `tests/frames`. All numbers are
+//! big-endian.
 
 mod body;
 mod encode;
@@ -35,8 +36,8 @@ impl Message {
     /// Decodes a whole frame.
     ///
     /// # Errors
-    /// If a length, a number or an id is invalid. Allocations are limited by the size of the frame, whatever lengths it
-    /// declares.
+    /// If a length, a number or an id is invalid. Allocations are limited by the size of the frame,
+    /// whatever lengths it declares.
     pub fn decode(frame: &[u8]) -> Result<Self, MessageError> {
         let mut reader = Reader::new(frame);
         let (header, shape) = Header::decode(&mut reader)?;

@@ -1,5 +1,5 @@
-//! The nodes file (`nodes.conf`), in which a store keeps its view of the cluster. Redis and Valkey read and write the
-//! same format.
+//! The nodes file (`nodes.conf`), in which a store keeps its view of the cluster. Redis and Valkey
+//! read and write the same format.
 
 mod error;
 mod line;
@@ -19,9 +19,11 @@ pub struct NodesFile {
     pub current_epoch: u64,
     /// Epoch of its last vote.
     pub last_vote_epoch: u64,
-    /// Votes of the store in elections whose result it does not know. Redis ignores them when it reads the file.
+    /// Votes of the store in elections whose result it does not know. Redis ignores them when it
+    /// reads the file.
     pub open_votes: Vec<SavedVote>,
-    /// Stores whose claims the store acts on, beginning with itself. Empty in a file of another server. Redis ignores them.
+    /// Stores whose claims the store acts on, beginning with itself. Empty in a file of another
+    /// server. Redis ignores them.
     pub trusted: Vec<StoreId>,
     /// The label of [`crate::Bus::seal`]. Redis ignores it.
     pub sealed: Option<u64>,
@@ -68,7 +70,8 @@ impl NodesFile {
     /// Parses a file that a server has saved. Every server ends it with the line `vars`.
     ///
     /// # Errors
-    /// Also if the file is truncated. The rest may be valid, but would lack slots, votes or the seal.
+    /// Also if the file is truncated. The rest may be valid, but would lack slots, votes or the
+    /// seal.
     pub fn parse_saved(text: &[u8]) -> Result<Self, NodesFileError> {
         let lines = || text.trim_ascii_end().split(|byte| *byte == b'\n');
         let has_variables = lines().next_back().is_some_and(|line| line.starts_with(b"vars "));

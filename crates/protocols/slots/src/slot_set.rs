@@ -92,7 +92,8 @@ impl SlotSet {
         None
     }
 
-    /// Decodes the bitmap of a message. Slot `s` is bit `s % 8` of byte `s / 8`, from the least significant bit.
+    /// Decodes the bitmap of a message. Slot `s` is bit `s % 8` of byte `s / 8`, from the least
+    /// significant bit.
     #[must_use]
     pub fn from_bytes(bytes: &[u8; Self::BYTES]) -> Self {
         let mut set = Self::default();

@@ -4,8 +4,8 @@ use base::Rng;
 use core::fmt;
 use core::str::FromStr;
 
-/// Node id of Redis Cluster: 20 bytes, written as 40 lower-case hexadecimal digits. A store has the same id in all
-/// messages and files until `CLUSTER RESET HARD`.
+/// Node id of Redis Cluster: 20 bytes, written as 40 lower-case hexadecimal digits. A store has the
+/// same id in all messages and files until `CLUSTER RESET HARD`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct StoreId([u8; 20]);
 

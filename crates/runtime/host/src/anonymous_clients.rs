@@ -1,5 +1,5 @@
-//! List of the clients that would be refused if login were required. Operators use it to fix these clients before they turn
-//! on authentication.
+//! List of the clients that would be refused if login were required. Operators use it to fix these
+//! clients before they turn on authentication.
 
 use access::Denial;
 use base::Now;
@@ -11,7 +11,8 @@ use std::{
 };
 use store::AnonymousUse;
 
-/// Maximum number of listed clients. Above it, the client that has been inactive for the longest time is removed.
+/// Maximum number of listed clients. Above it, the client that has been inactive for the longest
+/// time is removed.
 const CLIENTS_MAX: usize = 1_000;
 
 #[derive(Default)]

@@ -1,4 +1,5 @@
-//! Audit records of events that the node does not see, and the queue of all records for the server log.
+//! Audit records of events that the node does not see, and the queue of all records for the server
+//! log.
 
 use crate::{
     HostCounters, Signal, Timers, ViewStore,
@@ -18,7 +19,8 @@ use store::Audited;
 
 /// Maximum size of the records that wait for the server log. Further ones are only counted.
 const LINES_BYTES_MAX: usize = 4 << 20;
-/// Replaces an unverified name that belongs to no user, because it may be a password that was typed into the wrong field.
+/// Replaces an unverified name that belongs to no user, because it may be a password that was typed
+/// into the wrong field.
 const UNKNOWN_USER: &str = "(unknown)";
 
 /// Audit records for the server log.
@@ -82,14 +84,16 @@ impl Auditor {
     pub(crate) fn mask_user(&self, denied: DeniedRequest) -> DeniedRequest {
         let is_known =
             denied.user.is_empty() || self.views.access().users.contains_key(&denied.user);
-        // Permissions are checked after the identity, which a provider may confirm for a user who is not stored.
+        // Permissions are checked after the identity, which a provider may confirm for a user who
+        // is not stored.
         if is_known || denied.why == Denial::NoRight {
             return denied;
         }
         DeniedRequest { user: UNKNOWN_USER.into(), ..denied }
     }
 
-    /// Adds provider and subject, if the actor is an external user. The actor must be authenticated.
+    /// Adds provider and subject, if the actor is an external user. The actor must be
+    /// authenticated.
     pub(crate) fn identify(&self, event: Event) -> Event {
         edge::with_identity(event, &self.views.access())
     }

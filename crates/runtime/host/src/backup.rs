@@ -1,8 +1,9 @@
 //! Backups that clients read from this node.
 //!
-//! The table worker first writes the rows of all applied entries, and then opens a read view of the state tables. A worker
-//! thread reads the next part of the backup whenever the client has accepted the previous part. So a backup needs memory
-//! for only a few parts, and delays no write to the Raft log.
+//! The table worker first writes the rows of all applied entries, and then opens a read view of the
+//! state tables. A worker thread reads the next part of the backup whenever the client has accepted
+//! the previous part. So a backup needs memory for only a few parts, and delays no write to the
+//! Raft log.
 
 use crate::{
     DiskJobs, HostCounters, QueuedJob, Settings, ViewStore, limits,
@@ -17,8 +18,8 @@ use edge::{Backup, BackupParts, BackupRefusal};
 use std::sync::Arc;
 use storage::{BackupHeader, BackupWriter, Error, SnapshotReader};
 
-/// Maximum number of backups that run on a node at once. The number is limited because the disk must keep the old versions
-/// of changed rows while a backup runs.
+/// Maximum number of backups that run on a node at once. The number is limited because the disk
+/// must keep the old versions of changed rows while a backup runs.
 pub const BACKUPS_MAX: usize = 2;
 
 /// A backup that waits for the table worker to open a read view of the state tables.
@@ -32,8 +33,8 @@ pub struct BackupJob {
     running: Arc<()>,
 }
 
-/// Result of a `BackupJob`: the backup with its read view of the state tables, or the reason why the view could not be
-/// opened.
+/// Result of a `BackupJob`: the backup with its read view of the state tables, or the reason why
+/// the view could not be opened.
 #[derive(Debug)]
 pub struct OpenedBackup {
     pub(crate) to: ConnectionId,
@@ -94,7 +95,8 @@ impl Backups {
         }
     }
 
-    /// Queues a disk job that opens a backup. Refuses the request if `BACKUPS_MAX` backups are running.
+    /// Queues a disk job that opens a backup. Refuses the request if `BACKUPS_MAX` backups are
+    /// running.
     pub(crate) fn open(
         &self,
         now: Now,
@@ -102,7 +104,8 @@ impl Backups {
         clock: HybridTime,
     ) -> Result<(), BackupRefusal> {
         let running = Arc::clone(&self.running);
-        // Subtracts the two references that belong to no running backup: `self.running` and `running`.
+        // Subtracts the two references that belong to no running backup: `self.running` and
+        // `running`.
         if Arc::strong_count(&running) - 2 >= BACKUPS_MAX {
             self.counters.reject(limits::BACKUPS);
             return Err(BackupRefusal::TooMany(BACKUPS_MAX));

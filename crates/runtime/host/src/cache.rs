@@ -1,4 +1,5 @@
-//! Queue of client requests to the cache. The `server` crate owns the stores, so the host only passes the requests on.
+//! Queue of client requests to the cache. The `server` crate owns the stores, so the host only
+//! passes the requests on.
 
 use crate::{
     Signal,
@@ -41,7 +42,8 @@ impl CacheRequests {
         self.signal.raise();
     }
 
-    /// Takes the waiting requests. The caller must answer each of them with `Host::answer_cache_call`.
+    /// Takes the waiting requests. The caller must answer each of them with
+    /// `Host::answer_cache_call`.
     pub fn take(&self) -> Vec<CacheCall> {
         std::mem::take(&mut *lock(&self.waiting))
     }

@@ -1,4 +1,5 @@
-//! Counters of a host. Successful requests are not counted here, because counting would slow them down.
+//! Counters of a host. Successful requests are not counted here, because counting would slow them
+//! down.
 
 use crate::mutex::{Mutex, lock};
 use access::Denial;
@@ -12,15 +13,16 @@ use std::{
     },
 };
 
-/// Maximum number of pairs of SDK name and version that get their own metrics. Further pairs are counted as `other`. The
-/// limit is needed because clients can send any name.
+/// Maximum number of pairs of SDK name and version that get their own metrics. Further pairs are
+/// counted as `other`. The limit is needed because clients can send any name.
 pub const AGENTS_MAX: usize = 64;
 /// Maximum length of the SDK name and of its version.
 const AGENT_CHARS_MAX: usize = 32;
 
 /// Live counters since the start of the host.
 pub struct HostCounters {
-    /// Rejections by limit. The list is short and never changes, so counting searches it without a lock.
+    /// Rejections by limit. The list is short and never changes, so counting searches it without a
+    /// lock.
     rejected: Vec<(Limit, AtomicU64)>,
     denied: [AtomicU64; Denial::ALL.len()],
     /// Number of accepted requests that would have been refused if login were required.
@@ -43,8 +45,8 @@ struct Pushes {
     lost: AtomicU64,
 }
 
-/// Name and version of a client's SDK, as the client reports them. Characters that are unsafe in a metric label are
-/// removed.
+/// Name and version of a client's SDK, as the client reports them. Characters that are unsafe in a
+/// metric label are removed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Agent {
     /// Name, such as `Nacos-Java-Client`.
@@ -167,8 +169,8 @@ impl HostCounters {
     }
 }
 
-/// Upper bounds of the histogram buckets, in microseconds. The range covers both the fsync of a local disk and the round
-/// trip to a distant client.
+/// Upper bounds of the histogram buckets, in microseconds. The range covers both the fsync of a
+/// local disk and the round trip to a distant client.
 pub const BUCKETS_US: [u64; 14] = [
     100, 250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000,
     1_000_000, 5_000_000,

@@ -1,5 +1,5 @@
-//! Collects denied requests until the server writes them to its log. Identical requests share one log line with a count, so
-//! that an attacker cannot fill the log.
+//! Collects denied requests until the server writes them to its log. Identical requests share one
+//! log line with a count, so that an attacker cannot fill the log.
 
 use crate::{
     Auditor, HostCounters, Signal, ViewStore,
@@ -18,16 +18,19 @@ use std::{
     sync::{Arc, atomic::Ordering},
 };
 
-/// Maximum number of different denied requests that wait for the log. Further ones are only counted.
+/// Maximum number of different denied requests that wait for the log. Further ones are only
+/// counted.
 const DENIALS_LEN_MAX: usize = 256;
-/// Maximum number of denied registrations that get a journal event between two calls of `DenialLog::take`.
+/// Maximum number of denied registrations that get a journal event between two calls of
+/// `DenialLog::take`.
 const REGISTRATIONS_LEN_MAX: usize = 64;
 
 /// Denied requests since the last call of `DenialLog::take`.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Denials {
-    /// For each reason and each existing user, the first denied request and how often it occurred. This map is separate
-    /// from `requests`, so that a flood of invented user names cannot hide the denials of real users.
+    /// For each reason and each existing user, the first denied request and how often it occurred.
+    /// This map is separate from `requests`, so that a flood of invented user names cannot hide the
+    /// denials of real users.
     pub of_users: BTreeMap<(Denial, Arc<str>), (DeniedRequest, u64)>,
     /// Counts of the other denied requests.
     pub requests: BTreeMap<DeniedRequest, u64>,
@@ -54,8 +57,8 @@ impl Denials {
         }
     }
 
-    /// Records a denied registration. Returns `true` if it needs a journal event: it is new, and `REGISTRATIONS_LEN_MAX` is
-    /// not reached yet.
+    /// Records a denied registration. Returns `true` if it needs a journal event: it is new, and
+    /// `REGISTRATIONS_LEN_MAX` is not reached yet.
     fn add_registration(&mut self, why: Denial, instance: DeniedInstance) -> bool {
         self.registrations.len() < REGISTRATIONS_LEN_MAX
             && self.registrations.insert((why, instance))
@@ -94,7 +97,8 @@ impl DenialLog {
         std::mem::take(&mut *lock(&self.denials))
     }
 
-    /// Counts and records a denied request. `needed` describes the right that it needed, and may be empty.
+    /// Counts and records a denied request. `needed` describes the right that it needed, and may be
+    /// empty.
     pub fn record(&self, now: Now, request: DeniedRequest, needed: &str) {
         let request = self.auditor.mask_user(request);
         self.auditor.record_denial(now, &request, needed);
@@ -113,7 +117,8 @@ impl DenialLog {
         lock(&self.anonymous_clients).record(now, request);
     }
 
-    /// Records commands that a store has admitted without a login. It never steps the node, so the store's thread may call it.
+    /// Records commands that a store has admitted without a login. It never steps the node, so the
+    /// store's thread may call it.
     pub fn record_cache_use(&self, now: Now, used: store::AnonymousUse) {
         lock(&self.anonymous_clients).record_cache_use(now, used);
     }
@@ -123,8 +128,8 @@ impl DenialLog {
         lock(&self.anonymous_clients).list()
     }
 
-    /// Adds events about denied registrations to the journal. A repeated denial adds no event until the next
-    /// `take`, so that an attacker cannot push other events out of the journal.
+    /// Adds events about denied registrations to the journal. A repeated denial adds no event until
+    /// the next `take`, so that an attacker cannot push other events out of the journal.
     pub(crate) fn record_registrations(
         &self,
         client: ConnectionId,

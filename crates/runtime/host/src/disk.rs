@@ -1,14 +1,17 @@
-//! Disk access of a node. The log and the state tables each have a queue and a worker, so that acknowledgements wait only for
-//! the log. `server` runs each worker on a thread of its own, `sim` in virtual time.
+//! Disk access of a node. The log and the state tables each have a queue and a worker, so that
+//! acknowledgements wait only for the log. `server` runs each worker on a thread of its own, `sim`
+//! in virtual time.
 //!
 //! # Order
 //!
-//! Either worker can be ahead of the other. Where one depends on the other, its job is issued only after the other's completion:
+//! Either worker can be ahead of the other. Where one depends on the other, its job is issued only
+//! after the other's completion:
 //!
 //! * Rows follow the `Persisted` of their entries, so the tables are never ahead of the log.
-//! * A compaction of the log follows `Checkpointed`, so the log always continues from the durable tables.
-//! * A snapshot replaces the tables first, and then the log ([`DiskDone::Next`]). After a crash between the two, the next start
-//!   replaces the log.
+//! * A compaction of the log follows `Checkpointed`, so the log always continues from the durable
+//!   tables.
+//! * A snapshot replaces the tables first, and then the log ([`DiskDone::Next`]). After a crash
+//!   between the two, the next start replaces the log.
 
 use crate::{BackupJob, OpenedBackup};
 use base::{Duration, HybridTime, LogIndex, LogWrite, Row};
@@ -20,8 +23,9 @@ pub(crate) const RECLAIM_INTERVAL: Duration = Duration::from_secs(60);
 /// The same while the disk is full, or so low on space that publishes are rejected.
 pub(crate) const RECLAIM_INTERVAL_FULL: Duration = Duration::from_secs(1);
 
-/// Time from the start to the first [`QueuedJob::Reclaim`]. Replicas free the same rows, so nodes that start together would
-/// otherwise compact together, and leave no majority that writes. Node ids are random.
+/// Time from the start to the first [`QueuedJob::Reclaim`]. Replicas free the same rows, so nodes
+/// that start together would otherwise compact together, and leave no majority that writes. Node
+/// ids are random.
 pub(crate) fn first_reclaim_delay(node: base::NodeId) -> Duration {
     const SPREAD_MS: u64 = 45_000;
     RECLAIM_INTERVAL.saturating_sub(Duration::from_millis(node.0 % SPREAD_MS))
@@ -64,13 +68,15 @@ pub enum QueuedJob {
     Snapshot(SnapshotJob),
     /// Open the state tables for a backup.
     Backup(BackupJob),
-    /// Persist an upper bound of the hybrid times that this run of the node issues. No `DiskDone` confirms this job.
+    /// Persist an upper bound of the hybrid times that this run of the node issues. No `DiskDone`
+    /// confirms this job.
     Clock(HybridTime),
     /// First half of a log write that installs a snapshot.
     InstallTables(WriteId, LogWrite),
     /// Second half of such a write.
     InstallLog(WriteId, LogWrite),
-    /// Return unused space to the file system. If the disk was full, also retry the failed jobs and check the free space.
+    /// Return unused space to the file system. If the disk was full, also retry the failed jobs and
+    /// check the free space.
     Reclaim(DiskLane),
     /// Make the next `Reclaim` compact the tables even for a small gain.
     UrgeReclaim,
@@ -115,7 +121,8 @@ pub enum DiskDone {
     Appended(usize),
     /// The job continues on the other worker.
     Next(QueuedJob),
-    /// The log entries up to this index have been part of a checkpoint for long enough to be removed.
+    /// The log entries up to this index have been part of a checkpoint for long enough to be
+    /// removed.
     Expired(LogIndex),
     /// The identity record is durable.
     IdentityKept,
@@ -171,8 +178,8 @@ impl DiskWorkers {
     /// Opens the disk and reads the data of earlier generations.
     ///
     /// # Errors
-    /// See `storage::Disk::open`: the disk is in use, has another version or is corrupt, or the operating system
-    /// failed.
+    /// See `storage::Disk::open`: the disk is in use, has another version or is corrupt, or the
+    /// operating system failed.
     pub fn open(place: Location) -> Result<OpenedDisk, Error> {
         let (disk, recovered) = Disk::open(place)?;
         let warm_start = disk.tables.read_warm_start();
@@ -200,7 +207,8 @@ impl DiskWorkers {
     }
 }
 
-/// Removes every [`QueuedJob::Reclaim`], which must not wait behind jobs that need space. Returns whether there was one.
+/// Removes every [`QueuedJob::Reclaim`], which must not wait behind jobs that need space. Returns
+/// whether there was one.
 fn take_reclaim(jobs: &mut Vec<QueuedJob>) -> bool {
     jobs.extract_if(.., |job| matches!(job, QueuedJob::Reclaim(_))).count() > 0
 }

@@ -1,4 +1,5 @@
-//! The host's side of the disk: it queues jobs for the two workers, and tells the node about the condition of the disk.
+//! The host's side of the disk: it queues jobs for the two workers, and tells the node about the
+//! condition of the disk.
 
 use crate::{
     DiskLane, Notices, QueuedJob, Settings, Signal, Timers,
@@ -56,7 +57,8 @@ impl DiskJobs {
         &self.signals[lane as usize]
     }
 
-    /// Takes the jobs that a disk worker may run now, in order. Unless there are none, `Host::disk_done` must follow.
+    /// Takes the jobs that a disk worker may run now, in order. Unless there are none,
+    /// `Host::disk_done` must follow.
     #[must_use]
     pub fn take(&self, lane: DiskLane) -> Vec<QueuedJob> {
         lock(&self.queues).take(lane)
@@ -110,7 +112,8 @@ impl DiskJobs {
         }
     }
 
-    /// Whether a read has found damage in the state tables. The table worker can find it, or a worker that reads a backup.
+    /// Whether a read has found damage in the state tables. The table worker can find it, or a
+    /// worker that reads a backup.
     pub(crate) fn is_damaged(&self) -> bool {
         self.damage.check().is_err()
     }
@@ -128,7 +131,8 @@ impl DiskJobs {
 
     /// Records whether a worker finds the disk full.
     pub(crate) fn set_full(&self, now: Now, lane: DiskLane, is_full: bool) {
-        // Stays locked, so that the reports of both workers reach the node in the order in which they were recorded.
+        // Stays locked, so that the reports of both workers reach the node in the order in which
+        // they were recorded.
         let mut queues = lock(&self.queues);
         if queues.set_disk_full(lane, is_full) {
             self.notices.push(if is_full { Notice::DiskFull } else { Notice::DiskFree });

@@ -1,7 +1,8 @@
 //! Jobs that wait for the two disk workers, and the backpressure between them.
 //!
-//! The log can get ahead of the tables, but rows then pile up in memory, and the log cannot be compacted. So during one batch of
-//! the table worker, the log worker appends only a limited *lead*, and then gets no jobs. Writes slow down instead of failing.
+//! The log can get ahead of the tables, but rows then pile up in memory, and the log cannot be
+//! compacted. So during one batch of the table worker, the log worker appends only a limited
+//! *lead*, and then gets no jobs. Writes slow down instead of failing.
 
 use crate::{
     DiskLane, QueuedJob,
@@ -12,7 +13,8 @@ use node::DiskJob;
 
 /// The limit of the lead is that of the log, divided by this number.
 const LEAD_DIVISOR: usize = 16;
-/// Rows alone wake the table worker only when this many jobs wait, or after this many bytes of log entries.
+/// Rows alone wake the table worker only when this many jobs wait, or after this many bytes of log
+/// entries.
 const WAKE_JOBS: usize = 64;
 const WAKE_BYTES: usize = 512 << 10;
 
@@ -83,7 +85,8 @@ impl DiskQueues {
         std::mem::take(&mut queue.jobs)
     }
 
-    /// Notes that the taken jobs are complete. Returns whether the log worker has waited for this, and must be woken.
+    /// Notes that the taken jobs are complete. Returns whether the log worker has waited for this,
+    /// and must be woken.
     pub(crate) fn finish_batch(&mut self, lane: DiskLane) -> bool {
         let releases_log = lane == DiskLane::Tables && self.holds_log_back();
         let queue = self.queue(lane);
@@ -105,7 +108,8 @@ impl DiskQueues {
         self.log.is_disk_full || self.tables.is_disk_full
     }
 
-    /// Whether space is needed before the disk is full. On a full disk, the workers know that themselves.
+    /// Whether space is needed before the disk is full. On a full disk, the workers know that
+    /// themselves.
     pub(crate) fn must_urge_reclaim(&self) -> bool {
         self.needs_space && !self.is_disk_full()
     }
@@ -131,7 +135,8 @@ impl DiskQueues {
         self.is_disk_full() != was_full
     }
 
-    /// Time since which a worker has had jobs without completing any. It counts from the first call that finds them.
+    /// Time since which a worker has had jobs without completing any. It counts from the first call
+    /// that finds them.
     pub(crate) fn watch(&mut self, now: Instant) -> Option<Instant> {
         [self.log.watch(now), self.tables.watch(now)].into_iter().flatten().min()
     }

@@ -25,8 +25,8 @@ use std::{
     sync::Arc,
 };
 
-/// A thread steps the inputs of other threads for this long, and then leaves the rest to the timer. Its own task waits
-/// meanwhile, and may be the one that reads the heartbeats of a peer.
+/// A thread steps the inputs of other threads for this long, and then leaves the rest to the timer.
+/// Its own task waits meanwhile, and may be the one that reads the heartbeats of a peer.
 const DRIVE_TIME_MAX: Duration = Duration::from_millis(10);
 
 /// State behind the node's lock.
@@ -35,7 +35,8 @@ pub(crate) struct NodeCell {
     rng: Rng,
     ceiling: ClockCeiling,
     interceptor: Box<dyn Interceptor>,
-    /// Whether the Raft engine has been offered a snapshot from a peer, and has not yet installed or rejected it.
+    /// Whether the Raft engine has been offered a snapshot from a peer, and has not yet installed
+    /// or rejected it.
     offered: bool,
     /// The last `Input::DiskPending`.
     disk_pending_since: Option<Instant>,
@@ -52,7 +53,8 @@ impl NodeCell {
 ///
 /// # Invariants
 ///
-/// * A thread that finds the node locked leaves its inputs in the lanes. So whoever releases the lock checks the lanes again.
+/// * A thread that finds the node locked leaves its inputs in the lanes. So whoever releases the
+///   lock checks the lanes again.
 /// * Sessions are stepped only after the lock is released.
 /// * A halted node is never stepped with another batch.
 pub(crate) struct Driver {
@@ -114,7 +116,8 @@ impl Driver {
         }
     }
 
-    /// Steps only the node, with one batch, and leaves further inputs to the timer. Returns the sessions that must be stepped.
+    /// Steps only the node, with one batch, and leaves further inputs to the timer. Returns the
+    /// sessions that must be stepped.
     pub(crate) fn run_one_batch(&self, now: Now) -> Ready {
         let mut ready = Ready::new();
         if !self.lanes.is_empty() && self.try_drive(now, &mut ready) && !self.lanes.is_empty() {
@@ -152,12 +155,14 @@ impl Driver {
     /// Waits for the node's lock, and reads from the node.
     pub(crate) fn read<T>(&self, now: Now, read: impl FnOnce(&Node) -> T) -> T {
         let value = self.inspect(read);
-        // Another thread may have queued an input meanwhile, and relies on the lock holder to process it.
+        // Another thread may have queued an input meanwhile, and relies on the lock holder to
+        // process it.
         self.run(now);
         value
     }
 
-    /// Like [`Self::read`], but without side effects. No other thread may use the host meanwhile: its inputs would stay queued.
+    /// Like [`Self::read`], but without side effects. No other thread may use the host meanwhile:
+    /// its inputs would stay queued.
     pub(crate) fn inspect<T>(&self, read: impl FnOnce(&Node) -> T) -> T {
         read(&lock(&self.node).node)
     }
@@ -196,8 +201,9 @@ impl Driver {
         self.node.hold()
     }
 
-    /// Steps the node with one batch, after which the caller must check the lanes again. Returns `false` if the node has
-    /// halted, or if another thread holds its lock and so will process the queued inputs.
+    /// Steps the node with one batch, after which the caller must check the lanes again. Returns
+    /// `false` if the node has halted, or if another thread holds its lock and so will process the
+    /// queued inputs.
     fn try_drive(&self, now: Now, ready: &mut Ready) -> bool {
         let Some(mut cell) = try_lock(&self.node) else { return false };
         if self.lifecycle.halted().is_some() {
@@ -225,8 +231,8 @@ impl Driver {
         }
     }
 
-    /// Steps the node with one batch and distributes its outputs. The caller holds the node's lock, and encodes the
-    /// returned writes after releasing it.
+    /// Steps the node with one batch and distributes its outputs. The caller holds the node's lock,
+    /// and encodes the returned writes after releasing it.
     #[inline(never)] // `bench steps` counts the instructions of each call.
     fn drive(&self, now: Now, cell: &mut NodeCell, ready: &mut Ready) -> Vec<LargeWrite> {
         let (now, batch) = self.lanes.take_batch(now);

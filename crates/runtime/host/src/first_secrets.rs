@@ -38,8 +38,8 @@ impl FirstSecrets {
         }
     }
 
-    /// Creates the secrets for the first start of a cluster: the key that signs login tokens, and the password of the first
-    /// administrator. The password is generated unless it is configured.
+    /// Creates the secrets for the first start of a cluster: the key that signs login tokens, and
+    /// the password of the first administrator. The password is generated unless it is configured.
     pub(crate) fn create(&self, rng: &mut Rng) {
         let token_key = crate::token_keys::random(rng);
         let mut salt = [0; 16];
@@ -55,19 +55,20 @@ impl FirstSecrets {
         self.work.push_for_node(task);
     }
 
-    /// Notes the hash that a worker has computed. It shows later whether this node's password is the valid one.
+    /// Notes the hash that a worker has computed. It shows later whether this node's password is
+    /// the valid one.
     pub(crate) fn hashed(&self, secrets: &node::InitialSecrets) {
         if let Some(generated) = &mut *lock(&self.generated_password) {
             generated.hash.clone_from(&secrets.password_hash);
         }
     }
 
-    /// Returns the generated password of the first administrator. Only the first call can return it, so call this method
-    /// when the node is ready.
+    /// Returns the generated password of the first administrator. Only the first call can return
+    /// it, so call this method when the node is ready.
     ///
-    /// A password is generated only at the first start of a cluster, and only if no password is configured. If the leader
-    /// changes during this start, several nodes generate a password. The password that reaches the Raft log first is valid,
-    /// and only its node returns it.
+    /// A password is generated only at the first start of a cluster, and only if no password is
+    /// configured. If the leader changes during this start, several nodes generate a password. The
+    /// password that reaches the Raft log first is valid, and only its node returns it.
     #[must_use]
     pub fn take_generated_password(&self) -> Option<String> {
         let GeneratedPassword { text, hash } = lock(&self.generated_password).take()?;
@@ -77,8 +78,8 @@ impl FirstSecrets {
     }
 }
 
-/// Generates a password of 20 random characters, which gives 100 bits of entropy. The alphabet omits characters that look
-/// alike.
+/// Generates a password of 20 random characters, which gives 100 bits of entropy. The alphabet
+/// omits characters that look alike.
 #[must_use]
 pub fn password(rng: &mut Rng) -> String {
     const ALPHABET: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";

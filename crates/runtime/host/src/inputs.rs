@@ -1,5 +1,5 @@
-//! The inputs of a host. Each method passes its input to the component that owns the state, and then runs the driver, which
-//! steps the node with whatever the component has queued.
+//! The inputs of a host. Each method passes its input to the component that owns the state, and
+//! then runs the driver, which steps the node with whatever the component has queued.
 
 use crate::{
     AcceptError, Arrival, BadFrame, CacheCall, Chunk, DiskDone, DiskLane, Flow, Host, IdentityCall,
@@ -31,8 +31,9 @@ impl Host {
         self.wake_sessions(now);
     }
 
-    /// Processes the due timers of the node, its links and its disk. It touches no session, so that consensus never waits for
-    /// a response to be rendered. If sessions have work, it raises `Sessions::signal`, and `wake_sessions` must follow.
+    /// Processes the due timers of the node, its links and its disk. It touches no session, so that
+    /// consensus never waits for a response to be rendered. If sessions have work, it raises
+    /// `Sessions::signal`, and `wake_sessions` must follow.
     pub fn wake_node(&self, now: Now) {
         let due = self.timers.expire_for_node(now.instant);
         if due.node {
@@ -72,13 +73,15 @@ impl Host {
         self.driver.step(now, Input::Stopping);
     }
 
-    /// Begins to hand the cache primaries over. [`Self::leave`] waits for that until `limit` has passed.
+    /// Begins to hand the cache primaries over. [`Self::leave`] waits for that until `limit` has
+    /// passed.
     pub fn hand_over_primaries(&self, now: Now, limit: base::Duration) {
         self.driver.step(now, Input::HandOverPrimaries(limit));
     }
 
-    /// Prepares the node to stop. The node transfers its leadership and announces its departure to the peers. `Lifecycle::has_left`
-    /// returns `true` when this is done; how long that takes depends on the peers.
+    /// Prepares the node to stop. The node transfers its leadership and announces its departure to
+    /// the peers. `Lifecycle::has_left` returns `true` when this is done; how long that takes
+    /// depends on the peers.
     pub fn leave(&self, now: Now) {
         self.driver.step(now, Input::Leave);
     }
@@ -88,17 +91,17 @@ impl Host {
         self.driver.step(now, Input::ElectionTimeout);
     }
 
-    /// Calls `run`, which is the loop of a worker thread. If `run` panics, the node halts, because no other thread takes
-    /// over this work.
+    /// Calls `run`, which is the loop of a worker thread. If `run` panics, the node halts, because
+    /// no other thread takes over this work.
     pub fn halt_on_panic(&self, run: impl FnOnce()) {
         if let Err(panic) = catch_unwind(AssertUnwindSafe(run)) {
             self.driver.halt(Halt::transient(panic_text(panic.as_ref())));
         }
     }
 
-    /// Proposes the next change that the reset still needs: create the user, set the password, or grant the role.
-    /// Returns `true` once the reset is complete. Call it repeatedly until then, because a proposal can fail, for
-    /// example without a leader.
+    /// Proposes the next change that the reset still needs: create the user, set the password, or
+    /// grant the role. Returns `true` once the reset is complete. Call it repeatedly until then,
+    /// because a proposal can fail, for example without a leader.
     pub fn reset_administrator(&self, now: Now, reset: &PasswordReset) -> bool {
         let Some(input) = reset.next_request(&self.views.access()) else { return true };
         // If the lane is full, the request is dropped, and the next call tries again.
@@ -108,13 +111,15 @@ impl Host {
         false
     }
 
-    /// The addresses from which users have logged in, which `server` stores. The `Arc` is the same until they change.
+    /// The addresses from which users have logged in, which `server` stores. The `Arc` is the same
+    /// until they change.
     #[must_use]
     pub fn known_addresses(&self, now: Now) -> Arc<KnownAddresses> {
         self.driver.read(now, Node::known_addresses)
     }
 
-    /// Takes over the known addresses from before a restart. Call it before the first client connects.
+    /// Takes over the known addresses from before a restart. Call it before the first client
+    /// connects.
     pub fn restore_known_addresses(&self, now: Now, known: Arc<KnownAddresses>) {
         self.driver.restore_known_addresses(now, known);
     }
@@ -127,16 +132,17 @@ impl Host {
 
 /// Clients.
 impl Host {
-    /// Processes something received on a connection. Unless another thread is stepping the node, all resulting work is done
-    /// when this method returns. The exception is work that waits for the disk, a worker thread, another node or another
-    /// client.
+    /// Processes something received on a connection. Unless another thread is stepping the node,
+    /// all resulting work is done when this method returns. The exception is work that waits for
+    /// the disk, a worker thread, another node or another client.
     pub fn deliver(&self, now: Now, transport: TransportId, arrival: Arrival) {
         if self.sessions.deliver(now, transport, arrival) {
             self.driver.run(now);
         }
     }
 
-    /// Records that the previous chunk of a stream was sent, and polls the next one; `None` at the end of the stream.
+    /// Records that the previous chunk of a stream was sent, and polls the next one; `None` at the
+    /// end of the stream.
     pub fn poll_stream(
         &self,
         now: Now,
@@ -156,8 +162,8 @@ impl Host {
         connection.streams().poll(stream, waker)
     }
 
-    /// Removes a closed connection, and ends its sessions. The journal records `reason`, unless a session closed the
-    /// connection for another reason.
+    /// Removes a closed connection, and ends its sessions. The journal records `reason`, unless a
+    /// session closed the connection for another reason.
     pub fn close(&self, now: Now, transport: TransportId, reason: &'static str) {
         if self.sessions.close(now, transport, reason) {
             self.driver.run(now);
@@ -170,20 +176,22 @@ impl Host {
         self.driver.run(now);
     }
 
-    /// Marks the node as about to stop, which its status then shows. Returns all open connections, which the caller passes
-    /// to `drain`.
+    /// Marks the node as about to stop, which its status then shows. Returns all open connections,
+    /// which the caller passes to `drain`.
     pub fn begin_drain(&self) -> Vec<TransportId> {
         self.views.drain();
         self.connections.transports()
     }
 
-    /// Upper bound for the number of instances that this node's clients register again when they move.
+    /// Upper bound for the number of instances that this node's clients register again when they
+    /// move.
     pub fn instances_to_move(&self, now: Now) -> usize {
         self.driver.read(now, Node::status).counts.responsible_instances
     }
 
-    /// Asks the clients of these connections to use another node. A client with a gRPC stream is notified, and is
-    /// disconnected if it does not leave by itself. Any other connection is closed after its pending requests are answered.
+    /// Asks the clients of these connections to use another node. A client with a gRPC stream is
+    /// notified, and is disconnected if it does not leave by itself. Any other connection is closed
+    /// after its pending requests are answered.
     pub fn drain(&self, now: Now, transports: &[TransportId]) {
         let asked = self.sessions.ask_to_move(now, transports);
         self.driver.run(now);
@@ -195,9 +203,9 @@ impl Host {
 
 /// Peers. The module `links` describes the order of the calls.
 impl Host {
-    /// Reports that both lanes of a dialed link are connected and that both ends have authenticated. If this node
-    /// authenticated with a join token, `welcome` is the cluster secret that the peer has sent. The link is then closed and
-    /// dialed again with that secret.
+    /// Reports that both lanes of a dialed link are connected and that both ends have
+    /// authenticated. If this node authenticated with a join token, `welcome` is the cluster secret
+    /// that the peer has sent. The link is then closed and dialed again with that secret.
     pub fn link_opened(&self, now: Now, link: LinkId, peer: Introduction, welcome: Option<Secret>) {
         self.links.opened(now, link, peer, welcome);
         self.driver.run(now);
@@ -221,7 +229,8 @@ impl Host {
         self.driver.run(now);
     }
 
-    /// Reports that dialing failed because the other machine has answered that nothing listens at the port (`ECONNREFUSED`).
+    /// Reports that dialing failed because the other machine has answered that nothing listens at
+    /// the port (`ECONNREFUSED`).
     pub fn link_port_closed(&self, now: Now, link: LinkId, reason: String) {
         self.links.step_dialer(now, DialerInput::PortClosed { link, why: reason });
         self.driver.run(now);
@@ -237,12 +246,12 @@ impl Host {
         Ok(())
     }
 
-    /// Accepts a connection from a peer that has authenticated with `key` and has sent its `Introduction`. Closes an
-    /// earlier connection with the same node and lane.
+    /// Accepts a connection from a peer that has authenticated with `key` and has sent its
+    /// `Introduction`. Closes an earlier connection with the same node and lane.
     ///
     /// # Errors
-    /// If the connection is rejected. The caller must close it, unless the error is `AcceptError::Undecided`; in that case,
-    /// try again shortly.
+    /// If the connection is rejected. The caller must close it, unless the error is
+    /// `AcceptError::Undecided`; in that case, try again shortly.
     pub fn accept(
         &self,
         now: Now,
@@ -257,7 +266,8 @@ impl Host {
         accepted
     }
 
-    /// Processes a frame from an accepted connection, and then steps the node with the resulting input.
+    /// Processes a frame from an accepted connection, and then steps the node with the resulting
+    /// input.
     ///
     /// # Errors
     /// If the frame is invalid. The caller must close the connection; nothing else changed.
@@ -267,7 +277,8 @@ impl Host {
         Ok(if self.links.reading(inbound) == Reading::Pause { Flow::Pause } else { Flow::Go })
     }
 
-    /// Reports that more bytes of an incomplete frame have arrived. Call this about twice a second during a long frame.
+    /// Reports that more bytes of an incomplete frame have arrived. Call this about twice a second
+    /// during a long frame.
     pub fn peer_progress(&self, now: Now, inbound: InboundId) {
         self.links.note_activity(inbound);
         self.driver.run(now);
@@ -279,8 +290,8 @@ impl Host {
         self.driver.run(now);
     }
 
-    /// Reports that a node at the address `by` has dialed this node and treats it as a member of its cluster. This node
-    /// has no cluster secret, so it could not authenticate the dialing node.
+    /// Reports that a node at the address `by` has dialed this node and treats it as a member of
+    /// its cluster. This node has no cluster secret, so it could not authenticate the dialing node.
     pub fn member_expected(&self, now: Now, by: IpAddr) {
         self.driver.step(now, Input::MemberExpected { by });
     }
@@ -328,7 +339,8 @@ impl Host {
         self.driver.step(now, Input::PeerCertificateExpired(address));
     }
 
-    /// Sets the size of the disk in bytes, from which the leader derives the size limit of the config history.
+    /// Sets the size of the disk in bytes, from which the leader derives the size limit of the
+    /// config history.
     pub fn set_disk_capacity(&self, now: Now, bytes: u64) {
         self.driver.step(now, Input::DiskCapacity(bytes));
     }
@@ -410,7 +422,8 @@ impl Host {
         self.driver.run(now);
     }
 
-    /// Tells the node why the store with this number cannot use its files, or with `None` that it tries again.
+    /// Tells the node why the store with this number cannot use its files, or with `None` that it
+    /// tries again.
     pub fn report_store_damage(&self, now: Now, store: u8, reason: Option<Arc<str>>) {
         self.driver.step(now, Input::StoreDamage(store, reason));
     }

@@ -3,8 +3,8 @@
 use base::Now;
 use node::{Input, Node, Output};
 
-/// Stands between a host and its node. The default methods pass everything on unchanged. Other implementations can
-/// change, drop, delay or add inputs and outputs.
+/// Stands between a host and its node. The default methods pass everything on unchanged. Other
+/// implementations can change, drop, delay or add inputs and outputs.
 pub trait Interceptor: Send {
     /// Steps the node with this input.
     fn step(&mut self, node: &mut Node, now: Now, input: Input) {

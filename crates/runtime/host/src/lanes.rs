@@ -1,5 +1,5 @@
-//! Lanes: the queues in which inputs wait for the node, one per priority. A flood of inputs in one lane never delays the
-//! inputs of a more urgent lane.
+//! Lanes: the queues in which inputs wait for the node, one per priority. A flood of inputs in one
+//! lane never delays the inputs of a more urgent lane.
 
 use crate::{
     PUBLISHED_BYTES_MAX,
@@ -10,10 +10,11 @@ use edge::RequestKind;
 use node::Input;
 use std::collections::VecDeque;
 
-/// Default maximum length of a lane. If a lane is full, further requests are rejected as overloaded. The rejection does not
-/// need the node's lock.
+/// Default maximum length of a lane. If a lane is full, further requests are rejected as
+/// overloaded. The rejection does not need the node's lock.
 pub const LANE_LEN_MAX: usize = 65_536;
-/// Maximum number of peer messages that wait for the node. At this limit, connections from peers are not read.
+/// Maximum number of peer messages that wait for the node. At this limit, connections from peers
+/// are not read.
 pub const PEERS_LEN_MAX: usize = 4_096;
 /// Maximum size of the peer messages that wait for the node; see [`PEERS_LEN_MAX`].
 pub const PEERS_BYTES_MAX: usize = 64 << 20;
@@ -23,7 +24,8 @@ const BATCH_LEN: usize = 64;
 /// The lanes, most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Lane {
-    /// Completions of jobs, keep-alives of clients, and timers. These inputs must be processed on time even under load.
+    /// Completions of jobs, keep-alives of clients, and timers. These inputs must be processed on
+    /// time even under load.
     Vital,
     /// Messages from peers, and changes of the links to them, in order of arrival.
     Peers,
@@ -70,7 +72,8 @@ impl Lanes {
         lock(&self.0).is_empty()
     }
 
-    /// Notes the time of a thread. If inputs wait, returns the time at which the node would be stepped with them.
+    /// Notes the time of a thread. If inputs wait, returns the time at which the node would be
+    /// stepped with them.
     pub(crate) fn advance(&self, now: Now) -> Option<Now> {
         let mut queues = lock(&self.0);
         let latest = queues.advance(now);
@@ -114,8 +117,9 @@ impl Queues {
         }
     }
 
-    /// Notes the time of a thread, and returns the latest one. The thread that holds the node also steps the inputs of the
-    /// others, so with its own time the clock of a busy node would stand still.
+    /// Notes the time of a thread, and returns the latest one. The thread that holds the node also
+    /// steps the inputs of the others, so with its own time the clock of a busy node would stand
+    /// still.
     fn advance(&mut self, now: Now) -> Now {
         if now.instant >= self.latest.instant {
             self.latest = now;
@@ -126,8 +130,9 @@ impl Queues {
     /// Appends an input to its lane.
     ///
     /// # Errors
-    /// If the input is a client request or an audit record and its lane is full, or too many published messages wait, the input is returned.
-    /// Other inputs are always accepted, because their number is already limited by the number of connections and pending jobs.
+    /// If the input is a client request or an audit record and its lane is full, or too many
+    /// published messages wait, the input is returned. Other inputs are always accepted, because
+    /// their number is already limited by the number of connections and pending jobs.
     fn push(&mut self, input: Input) -> Result<(), Box<Input>> {
         let lane = lane(&input);
         let queue = &mut self.queues[lane as usize];
@@ -145,7 +150,8 @@ impl Queues {
         Ok(())
     }
 
-    /// Appends a peer message of this size. It is always accepted; the caller checks `peers_crowded` afterwards.
+    /// Appends a peer message of this size. It is always accepted; the caller checks
+    /// `peers_crowded` afterwards.
     fn push_peer(&mut self, input: Input, bytes: usize) {
         self.queues[Lane::Peers as usize].push_back(input);
         self.peers.push_back(bytes);
@@ -229,8 +235,8 @@ fn lane(input: &Input) -> Lane {
         | Input::Invited { .. }
         | Input::SnapshotOpened { .. }
         | Input::SnapshotSent { .. } => Lane::Peers,
-        // These inputs share the lane of the writes, so that the closing of a connection cannot overtake its earlier
-        // writes.
+        // These inputs share the lane of the writes, so that the closing of a connection cannot
+        // overtake its earlier writes.
         Input::Opened(_)
         | Input::SlowClient(_)
         | Input::Moving(_)
@@ -241,7 +247,8 @@ fn lane(input: &Input) -> Lane {
         | Input::Leave => Lane::Write,
         Input::ClientsReply { .. } | Input::RegistrationDenied { .. } => Lane::Inspect,
         Input::Request { request, .. } => match request.kind() {
-            // Keep-alives get the highest priority, so that clients do not lose their instances and locks under load.
+            // Keep-alives get the highest priority, so that clients do not lose their instances and
+            // locks under load.
             RequestKind::KeepAlive => Lane::Vital,
             RequestKind::Plane | RequestKind::Membership => Lane::Write,
             RequestKind::Read => Lane::Read,

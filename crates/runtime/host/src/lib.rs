@@ -1,9 +1,10 @@
 //! The runtime of one node, independent of sockets, clocks and threads.
 //!
-//! A `Host` contains the node (behind a lock), the views that are read without this lock, the sessions of all connections,
-//! and the job queues for the disk and the worker threads. The `server` crate connects a host to real sockets, clocks and
-//! files. The `sim` crate connects it to simulated ones, so the simulator tests the code that is shipped. This crate opens
-//! no sockets, reads no clock, and starts no tasks or threads.
+//! A `Host` contains the node (behind a lock), the views that are read without this lock, the
+//! sessions of all connections, and the job queues for the disk and the worker threads. The
+//! `server` crate connects a host to real sockets, clocks and files. The `sim` crate connects it to
+//! simulated ones, so the simulator tests the code that is shipped. This crate opens no sockets,
+//! reads no clock, and starts no tasks or threads.
 //!
 //! # Path of a request
 //!
@@ -16,26 +17,30 @@
 //!                                                                    ─► inboxes ─► session ─► outbox
 //! ```
 //!
-//! Inputs for the node wait in lanes, which are queues of different priority. Normally, the thread that delivers an input
-//! also processes it. If another thread holds the node's lock, that thread processes the input, because it checks the lanes
-//! again after it has released the lock. So an input never stays queued until a later input arrives.
+//! Inputs for the node wait in lanes, which are queues of different priority. Normally, the thread
+//! that delivers an input also processes it. If another thread holds the node's lock, that thread
+//! processes the input, because it checks the lanes again after it has released the lock. So an
+//! input never stays queued until a later input arrives.
 //!
-//! The timer is the exception: it steps only the node, and leaves the sessions to another thread ([`Host::wake_node`]).
+//! The timer is the exception: it steps only the node, and leaves the sessions to another thread
+//! ([`Host::wake_node`]).
 //!
 //! # Components
 //!
-//! The `README.md` of this crate draws the components, and states what each owns and the order of their locks.
+//! The `README.md` of this crate draws the components, and states what each owns and the order of
+//! their locks.
 //!
 //! # Other nodes
 //!
-//! The module `links` dials other nodes, limits the bytes queued for them, and sends and receives snapshots. Its
-//! documentation lists the duties of the code that owns the sockets.
+//! The module `links` dials other nodes, limits the bytes queued for them, and sends and receives
+//! snapshots. Its documentation lists the duties of the code that owns the sockets.
 //!
 //! # Failures
 //!
-//! An `Output::Halt` or a panic in the node stops only this node. After that, [`Lifecycle::halted`] returns the reason, all sessions and
-//! links are closed, and later calls do nothing. Other hosts in the process continue. A panic in a session is counted and
-//! closes only the connection of that session, because sessions share no state.
+//! An `Output::Halt` or a panic in the node stops only this node. After that, [`Lifecycle::halted`]
+//! returns the reason, all sessions and links are closed, and later calls do nothing. Other hosts
+//! in the process continue. A panic in a session is counted and closes only the connection of that
+//! session, because sessions share no state.
 #![forbid(unsafe_code)]
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]
@@ -131,8 +136,8 @@ use std::sync::Arc;
 
 /// One node with the components around it.
 ///
-/// A call that can step the node is a method of the host. All other calls go directly to a public component: the caller
-/// listens to its signal, takes its work, or reads its state.
+/// A call that can step the node is a method of the host. All other calls go directly to a public
+/// component: the caller listens to its signal, takes its work, or reads its state.
 pub struct Host {
     id: NodeId,
     engine: Engine,
@@ -163,7 +168,8 @@ pub struct Host {
 }
 
 impl Host {
-    /// Places an interceptor between the host and its node. The host must not have processed an input yet.
+    /// Places an interceptor between the host and its node. The host must not have processed an
+    /// input yet.
     pub fn intercept(&self, interceptor: Box<dyn Interceptor>) {
         self.driver.intercept(interceptor);
     }

@@ -17,8 +17,8 @@ pub struct Lifecycle {
     id: NodeId,
     halted: Mutex<Option<Halt>>,
     left: AtomicBool,
-    /// Raised when the readiness, the health or the name of the node changes, when it has loaded or left, when its survey
-    /// has a finding, and when it halts.
+    /// Raised when the readiness, the health or the name of the node changes, when it has loaded or
+    /// left, when its survey has a finding, and when it halts.
     pub signal: Signal,
 
     views: Arc<ViewStore>,
@@ -47,7 +47,8 @@ impl Lifecycle {
         self.views.read_status().ready && self.halted().is_none()
     }
 
-    /// Whether the node has applied everything that was committed before its start, and has not found its own removal.
+    /// Whether the node has applied everything that was committed before its start, and has not
+    /// found its own removal.
     #[must_use]
     pub fn is_confirmed_member(&self) -> bool {
         self.views.read_status().caught_up
@@ -83,7 +84,8 @@ impl Lifecycle {
         self.signal.raise();
     }
 
-    /// Records the first reason to halt. `close` already sees it, and the signal is raised only afterwards.
+    /// Records the first reason to halt. `close` already sees it, and the signal is raised only
+    /// afterwards.
     pub(crate) fn halt(&self, halt: Halt, close: impl FnOnce()) {
         lock(&self.halted).get_or_insert(halt);
         close();

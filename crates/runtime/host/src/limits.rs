@@ -3,7 +3,8 @@
 use crate::{BULK_BYTES_MAX, DATAGRAMS_LEN_MAX, LANE_LEN_MAX, StreamLimits, WORK_LEN_MAX};
 use base::Limit;
 
-/// Default maximum size of the cache of serialized service lists; enough for about 40 000 instances.
+/// Default maximum size of the cache of serialized service lists; enough for about 40 000
+/// instances.
 pub const RENDERED_BYTES_MAX: usize = 16 << 20;
 /// Default maximum size of the journal.
 pub const JOURNAL_BYTES_MAX: usize = 6 << 20;
@@ -36,23 +37,25 @@ pub const CACHE_PUBLISHED: Limit = Limit::new("cache_published");
 pub struct Limits {
     /// Maximum number of inputs per lane. Further requests are rejected as overloaded.
     pub lane_len_max: usize,
-    /// Maximum number of jobs per client address that wait for a worker. Further ones are rejected as overloaded.
+    /// Maximum number of jobs per client address that wait for a worker. Further ones are rejected
+    /// as overloaded.
     pub work_len_max: usize,
-    /// Maximum number of UDP datagrams that wait to be sent. Further datagrams are dropped, as a congested network would
-    /// drop them.
+    /// Maximum number of UDP datagrams that wait to be sent. Further datagrams are dropped, as a
+    /// congested network would drop them.
     pub datagrams_len_max: usize,
-    /// Maximum size of the cache of serialized service lists. Lists that were not used recently are dropped, and serialized
-    /// again when needed.
+    /// Maximum size of the cache of serialized service lists. Lists that were not used recently are
+    /// dropped, and serialized again when needed.
     pub rendered_bytes_max: usize,
     /// Maximum size of the journal. The oldest events are dropped.
     pub journal_bytes_max: usize,
-    /// Maximum size of the Raft log since the last checkpoint. Above it, writes are rejected as overloaded. Must be at
-    /// least four times the size of the longest log entry.
+    /// Maximum size of the Raft log since the last checkpoint. Above it, writes are rejected as
+    /// overloaded. Must be at least four times the size of the longest log entry.
     pub log_bytes_max: usize,
-    /// Maximum number of proposed writes that still wait for their outcome. Further writes are rejected as overloaded.
+    /// Maximum number of proposed writes that still wait for their outcome. Further writes are
+    /// rejected as overloaded.
     pub proposals_max: usize,
-    /// Messages that wait for one peer may take this many bytes plus `log_bytes_max`. Above that sum, the link is closed
-    /// and dialed again.
+    /// Messages that wait for one peer may take this many bytes plus `log_bytes_max`. Above that
+    /// sum, the link is closed and dialed again.
     pub link_bytes_max: usize,
     /// Maximum number of clients that receive pushes by UDP. Further ones have to poll.
     pub udp_subscribers_max: usize,

@@ -1,31 +1,35 @@
 //! Links to other nodes.
 //!
-//! The cluster plane lists the addresses that this node needs links to, and the node *dials* (connects to) each of them. A
-//! node sends its messages on the links that it dialed, and receives the messages of a peer on the link that the peer
-//! dialed. So two nodes never have to agree on a common link, and a failure in one direction needs no special handling.
-//! Only the status of a node also travels in the other direction.
+//! The cluster plane lists the addresses that this node needs links to, and the node *dials*
+//! (connects to) each of them. A node sends its messages on the links that it dialed, and receives
+//! the messages of a peer on the link that the peer dialed. So two nodes never have to agree on a
+//! common link, and a failure in one direction needs no special handling. Only the status of a node
+//! also travels in the other direction.
 //!
 //! ```text
 //!  take_dials ─► connect, prove, introduce ─► link_opened ─► take_frame … ─► link_closed      (dialed by this node)
 //!      accept a connection, prove, introduce ─► accept ─► peer_frame … ─► inbound_closed      (dialed by peers)
 //! ```
 //!
-//! A link consists of two connections, called lanes: one for urgent messages and one for bulk data. The link is up when
-//! both lanes are connected. The frames of a lane arrive in order and without gaps. If a peer reads a lane too slowly, the
-//! whole link is closed.
+//! A link consists of two connections, called lanes: one for urgent messages and one for bulk data.
+//! The link is up when both lanes are connected. The frames of a lane arrive in order and without
+//! gaps. If a peer reads a lane too slowly, the whole link is closed.
 //!
 //! # Duties of the caller
 //!
-//! * Dial the addresses that [`Links::take_dials`] returns. Connect both lanes, authenticate with the key that
-//!   [`Links::peer_key`] returns for `Dial::key`, and then exchange an `Introduction` with the peer. Complete each dial with
-//!   the host's `link_opened`, `link_refused`, `link_port_closed` or `link_closed`. Close the links that [`Links::take_hangups`] returns. [`Links::signal`] is
-//!   raised when `take_dials` or `take_hangups` has new items.
-//! * Write the frames that [`Links::take_frame`] returns, in order, on each lane. `listen_link` registers a waker that is
-//!   called when there is a new frame.
-//! * Pass every frame of an accepted connection to `Host::peer_frame`, in order. After `Flow::Pause`, stop reading until
-//!   [`Links::reading`] returns `Reading::Go`. `listen_inbound` registers a waker that is called when reading may continue,
-//!   or when the connection must be closed.
-//! * Write the frames of [`Links::take_status`] back on accepted connections, and pass them to `Host::link_status` at the dialer.
+//! * Dial the addresses that [`Links::take_dials`] returns. Connect both lanes, authenticate with
+//!   the key that [`Links::peer_key`] returns for `Dial::key`, and then exchange an `Introduction`
+//!   with the peer. Complete each dial with the host's `link_opened`, `link_refused`,
+//!   `link_port_closed` or `link_closed`. Close the links that [`Links::take_hangups`] returns.
+//!   [`Links::signal`] is raised when `take_dials` or `take_hangups` has new items.
+//! * Write the frames that [`Links::take_frame`] returns, in order, on each lane. `listen_link`
+//!   registers a waker that is called when there is a new frame.
+//! * Pass every frame of an accepted connection to `Host::peer_frame`, in order. After
+//!   `Flow::Pause`, stop reading until [`Links::reading`] returns `Reading::Go`. `listen_inbound`
+//!   registers a waker that is called when reading may continue, or when the connection must be
+//!   closed.
+//! * Write the frames of [`Links::take_status`] back on accepted connections, and pass them to
+//!   `Host::link_status` at the dialer.
 
 mod counters;
 mod dialer;
@@ -122,11 +126,11 @@ struct LinkTable {
     incoming: Option<IncomingSnapshot>,
     last_incoming: u64,
     counters: Arc<LinkCounters>,
-    /// Cluster secret to use until the cluster view contains one. It comes from the settings, from the disk, or from a peer
-    /// that accepted this node's join token.
+    /// Cluster secret to use until the cluster view contains one. It comes from the settings, from
+    /// the disk, or from a peer that accepted this node's join token.
     secret: Option<Secret>,
-    /// Key with which this node authenticates when it dials. `None` if the node has neither the cluster secret nor a join
-    /// token.
+    /// Key with which this node authenticates when it dials. `None` if the node has neither the
+    /// cluster secret nor a join token.
     key: Option<KeyName>,
     bulk_bytes_max: usize,
     dials: Vec<Dial>,
@@ -235,8 +239,8 @@ impl LinkTable {
         Some((lanes.urgent.bytes(), lanes.bulk.bytes()))
     }
 
-    /// Queues a message for a node. If there is no link to the node, the message is dropped and counted as unsent. This is
-    /// safe because the protocols tolerate lost messages.
+    /// Queues a message for a node. If there is no link to the node, the message is dropped and
+    /// counted as unsent. This is safe because the protocols tolerate lost messages.
     ///
     /// # Errors
     /// If the outbox is full, returns the id of the link.
@@ -276,7 +280,8 @@ impl LinkTable {
 
     fn accept(&mut self, peer: &Introduction, lane: Lane) -> Result<InboundId, AcceptError> {
         let (id, replaced) = self.inbounds.accept(peer, lane)?;
-        // The peer has just connected, so it is reachable again. Its address is therefore dialed without further backoff.
+        // The peer has just connected, so it is reachable again. Its address is therefore dialed
+        // without further backoff.
         self.dialer.expect(&peer.address);
         for inbound in replaced {
             self.close_inbound(inbound);
@@ -289,15 +294,16 @@ impl LinkTable {
         self.inbounds.close(inbound);
     }
 
-    /// Closes connections from nodes that the cluster no longer admits. Such a node dials again, and learns the reason when
-    /// this node refuses the new connection.
+    /// Closes connections from nodes that the cluster no longer admits. Such a node dials again,
+    /// and learns the reason when this node refuses the new connection.
     fn review_inbounds(&mut self, view: &membership::View) {
         for inbound in self.inbounds.unwelcome(|peer| view.admits(peer).is_ok()) {
             self.close_inbound(inbound);
         }
     }
 
-    /// Tells the node that data arrives on a connection. It would otherwise take a busy lane for a broken one.
+    /// Tells the node that data arrives on a connection. It would otherwise take a busy lane for a
+    /// broken one.
     fn note_activity(&mut self, inbound: InboundId) {
         if let Some(inbound) = self.inbounds.get(inbound) {
             let input = Input::PeerActivity { from: inbound.peer.node, lane: inbound.lane };
@@ -311,7 +317,8 @@ impl LinkTable {
     }
 }
 
-/// Whether this input offers a staged snapshot to the Raft engine, which then installs or rejects it.
+/// Whether this input offers a staged snapshot to the Raft engine, which then installs or rejects
+/// it.
 pub(crate) fn offers_snapshot(input: &Input) -> bool {
     matches!(input, Input::Peer { message, .. } if frame::snapshot_index(message).is_some())
 }
@@ -323,7 +330,8 @@ pub struct Links {
     inbounds_paused: AtomicBool,
     token: Option<JoinToken>,
     next_secret: Option<Secret>,
-    /// Raised when there is an address to dial or a link to close, and when the view of the cluster changes.
+    /// Raised when there is an address to dial or a link to close, and when the view of the cluster
+    /// changes.
     pub signal: Signal,
 
     disk: Arc<DiskJobs>,
@@ -364,8 +372,8 @@ impl Links {
     /// Closes connections from nodes that the new cluster view no longer admits.
     pub(crate) fn cluster_changed(&self, view: &membership::View) {
         self.with_table(|links| links.review_inbounds(view));
-        // Wakes the server, because this may be the first view that contains the cluster secret. The server accepts
-        // peer connections only once this node knows the secret.
+        // Wakes the server, because this may be the first view that contains the cluster secret.
+        // The server accepts peer connections only once this node knows the secret.
         self.signal.raise();
     }
 
@@ -384,8 +392,8 @@ impl Links {
         let (lane, is_query) = (message.lane(), matches!(message.payload, PeerPayload::Query(_)));
         let queued = QueuedFrame::of_message(message);
         let mut links = lock(&self.table);
-        // Drops a query if the bulk lane would become more than a quarter full. Losing a query is acceptable, but a full
-        // lane would close the link.
+        // Drops a query if the bulk lane would become more than a quarter full. Losing a query is
+        // acceptable, but a full lane would close the link.
         if is_query {
             let queued_bytes = links.waiting(to).map_or(0, |(_, bulk)| bulk);
             if queued_bytes + queued.bytes > links.bulk_bytes_max / 4 {
@@ -400,13 +408,14 @@ impl Links {
         }
     }
 
-    /// Opens a read view of the state tables, which the Raft engine needs to send a snapshot to a peer.
+    /// Opens a read view of the state tables, which the Raft engine needs to send a snapshot to a
+    /// peer.
     pub(crate) fn open_snapshot(&self, to: NodeId) {
         self.with_table(|links| links.open_snapshot(to));
     }
 
-    /// Sends the rows of the read view that `open_snapshot` has opened to a peer. `message`, the Raft message that installs
-    /// the snapshot, follows the rows.
+    /// Sends the rows of the read view that `open_snapshot` has opened to a peer. `message`, the
+    /// Raft message that installs the snapshot, follows the rows.
     pub(crate) fn send_snapshot(&self, to: NodeId, through: LogIndex, message: PeerMessage) {
         self.with_table(|links| links.send_snapshot(to, through, message));
     }
@@ -427,7 +436,8 @@ impl Links {
         });
     }
 
-    /// Sizes of the frames that wait on the urgent and the bulk lane of the link to a node; `None` without a link.
+    /// Sizes of the frames that wait on the urgent and the bulk lane of the link to a node; `None`
+    /// without a link.
     pub(crate) fn waiting_bytes(&self, node: NodeId) -> Option<(usize, usize)> {
         lock(&self.table).waiting(node)
     }
@@ -447,7 +457,8 @@ impl Links {
                 if !entries.is_empty() {
                     self.lanes.push(Input::Decoded(entries));
                 }
-                // Receiving a message adds nothing to `links.effects`, so `with_table` is not needed.
+                // Receiving a message adds nothing to `links.effects`, so `with_table` is not
+                // needed.
                 let links = lock(&self.table);
                 let from = links.sender(inbound)?;
                 self.lanes.push_peer(Input::Peer { from, message }, bytes);
@@ -477,7 +488,8 @@ impl Links {
         }
     }
 
-    /// Calls `work` with the locked links, and then carries out the effects that it has queued, in order.
+    /// Calls `work` with the locked links, and then carries out the effects that it has queued, in
+    /// order.
     fn with_table<T>(&self, work: impl FnOnce(&mut LinkTable) -> T) -> T {
         let mut links = lock(&self.table);
         links.key = self.dial_key(&links);

@@ -1,7 +1,7 @@
 //! Load of the node by minute, for `/v1/load`.
 //!
-//! The counters of a node are totals since its start. `server` regularly calls `record_load`, which adds their increase
-//! since the previous call to the current minute.
+//! The counters of a node are totals since its start. `server` regularly calls `record_load`, which
+//! adds their increase since the previous call to the current minute.
 
 use crate::mutex::{Mutex, lock};
 use base::Now;
@@ -46,8 +46,8 @@ impl Minutes {
         self.totals = totals;
         let minute = unix_ms / 60_000;
         match self.minutes.back_mut() {
-            // The last minute is later than the current one if the wall clock was set back. The growth is then added to the
-            // last minute, too.
+            // The last minute is later than the current one if the wall clock was set back. The
+            // growth is then added to the last minute, too.
             Some(last) if last.minute >= minute => {
                 last.load = last.load.with(growth, u64::saturating_add);
             }

@@ -1,5 +1,5 @@
-//! Queue of notices for the server log. A notice is either emitted by the node, or reports a change of another cluster
-//! member.
+//! Queue of notices for the server log. A notice is either emitted by the node, or reports a change
+//! of another cluster member.
 
 use crate::{
     Signal,
@@ -46,8 +46,8 @@ impl Notices {
     }
 }
 
-/// Changes of other members between two cluster views. If `before` has no voters yet, the node is still starting, and the
-/// new members are not reported as joined.
+/// Changes of other members between two cluster views. If `before` has no voters yet, the node is
+/// still starting, and the new members are not reported as joined.
 fn changes(before: &View, now: &View) -> Vec<(NodeId, MemberNotice)> {
     let knew_voters = before.members.iter().any(|member| member.role == Role::Voter);
     let mut changes = Vec::new();
@@ -69,7 +69,8 @@ fn changes(before: &View, now: &View) -> Vec<(NodeId, MemberNotice)> {
     changes
 }
 
-/// Whether the change comes from the Raft log. A starting node replays the log, so it sees old changes again.
+/// Whether the change comes from the Raft log. A starting node replays the log, so it sees old
+/// changes again.
 fn is_replicated(change: &MemberNotice) -> bool {
     match change {
         MemberNotice::Joined

@@ -1,12 +1,13 @@
-//! Calls to other systems: health checks and webhooks. The host opens no sockets, so its caller makes them and reports the
-//! results.
+//! Calls to other systems: health checks and webhooks. The host opens no sockets, so its caller
+//! makes them and reports the results.
 
 use crate::{
     Signal,
     mutex::{Mutex, lock},
 };
 
-/// Health checks of persistent instances. `Host::checked` completes each. At most `naming::CHECKS_AT_ONCE_MAX` are pending.
+/// Health checks of persistent instances. `Host::checked` completes each. At most
+/// `naming::CHECKS_AT_ONCE_MAX` are pending.
 pub type Checks = OutboundCalls<naming::Check>;
 /// Events for webhooks. `Host::delivered` completes each. At most one is pending for each webhook.
 pub type Deliveries = OutboundCalls<webhook::Delivery>;

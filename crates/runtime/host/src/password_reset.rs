@@ -1,8 +1,9 @@
 //! Reset of a lost administrator password by anyone who can write the data directory.
 //!
-//! `trine user reset` must not change the node's Raft log directly, because the log belongs to the whole cluster. So the
-//! command writes a file into the data directory. The running node proposes the change as if a client had requested it,
-//! retries until the change is applied, and then removes the file.
+//! `trine user reset` must not change the node's Raft log directly, because the log belongs to the
+//! whole cluster. So the command writes a file into the data directory. The running node proposes
+//! the change as if a client had requested it, retries until the change is applied, and then
+//! removes the file.
 
 use crate::{BCRYPT_COST, hash_password};
 use access::{ADMINISTRATOR_ROLE, Change};

@@ -24,7 +24,8 @@ pub struct Probe {
     pub voters: Vec<NodeId>,
     /// Peers to which the node has a link.
     pub peers: Vec<NodeId>,
-    /// Whether the node has completely loaded its state tables. If `false`, the views are older than `applied`.
+    /// Whether the node has completely loaded its state tables. If `false`, the views are older
+    /// than `applied`.
     pub whole: bool,
     /// The node's view of the cluster.
     pub cluster: Option<Arc<membership::View>>,
@@ -66,8 +67,8 @@ impl Host {
         self.driver.inspect(|node| node.events_of(subject))
     }
 
-    /// Describes each published view that differs from one built from scratch. Returns `None` while the node loads its
-    /// tables or has halted. No other thread may step the node meanwhile.
+    /// Describes each published view that differs from one built from scratch. Returns `None` while
+    /// the node loads its tables or has halted. No other thread may step the node meanwhile.
     #[must_use]
     pub fn outdated_views(&self) -> Option<Vec<String>> {
         let is_running = self.lifecycle.halted().is_none();
@@ -77,7 +78,8 @@ impl Host {
         })
     }
 
-    /// Hash of the configs, their history and the access tables. Nodes that have applied the same entries have equal hashes.
+    /// Hash of the configs, their history and the access tables. Nodes that have applied the same
+    /// entries have equal hashes.
     #[must_use]
     pub fn state_hash(&self) -> u64 {
         let mut hash = Fnv(0xcbf2_9ce4_8422_2325);

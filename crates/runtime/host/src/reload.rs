@@ -1,4 +1,5 @@
-//! Queue of client requests to reload the settings. The `server` crate owns the settings and performs the reload.
+//! Queue of client requests to reload the settings. The `server` crate owns the settings and
+//! performs the reload.
 
 use crate::{
     Signal,

@@ -32,7 +32,8 @@ pub struct Gauges {
     pub proposals_pending: usize,
     /// Numbers of services, instances, clients and subscriptions in the registry.
     pub counts: naming::Counts,
-    /// Number of persistent instances that fail the health checks of this node, but pass those of another.
+    /// Number of persistent instances that fail the health checks of this node, but pass those of
+    /// another.
     pub unreachable_instances: usize,
     /// Number of configs in all namespaces.
     pub configs: usize,
@@ -51,8 +52,8 @@ pub struct Gauges {
     pub uptime: Duration,
     pub node: base::NodeId,
     pub counters: edge::Counters,
-    /// Counts by namespace. If there are more than `NAMESPACES_SHOWN_MAX` namespaces, the rest are combined under the name
-    /// `other`.
+    /// Counts by namespace. If there are more than `NAMESPACES_SHOWN_MAX` namespaces, the rest are
+    /// combined under the name `other`.
     pub namespaces: BTreeMap<Arc<str>, NamespaceCounts>,
     /// Number of pushes and notifications that clients have not acknowledged yet.
     pub pushes_in_flight: usize,
@@ -72,7 +73,8 @@ pub struct LinkGauge {
     pub urgent_bytes: usize,
     /// Bytes that wait on the bulk lane.
     pub bulk_bytes: usize,
-    /// Time since the registries of this node and the peer were last equal. `None` if they have never been equal.
+    /// Time since the registries of this node and the peer were last equal. `None` if they have
+    /// never been equal.
     pub registry_agreed_ago: Option<Duration>,
     /// Number of registry records that still have to be sent to the peer.
     pub registry_unsent: usize,
@@ -92,7 +94,8 @@ pub struct NamespaceCounts {
 }
 
 impl Host {
-    /// Reads the current values. Waits for the node's lock, which is acceptable because scrapes are rare.
+    /// Reads the current values. Waits for the node's lock, which is acceptable because scrapes are
+    /// rare.
     #[must_use]
     pub fn gauges(&self, now: Now) -> Gauges {
         let (status, links, unsaved_since) = self.driver.read(now, |node| {

@@ -1,11 +1,13 @@
 //! Client connections and their sessions.
 //!
-//! A [`Connection`] is the transport side of a client. It contains the data that waits to be sent. The connection has one
-//! session for each edge (client protocol) that the client uses, created at the first request for that edge. So a browser
-//! or a proxy can use several edges over one connection. Each session has its own `ConnectionId`, and the node sends
-//! replies and notifications only to the session that requested them.
+//! A [`Connection`] is the transport side of a client. It contains the data that waits to be sent.
+//! The connection has one session for each edge (client protocol) that the client uses, created at
+//! the first request for that edge. So a browser or a proxy can use several edges over one
+//! connection. Each session has its own `ConnectionId`, and the node sends replies and
+//! notifications only to the session that requested them.
 //!
-//! A new edge needs an implementation of [`slot::HostedSession`], and a field in [`slot::EdgeSessions`].
+//! A new edge needs an implementation of [`slot::HostedSession`], and a field in
+//! [`slot::EdgeSessions`].
 
 mod audited_requests;
 mod clients;
@@ -62,7 +64,8 @@ use std::sync::{
 ///
 /// A step can queue inputs for the node, so the caller must run the driver afterwards.
 pub struct Sessions {
-    /// Sessions that have received outputs in `Host::wake_node`, and wait for `Host::wake_sessions`.
+    /// Sessions that have received outputs in `Host::wake_node`, and wait for
+    /// `Host::wake_sessions`.
     deferred: Mutex<Ready>,
     broken_count: AtomicU64,
     requests: RequestRouter,
@@ -105,8 +108,8 @@ impl Sessions {
         }
     }
 
-    /// Steps the sessions in `ready` and the UDP session, and runs the tasks that concern all clients. Afterwards, `ready`
-    /// contains the sessions that have new inputs from these tasks.
+    /// Steps the sessions in `ready` and the UDP session, and runs the tasks that concern all
+    /// clients. Afterwards, `ready` contains the sessions that have new inputs from these tasks.
     pub(crate) fn step(&self, now: Now, ready: &mut Ready) {
         for slot in ready.values() {
             slot.step(self, now);
@@ -116,7 +119,8 @@ impl Sessions {
         self.clients.run_tasks(now, ready);
     }
 
-    /// Leaves the work of [`Self::step`], and any due timers, to the thread that listens to the signal.
+    /// Leaves the work of [`Self::step`], and any due timers, to the thread that listens to the
+    /// signal.
     pub(crate) fn defer(&self, ready: Ready, has_due_timers: bool) {
         if has_due_timers || !ready.is_empty() || self.udp.has_input() || self.clients.has_task() {
             lock(&self.deferred).extend(ready);
@@ -158,8 +162,8 @@ impl Sessions {
         self.broken_count.load(Ordering::Relaxed)
     }
 
-    /// Registers the session with the node as a client that can own instances and subscriptions. Only the first call has an
-    /// effect.
+    /// Registers the session with the node as a client that can own instances and subscriptions.
+    /// Only the first call has an effect.
     fn announce<S: HostedSession>(&self, slot: &Slot<S>, state: &mut SessionState<S>) {
         if !std::mem::replace(&mut state.announced, true) {
             self.lanes.push(Input::Opened(slot.id()));

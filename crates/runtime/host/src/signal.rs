@@ -1,11 +1,11 @@
-//! Signals, by which the host wakes its caller (`server` or `sim`) when a queue has new items. The caller registers a waker
-//! for each signal.
+//! Signals, by which the host wakes its caller (`server` or `sim`) when a queue has new items. The
+//! caller registers a waker for each signal.
 
 use crate::mutex::{Mutex, lock};
 use std::task::Waker;
 
-/// Wakes the thread or task that takes items from a queue. The signal holds only the waker, not the items.
-/// [`Self::raise`] does not allocate.
+/// Wakes the thread or task that takes items from a queue. The signal holds only the waker, not the
+/// items. [`Self::raise`] does not allocate.
 #[derive(Debug, Default)]
 pub struct Signal(Mutex<Option<Waker>>);
 

@@ -26,7 +26,8 @@ pub struct Settings {
     pub disk_kept: bool,
     /// Version of the program.
     pub version: &'static str,
-    /// Consensus engine that the operator has chosen. With `None`, a member of a cluster uses the one on its disk.
+    /// Consensus engine that the operator has chosen. With `None`, a member of a cluster uses the
+    /// one on its disk.
     pub engine: Option<Engine>,
     /// Silence of the leader after which an election begins.
     pub election_timeout: Duration,
@@ -58,11 +59,13 @@ pub struct ClusterSettings {
     pub founding: Founding,
     /// Cluster secret; `None` to use the one on disk.
     pub secret: Option<Secret>,
-    /// Secret that will replace the cluster secret. Until then, both are valid. It is never stored or sent.
+    /// Secret that will replace the cluster secret. Until then, both are valid. It is never stored
+    /// or sent.
     pub next_secret: Option<Secret>,
     /// Join token with which this node authenticates until it has received the cluster secret.
     pub token: Option<JoinToken>,
-    /// Whether this node may run the Redis-compatible cache. It does so only if no other node already runs the cache.
+    /// Whether this node may run the Redis-compatible cache. It does so only if no other node
+    /// already runs the cache.
     pub cache: bool,
     /// Whether this node runs stores of a Redis Cluster.
     pub stores: bool,
@@ -112,15 +115,16 @@ pub enum StartError {
     /// The disk cannot be used.
     #[error(transparent)]
     Disk(#[from] storage::Error),
-    /// The identity record is corrupt or of another version, or the cluster settings contradict it or each other.
+    /// The identity record is corrupt or of another version, or the cluster settings contradict it
+    /// or each other.
     #[error(transparent)]
     Cluster(#[from] membership::Error),
 }
 
 impl Host {
-    /// Opens the disk and creates the node. The caller must then run the disk jobs. The node becomes ready (`Lifecycle::is_ready`)
-    /// when it has loaded its state tables and replayed its Raft log. At the first start, it must also write its secrets to
-    /// the log.
+    /// Opens the disk and creates the node. The caller must then run the disk jobs. The node
+    /// becomes ready (`Lifecycle::is_ready`) when it has loaded its state tables and replayed its
+    /// Raft log. At the first start, it must also write its secrets to the log.
     ///
     /// # Errors
     /// If the disk cannot be used or the settings are invalid.
@@ -197,7 +201,8 @@ fn make_node(
     Ok(Node::new(settings, now, rng.fork(), recovered))
 }
 
-/// Creates the id of a new node. 32 bits are enough to distinguish the nodes of a cluster, and short enough to read aloud.
+/// Creates the id of a new node. 32 bits are enough to distinguish the nodes of a cluster, and
+/// short enough to read aloud.
 pub(crate) fn random_node(rng: &mut Rng) -> NodeId {
     NodeId(1 + rng.below(u64::from(u32::MAX)))
 }

@@ -13,7 +13,8 @@ use shards::{Order, Publication};
 use std::{collections::VecDeque, sync::Arc, task::Waker};
 use store::ToNode;
 
-/// Maximum size of the published messages that wait for one store, or that one store has sent to its node.
+/// Maximum size of the published messages that wait for one store, or that one store has sent to
+/// its node.
 pub const PUBLISHED_BYTES_MAX: usize = 32 << 20;
 
 struct Inbox {
@@ -89,7 +90,8 @@ impl StoreInboxes {
         self.of(store).signal.listen(waker);
     }
 
-    /// The next input for the store with this number. An order never waits behind published messages.
+    /// The next input for the store with this number. An order never waits behind published
+    /// messages.
     #[must_use]
     pub fn take(&self, store: u8) -> Option<store::Input<'static>> {
         let Inbox { order, published, .. } = self.of(store);

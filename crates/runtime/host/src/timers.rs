@@ -1,6 +1,7 @@
 //! Due times of the node, the sessions and the periodic tasks.
 //!
-//! The timers form two groups, which different threads process: those that consensus depends on, and those that step sessions.
+//! The timers form two groups, which different threads process: those that consensus depends on,
+//! and those that step sessions.
 
 use crate::{
     Signal,
@@ -65,8 +66,9 @@ impl Timers {
         lock(&self.schedule).first()
     }
 
-    /// Time until which a timer may sleep, unless `signal` is raised. It is `deadline`, or an earlier deadline that was
-    /// withdrawn. So requests that each set and withdraw a deadline do not each wake the timer.
+    /// Time until which a timer may sleep, unless `signal` is raised. It is `deadline`, or an
+    /// earlier deadline that was withdrawn. So requests that each set and withdraw a deadline do
+    /// not each wake the timer.
     #[must_use]
     pub fn alarm(&self, now: Instant) -> Option<Instant> {
         let mut schedule = lock(&self.schedule);
@@ -95,8 +97,9 @@ impl Timers {
         registered: &mut Option<Instant>,
         deadline: Option<Instant>,
     ) {
-        // An earlier deadline stays in the timers, because waking too early is harmless: the session then registers its
-        // real deadline again. This avoids a timer update for each received message that postpones the deadline.
+        // An earlier deadline stays in the timers, because waking too early is harmless: the
+        // session then registers its real deadline again. This avoids a timer update for each
+        // received message that postpones the deadline.
         if let (Some(registered), Some(at)) = (*registered, deadline)
             && registered <= at
         {
@@ -113,7 +116,8 @@ impl Timers {
         });
     }
 
-    /// Finds the due timers of the node's group. `Reclaim` and `Links` stay due until their owners set them again.
+    /// Finds the due timers of the node's group. `Reclaim` and `Links` stay due until their owners
+    /// set them again.
     pub(crate) fn expire_for_node(&self, now: Instant) -> DueForNode {
         let mut schedule = lock(&self.schedule);
         let sessions = schedule.first_of_sessions().is_some_and(|at| at <= now);
@@ -126,8 +130,8 @@ impl Timers {
         }
     }
 
-    /// Finds the due timers of the sessions' group. `Udp` and `Moves` stay due until their owners set them again.
-    /// [`Self::sessions_woken`] must follow.
+    /// Finds the due timers of the sessions' group. `Udp` and `Moves` stay due until their owners
+    /// set them again. [`Self::sessions_woken`] must follow.
     pub(crate) fn expire_for_sessions(&self, now: Instant) -> DueForSessions {
         let mut schedule = lock(&self.schedule);
         let mut sessions = Vec::new();
@@ -174,7 +178,8 @@ struct Schedule {
     /// Due time of each [`Timer`].
     tasks: [Option<Instant>; NODE_TIMERS.len() + SESSION_TIMERS.len()],
     sessions: BTreeSet<(Instant, ConnectionId)>,
-    /// Whether `Host::wake_sessions` was requested and has not ended. Meanwhile its timers are no deadlines.
+    /// Whether `Host::wake_sessions` was requested and has not ended. Meanwhile its timers are no
+    /// deadlines.
     is_waking_sessions: bool,
     /// The last result of [`Timers::alarm`].
     alarm: Option<Instant>,

@@ -1,6 +1,7 @@
 //! Protects the token keys in a backup, so that its reader cannot create login tokens.
 //!
-//! The rows with these keys are encrypted with the cluster secret, which no backup contains. Their value becomes:
+//! The rows with these keys are encrypted with the cluster secret, which no backup contains. Their
+//! value becomes:
 //!
 //! | bytes | content |
 //! |---|---|
@@ -8,8 +9,8 @@
 //! | 32 | random salt |
 //! | the rest | the original value, encrypted with ChaCha20-Poly1305 |
 //!
-//! HKDF-SHA256 derives the cipher's key from the secret, the salt and the key of the row. A node without a secret writes
-//! only the first byte.
+//! HKDF-SHA256 derives the cipher's key from the secret, the salt and the key of the row. A node
+//! without a secret writes only the first byte.
 
 use crate::RestoreError;
 use base::{Rng, Row};

@@ -1,5 +1,6 @@
-//! Store of the views that sessions read without the node's lock. Each view is immutable and replaced as a whole. The
-//! store's own locks are held only briefly: to copy a pointer, or to read one batch of entries during a search.
+//! Store of the views that sessions read without the node's lock. Each view is immutable and
+//! replaced as a whole. The store's own locks are held only briefly: to copy a pointer, or to read
+//! one batch of entries during a search.
 
 mod audit;
 mod credentials;
@@ -35,7 +36,8 @@ use std::{
     },
 };
 
-/// Number of entries that a search reads before it releases the lock, so that views can be replaced.
+/// Number of entries that a search reads before it releases the lock, so that views can be
+/// replaced.
 const SEARCH_PIECE_ENTRIES_MAX: usize = 512;
 
 type ServiceNames = BTreeMap<(Arc<str>, Arc<str>), BTreeSet<Arc<str>>>;
@@ -61,8 +63,8 @@ pub struct ViewStore {
 #[derive(Default)]
 struct PlaneViews {
     services: RwLock<BTreeMap<ServiceKey, Arc<ServiceView>>>,
-    /// Past changes of `services`. This lock is taken before that of `services`, so that a reader sees changes and current
-    /// lists that are consistent with each other.
+    /// Past changes of `services`. This lock is taken before that of `services`, so that a reader
+    /// sees changes and current lists that are consistent with each other.
     past_lists: Mutex<PastLists, { rank::TABLE }>,
     names: RwLock<ServiceNames>,
     switches: RwLock<Switches>,
@@ -89,8 +91,8 @@ pub(crate) struct ServerFacts {
 }
 
 impl ServerFacts {
-    /// Creates the facts. `clock_high_water` is the upper bound of the hybrid times of earlier runs with this disk, and is
-    /// zero at the first start.
+    /// Creates the facts. `clock_high_water` is the upper bound of the hybrid times of earlier runs
+    /// with this disk, and is zero at the first start.
     pub(crate) fn new(
         settings: &Settings,
         connections: Arc<AtomicUsize>,
@@ -149,8 +151,9 @@ impl ViewStore {
             read_status: RwLock::new(read_status),
             health: RwLock::default(),
             draining: AtomicBool::new(false),
-            // Starts at the boot time, which exceeds all list versions of earlier runs. This is necessary because an SDK
-            // ignores a service list whose version is older than that of its current list.
+            // Starts at the boot time, which exceeds all list versions of earlier runs. This is
+            // necessary because an SDK ignores a service list whose version is older than that of
+            // its current list.
             last_version: AtomicU64::new(boot.unix_ms()),
             rendered: RenderedBytes::new(limits.rendered_bytes_max),
             output: OutputBudget::new(limits.streams.all_bytes_max),
@@ -166,7 +169,8 @@ impl ViewStore {
         self.providers.get_or_init(|| providers);
     }
 
-    /// Sets whether clients must log in. The server status shows it, and protected namespaces require it.
+    /// Sets whether clients must log in. The server status shows it, and protected namespaces
+    /// require it.
     pub fn set_auth(&self, is_required: bool) {
         self.server.auth.store(is_required, Ordering::Relaxed);
     }
@@ -186,8 +190,8 @@ impl ViewStore {
         self.server.memory_bytes.store(bytes, Ordering::Relaxed);
     }
 
-    /// Updates a view. The caller holds the node's lock, so updates happen in the order in which the node published
-    /// them.
+    /// Updates a view. The caller holds the node's lock, so updates happen in the order in which
+    /// the node published them.
     pub(crate) fn update(&self, now: Now, update: ViewUpdate) {
         match update {
             ViewUpdate::Naming(update) => self.update_naming(self.agreed(now), update),
@@ -280,13 +284,14 @@ impl ViewStore {
         }
     }
 
-    /// Drops the oldest past lists that exceed their limit. The caller must not hold the node's lock, because a list may be
-    /// the last owner of thousands of instances.
+    /// Drops the oldest past lists that exceed their limit. The caller must not hold the node's
+    /// lock, because a list may be the last owner of thousands of instances.
     pub(crate) fn trim_past_lists(&self) {
         std::iter::from_fn(|| lock(&self.planes.past_lists).pop_excess()).for_each(drop);
     }
 
-    /// Current view of the cluster; `None` before the node has published one. A change raises `Links::signal`.
+    /// Current view of the cluster; `None` before the node has published one. A change raises
+    /// `Links::signal`.
     #[must_use]
     pub fn cluster(&self) -> Option<Arc<membership::View>> {
         read(&self.planes.cluster).clone()
@@ -328,7 +333,8 @@ impl ViewStore {
         self.draining.store(true, Ordering::Relaxed);
     }
 
-    /// The time that sessions use. It follows the other nodes if the clock here is wrong, so that a token is valid on all.
+    /// The time that sessions use. It follows the other nodes if the clock here is wrong, so that a
+    /// token is valid on all.
     pub(crate) fn agreed(&self, now: Now) -> Now {
         read(&self.read_status).clock.correct(now)
     }
@@ -337,9 +343,10 @@ impl ViewStore {
         *read(&self.read_status)
     }
 
-    /// Numbers of services, instances and configs by namespace. The first `len_max` namespaces in alphabetical order are
-    /// listed separately, and the rest are combined under the name `other`. The services are read in batches, and the lock
-    /// is released in between, so that views can be replaced.
+    /// Numbers of services, instances and configs by namespace. The first `len_max` namespaces in
+    /// alphabetical order are listed separately, and the rest are combined under the name `other`.
+    /// The services are read in batches, and the lock is released in between, so that views can be
+    /// replaced.
     pub(crate) fn namespaces(&self, len_max: usize) -> BTreeMap<Arc<str>, NamespaceCounts> {
         let mut all: BTreeMap<Arc<str>, NamespaceCounts> = BTreeMap::new();
         for (namespace, configs) in read(&self.planes.config_counts).iter() {
@@ -417,7 +424,8 @@ impl Views for ViewStore {
 
     fn health(&self) -> Arc<Health> {
         let health = read(&self.health).clone();
-        // The health is published before the read status, and must not invite requests that would be refused.
+        // The health is published before the read status, and must not invite requests that would
+        // be refused.
         if health.is_ready && !self.read_status().ready {
             return Arc::new(Health { is_ready: false, ..Health::clone(&health) });
         }

@@ -1,7 +1,7 @@
 //! Creates the components of a host, from the bottom up.
 //!
-//! [`Shared`] and [`Components`] exist only during the start. A constructor keeps the handles that its component calls, so the
-//! fields of a component list everything that it can reach.
+//! [`Shared`] and [`Components`] exist only during the start. A constructor keeps the handles that
+//! its component calls, so the fields of a component list everything that it can reach.
 
 use crate::{
     Auditor, CacheRequests, Checks, Clients, Connections, Deliveries, DenialLog, DiskJobs,

@@ -1,5 +1,6 @@
-//! Jobs for worker threads: bcrypt, config archives, searches and comparisons, parts of backups, computations of the
-//! node, and reads that other nodes have forwarded. Each job can take tens of milliseconds.
+//! Jobs for worker threads: bcrypt, config archives, searches and comparisons, parts of backups,
+//! computations of the node, and reads that other nodes have forwarded. Each job can take tens of
+//! milliseconds.
 
 use crate::{
     Settings, Signal,
@@ -17,15 +18,17 @@ use std::{
     sync::Arc,
 };
 
-/// Default maximum number of jobs per client address that wait for a worker. Further jobs are rejected as overloaded. With
-/// one worker and 60 ms per job, the last job of a full queue waits about four seconds.
+/// Default maximum number of jobs per client address that wait for a worker. Further jobs are
+/// rejected as overloaded. With one worker and 60 ms per job, the last job of a full queue waits
+/// about four seconds.
 pub const WORK_LEN_MAX: usize = 64;
 
 /// Default cost of new bcrypt hashes, about 60 ms each.
 pub const BCRYPT_COST: u32 = 10;
 
-/// Dummy hash with the cost [`BCRYPT_COST`]. If a user does not exist, the password is checked against this hash and the
-/// result is ignored. So a login takes equally long for known and unknown users.
+/// Dummy hash with the cost [`BCRYPT_COST`]. If a user does not exist, the password is checked
+/// against this hash and the result is ignored. So a login takes equally long for known and unknown
+/// users.
 const NO_PASSWORD: &str = "$2b$10$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy";
 
 /// A job for a worker thread.
@@ -63,8 +66,8 @@ pub(crate) enum Task {
     Compute(Deferred<Box<Computed>>),
 }
 
-/// Request that another node has forwarded. The session that answers it runs on the worker thread, because a large response
-/// would delay heartbeats on the thread of the link.
+/// Request that another node has forwarded. The session that answers it runs on the worker thread,
+/// because a large response would delay heartbeats on the thread of the link.
 pub(crate) struct ForwardedRequest {
     /// The other node, and its id for the query.
     pub(crate) query: (NodeId, QueryId),
@@ -154,8 +157,8 @@ impl WorkQueue {
     }
 }
 
-/// Queued jobs, with one queue per client address. The queues are served round-robin, so a flood of jobs from one address
-/// delays only that address.
+/// Queued jobs, with one queue per client address. The queues are served round-robin, so a flood of
+/// jobs from one address delays only that address.
 #[derive(Debug)]
 struct FairQueue {
     len_max: usize,
@@ -170,8 +173,8 @@ impl FairQueue {
         Self { len_max, queues: BTreeMap::new(), last: None }
     }
 
-    /// Queues a job, or adds its request to an equal check of a password. So all instances of an application can start at once
-    /// behind one address.
+    /// Queues a job, or adds its request to an equal check of a password. So all instances of an
+    /// application can start at once behind one address.
     ///
     /// # Errors
     /// If too many jobs of this address wait. Jobs of the node itself are always accepted.
@@ -204,8 +207,8 @@ impl FairQueue {
         Some(work)
     }
 
-    /// Lets a password check also answer the equal checks that are next in their queues. So a fleet with many addresses
-    /// waits for one hash.
+    /// Lets a password check also answer the equal checks that are next in their queues. So a fleet
+    /// with many addresses waits for one hash.
     fn merge_equal_checks(&mut self, work: &mut Work) {
         let Work { task: Task::Verify(candidate), owner: WorkOwner::Sessions(requests) } = work
         else {

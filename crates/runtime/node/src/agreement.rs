@@ -1,15 +1,15 @@
 //! Records when the registry of this node matched the registries of other nodes.
 //!
-//! Nodes compare the digests of their registrations every two seconds. A disagreement is a period of at least five
-//! seconds without a match: the nodes had no link, or one of them lacked registrations of the other. The history begins
-//! with the start of the node.
+//! Nodes compare the digests of their registrations every two seconds. A disagreement is a period
+//! of at least five seconds without a match: the nodes had no link, or one of them lacked
+//! registrations of the other. The history begins with the start of the node.
 
 use base::{Duration, Instant, NodeId, Now};
 use edge::{DISAGREEMENT_KEPT, Disagreement};
 use std::collections::{BTreeMap, VecDeque};
 
-/// Minimum length of a disagreement. Shorter ones are part of normal operation, because registrations need some time to
-/// arrive.
+/// Minimum length of a disagreement. Shorter ones are part of normal operation, because
+/// registrations need some time to arrive.
 const DISAGREEMENT_MIN: Duration = Duration::from_secs(5);
 /// Maximum number of disagreements per node. Older ones are dropped.
 const DISAGREEMENTS_MAX: usize = 1_000;
@@ -22,8 +22,8 @@ pub(crate) struct Member {
     pub(crate) node: NodeId,
     /// Start of the node by its own wall clock, in Unix milliseconds.
     pub(crate) started_ms: Option<u64>,
-    /// Whether the node has announced a planned stop. A stopped node lists no instances, which does not count as a
-    /// disagreement.
+    /// Whether the node has announced a planned stop. A stopped node lists no instances, which does
+    /// not count as a disagreement.
     pub(crate) is_stopped: bool,
 }
 
@@ -105,7 +105,8 @@ impl Agreements {
         }
     }
 
-    /// Disagreements with each of these nodes, oldest first. Deletes the history of all other nodes.
+    /// Disagreements with each of these nodes, oldest first. Deletes the history of all other
+    /// nodes.
     pub(crate) fn with_members(
         &mut self,
         now: Now,

@@ -1,7 +1,8 @@
-//! How far the planes have applied the log, and the changed rows that are not yet on their way to the disk.
+//! How far the planes have applied the log, and the changed rows that are not yet on their way to
+//! the disk.
 //!
-//! Rows leave only together with the index of the last entry that they contain, so the state tables always hold a prefix
-//! of the log.
+//! Rows leave only together with the index of the last entry that they contain, so the state tables
+//! always hold a prefix of the log.
 
 use crate::{DiskJob, outbox::Outbox, planes::Plane};
 use base::{Deferred, LogIndex, Row};
@@ -75,7 +76,8 @@ impl AppliedState {
         }
     }
 
-    /// Continues from a snapshot that has replaced the state tables. Older rows must not be written over it.
+    /// Continues from a snapshot that has replaced the state tables. Older rows must not be written
+    /// over it.
     pub(crate) fn begin_reload(&mut self, index: LogIndex) {
         self.rows.clear();
         self.index = index;

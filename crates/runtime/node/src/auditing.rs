@@ -1,7 +1,8 @@
 //! Joins audited requests with their results.
 //!
-//! A request ends in a proposal or in a reply, and its event leaves [`AuditedRequests`] with whichever comes first. A proposal
-//! takes the event into its log entry, so a change is never committed without its record.
+//! A request ends in a proposal or in a reply, and its event leaves [`AuditedRequests`] with
+//! whichever comes first. A proposal takes the event into its log entry, so a change is never
+//! committed without its record.
 
 use crate::{planes::Command, requests::Waiter};
 use audit::{Category, Event, Outcome, Record};
@@ -37,7 +38,8 @@ impl AuditedRequest {
 pub(crate) struct AuditedRequests {
     /// Requests that are neither proposed nor answered yet. Their planes limit their number.
     open: BTreeMap<Waiter, AuditedRequest>,
-    /// Changes of the cache that wait until their audit record is committed. `Proposals` limits their number and their time.
+    /// Changes of the cache that wait until their audit record is committed. `Proposals` limits
+    /// their number and their time.
     held: BTreeMap<Waiter, shards::Request>,
 }
 

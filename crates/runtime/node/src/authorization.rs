@@ -1,14 +1,15 @@
 //! A write that was admitted with outdated permissions has no effect.
 //!
-//! An edge checks permissions against the views of its node, which may lag behind the log for any time. So the node checks
-//! them again:
+//! An edge checks permissions against the views of its node, which may lag behind the log for any
+//! time. So the node checks them again:
 //!
-//! * Most writes become a log entry at once. The entry names its user, and every node checks that user's permissions when
-//!   it applies the entry, as etcd does. This costs no round trip.
-//! * Some requests of operators start a procedure instead, such as a failover or the removal of a member. They wait for a
-//!   linearizable read, and are checked then.
+//! * Most writes become a log entry at once. The entry names its user, and every node checks that
+//!   user's permissions when it applies the entry, as etcd does. This costs no round trip.
+//! * Some requests of operators start a procedure instead, such as a failover or the removal of a
+//!   member. They wait for a linearizable read, and are checked then.
 //!
-//! Ephemeral instances and cache keys are not in the log and must work without a quorum, so they are checked only once.
+//! Ephemeral instances and cache keys are not in the log and must work without a quorum, so they
+//! are checked only once.
 
 use crate::{Node, command::Entry, planes::Command, reads, requests::Waiter};
 use access::{Authorization, Resource};
@@ -68,7 +69,8 @@ impl Node {
         }
     }
 
-    /// The reply to a committed entry that must not take effect. This depends only on the replicated state.
+    /// The reply to a committed entry that must not take effect. This depends only on the
+    /// replicated state.
     pub(crate) fn denial_of(&self, entry: &Entry) -> Option<Reply> {
         let access = self.planes.access.view();
         let login = entry.requester.authorization.as_ref();
@@ -90,8 +92,8 @@ fn starts_procedure(request: &Request) -> bool {
     )
 }
 
-/// The resources that a command writes. `Resource::Server` stands for everything that only administrators and the nodes
-/// themselves may do.
+/// The resources that a command writes. `Resource::Server` stands for everything that only
+/// administrators and the nodes themselves may do.
 fn written_by(command: &Command) -> Vec<Resource> {
     match command {
         Command::Config(command) => written_configs(command),

@@ -1,9 +1,10 @@
 //! Committed entries that wait to be applied.
 //!
-//! The log is limited in bytes, but a short entry can copy much stored data: an edit of instances writes all their metadata again.
-//! Consensus can deliver thousands of such entries at once, above all after a restart. Their rows and views would all be in
-//! memory together. So after [`COPIED_BYTES_MAX`], the node makes a checkpoint, and applies nothing until it is done. Elections
-//! and replication continue meanwhile.
+//! The log is limited in bytes, but a short entry can copy much stored data: an edit of instances
+//! writes all their metadata again. Consensus can deliver thousands of such entries at once, above
+//! all after a restart. Their rows and views would all be in memory together. So after
+//! [`COPIED_BYTES_MAX`], the node makes a checkpoint, and applies nothing until it is done.
+//! Elections and replication continue meanwhile.
 //!
 //! Entries also wait here while the planes read a snapshot.
 
@@ -13,7 +14,8 @@ use std::collections::VecDeque;
 
 /// Size of the stored data that entries may copy between two pauses, in bytes.
 const COPIED_BYTES_MAX: u64 = 32 << 20;
-/// Number of waiting outputs from which on this node refuses expensive commands. The size of the log limits the others.
+/// Number of waiting outputs from which on this node refuses expensive commands. The size of the
+/// log limits the others.
 const LONG_BACKLOG_LEN: usize = 64;
 /// A command that copies this many bytes is expensive.
 pub(crate) const EXPENSIVE_BYTES_MIN: u64 = 64 << 10;
@@ -33,14 +35,15 @@ impl Backlog {
         self.paused_at.is_some() || !self.outputs.is_empty()
     }
 
-    /// Whether a new output that concerns the state must wait. A confirmed read does not: it waits for its index anyway, and
-    /// nothing would limit the number of reads here while a full disk prolongs a pause.
+    /// Whether a new output that concerns the state must wait. A confirmed read does not: it waits
+    /// for its index anyway, and nothing would limit the number of reads here while a full disk
+    /// prolongs a pause.
     pub(crate) fn delays(&self, output: &Output) -> bool {
         self.is_blocking() && !matches!(output, Output::ReadReady { .. })
     }
 
-    /// Whether another node may have applied a waiting entry, and answered its client. Even for a sole voter, that can be a
-    /// learner or a former member.
+    /// Whether another node may have applied a waiting entry, and answered its client. Even for a
+    /// sole voter, that can be a learner or a former member.
     pub(crate) fn may_hide_writes(&self, was_sole_voter: bool, learners: &[NodeId]) -> bool {
         let is_alone = was_sole_voter && learners.is_empty();
         self.is_blocking() && !is_alone
@@ -59,7 +62,8 @@ impl Backlog {
         if self.paused_at.is_some() { None } else { self.outputs.pop_front() }
     }
 
-    /// Counts the bytes that an entry has copied. Returns whether a pause begins, for which the caller must make a checkpoint.
+    /// Counts the bytes that an entry has copied. Returns whether a pause begins, for which the
+    /// caller must make a checkpoint.
     pub(crate) fn count(&mut self, index: LogIndex, copied_bytes: u64) -> bool {
         assert!(self.paused_at.is_none(), "entry {index} was applied during a pause");
         self.copied_bytes += copied_bytes;
@@ -74,7 +78,8 @@ impl Backlog {
         self.paused_at.take_if(|index| *index <= applied);
     }
 
-    /// Drops the entries, because a snapshot has replaced the tables. Returns the proposals whose outcome is now unknown.
+    /// Drops the entries, because a snapshot has replaced the tables. Returns the proposals whose
+    /// outcome is now unknown.
     pub(crate) fn skip_entries(&mut self) -> Vec<ProposalId> {
         self.paused_at = None;
         let mut skipped = Vec::new();

@@ -1,4 +1,5 @@
-//! Content of a backup: the replicated state without the parts that belong to the old cluster and its connections.
+//! Content of a backup: the replicated state without the parts that belong to the old cluster and
+//! its connections.
 
 use crate::{
     OfflineState,
@@ -8,12 +9,13 @@ use base::Row;
 
 /// Whether a row belongs to a backup. Unknown tables, which a newer version wrote, belong to it.
 ///
-/// Four kinds of tables are excluded. The tables of the cluster plane contain removed node ids and the secret keys of
-/// join tokens. The map of the cache names the old nodes. The table of lock waiters contains requests that end with their connections.
-/// The backlogs of webhooks would make a restored cluster announce old changes again.
+/// Four kinds of tables are excluded. The tables of the cluster plane contain removed node ids and
+/// the secret keys of join tokens. The map of the cache names the old nodes. The table of lock
+/// waiters contains requests that end with their connections. The backlogs of webhooks would make a
+/// restored cluster announce old changes again.
 ///
-/// The record of a finalization is included, because other rows may have the new formats. A backup without it restores to
-/// a cluster that can still return to the previous release.
+/// The record of a finalization is included, because other rows may have the new formats. A backup
+/// without it restores to a cluster that can still return to the previous release.
 #[must_use]
 pub fn is_backed_up(table: u8, key: &[u8]) -> bool {
     let (plane, table) = table_of(table);

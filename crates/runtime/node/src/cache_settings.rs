@@ -1,9 +1,12 @@
-//! Refuses cache settings that would hide keys, or start a second cache beside the one that has them.
+//! Refuses cache settings that would hide keys, or start a second cache beside the one that has
+//! them.
 //!
-//! A node checks once, when it has caught up: an older state could refuse it for good. Until then it does not record its mode
-//! in the log, and the planner does not act on its announcement. So a refusal changes nothing.
+//! A node checks once, when it has caught up: an older state could refuse it for good. Until then
+//! it does not record its mode in the log, and the planner does not act on its announcement. So a
+//! refusal changes nothing.
 //!
-//! An operator who wants to give keys up moves their files away. `docs/operate/cache/change-mode.md` lists all changes.
+//! An operator who wants to give keys up moves their files away.
+//! `docs/operate/cache/change-mode.md` lists all changes.
 
 use crate::{Halt, Settings, planes::Planes};
 use base::NodeId;
@@ -51,7 +54,8 @@ impl CacheSettings {
         }
     }
 
-    /// The mode `manual` keeps the keys that it finds, and serves no others until an operator assigns slots.
+    /// The mode `manual` keeps the keys that it finds, and serves no others until an operator
+    /// assigns slots.
     fn second_cache(&self, stores: &NodeStores, cluster: &membership::View) -> Option<String> {
         let owner = cluster.cache.filter(|_| !stores.has_bus)?;
         let name = cluster.names.of(owner);
@@ -115,7 +119,8 @@ fn partial_cache(cluster: &membership::View, map: &Map) -> Option<String> {
          move the directories `cache*` away, and restore the keys at the end".to_owned())
 }
 
-/// The cache of the last node can be turned off: nobody serves wrong keys, and they return with the setting.
+/// The cache of the last node can be turned off: nobody serves wrong keys, and they return with the
+/// setting.
 fn last_copy(cluster: &membership::View, map: &Map) -> Option<String> {
     let me = cluster.me.node;
     let is_last = |(_, shard): (u8, &Shard)| {

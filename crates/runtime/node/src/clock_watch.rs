@@ -1,5 +1,5 @@
-//! Compares the wall clocks of other nodes with the local one. Login tokens are refused between nodes whose clocks
-//! differ by more than five minutes, so operators are warned earlier.
+//! Compares the wall clocks of other nodes with the local one. Login tokens are refused between
+//! nodes whose clocks differ by more than five minutes, so operators are warned earlier.
 
 use crate::Notice;
 use base::{Duration, Instant, NodeId, Now};
@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 /// Difference above which a clock is reported as wrong.
 const DIFFERENCE_MAX_S: u64 = 60;
-/// Difference up to which a clock that was reported as wrong counts as right again. The gap to [`DIFFERENCE_MAX_S`]
-/// keeps the reports from flapping.
+/// Difference up to which a clock that was reported as wrong counts as right again. The gap to
+/// [`DIFFERENCE_MAX_S`] keeps the reports from flapping.
 const AGREEMENT_S: u64 = 30;
 /// Time for which a difference must last before it is reported. This avoids false reports after a
 /// network delay: delayed messages make the sender's clock look slow, but only for the moment in
@@ -66,8 +66,8 @@ mod tests {
 
     const MEMBER: NodeId = NodeId(2);
 
-    /// Observes one message per second, each from a clock that is ahead by the given seconds. Returns the notices and
-    /// their times.
+    /// Observes one message per second, each from a clock that is ahead by the given seconds.
+    /// Returns the notices and their times.
     fn reports(watch: &mut ClockWatch, from_s: u64, ahead: &[i64]) -> Vec<(u64, Notice)> {
         let mut reports = Vec::new();
         for (second, ahead_s) in (from_s..).zip(ahead) {

@@ -22,14 +22,16 @@ impl Clocks {
         self.agreed.follow(now, cluster.time(now));
     }
 
-    /// Tells the operator when the wall clock of a peer begins or ceases to differ from the local one.
+    /// Tells the operator when the wall clock of a peer begins or ceases to differ from the local
+    /// one.
     pub(crate) fn compare(&mut self, now: Now, peer: NodeId, sent_ms: u64, outbox: &mut Outbox) {
         if let Some(notice) = self.watch.observe(now, peer, sent_ms) {
             outbox.notice(notice);
         }
     }
 
-    /// Notes that the hybrid time of a peer was ignored. Returns whether this is the first time on its link.
+    /// Notes that the hybrid time of a peer was ignored. Returns whether this is the first time on
+    /// its link.
     pub(crate) fn note_ahead(&mut self, peer: NodeId) -> bool {
         self.ahead.insert(peer)
     }

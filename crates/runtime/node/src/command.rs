@@ -5,7 +5,8 @@ use access::Authorization;
 use base::{HybridTime, NodeId, ProposalId};
 use serde::{Deserialize, Serialize};
 
-/// Origin of an entry. It lets a node recognize its own proposals in the log, whichever leader appended them.
+/// Origin of an entry. It lets a node recognize its own proposals in the log, whichever leader
+/// appended them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Origin {
     /// Node that received the request.

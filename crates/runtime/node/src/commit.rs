@@ -33,7 +33,8 @@ impl Node {
         true
     }
 
-    /// Handles the next output that was held back, if its time has come. Returns whether there was one.
+    /// Handles the next output that was held back, if its time has come. Returns whether there was
+    /// one.
     fn pump_backlog(&mut self) -> bool {
         // The rows of an older entry must not be written over those of a snapshot.
         if self.installs() {
@@ -47,7 +48,8 @@ impl Node {
     fn consensus_output(&mut self, output: consensus::Output) {
         match output {
             consensus::Output::Persist { id, write } => {
-                // Flush first: if this write installs a snapshot, older rows must not be written over it.
+                // Flush first: if this write installs a snapshot, older rows must not be written
+                // over it.
                 self.applied.flush(&mut self.outbox);
                 self.disk.write_started(id, self.now.instant);
                 self.outbox.disk(DiskJob::Persist { id, write });
@@ -109,8 +111,8 @@ impl Node {
         }
     }
 
-    /// Reports that the logs of this node and the leader differ where Raft guarantees equality. This node takes the
-    /// leader's state, so acknowledged writes may be lost.
+    /// Reports that the logs of this node and the leader differ where Raft guarantees equality.
+    /// This node takes the leader's state, so acknowledged writes may be lost.
     fn log_replaced(&mut self, leader: NodeId, index: LogIndex, applied: LogIndex) {
         let leader = self.planes.membership.view().names.of(leader);
         let lost = if applied < index {
@@ -242,9 +244,10 @@ impl Node {
     }
 }
 
-/// After a crash, a node may not know that its last entries are committed, and applies them only when a leader says so. A node that
-/// is cut off would then forget that a right was revoked, that a namespace has a floor, that a secret was purged, or that an
-/// upgrade was finalized. These rare commands get a checkpoint.
+/// After a crash, a node may not know that its last entries are committed, and applies them only
+/// when a leader says so. A node that is cut off would then forget that a right was revoked, that a
+/// namespace has a floor, that a secret was purged, or that an upgrade was finalized. These rare
+/// commands get a checkpoint.
 fn must_survive_restart(command: &Command) -> bool {
     match command {
         Command::Access(command) => !matches!(command.change, access::Change::Initialize { .. }),

@@ -1,14 +1,16 @@
 //! Persists the commit index when no further entry does.
 //!
-//! Consensus writes the commit index together with the next entry, which saves an fsync for each write. But a node that
-//! restarts without a quorum applies its log only up to the stored index. It would serve the state before the last write.
+//! Consensus writes the commit index together with the next entry, which saves an fsync for each
+//! write. But a node that restarts without a quorum applies its log only up to the stored index. It
+//! would serve the state before the last write.
 
 use crate::log::Log;
 use base::{Duration, Instant, LogIndex, Now};
 
 /// The log counts as idle after this time without an applied entry.
 const IDLE_TIME: Duration = Duration::from_millis(200);
-/// Longest wait of a leaving node for the write. A disk that hangs must not use up the stop timeout.
+/// Longest wait of a leaving node for the write. A disk that hangs must not use up the stop
+/// timeout.
 const LEAVE_WAIT_MAX: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
@@ -50,7 +52,8 @@ impl CommitIndexTimers {
         }
     }
 
-    /// Ends the wait of a leaving node if the write is done or has timed out. Returns whether it has just ended.
+    /// Ends the wait of a leaving node if the write is done or has timed out. Returns whether it
+    /// has just ended.
     pub(crate) fn finish_leaving(&mut self, now: Instant, log: &Log) -> bool {
         self.leave_wait
             .take_if(|wait| wait.until <= now || !log.must_persist_commit(wait.index))

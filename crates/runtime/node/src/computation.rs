@@ -1,6 +1,8 @@
-//! Work of the planes that reads a whole service or all listeners. A worker does it, on immutable values that a step has taken.
+//! Work of the planes that reads a whole service or all listeners. A worker does it, on immutable
+//! values that a step has taken.
 //!
-//! The planes limit its amount: one computation for each rollout, and one for each reply to a running comparison of nodes.
+//! The planes limit its amount: one computation for each rollout, and one for each reply to a
+//! running comparison of nodes.
 
 use crate::planes::Planes;
 use base::Now;

@@ -4,9 +4,10 @@ use base::{ConnectionId, Deferred, HybridTime, LogIndex, LogWrite, NodeId, Reque
 use consensus::WriteId;
 use naming::WarmStartPiece;
 
-/// Job for the disk. `Persist` and `Identity` run on the log worker, all others on the table worker. Each worker keeps the order
-/// in which the node issued its jobs, except that `WarmStart` runs after the other waiting jobs. A `Persist` that installs a
-/// snapshot also waits for the earlier jobs of the table worker, so a later `Identity` can overtake it.
+/// Job for the disk. `Persist` and `Identity` run on the log worker, all others on the table
+/// worker. Each worker keeps the order in which the node issued its jobs, except that `WarmStart`
+/// runs after the other waiting jobs. A `Persist` that installs a snapshot also waits for the
+/// earlier jobs of the table worker, so a later `Identity` can overtake it.
 #[derive(Clone, Debug, PartialEq)]
 pub enum DiskJob {
     /// Append to the Raft log. `Input::Persisted` follows when the write is durable.

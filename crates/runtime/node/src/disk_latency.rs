@@ -1,4 +1,5 @@
-//! Disk latency of the Raft log. A leader with a full or slow disk delays all writes, so another node should lead.
+//! Disk latency of the Raft log. A leader with a full or slow disk delays all writes, so another
+//! node should lead.
 
 use base::{Duration, Instant};
 use consensus::WriteId;
@@ -8,7 +9,8 @@ use std::collections::VecDeque;
 const SLOW_FACTOR: u32 = 10;
 /// A write that takes at most this long never counts as slow.
 const SLOW_MIN: Duration = Duration::from_millis(200);
-/// Total duration of consecutive slow writes after which the disk counts as slow. Idle time does not count.
+/// Total duration of consecutive slow writes after which the disk counts as slow. Idle time does
+/// not count.
 const SLOW_FOR: Duration = Duration::from_secs(10);
 /// Number of writes for the median. Slow writes are not included.
 const WRITES_MAX: usize = 64;
@@ -47,7 +49,8 @@ impl DiskLatency {
         self.took.push_back(took);
     }
 
-    /// Whether the disk is slow: the writes since the last fast one took at least [`SLOW_FOR`] together.
+    /// Whether the disk is slow: the writes since the last fast one took at least [`SLOW_FOR`]
+    /// together.
     pub(crate) fn is_degraded(&self, now: Instant) -> bool {
         let in_progress = self.in_progress.map(|(_, began)| now.since(began));
         let slow = in_progress.filter(|took| self.is_slow(*took)).unwrap_or_default();

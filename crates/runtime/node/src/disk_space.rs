@@ -1,8 +1,11 @@
-//! Stops the growth of configs before the disks are full, so that deletes and purges can still commit.
+//! Stops the growth of configs before the disks are full, so that deletes and purges can still
+//! commit.
 //!
-//! Only the quorum matters. A minority may fill up: such a node then rejects writes itself, and gives up the leadership.
+//! Only the quorum matters. A minority may fill up: such a node then rejects writes itself, and
+//! gives up the leadership.
 
-/// A quarter of a disk is kept free, but no more than this. It takes the writes that are already accepted, and the deletes.
+/// A quarter of a disk is kept free, but no more than this. It takes the writes that are already
+/// accepted, and the deletes.
 const HEADROOM_BYTES_MAX: u64 = 256 << 20;
 
 /// Free space on a disk of this size below which configs stop growing.
@@ -15,12 +18,14 @@ pub(crate) fn is_low(free_bytes: u64, capacity_bytes: u64) -> bool {
     free_bytes < disk_headroom(capacity_bytes)
 }
 
-/// Whether less than twice the headroom is left. Replicas fill up together, so a warning at [`is_low`] would come too late.
+/// Whether less than twice the headroom is left. Replicas fill up together, so a warning at
+/// [`is_low`] would come too late.
 pub(crate) fn is_filling(free_bytes: u64, capacity_bytes: u64) -> bool {
     is_low(free_bytes / 2, capacity_bytes)
 }
 
-/// Whether every quorum needs a disk that is low on space. Takes one item per voter, which is `None` if it is silent.
+/// Whether every quorum needs a disk that is low on space. Takes one item per voter, which is
+/// `None` if it is silent.
 pub(crate) fn quorum_needs_low_disk(are_low: &[Option<bool>]) -> bool {
     let with_room = are_low.iter().filter(|is_low| **is_low == Some(false)).count();
     are_low.contains(&Some(true)) && with_room <= are_low.len() / 2

@@ -4,8 +4,9 @@ use base::ConnectionId;
 use journal::{Event, Journal, Kind, Subject};
 use std::collections::BTreeSet;
 
-/// Newest events about a subject up to `until_ms`, and the number of events that the journal has dropped. The
-/// events include the closing of each connection that changed the subject, such as a service or an instance.
+/// Newest events about a subject up to `until_ms`, and the number of events that the journal has
+/// dropped. The events include the closing of each connection that changed the subject, such as a
+/// service or an instance.
 pub(crate) fn explain(
     journal: &Journal,
     subject: &Subject,
@@ -37,7 +38,8 @@ pub(crate) fn explain(
     (events, journal.dropped())
 }
 
-/// Whether the event is about the subject. Events of a service also concern its instances, and vice versa.
+/// Whether the event is about the subject. Events of a service also concern its instances, and vice
+/// versa.
 fn concerns(event: &Event, subject: &Subject) -> bool {
     if event.subject == *subject {
         return true;

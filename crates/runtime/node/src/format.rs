@@ -10,8 +10,8 @@ use membership::PROTOCOLS;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 
-/// First byte of an entry with a command of protocol version 1. Later protocol versions use greater values, so an older
-/// build halts at such an entry with a clear error.
+/// First byte of an entry with a command of protocol version 1. Later protocol versions use greater
+/// values, so an older build halts at such an entry with a clear error.
 const FIRST_VERSION: u8 = 2;
 
 /// The serializable form of an [`Entry`].

@@ -1,4 +1,5 @@
-//! The health of the node: whether load balancers should send clients here, and whether the next node may be restarted.
+//! The health of the node: whether load balancers should send clients here, and whether the next
+//! node may be restarted.
 //!
 //! ```text
 //!  state of the node ─► Observation ─┐
@@ -8,9 +9,11 @@
 //!
 //! # Invariants
 //!
-//! 1. **Positive evidence.** A silent peer counts neither as healthy nor as a witness that there is no leader.
-//! 2. **Fail open.** Between its start and its shutdown, a node is unready only while a peer reports that it is serving.
-//!    The registry needs neither disk nor quorum, so load balancers must never lose their last backend.
+//! 1. **Positive evidence.** A silent peer counts neither as healthy nor as a witness that there is
+//!    no leader.
+//! 2. **Fail open.** Between its start and its shutdown, a node is unready only while a peer
+//!    reports that it is serving. The registry needs neither disk nor quorum, so load balancers
+//!    must never lose their last backend.
 //! 3. A node never returns to `Starting`.
 
 mod assess;
@@ -37,7 +40,8 @@ use std::{collections::BTreeSet, sync::Arc};
 /// Status that a node sends to its peers every second, and after each change of its state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HealthReport {
-    /// Generation of the sender, and number of the report in it. Reports take two routes, so they can arrive out of order.
+    /// Generation of the sender, and number of the report in it. Reports take two routes, so they
+    /// can arrive out of order.
     pub(crate) sequence: (HybridTime, u64),
     pub(crate) state: HealthState,
     /// Whether the sender answers requests for service lists.
@@ -49,7 +53,8 @@ pub struct HealthReport {
     pub(crate) disk_capacity: Option<u64>,
     /// Whether the sender's disk is low on free space.
     pub(crate) is_disk_low: bool,
-    /// Whether the sender has just been restored. If so, one more byte follows the report, where older releases ignore it.
+    /// Whether the sender has just been restored. If so, one more byte follows the report, where
+    /// older releases ignore it.
     #[serde(skip)]
     pub(crate) awaits_providers: bool,
 }
@@ -102,7 +107,8 @@ impl Node {
         self.health.deadline(is_alone)
     }
 
-    /// Assesses the health if that is due, and acts on the result. Returns whether the planes may have new outputs.
+    /// Assesses the health if that is due, and acts on the result. Returns whether the planes may
+    /// have new outputs.
     pub(crate) fn review_health(&mut self) -> bool {
         if self.lifecycle.is_halted() || !self.health.is_due(self.now.instant) {
             return false;
@@ -145,7 +151,8 @@ impl Node {
         self.initialize();
     }
 
-    /// Asks the cluster plane to move the leadership if the disk is damaged, full or slow, or the node lags.
+    /// Asks the cluster plane to move the leadership if the disk is damaged, full or slow, or the
+    /// node lags.
     pub(crate) fn report_disk_health(&mut self) {
         let lag = self.health().sheds_load().then_some("it is lagging");
         if let Some(why) = self.disk.fault(self.now.instant).or(lag) {
@@ -153,7 +160,8 @@ impl Node {
         }
     }
 
-    /// Whether publishes are rejected for low space, and the disk of this node is among the low ones.
+    /// Whether publishes are rejected for low space, and the disk of this node is among the low
+    /// ones.
     #[must_use]
     pub fn needs_disk_space(&self) -> bool {
         self.health.is_disk_low(self.id) == Some(true)

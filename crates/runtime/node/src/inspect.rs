@@ -21,7 +21,8 @@ impl Node {
         }
     }
 
-    /// Asserts the invariants of the consensus engine and of the plane `shards`. For tests and the simulator.
+    /// Asserts the invariants of the consensus engine and of the plane `shards`. For tests and the
+    /// simulator.
     ///
     /// # Panics
     /// If an invariant is broken.

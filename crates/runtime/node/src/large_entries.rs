@@ -1,8 +1,10 @@
-//! Large log entries are encoded and decoded outside of the node's step, so that no other request waits for that.
+//! Large log entries are encoded and decoded outside of the node's step, so that no other request
+//! waits for that.
 //!
-//! The node passes a large write to the host (`Output::Encode`), and receives it back with its encoding. The thread that
-//! receives a large entry from a peer decodes it (`Input::Decoded`). Both ways, the node knows the command before consensus
-//! returns its bytes. This only saves time: without it, as in the replay after a start, the node decodes the entry itself.
+//! The node passes a large write to the host (`Output::Encode`), and receives it back with its
+//! encoding. The thread that receives a large entry from a peer decodes it (`Input::Decoded`). Both
+//! ways, the node knows the command before consensus returns its bytes. This only saves time:
+//! without it, as in the replay after a start, the node decodes the entry itself.
 
 use crate::{
     PeerMessage, PeerPayload, ProposalMessage, QueryMessage, QueryReply, command::Entry,
@@ -12,7 +14,8 @@ use config::ConfigKey;
 use consensus::{Data, LARGE_BYTES_MIN};
 use std::sync::Arc;
 
-/// Maximum number of entries that are kept. Their size is bounded by the log and the waiting writes, which have their bytes.
+/// Maximum number of entries that are kept. Their size is bounded by the log and the waiting
+/// writes, which have their bytes.
 const KEPT_MAX: usize = 1024;
 
 /// Returns the content with this md5 among the published versions of a config.

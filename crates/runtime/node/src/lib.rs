@@ -1,6 +1,6 @@
-//! One node: connects the planes, the replicated log and the other nodes. The rules of the data are in the planes, and
-//! those of the log in `consensus`. Most of this crate passes values from the part that produces them to the part that
-//! needs them:
+//! One node: connects the planes, the replicated log and the other nodes. The rules of the data are
+//! in the planes, and those of the log in `consensus`. Most of this crate passes values from the
+//! part that produces them to the part that needs them:
 //!
 //! ```text
 //!  Request ──┬─ Naming ──► naming ─┐
@@ -13,13 +13,14 @@
 //!                 └──► Publish, then Reply(outcome), then Disk(Tables)
 //! ```
 //!
-//! `planes.rs` handles all planes with the same code. The `README.md` of this crate lists the parts of a node, and what
-//! each owns.
+//! `planes.rs` handles all planes with the same code. The `README.md` of this crate lists the parts
+//! of a node, and what each owns.
 //!
 //! # Protocols
 //!
-//! Two protocols between clients and the log belong to the node. Each is a state machine that owns its state. Its file
-//! begins with its invariants, and with the promises of `consensus` that it relies on.
+//! Two protocols between clients and the log belong to the node. Each is a state machine that owns
+//! its state. Its file begins with its invariants, and with the promises of `consensus` that it
+//! relies on.
 //!
 //! | part | file | promise |
 //! |---|---|---|
@@ -28,8 +29,8 @@
 //!
 //! # Peers
 //!
-//! Nodes exchange [`PeerMessage`]s over *links*, the connections between two nodes. The messages concern consensus,
-//! registry and cluster, forwarded writes, and queries to all nodes.
+//! Nodes exchange [`PeerMessage`]s over *links*, the connections between two nodes. The messages
+//! concern consensus, registry and cluster, forwarded writes, and queries to all nodes.
 //!
 //! After a snapshot was installed, the planes drop their state and read all rows again
 //! (`DiskJob::Restore`). While they read, outputs of consensus that concern the replicated state
@@ -38,18 +39,22 @@
 //! # Order
 //!
 //! * A view is published before the reply that depends on it, so a client reads its own write.
-//! * The `host` crate executes disk jobs in the order that `DiskJob` describes. A checkpoint may be ahead
-//!   of the commit index in the stored hard state. This is harmless: an entry is only applied when it is committed and
-//!   on this disk, so `consensus` raises the commit index at the next start.
+//! * The `host` crate executes disk jobs in the order that `DiskJob` describes. A checkpoint may be
+//!   ahead of the commit index in the stored hard state. This is harmless: an entry is only applied
+//!   when it is committed and on this disk, so `consensus` raises the commit index at the next
+//!   start.
 //!
 //! # Phases
 //!
-//! 1. `Restoring`: reads the state tables and the warm-start snapshot. Requests are answered "starting".
+//! 1. `Restoring`: reads the state tables and the warm-start snapshot. Requests are answered
+//!    "starting".
 //! 2. `Forming`: belongs to no cluster yet, see [`membership`]. Consensus does not run.
-//! 3. `Joining`: consensus runs. The node requests a read index and waits until it has applied the log up to there.
+//! 3. `Joining`: consensus runs. The node requests a read index and waits until it has applied the
+//!    log up to there.
 //! 4. `Ready`: has caught up.
 //!
-//! These phases decide which requests the node answers. `health.rs` decides whether clients should be sent here at all.
+//! These phases decide which requests the node answers. `health.rs` decides whether clients should
+//! be sent here at all.
 //!
 //! A node that halts reports the reason once, and then produces no more output.
 //!
@@ -65,7 +70,8 @@
 //! # Invariants
 //!
 //! * Every `Input::Request` gets exactly one `Output::Reply`, unless its connection closes first.
-//! * At most [`Settings::proposals_max`] writes wait for their outcome, and at most as many wait for a leader.
+//! * At most [`Settings::proposals_max`] writes wait for their outcome, and at most as many wait
+//!   for a leader.
 #![forbid(unsafe_code)]
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]
@@ -195,8 +201,8 @@ pub struct Node {
 impl Node {
     /// Processes one input. `poll` returns the outputs.
     pub fn step(&mut self, now: Now, input: Input) {
-        // Handles the outputs of the previous input first, so that their events are recorded with the right cause. This
-        // is needed because the host may pass several inputs before it polls.
+        // Handles the outputs of the previous input first, so that their events are recorded with
+        // the right cause. This is needed because the host may pass several inputs before it polls.
         while !self.lifecycle.is_halted() && self.pump_planes() {}
         if self.lifecycle.is_halted() {
             return;
@@ -293,7 +299,8 @@ impl Node {
         self.review_commit_index();
     }
 
-    /// Next output, in order. Inputs since the last call are batched: many proposals become one `Persist`.
+    /// Next output, in order. Inputs since the last call are batched: many proposals become one
+    /// `Persist`.
     pub fn poll(&mut self) -> Option<Output> {
         if self.outbox.is_empty() && !self.lifecycle.is_halted() {
             self.pump();
@@ -362,8 +369,8 @@ impl Node {
 
     fn closed(&mut self, connection: ConnectionId, reason: &'static str) {
         self.recorder.set_cause(Cause::Connection(connection));
-        // Only connections from `Input::Opened` are recorded in the journal. Other connections are short-lived and too
-        // numerous.
+        // Only connections from `Input::Opened` are recorded in the journal. Other connections are
+        // short-lived and too numerous.
         if self.clients.remove(&connection) {
             self.file(Kind::Closed(reason.into()), Subject::Connection(connection));
             self.planes.naming.step(self.now, naming::Input::Closed(connection));
@@ -373,7 +380,8 @@ impl Node {
 
     fn wake(&mut self) {
         self.recorder.set_cause(Cause::Timer);
-        // Proposals expire before the planes wake up, so that the lock plane does not answer a request a second time.
+        // Proposals expire before the planes wake up, so that the lock plane does not answer a
+        // request a second time.
         self.step_proposals(proposals::Input::Wake);
         self.planes.wake(self.now);
         self.report_disk_health();
@@ -443,7 +451,8 @@ impl Node {
             if self.may_serve() {
                 self.lifecycle.begin_serving();
             }
-            // The health goes first, so that whoever sees the node serve also sees the health that follows from it.
+            // The health goes first, so that whoever sees the node serve also sees the health that
+            // follows from it.
             let has_changed = self.review_health();
             self.publish_read_status();
             if !has_changed {

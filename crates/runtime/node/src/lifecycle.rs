@@ -1,4 +1,5 @@
-//! How far the node has come between its start and its stop. The crate's documentation describes the phases.
+//! How far the node has come between its start and its stop. The crate's documentation describes
+//! the phases.
 
 use crate::{Output, outbox::Outbox};
 use base::{Duration, Instant};
@@ -13,7 +14,8 @@ pub(crate) enum Phase {
     Forming,
     /// Consensus runs; the replicated state is not yet known to be current and initialized.
     Joining,
-    /// The node has caught up: it has applied the log up to the read index that it requested while joining.
+    /// The node has caught up: it has applied the log up to the read index that it requested while
+    /// joining.
     Ready,
     /// Stopped by `Output::Halt`. Further inputs are ignored.
     Halted,

@@ -1,7 +1,8 @@
 //! This node's replica of the consensus log, and the leader that it knows.
 //!
-//! The engine starts only when the state tables are restored and the node belongs to a cluster, because it replays the
-//! log onto these tables. Until then, the log ignores inputs and has no members.
+//! The engine starts only when the state tables are restored and the node belongs to a cluster,
+//! because it replays the log onto these tables. Until then, the log ignores inputs and has no
+//! members.
 
 use crate::Notice;
 use base::{Instant, LogIndex, NodeId, Now, RecoveredLog, Term};
@@ -52,7 +53,8 @@ impl Log {
         self.engine()?.deadline()
     }
 
-    /// Follows `Output::Leader`. Returns a notice, unless the leader is unknown or was reported for this term.
+    /// Follows `Output::Leader`. Returns a notice, unless the leader is unknown or was reported for
+    /// this term.
     pub(crate) fn set_leader(&mut self, leader: Option<NodeId>, term: Term) -> Option<Notice> {
         self.leader = leader;
         self.term = term;
@@ -85,14 +87,15 @@ impl Log {
         self.members().map(|members| members.voters.as_slice()).unwrap_or_default()
     }
 
-    /// Last index that this node itself knows to be committed. Applied entries are committed, even if the hard state on disk
-    /// does not say so yet.
+    /// Last index that this node itself knows to be committed. Applied entries are committed, even
+    /// if the hard state on disk does not say so yet.
     pub(crate) fn own_commit(&self, applied: LogIndex) -> LogIndex {
         let durable = self.engine().map(Consensus::durable_commit);
         durable.unwrap_or_default().max(applied)
     }
 
-    /// A sole voter needs no stored commit index, because it commits its whole log before it serves clients.
+    /// A sole voter needs no stored commit index, because it commits its whole log before it serves
+    /// clients.
     pub(crate) fn must_persist_commit(&self, index: LogIndex) -> bool {
         self.engine().is_some_and(|engine| {
             engine.durable_commit() < index && !engine.members().is_sole_voter(self.me)

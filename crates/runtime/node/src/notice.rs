@@ -1,4 +1,5 @@
-//! Events of a node for the log that operators read. The journal is more detailed; `trine explain` shows it.
+//! Events of a node for the log that operators read. The journal is more detailed; `trine explain`
+//! shows it.
 
 use base::{NodeId, Term};
 use std::sync::Arc;

@@ -4,7 +4,8 @@ use crate::{Input, Node, Output, Recovered, Settings, command::Entry, planes::Co
 use base::{LogIndex, NodeId, Now, Rng, Row};
 use std::collections::BTreeSet;
 
-/// The planes of a node without a disk, peers or clients. It receives all rows first, and then log entries.
+/// The planes of a node without a disk, peers or clients. It receives all rows first, and then log
+/// entries.
 pub struct OfflineState {
     pub(crate) node: Node,
 }

@@ -1,4 +1,5 @@
-//! The outputs that the host has not polled yet. All parts append to this one queue, so their outputs keep their order.
+//! The outputs that the host has not polled yet. All parts append to this one queue, so their
+//! outputs keep their order.
 
 use crate::{Computed, DiskJob, Notice, Output};
 use base::{ConnectionId, Deferred};

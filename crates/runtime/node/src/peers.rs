@@ -1,11 +1,11 @@
 //! Messages between nodes.
 //!
-//! Every message carries the sender's hybrid time, and the receiver's clock follows it. Two things depend on this, even
-//! if wall clocks differ:
+//! Every message carries the sender's hybrid time, and the receiver's clock follows it. Two things
+//! depend on this, even if wall clocks differ:
 //!
 //! * The merged journals list causes before effects.
-//! * Clients still accept new service lists after switching nodes, although they ignore a list whose version is lower
-//!   than the version they have.
+//! * Clients still accept new service lists after switching nodes, although they ignore a list
+//!   whose version is lower than the version they have.
 //!
 //! If the time in a message is too far ahead, the clock does not follow it (see
 //! [`base::HybridClock`]). The node counts these messages, and writes one warning per link to the
@@ -26,7 +26,8 @@ const VERSION: u8 = 4;
 /// Message between two nodes.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PeerMessage {
-    /// Hybrid time of the sender. Events of the sender up to this time sort before the effects of the message.
+    /// Hybrid time of the sender. Events of the sender up to this time sort before the effects of
+    /// the message.
     pub time: HybridTime,
     pub payload: PeerPayload,
 }
@@ -100,7 +101,8 @@ impl PeerPayload {
 }
 
 impl PeerMessage {
-    /// Creates a message without a hybrid time. `Node::stamp` sets the time when the message is sent.
+    /// Creates a message without a hybrid time. `Node::stamp` sets the time when the message is
+    /// sent.
     pub(crate) fn unsent(payload: PeerPayload) -> Self {
         Self { time: HybridTime::default(), payload }
     }
@@ -225,7 +227,8 @@ impl Node {
         output
     }
 
-    /// Advances the hybrid clock beyond the time of a received message, so effects sort after causes.
+    /// Advances the hybrid clock beyond the time of a received message, so effects sort after
+    /// causes.
     fn advance_clock(&mut self, from: NodeId, at: HybridTime) {
         if self.planes.naming.observe(self.now, at) {
             return;

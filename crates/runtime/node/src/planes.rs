@@ -1,7 +1,7 @@
 //! Connects all planes to the node.
 //!
-//! The code here is the same for every plane. `planes/list.rs` lists the planes. The code that is specific to one plane
-//! is in `planes/<name>.rs`.
+//! The code here is the same for every plane. `planes/list.rs` lists the planes. The code that is
+//! specific to one plane is in `planes/<name>.rs`.
 
 mod access;
 mod audit;
@@ -76,8 +76,9 @@ pub(crate) trait Plane: ListedPlane {
     /// Protocol version that introduced a command, see `protocol.rs`.
     fn command_protocol(command: &Self::Command) -> u16;
 
-    /// Estimated size of the stored data that `apply_command` would copy into rows and views, in bytes; see `backlog.rs`.
-    /// The default is for planes whose commands copy only a small, fixed amount.
+    /// Estimated size of the stored data that `apply_command` would copy into rows and views, in
+    /// bytes; see `backlog.rs`. The default is for planes whose commands copy only a small, fixed
+    /// amount.
     fn apply_cost(&self, _: &Self::Command) -> u64 {
         0
     }
@@ -164,7 +165,8 @@ impl Planes {
         first
     }
 
-    /// Steps the planes that need this event. Their order does not matter, because a step changes only its own plane.
+    /// Steps the planes that need this event. Their order does not matter, because a step changes
+    /// only its own plane.
     pub(crate) fn notify(&mut self, now: Now, event: NodeEvent) {
         each_plane!(P => if let Some(input) = P::input_for(event) {
             P::of_mut(self).step(now, input);
@@ -184,8 +186,9 @@ impl Planes {
 }
 
 impl Node {
-    /// Builds the views of all planes from their current state, without using any earlier view. While the node is idle and
-    /// [whole](Self::is_whole), the published views must equal them. This is for checkers: its time grows with the data.
+    /// Builds the views of all planes from their current state, without using any earlier view.
+    /// While the node is idle and [whole](Self::is_whole), the published views must equal them.
+    /// This is for checkers: its time grows with the data.
     #[must_use]
     pub fn views_from_scratch(&self) -> Vec<ViewUpdate> {
         let Planes {
@@ -212,8 +215,8 @@ impl Node {
 
     /// Carries out the pending outputs of all planes. Returns whether there were any.
     pub(crate) fn pump_planes(&mut self) -> bool {
-        // The cluster plane goes first, because its effects are inputs of the registry. The registry is next, then the
-        // other planes.
+        // The cluster plane goes first, because its effects are inputs of the registry. The
+        // registry is next, then the other planes.
         let first = [::membership::Cluster::NUMBER, ::naming::Naming::NUMBER];
         let mut pumped = self.pump_plane::<::membership::Cluster>();
         if pumped {

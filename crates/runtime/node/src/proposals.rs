@@ -1,41 +1,48 @@
-//! The write protocol: any node accepts a write, and the write is applied at most once, although it may be sent to
-//! several leaders.
+//! The write protocol: any node accepts a write, and the write is applied at most once, although it
+//! may be sent to several leaders.
 //!
-//! The *origin* is the node that received the write. It marks the entry ([`Origin`]) and sends it to the leader of one
-//! term, which may be the origin itself. The origin replies when it applies the entry itself, so the client reads its
-//! own write. The leader sends no success message, because that message could be lost, or arrive before the origin can
-//! serve the written data.
+//! The *origin* is the node that received the write. It marks the entry ([`Origin`]) and sends it
+//! to the leader of one term, which may be the origin itself. The origin replies when it applies
+//! the entry itself, so the client reads its own write. The leader sends no success message,
+//! because that message could be lost, or arrive before the origin can serve the written data.
 //!
-//! The Raft dissertation (§6.3) lets clients retry freely, and filters duplicates with sessions in the replicated state.
-//! Nacos clients send no serial numbers, so the origin takes the client's role, and needs no sessions: it sends a write
-//! again only after the last attempt has *failed*, which means that it will never be applied. If the origin cannot learn
-//! that in time, it replies "outcome unknown". A retry by the client is a new write.
+//! The Raft dissertation (§6.3) lets clients retry freely, and filters duplicates with sessions in
+//! the replicated state. Nacos clients send no serial numbers, so the origin takes the client's
+//! role, and needs no sessions: it sends a write again only after the last attempt has *failed*,
+//! which means that it will never be applied. If the origin cannot learn that in time, it replies
+//! "outcome unknown". A retry by the client is a new write.
 //!
 //! # Invariants
 //!
-//! 1. Each write gets one outcome: the result of its entry (applied exactly once), a refusal (never applied), or
-//!    "outcome unknown" (applied at most once).
+//! 1. Each write gets one outcome: the result of its entry (applied exactly once), a refusal (never
+//!    applied), or "outcome unknown" (applied at most once).
 //! 2. A leader appends a forwarded write only in the term that the origin has named.
-//! 3. An attempt has failed if the leader refuses it, or if the origin applies an entry of a later term first. The
-//!    second rule does not hold across a snapshot, which does not show the entries that it contains.
-//! 4. Each attempt has its own id, also across restarts, so a late message about an old attempt has no effect.
-//! 5. No leader appends a write after its client was answered (`forward_age.rs`). An entry that is in a log by then may
-//!    still be committed.
-//! 6. Every write is answered within 5 s. Without a leader it is answered after 2 s, or 1.5 s after it was last sent to
-//!    a leader, whichever is later. The number and the size of waiting writes are limited (`pending.rs`).
+//! 3. An attempt has failed if the leader refuses it, or if the origin applies an entry of a later
+//!    term first. The second rule does not hold across a snapshot, which does not show the entries
+//!    that it contains.
+//! 4. Each attempt has its own id, also across restarts, so a late message about an old attempt has
+//!    no effect.
+//! 5. No leader appends a write after its client was answered (`forward_age.rs`). An entry that is
+//!    in a log by then may still be committed.
+//! 6. Every write is answered within 5 s. Without a leader it is answered after 2 s, or 1.5 s after
+//!    it was last sent to a leader, whichever is later. The number and the size of waiting writes
+//!    are limited (`pending.rs`).
 //!
 //! # Relies on
 //!
 //! From `consensus`, whatever its engine is:
 //!
-//! * **Once an entry of a later term is applied, no proposal of an earlier term is ever applied.** `Apply` and `Advance`
-//!   report that term. Invariant 3 depends on this.
-//! * A term has at most one leader. `Propose` is appended in the term of the last `Leader` output, or not at all.
+//! * **Once an entry of a later term is applied, no proposal of an earlier term is ever applied.**
+//!   `Apply` and `Advance` report that term. Invariant 3 depends on this.
+//! * A term has at most one leader. `Propose` is appended in the term of the last `Leader` output,
+//!   or not at all.
 //! * A proposal is applied at most once. After `Refused` or `Lost`, it is never applied.
-//! * Every node applies every committed entry with its data unchanged, or reports with `Restore` that it skips some.
+//! * Every node applies every committed entry with its data unchanged, or reports with `Restore`
+//!   that it skips some.
 //! * For progress only: a new leader commits an entry of its term without waiting for a proposal.
 //!
-//! From the links: a [`ProposalMessage`] may be lost or late, but never arrives twice. The leader filters no duplicates.
+//! From the links: a [`ProposalMessage`] may be lost or late, but never arrives twice. The leader
+//! filters no duplicates.
 
 mod attempt;
 mod forward_age;
@@ -107,7 +114,8 @@ pub(crate) struct ForwardedWrite {
     pub(crate) leader_time: HybridTime,
     pub(crate) entry: Data,
     pub(crate) is_disk_full: bool,
-    /// Whether all members can read the entry. One that cannot would halt once the entry is committed.
+    /// Whether all members can read the entry. One that cannot would halt once the entry is
+    /// committed.
     pub(crate) is_readable: bool,
 }
 
@@ -135,7 +143,8 @@ pub(crate) struct Proposals {
     pending: Pending,
     /// As origin: the linked nodes, each with the newest hybrid time received from it.
     peers: BTreeMap<NodeId, HybridTime>,
-    /// As leader: origin and origin's id of each forwarded write, by the id under which consensus has it.
+    /// As leader: origin and origin's id of each forwarded write, by the id under which consensus
+    /// has it.
     forwarded: BTreeMap<ProposalId, (NodeId, ProposalId)>,
     /// As leader: hybrid times of sent messages, and when they were sent.
     sent_times: SentTimes,
@@ -230,7 +239,8 @@ impl Proposals {
         origin.node == self.me && origin.generation == self.generation
     }
 
-    /// An unused id. Changes of the members need one too, because consensus reports their failure in the same way.
+    /// An unused id. Changes of the members need one too, because consensus reports their failure
+    /// in the same way.
     pub(crate) fn next_id(&mut self) -> ProposalId {
         self.pending.next_id()
     }
@@ -268,7 +278,8 @@ impl Proposals {
         }
     }
 
-    /// Sends an entry to the leader, which may be this node. Without a reachable leader, the entry waits.
+    /// Sends an entry to the leader, which may be this node. Without a reachable leader, the entry
+    /// waits.
     fn send(&mut self, now: Instant, id: ProposalId, began: Instant, waiter: Waiter, entry: Data) {
         if !may_be_sent(now, began) {
             return self.refuse(waiter, Unavailable::NoLeader);
@@ -281,8 +292,8 @@ impl Proposals {
             return;
         };
         let (term, remote) = (self.term, leader != self.me);
-        // Keeps a copy of the entry, to send it again if the leader changes. A sole voter needs no copy, because it
-        // stays the leader.
+        // Keeps a copy of the entry, to send it again if the leader changes. A sole voter needs no
+        // copy, because it stays the leader.
         let copy = (!self.is_sole_voter).then(|| entry.clone());
         let sent = SentProposal { waiter, began, sent_at: now, term, remote, entry: copy };
         if self.pending.sent(id, sent).is_err() {
@@ -319,7 +330,8 @@ impl Proposals {
         }
     }
 
-    /// Fails the attempts that were forwarded in earlier terms, at the first entry of a new term (invariant 3).
+    /// Fails the attempts that were forwarded in earlier terms, at the first entry of a new term
+    /// (invariant 3).
     fn advanced(&mut self, now: Instant, term: Term) {
         if term > self.applied_term {
             self.applied_term = term;
@@ -329,8 +341,8 @@ impl Proposals {
         }
     }
 
-    /// Handles an attempt that will never be applied. If the reason is `NotLeader` or `Late` and a copy of the entry
-    /// exists, starts another attempt. Otherwise the client receives the refusal.
+    /// Handles an attempt that will never be applied. If the reason is `NotLeader` or `Late` and a
+    /// copy of the entry exists, starts another attempt. Otherwise the client receives the refusal.
     fn attempt_failed(&mut self, now: Instant, id: ProposalId, why: ProposalRefusal) {
         let Some(SentProposal { waiter, began, term, entry, .. }) = self.pending.take_sent(id)
         else {

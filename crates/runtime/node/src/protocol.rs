@@ -1,7 +1,8 @@
 //! Protocol versions of commands and messages, see [`membership::PROTOCOLS`].
 //!
-//! A new variant gets the newest version, `PROTOCOLS.max`. If that version is already part of a release, increase it
-//! first. The versions of commands are in the files of the planes (`Plane::command_protocol`).
+//! A new variant gets the newest version, `PROTOCOLS.max`. If that version is already part of a
+//! release, increase it first. The versions of commands are in the files of the planes
+//! (`Plane::command_protocol`).
 
 use crate::{
     PeerPayload,
@@ -11,7 +12,8 @@ use edge::Unavailable;
 use membership::PROTOCOLS;
 
 impl PeerPayload {
-    /// Protocol version that a node must read to receive the message. Every linked node reads `PROTOCOLS.min`.
+    /// Protocol version that a node must read to receive the message. Every linked node reads
+    /// `PROTOCOLS.min`.
     pub(crate) fn protocol(&self) -> u16 {
         match self {
             Self::Consensus(_)
@@ -48,7 +50,8 @@ impl Planes {
         Command::Config(command.for_protocol(protocol))
     }
 
-    /// Returns the reason for refusing a command that the previous release cannot read, while the cluster may return to it.
+    /// Returns the reason for refusing a command that the previous release cannot read, while the
+    /// cluster may return to it.
     pub(crate) fn refusal_of(&self, command: &Command) -> Option<Unavailable> {
         let cluster = &self.membership;
         let is_allowed = cluster.may_write(command.protocol())

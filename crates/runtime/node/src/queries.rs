@@ -1,8 +1,8 @@
 //! Queries to all nodes. Each node has its own journal and its own clients.
 //!
-//! A node that receives a client's request for all events or all clients sends a query to all linked nodes and to
-//! itself, and merges the replies. The merged reply names the nodes that did not reply in time, because their part is
-//! missing.
+//! A node that receives a client's request for all events or all clients sends a query to all
+//! linked nodes and to itself, and merges the replies. The merged reply names the nodes that did
+//! not reply in time, because their part is missing.
 
 use crate::{requests::Waiter, rollouts::Observation};
 use base::{Duration, Instant, NodeId};
@@ -13,9 +13,9 @@ use membership::{ClientCount, ClientMove};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Maximum number of client requests that wait for other nodes. A request is accepted only if its sender has fewer
-/// waiting requests than there are free slots. So one sender can use at most half of the slots. A sender is a user, or
-/// the address of a client without a user.
+/// Maximum number of client requests that wait for other nodes. A request is accepted only if its
+/// sender has fewer waiting requests than there are free slots. So one sender can use at most half
+/// of the slots. A sender is a user, or the address of a client without a user.
 pub const QUERIES_MAX: usize = 128;
 /// Maximum wait for the replies of other nodes.
 pub const REPLY_TIMEOUT: Duration = Duration::from_secs(1);
@@ -52,10 +52,11 @@ pub enum NodeQuery {
     },
     /// Requests a count or a move of clients.
     Clients(ClientsQuery),
-    /// Forwards a client's `GET` request to the node that must answer it. The `host` crate of that node creates the
-    /// response.
+    /// Forwards a client's `GET` request to the node that must answer it. The `host` crate of that
+    /// node creates the response.
     Read(NodeRead),
-    /// Requests the rollout bucket (a hash of the client address) of each client that listens to a config.
+    /// Requests the rollout bucket (a hash of the client address) of each client that listens to a
+    /// config.
     Listeners(ConfigKey),
     /// Like `Read`, for the write of a cache key.
     Write(Box<NodeWrite>),

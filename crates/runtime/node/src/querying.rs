@@ -48,7 +48,8 @@ impl Node {
         Audience { all, reachable, stopped }
     }
 
-    /// Answers a query of a node, which may be this one. The `host` crate answers reads, and queries about clients.
+    /// Answers a query of a node, which may be this one. The `host` crate answers reads, and
+    /// queries about clients.
     fn answer_query(&mut self, from: NodeId, id: QueryId, query: NodeQuery) {
         match query {
             NodeQuery::Journal { subject, limit, until_ms } => {
@@ -78,7 +79,8 @@ impl Node {
         }
     }
 
-    /// Sends a reply of the `host` crate. Adds the number of subscriptions, which only the registry knows.
+    /// Sends a reply of the `host` crate. Adds the number of subscriptions, which only the registry
+    /// knows.
     pub(crate) fn clients_reply(&mut self, to: NodeId, id: QueryId, mut reply: QueryReply) {
         if let QueryReply::ClientCount(count) = &mut reply {
             let subscriptions = self.planes.naming.counts().subscriptions;

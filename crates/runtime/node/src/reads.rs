@@ -1,44 +1,50 @@
-//! The read protocol: makes the local views as fresh as a client demands, or reports how stale they are.
+//! The read protocol: makes the local views as fresh as a client demands, or reports how stale they
+//! are.
 //!
-//! This is ReadIndex (Raft dissertation, §6.4), on leaders and followers alike. Consensus confirms a *read index* with
-//! a majority. Once this node has applied the log up to that index, its views contain everything that was committed
-//! when the read began. The edge then reads the views itself. No lease is used, so no read depends on synchronized
-//! clocks.
+//! This is ReadIndex (Raft dissertation, §6.4), on leaders and followers alike. Consensus confirms
+//! a *read index* with a majority. Once this node has applied the log up to that index, its views
+//! contain everything that was committed when the read began. The edge then reads the views itself.
+//! No lease is used, so no read depends on synchronized clocks.
 //!
-//! A starting node uses the same step to catch up. It requests one read index as soon as it knows a leader, and holds
-//! back the reads of clients until it has applied that index.
+//! A starting node uses the same step to catch up. It requests one read index as soon as it knows a
+//! leader, and holds back the reads of clients until it has applied that index.
 //!
 //! # Proof of staleness
 //!
-//! A *round* is one request for a read index. If a round that started at time `t` is applied, the views are at most
-//! `now - t` old. Nothing else proves freshness: a heartbeat may be delayed, or come from a replaced leader. So the
-//! node starts a round in the background whenever its proof is [`REFRESH_INTERVAL_MAX`] old, and more often while reads
-//! with a tighter bound arrive.
+//! A *round* is one request for a read index. If a round that started at time `t` is applied, the
+//! views are at most `now - t` old. Nothing else proves freshness: a heartbeat may be delayed, or
+//! come from a replaced leader. So the node starts a round in the background whenever its proof is
+//! [`REFRESH_INTERVAL_MAX`] old, and more often while reads with a tighter bound arrive.
 //!
-//! A read with [`Demand::Auto`] skips its own round if the last one took longer than its budget and the proof meets its
-//! floor. The background rounds show when the leader is fast again.
+//! A read with [`Demand::Auto`] skips its own round if the last one took longer than its budget and
+//! the proof meets its floor. The background rounds show when the leader is fast again.
 //!
 //! # Invariants
 //!
-//! 1. A read is answered `Linearizable` only after an index is applied that was requested after the read arrived.
-//! 2. The views contain everything that was committed before [`Reads::confirmed`], which never decreases. It is the
-//!    time of a request, not of its confirmation, so the reported staleness is an upper bound.
-//! 3. Each read gets one answer. A read that is not confirmed is answered `Stale` with its staleness; `edge::Requirement`
-//!    decides whether that meets its floor.
-//! 4. A read with a budget waits at most that long. Others wait at most [`CATCH_UP_TIMEOUT`] for the node to catch up,
-//!    and [`READ_BUDGET_MAX`] for their round.
+//! 1. A read is answered `Linearizable` only after an index is applied that was requested after the
+//!    read arrived.
+//! 2. The views contain everything that was committed before [`Reads::confirmed`], which never
+//!    decreases. It is the time of a request, not of its confirmation, so the reported staleness is
+//!    an upper bound.
+//! 3. Each read gets one answer. A read that is not confirmed is answered `Stale` with its
+//!    staleness; `edge::Requirement` decides whether that meets its floor.
+//! 4. A read with a budget waits at most that long. Others wait at most [`CATCH_UP_TIMEOUT`] for
+//!    the node to catch up, and [`READ_BUDGET_MAX`] for their round.
 //!
 //! # Relies on
 //!
 //! From `consensus`, whatever its engine is:
 //!
-//! * **The index of `ReadReady` is not below any entry that was committed, on any node, before `ReadIndex`.** So a
-//!   deposed leader confirms nothing, and neither does a new one that may not know all committed entries yet.
-//! * The applied index reaches each such index without further writes: entries without data are reported as `Advance`.
-//! * Each `ReadIndex` results in one `ReadReady` or `ReadFailed`. Background rounds and the catch-up have no
-//!   timeout of their own.
+//! * **The index of `ReadReady` is not below any entry that was committed, on any node, before
+//!   `ReadIndex`.** So a deposed leader confirms nothing, and neither does a new one that may not
+//!   know all committed entries yet.
+//! * The applied index reaches each such index without further writes: entries without data are
+//!   reported as `Advance`.
+//! * Each `ReadIndex` results in one `ReadReady` or `ReadFailed`. Background rounds and the
+//!   catch-up have no timeout of their own.
 //!
-//! From the node: it steps [`Input::Applied`] only after it has published the views of these entries.
+//! From the node: it steps [`Input::Applied`] only after it has published the views of these
+//! entries.
 
 use crate::requests::Waiter;
 use base::{
@@ -52,8 +58,8 @@ const REFRESH_INTERVAL_MAX: Duration = Duration::from_secs(1);
 /// Minimum time between two background rounds. Reads with tighter bounds start their own.
 const REFRESH_INTERVAL_MIN: Duration = Duration::from_millis(50);
 
-/// Number of background rounds within the bound of a reader. Then readers rarely see a proof older than half of their bound,
-/// and `edge::Requirement` answers them without the node.
+/// Number of background rounds within the bound of a reader. Then readers rarely see a proof older
+/// than half of their bound, and `edge::Requirement` answers them without the node.
 const REFRESHES_PER_BOUND: u32 = 4;
 
 /// Time after a bounded read during which the background rounds follow its bound.
@@ -67,8 +73,8 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum number of reads that wait for a starting node. Further ones are answered "starting".
 const READS_EARLY_MAX: usize = 16_384;
 
-/// Id of the read index request that a starting node sends to learn how far it must catch up. Ids of other reads begin
-/// at 1.
+/// Id of the read index request that a starting node sends to learn how far it must catch up. Ids
+/// of other reads begin at 1.
 const CATCH_UP_READ: RequestId = RequestId(0);
 
 pub(crate) enum Input {
@@ -93,7 +99,8 @@ pub(crate) enum Input {
 pub(crate) enum Output {
     /// Request a read index from consensus.
     ReadIndex(RequestId),
-    /// Answer a read: the views have this level. The staleness is `None` if they were never confirmed.
+    /// Answer a read: the views have this level. The staleness is `None` if they were never
+    /// confirmed.
     Fresh {
         waiter: Waiter,
         level: Consistency,
@@ -189,12 +196,14 @@ pub(crate) struct Reads {
     catch_up: CatchUp,
     /// Reads that arrived before the node had caught up, with their deadlines, oldest first.
     early: VecDeque<(Instant, Waiter)>,
-    /// Reads that wait for their index, and then until it is applied, by the id of their request. Ids grow with time.
+    /// Reads that wait for their index, and then until it is applied, by the id of their request.
+    /// Ids grow with time.
     waiting: BTreeMap<RequestId, WaitingRead>,
     /// Ends of the budgets of `waiting`.
     deadlines: BTreeSet<(Instant, RequestId)>,
     refresh: Refresh,
-    /// Latency of the last completed round with this leader, or of a slower one that was given up since.
+    /// Latency of the last completed round with this leader, or of a slower one that was given up
+    /// since.
     latency: Latency,
     last_id: RequestId,
     outputs: VecDeque<Output>,
@@ -323,7 +332,8 @@ impl Reads {
         match demand {
             _ if is_proved(demand.goal()) => self.answer_stale(now, waiter, None),
             Demand::Auto { budget, .. } => match self.predict(now, budget) {
-                // If the floor is not met either, a try is better than a refusal, because a prediction can be wrong.
+                // If the floor is not met either, a try is better than a refusal, because a
+                // prediction can be wrong.
                 Some(reason) if is_proved(demand.floor()) || !self.is_caught_up() => {
                     self.answer_stale(now, waiter, Some(reason));
                 }
@@ -334,7 +344,8 @@ impl Reads {
         }
     }
 
-    /// The reason why a round that starts now will probably not end within the budget, if there is one.
+    /// The reason why a round that starts now will probably not end within the budget, if there is
+    /// one.
     fn predict(&self, now: Instant, budget: Duration) -> Option<Unconfirmed> {
         if !self.has_leader() {
             return Some(Unconfirmed::NoLeader);

@@ -1,4 +1,5 @@
-//! Records what happens in the node: events in the journal, each with its cause, and the counters behind the metrics.
+//! Records what happens in the node: events in the journal, each with its cause, and the counters
+//! behind the metrics.
 
 use base::{HybridClock, NodeId, Now};
 use edge::{Counters, Reply};

@@ -92,12 +92,13 @@ impl Node {
         }
     }
 
-    /// Proposes a command, or replies with the reason for refusing it. A command is refused while the disk is full,
-    /// because the append would wait until there is space. It is also refused if its format has to wait until
-    /// the upgrade is finalized.
+    /// Proposes a command, or replies with the reason for refusing it. A command is refused while
+    /// the disk is full, because the append would wait until there is space. It is also refused if
+    /// its format has to wait until the upgrade is finalized.
     pub(crate) fn propose(&mut self, to: ConnectionId, id: RequestId, command: Command) {
         let command = self.planes.in_current_format(command);
-        // The shards learn results from other nodes, too. So a follower can hand over its primaries without its own disk.
+        // The shards learn results from other nodes, too. So a follower can hand over its primaries
+        // without its own disk.
         let needs_disk = self.log.is_leader() || !matches!(command, Command::Shards(_));
         if needs_disk && self.lacks_space_for(&command) {
             return self.reply(to, id, Reply::Unavailable(Unavailable::DiskFull));
@@ -124,14 +125,15 @@ impl Node {
 
     /// A full disk has released its reserve, which is left to the commands that free space.
     pub(crate) fn lacks_space_for(&self, command: &Command) -> bool {
-        // Locks, failovers and changes of members are small, and must go on for as long as they can.
+        // Locks, failovers and changes of members are small, and must go on for as long as they
+        // can.
         let Command::Config(command) = command else { return self.disk.is_full() };
         !command.frees_space()
             && (self.disk.is_full() || self.health.is_quorum_low_on_space(self.log.voters()))
     }
 
-    /// The shards propose their entries by themselves, often on another node. So the record of a change is committed first,
-    /// and `Node::reply` then passes the request on.
+    /// The shards propose their entries by themselves, often on another node. So the record of a
+    /// change is committed first, and `Node::reply` then passes the request on.
     fn request_shards(&mut self, waiter: Waiter, request: shards::Request) {
         let Waiter { to, id } = waiter;
         if self.audited.contains(waiter) {
@@ -158,8 +160,8 @@ impl Node {
     }
 }
 
-/// Whether the request must be refused until the node serves clients. Requests about status, journal and clients are
-/// exempt, because operators need them most when a node does not serve.
+/// Whether the request must be refused until the node serves clients. Requests about status,
+/// journal and clients are exempt, because operators need them most when a node does not serve.
 fn needs_ready(request: &Request) -> bool {
     match request.kind() {
         RequestKind::KeepAlive | RequestKind::Plane | RequestKind::Read => true,

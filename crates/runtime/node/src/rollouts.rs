@@ -21,8 +21,8 @@ pub(crate) struct Observation {
 }
 
 impl Node {
-    /// Passes the observed state to the config plane. `listeners` holds the rollout buckets of the listening clients of
-    /// each node, if they were requested.
+    /// Passes the observed state to the config plane. `listeners` holds the rollout buckets of the
+    /// listening clients of each node, if they were requested.
     pub(crate) fn report_rollout(
         &mut self,
         observation: Observation,
@@ -35,7 +35,8 @@ impl Node {
         self.step_config(Input::Observed { rollout, started, instances, listeners });
     }
 
-    /// Instances of the guarded service. Returns `Unchanged` if the service list still has the version `known`.
+    /// Instances of the guarded service. Returns `Unchanged` if the service list still has the
+    /// version `known`.
     fn guarded_instances(&self, service: GuardedService, known: Option<u64>) -> GuardedInstances {
         // After a partition, this node may lack changes from a peer, so the instances are unknown
         // until both registries match again. Peers that are down are ignored, because they send no

@@ -1,5 +1,5 @@
-//! Start of a node: it restores the state tables, replays the Raft log, and writes the secrets at the first start of a
-//! cluster.
+//! Start of a node: it restores the state tables, replays the Raft log, and writes the secrets at
+//! the first start of a cluster.
 
 use crate::{
     Halt, InitialSecrets, Node, Output, ReadStatus, RestoredPiece,
@@ -33,8 +33,8 @@ pub const NO_CLIENT: ConnectionId =
 /// entry must fit into one message between peers.
 const ENTRY_BYTES_MAX: usize = 16 << 20;
 
-/// Number of possible generations per millisecond. A starting node chooses among them at random, so two starts rarely
-/// get the same generation.
+/// Number of possible generations per millisecond. A starting node chooses among them at random, so
+/// two starts rarely get the same generation.
 const GENERATIONS_PER_MS: u64 = 1 << 15;
 
 #[derive(Clone, Debug)]
@@ -45,9 +45,11 @@ pub struct Settings {
     pub election_timeout: Duration,
     /// Approximate maximum size of the journal, in bytes.
     pub journal_bytes_max: usize,
-    /// Maximum size of the Raft log between two checkpoints, in bytes. An entry may take a quarter of it.
+    /// Maximum size of the Raft log between two checkpoints, in bytes. An entry may take a quarter
+    /// of it.
     pub log_bytes_max: usize,
-    /// Maximum number of writes that wait for their outcome. Further ones are answered "overloaded".
+    /// Maximum number of writes that wait for their outcome. Further ones are answered
+    /// "overloaded".
     pub proposals_max: usize,
     pub naming: naming::Settings,
     pub config: config::Settings,
@@ -144,7 +146,8 @@ impl Node {
         self.step_membership(membership::Input::Restored);
     }
 
-    /// Whether the state tables are restored, and the replay of the log has gone as far as the disk allows.
+    /// Whether the state tables are restored, and the replay of the log has gone as far as the disk
+    /// allows.
     pub(crate) fn has_loaded(&self) -> bool {
         let is_replaying = self.backlog.is_blocking() && !self.disk.is_full();
         !matches!(self.lifecycle.phase(), Phase::Restoring | Phase::Halted) && !is_replaying
@@ -163,8 +166,9 @@ impl Node {
         }
     }
 
-    /// Proposes the initial secrets of a new cluster. Unless a founder runs the previous release, the same entry finalizes
-    /// the cluster, so no crash can leave a new cluster looking like an upgraded one.
+    /// Proposes the initial secrets of a new cluster. Unless a founder runs the previous release,
+    /// the same entry finalizes the cluster, so no crash can leave a new cluster looking like an
+    /// upgraded one.
     pub(crate) fn secrets(&mut self, initial: InitialSecrets) {
         if self.disk.is_full() {
             self.lifecycle.secrets_discarded(); // requested again when there is room
@@ -195,8 +199,9 @@ impl Node {
         self.planes.naming.clock_high_water()
     }
 
-    /// Marks the node as ready once it has caught up and the log contains the initial secrets of the cluster
-    /// (`InitialSecrets`). If the secrets are missing and this node leads, requests them from the `host` crate.
+    /// Marks the node as ready once it has caught up and the log contains the initial secrets of
+    /// the cluster (`InitialSecrets`). If the secrets are missing and this node leads, requests
+    /// them from the `host` crate.
     pub(crate) fn initialize(&mut self) {
         if self.lifecycle.phase() != Phase::Joining || self.planes.naming.is_restoring() {
             return;

@@ -1,4 +1,5 @@
-//! Combines the state of the parts into the status for operators, and the read status for the edges.
+//! Combines the state of the parts into the status for operators, and the read status for the
+//! edges.
 
 use crate::{
     Node, Output, ReadStatus, ViewUpdate, agreement::Member, lifecycle::Phase, proposals, reads,
@@ -60,16 +61,16 @@ impl Node {
         }
     }
 
-    /// Lag of a linked node's registry: time since its records last matched the local ones (`None` if never), and
-    /// number of records still to be sent to it.
+    /// Lag of a linked node's registry: time since its records last matched the local ones (`None`
+    /// if never), and number of records still to be sent to it.
     #[must_use]
     pub fn registry_lag(&self, peer: NodeId) -> (Option<Duration>, usize) {
         let (agreed_at, unsent) = self.planes.naming.replication_status(peer);
         (agreed_at.map(|at| self.now.instant.since(at)), unsent)
     }
 
-    /// When this node applied the oldest change that the continuous backup lacks. `None` if it lacks nothing, or the
-    /// cluster expects no such backup.
+    /// When this node applied the oldest change that the continuous backup lacks. `None` if it
+    /// lacks nothing, or the cluster expects no such backup.
     #[must_use]
     pub fn unsaved_since(&self) -> Option<Instant> {
         let backup = self.planes.access.view().continuous_backup;
@@ -87,7 +88,8 @@ impl Node {
         self.reply(to, id, Reply::Agreement(agreement));
     }
 
-    /// Whether the planes have the complete applied state: their tables are read, and no snapshot is being loaded.
+    /// Whether the planes have the complete applied state: their tables are read, and no snapshot
+    /// is being loaded.
     #[must_use]
     pub fn is_whole(&self) -> bool {
         self.lifecycle.phase() != Phase::Restoring && !self.applied.is_reloading()
@@ -114,7 +116,8 @@ impl Node {
             self.step_reads(reads::Input::SoleVoter(read_status.sole_voter));
             self.outbox.push(Output::Publish(ViewUpdate::ReadStatus(read_status)));
         }
-        // The status is published first, because the edges read it when they handle the notifications.
+        // The status is published first, because the edges read it when they handle the
+        // notifications.
         if has_just_caught_up {
             self.step_config(config::Input::CaughtUp);
             self.pump_planes();
@@ -125,13 +128,15 @@ impl Node {
         }
     }
 
-    /// Last log index that the views contain. While the planes read a snapshot, the views still lack its entries.
+    /// Last log index that the views contain. While the planes read a snapshot, the views still
+    /// lack its entries.
     pub(crate) fn published_index(&self) -> LogIndex {
         if self.applied.is_reloading() { self.read_status.applied } else { self.applied.index() }
     }
 
-    /// Whether the registry can be served. A sole voter must have caught up. In a cluster, the access tables must be
-    /// initialized, and the registry must have caught up with the reachable peers.
+    /// Whether the registry can be served. A sole voter must have caught up. In a cluster, the
+    /// access tables must be initialized, and the registry must have caught up with the reachable
+    /// peers.
     pub(crate) fn may_serve(&self) -> bool {
         let Some(members) = self.log.members() else {
             return false;

@@ -30,7 +30,8 @@ pub enum Input {
     /// The client was asked to connect to another node. So when this connection closes, the client
     /// is assumed to be moving, not gone.
     Moving(ConnectionId),
-    /// The client needs long to register again after it has lost its node, see `naming::Input::SlowClient`.
+    /// The client needs long to register again after it has lost its node, see
+    /// `naming::Input::SlowClient`.
     SlowClient(ConnectionId),
     /// A connection closed, whether it was `Opened` or not.
     Closed {
@@ -45,7 +46,8 @@ pub enum Input {
         /// Version of the pushed view.
         version: u64,
     },
-    /// The registration of an instance was denied, because its client has no valid login or no permission.
+    /// The registration of an instance was denied, because its client has no valid login or no
+    /// permission.
     RegistrationDenied {
         client: ConnectionId,
         service: ServiceKey,
@@ -70,8 +72,8 @@ pub enum Input {
     Restore(Box<RestoredPiece>),
     /// The warm-start snapshot: its pieces, oldest first.
     WarmStart(Vec<Vec<u8>>),
-    /// All rows of the state tables were passed in by `Restore`. The node now joins its cluster, or continues after
-    /// `DiskJob::Restore`.
+    /// All rows of the state tables were passed in by `Restore`. The node now joins its cluster, or
+    /// continues after `DiskJob::Restore`.
     Restored,
     /// A link to a peer is up. It may replace an earlier link, or be an additional one.
     PeerUp {
@@ -81,7 +83,8 @@ pub enum Input {
     },
     /// The last link to this peer is down. Messages in flight may be lost.
     PeerDown(NodeId),
-    /// After `PeerDown`, nothing listens at the address of this node. Its process has probably ended.
+    /// After `PeerDown`, nothing listens at the address of this node. Its process has probably
+    /// ended.
     PeerEnded(NodeId),
     /// This node or the other one refused a link.
     PeerRefused {
@@ -89,8 +92,8 @@ pub enum Input {
         address: Address,
         why: membership::LinkRefusal,
     },
-    /// Another node dialed this address and expected a member of its cluster. This node has no cluster secret, so it
-    /// could not authenticate that node.
+    /// Another node dialed this address and expected a member of its cluster. This node has no
+    /// cluster secret, so it could not authenticate that node.
     MemberExpected { by: IpAddr },
     /// The cluster secret, received from the node that accepted this node's join token.
     Welcome(membership::Secret),
@@ -106,7 +109,8 @@ pub enum Input {
     },
     /// The `Output::ReportHealth` of a peer.
     PeerHealth { from: NodeId, report: HealthReport },
-    /// Part of a snapshot or of a long message has arrived. So the lane works, although it delivers no message.
+    /// Part of a snapshot or of a long message has arrived. So the lane works, although it delivers
+    /// no message.
     PeerActivity { from: NodeId, lane: Lane },
     /// Reply to `DiskJob::OpenSnapshot`.
     SnapshotOpened {
@@ -115,7 +119,8 @@ pub enum Input {
         /// Last log index that the snapshot contains, or `None` if it could not be opened.
         through: Option<LogIndex>,
     },
-    /// Reply to `Output::SendSnapshot`: the link has accepted the whole snapshot, or sending failed.
+    /// Reply to `Output::SendSnapshot`: the link has accepted the whole snapshot, or sending
+    /// failed.
     SnapshotSent {
         to: NodeId,
         /// Whether everything was handed to the link.
@@ -170,7 +175,8 @@ pub enum Input {
     StoreDamage(u8, Option<Arc<str>>),
     /// Whether the disk is too full for writes.
     DiskFull(bool),
-    /// The state tables are damaged, so the node cannot send snapshots. Its log and its planes are intact.
+    /// The state tables are damaged, so the node cannot send snapshots. Its log and its planes are
+    /// intact.
     TablesDamaged,
     /// Size of the file system that holds the data directory, in bytes.
     DiskCapacity(u64),
@@ -186,8 +192,8 @@ pub enum Input {
     Stopping,
     /// The cache primaries look for successors while the clients drain, for at most this time.
     HandOverPrimaries(base::Duration),
-    /// Prepare to stop: hand over the shards of the cache, transfer leadership, hand over the registrations of HTTP clients, and notify the other members.
-    /// `Output::Left` follows.
+    /// Prepare to stop: hand over the shards of the cache, transfer leadership, hand over the
+    /// registrations of HTTP clients, and notify the other members. `Output::Left` follows.
     Leave,
     /// See [`consensus::Input::ElectionTimeout`].
     ElectionTimeout,
@@ -196,7 +202,8 @@ pub enum Input {
 }
 
 impl Input {
-    /// Creates an `Input::Restore`. Call this outside of the node's lock, because it decodes the contents of configs.
+    /// Creates an `Input::Restore`. Call this outside of the node's lock, because it decodes the
+    /// contents of configs.
     #[must_use]
     pub fn restore(rows: Vec<Row>) -> Self {
         Self::Restore(Box::new(RestoredPiece::new(rows)))
@@ -210,8 +217,8 @@ pub struct ReadStatus {
     pub loaded: bool,
     /// Whether the node serves clients. Reads of configs may still have to wait, or be stale.
     pub ready: bool,
-    /// Whether the node has caught up once since its start. If so, a config that is missing here does not exist, or is
-    /// very new.
+    /// Whether the node has caught up once since its start. If so, a config that is missing here
+    /// does not exist, or is very new.
     pub caught_up: bool,
     /// Whether the node leads as the only voter, so nothing newer than its views can exist.
     pub sole_voter: bool,
@@ -225,7 +232,8 @@ pub struct ReadStatus {
     pub clock: membership::AgreedClock,
 }
 
-/// Output of a node. The `host` crate starts to carry out outputs in order, and does not wait for their completion.
+/// Output of a node. The `host` crate starts to carry out outputs in order, and does not wait for
+/// their completion.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Output {
     /// Update a view, before any later output.
@@ -242,7 +250,8 @@ pub enum Output {
         notification: Notification,
     },
     Disk(DiskJob),
-    /// Send a message to a peer, in order within its lane. If the link breaks, the message may be lost.
+    /// Send a message to a peer, in order within its lane. If the link breaks, the message may be
+    /// lost.
     Peer {
         to: NodeId,
         message: PeerMessage,
@@ -255,7 +264,8 @@ pub enum Output {
         id: QueryId,
         query: ClientsQuery,
     },
-    /// Answer a client's request that a node (possibly this one) has forwarded. `Input::ClientsReply` follows.
+    /// Answer a client's request that a node (possibly this one) has forwarded.
+    /// `Input::ClientsReply` follows.
     Forwarded {
         /// Node that sent the query.
         from: NodeId,
@@ -263,7 +273,8 @@ pub enum Output {
         id: QueryId,
         request: crate::Forwarded,
     },
-    /// Pass an order to the store with this number. It replaces one that the store has not taken yet.
+    /// Pass an order to the store with this number. It replaces one that the store has not taken
+    /// yet.
     Order(u8, Box<shards::Order>),
     /// Pass published messages to the stores.
     Published {
@@ -291,8 +302,8 @@ pub enum Output {
     Notice(Notice),
     /// Write a line about this audit record to the log that operators read.
     Audited(Arc<audit::Record>),
-    /// First start of a cluster: create a token key and the first administrator's password hash. `Input::Secrets`
-    /// follows.
+    /// First start of a cluster: create a token key and the first administrator's password hash.
+    /// `Input::Secrets` follows.
     NeedSecrets,
     /// Encode a write without holding the node's lock, and step the node with the result.
     Encode(Box<crate::LargeWrite>),

@@ -1,8 +1,9 @@
 //! Tracks the changes that a continuous backup has not saved yet.
 //!
-//! Only the saved log index is replicated. Each node notes in memory when it applied the changes, so this costs no disk
-//! write and compares no clocks. A node cannot know the history of the state that it loads at its start or from a snapshot,
-//! and counts that as one change. The backup's next report covers it.
+//! Only the saved log index is replicated. Each node notes in memory when it applied the changes,
+//! so this costs no disk write and compares no clocks. A node cannot know the history of the state
+//! that it loads at its start or from a snapshot, and counts that as one change. The backup's next
+//! report covers it.
 
 use crate::planes::Command;
 use base::{Duration, Instant, LogIndex};
@@ -54,8 +55,8 @@ impl UnsavedChanges {
 }
 
 impl Command {
-    /// Whether the rows that this command writes call for a new backup. Those that a backup itself causes must not, and
-    /// neither do those that [`crate::is_backed_up`] leaves out.
+    /// Whether the rows that this command writes call for a new backup. Those that a backup itself
+    /// causes must not, and neither do those that [`crate::is_backed_up`] leaves out.
     pub(crate) fn needs_backup(&self) -> bool {
         match self {
             Self::Config(_) | Self::Naming(_) | Self::Lock(_) => true,

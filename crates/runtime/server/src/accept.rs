@@ -13,7 +13,8 @@ use tokio::{
     time::Instant,
 };
 
-/// Pause after the operating system failed to accept a connection, for example because no file descriptor was free.
+/// Pause after the operating system failed to accept a connection, for example because no file
+/// descriptor was free.
 pub(crate) const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 /// Minimum interval between log lines about the same kind of failure.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
@@ -50,7 +51,8 @@ impl ConnectionPermits {
         self.acquire_many(address, 1)
     }
 
-    /// Like [`Self::acquire`], for a client that needs several file descriptors. Each counts against the total.
+    /// Like [`Self::acquire`], for a client that needs several file descriptors. Each counts
+    /// against the total.
     pub(crate) fn acquire_many(
         &self,
         address: IpAddr,

@@ -24,8 +24,8 @@ use tokio::net::{TcpListener, UdpSocket, lookup_host};
 /// Connections that may wait to be accepted. The kernel lowers it to `net.core.somaxconn`.
 const BACKLOG: i32 = 4096;
 
-/// Raises the backlog of a listener for clients. With the default of 128, a fleet that reconnects at once loses connection
-/// attempts, and repeats them only after seconds.
+/// Raises the backlog of a listener for clients. With the default of 128, a fleet that reconnects
+/// at once loses connection attempts, and repeats them only after seconds.
 pub(crate) fn raise_backlog<'a>(listener: impl Into<socket2::SockRef<'a>>) -> std::io::Result<()> {
     listener.into().listen(BACKLOG)
 }
@@ -42,7 +42,8 @@ const EXTERNAL_ADDRESS: SocketAddr =
 /// A server whose listeners are open, but which has not started yet. New connections wait in the
 /// backlog of the sockets.
 pub struct BoundServer {
-    /// Settings of the server. They can still be changed, except for the listen addresses and the data directory.
+    /// Settings of the server. They can still be changed, except for the listen addresses and the
+    /// data directory.
     pub settings: Settings,
     /// Source from which a reload reads the settings again. If `None`, a reload only reads the
     /// certificates.
@@ -93,7 +94,8 @@ pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
     if !settings.cluster.is_configured()
         && let Some(socket) = peer.take()
     {
-        // No cluster is configured, so the peer listener is closed again. Its address is kept, because the node advertises it.
+        // No cluster is configured, so the peer listener is closed again. Its address is kept,
+        // because the node advertises it.
         settings.listen.peer = socket.local_addr().ok();
     }
     let cache = open_cache(&settings.cache)?;
@@ -196,8 +198,9 @@ impl BoundServer {
         self.peer.as_ref()?.local_addr().ok()
     }
 
-    /// Settings that open the same ports again: they have the assigned ports instead of port 0. Several stores keep port
-    /// 0, because the settings can only describe successive ports for them.
+    /// Settings that open the same ports again: they have the assigned ports instead of port 0.
+    /// Several stores keep port 0, because the settings can only describe successive ports for
+    /// them.
     #[must_use]
     pub fn settings_with_ports(&self) -> Settings {
         let mut settings = self.settings.clone();
@@ -287,7 +290,8 @@ impl BoundServer {
         })
     }
 
-    /// The stores as clients reach them, if the map can have them. `host` is the advertised host of the node.
+    /// The stores as clients reach them, if the map can have them. `host` is the advertised host of
+    /// the node.
     async fn node_stores(&self, host: &str) -> Result<Option<shards::NodeStores>, StartError> {
         let CacheSettings { bus, shards, .. } = &self.settings.cache;
         let has_bus = self.settings.cache.cluster == CacheCluster::Manual;
@@ -326,7 +330,8 @@ pub(crate) async fn advertised_host(settings: &Settings) -> String {
     }
 }
 
-/// Host at which clients reach an API that listens on `listen`. `host` is the advertised host of the node.
+/// Host at which clients reach an API that listens on `listen`. `host` is the advertised host of
+/// the node.
 pub(crate) fn api_host(settings: &Settings, listen: IpAddr, host: &str) -> String {
     // A detected host belongs to the peer listener, which may use another interface.
     let has_own_interface = !listen.is_unspecified() && settings.cluster.advertise.is_none();
@@ -334,7 +339,8 @@ pub(crate) fn api_host(settings: &Settings, listen: IpAddr, host: &str) -> Strin
     if listen.is_loopback() || has_own_interface { listen.to_string() } else { host.to_owned() }
 }
 
-/// IP address at which clients reach stores that listen on `listen`. `host` is the advertised host of the node.
+/// IP address at which clients reach stores that listen on `listen`. `host` is the advertised host
+/// of the node.
 pub(crate) async fn store_ip(settings: &Settings, listen: IpAddr, host: &str) -> IpAddr {
     let specific = Some(listen).filter(|ip| !ip.is_unspecified());
     if let Some(ip) = settings.cache.bus.announced_ip.or(specific) {
@@ -347,7 +353,8 @@ pub(crate) async fn store_ip(settings: &Settings, listen: IpAddr, host: &str) ->
     }
 }
 
-/// IP address to advertise: the listen address, or the address of the interface that reaches the other nodes.
+/// IP address to advertise: the listen address, or the address of the interface that reaches the
+/// other nodes.
 async fn detect_own_ip(listen: Option<SocketAddr>, join: &[Address]) -> IpAddr {
     if let Some(listen) = listen.filter(|listen| !listen.ip().is_unspecified()) {
         return listen.ip();
@@ -433,7 +440,8 @@ async fn open_udp(api: SocketAddr) -> Result<Udp, StartError> {
     })
 }
 
-/// Finds two free ports, the second 1000 above the first, because SDKs compute the gRPC port this way.
+/// Finds two free ports, the second 1000 above the first, because SDKs compute the gRPC port this
+/// way.
 async fn bind_port_pair(address: SocketAddr) -> Result<(HttpListener, HttpListener), StartError> {
     for _ in 0..PORT_PAIR_TRIES {
         let api = HttpListener::bind(address).await.map_err(|source| StartError::Listen {

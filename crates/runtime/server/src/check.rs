@@ -48,7 +48,8 @@ pub async fn check(settings: &Settings) -> Result<Vec<String>, StartError> {
     Ok(warnings)
 }
 
-/// Warns of advertised addresses that the certificates lack. Invalid files are reported by the code that loads them.
+/// Warns of advertised addresses that the certificates lack. Invalid files are reported by the code
+/// that loads them.
 pub(crate) async fn log_uncovered_addresses(settings: Settings) {
     for problem in uncovered_addresses(&settings).await.unwrap_or_default() {
         tracing::warn!(problem, "TLS certificate does not cover an advertised address");

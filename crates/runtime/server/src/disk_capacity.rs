@@ -1,4 +1,5 @@
-//! Reports the size and the free space of the disk to `Host`. A volume can grow while the node runs.
+//! Reports the size and the free space of the disk to `Host`. A volume can grow while the node
+//! runs.
 
 use crate::{clock::Clock, phase::Phase};
 use host::Host;
@@ -10,7 +11,8 @@ use std::{
 use tokio::sync::watch;
 
 const INTERVAL: Duration = Duration::from_secs(5);
-/// The interval below [`SCARCE_BYTES`] of free space, which writes could use up within [`INTERVAL`].
+/// The interval below [`SCARCE_BYTES`] of free space, which writes could use up within
+/// [`INTERVAL`].
 const INTERVAL_SCARCE: Duration = Duration::from_millis(100);
 const SCARCE_BYTES: u64 = 2 << 30;
 

@@ -5,8 +5,9 @@
 //!  client ══► client.rs: limits, TLS ══ peer/relay.rs ══► gate.rs ══ socket pair ══► store
 //! ```
 //!
-//! Each client has its own connection to the peer port, so TCP provides the flow control, and its bytes meet neither the
-//! node's lock nor its links. On the primary's own node, the client goes straight to the gate.
+//! Each client has its own connection to the peer port, so TCP provides the flow control, and its
+//! bytes meet neither the node's lock nor its links. On the primary's own node, the client goes
+//! straight to the gate.
 
 mod client;
 mod gate;
@@ -44,8 +45,8 @@ use tracing::Instrument;
 
 /// The health URL for load balancers.
 pub(crate) const HEALTH_PATH: &str = "/primaryz";
-/// Clients that this node offers to the primary at once. After a failover all of them reconnect, and their handshakes
-/// must not displace those of the links between nodes.
+/// Clients that this node offers to the primary at once. After a failover all of them reconnect,
+/// and their handshakes must not displace those of the links between nodes.
 const OFFERS_MAX: usize = 16;
 /// Pause after a probe could not reach the primary's node.
 const REDIAL_PAUSE: Duration = Duration::from_millis(500);
@@ -88,8 +89,8 @@ impl Endpoint {
         })
     }
 
-    /// Whether load balancers should use this node. The shutdown delay does not change that: a balancer would cut the
-    /// connections, and lose replies that the node is about to deliver.
+    /// Whether load balancers should use this node. The shutdown delay does not change that: a
+    /// balancer would cut the connections, and lose replies that the node is about to deliver.
     pub(crate) fn is_up(&self) -> bool {
         self.router.borrow().is_up(self.clock.instant())
     }

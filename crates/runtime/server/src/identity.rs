@@ -1,6 +1,7 @@
 //! Calls to identity providers: an LDAP directory and an OIDC provider.
 //!
-//! Only logins depend on a provider. So a node starts without them, and existing sessions do not need them.
+//! Only logins depend on a provider. So a node starts without them, and existing sessions do not
+//! need them.
 
 mod https;
 mod id_token;
@@ -24,7 +25,8 @@ use tokio::{sync::watch, task::JoinSet};
 use tracing::Instrument;
 use warnings::Warnings;
 
-/// Time for all network calls of one request. It is shorter than the timeouts of the CLI and the console.
+/// Time for all network calls of one request. It is shorter than the timeouts of the CLI and the
+/// console.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause between two probes of a provider.
 const PROBE_INTERVAL: Duration = Duration::from_secs(30);
@@ -104,7 +106,8 @@ impl Providers {
                 Some(ended) = tasks.join_next_with_id() => ended,
                 () = requested.notified() => continue,
             };
-            // A library may panic on a malformed response. The client must get an answer nevertheless.
+            // A library may panic on a malformed response. The client must get an answer
+            // nevertheless.
             let (task, answer) = ended
                 .unwrap_or_else(|error| (error.id(), Err(Failure::Provider(error.to_string()))));
             let (call, provider) = calls.remove(&task).expect("each task has a call");
@@ -113,8 +116,8 @@ impl Providers {
         }
     }
 
-    /// Probes a provider for the metrics. Failed logins would be a poor signal: there may be no login for hours, and anonymous
-    /// clients can provoke errors.
+    /// Probes a provider for the metrics. Failed logins would be a poor signal: there may be no
+    /// login for hours, and anonymous clients can provoke errors.
     async fn monitor(self: Arc<Self>, provider: Provider, host: Arc<Host>) {
         loop {
             let result = match provider {

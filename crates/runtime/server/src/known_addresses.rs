@@ -1,4 +1,5 @@
-//! Keeps the addresses from which users have logged in, so that an attack does not delay them after a restart.
+//! Keeps the addresses from which users have logged in, so that an attack does not delay them after
+//! a restart.
 //!
 //! The node works without the file. Its loss only makes the limits on logins stricter.
 

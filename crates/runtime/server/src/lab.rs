@@ -1,7 +1,8 @@
 //! Routes under `/v1/lab/`, which the program adds to a server. `trine server` adds none.
 //!
-//! This module protects them like the rest of `/v1`: it limits the body, refuses web pages of other origins, and admits only
-//! administrators if the server requires a login. [`LabListener`] serves the same routes on a port that belongs to no node.
+//! This module protects them like the rest of `/v1`: it limits the body, refuses web pages of other
+//! origins, and admits only administrators if the server requires a login. [`LabListener`] serves
+//! the same routes on a port that belongs to no node.
 
 mod listener;
 
@@ -22,7 +23,8 @@ const PREFIX: &str = "/v1/lab/";
 
 /// Handler of all requests under `/v1/lab/`.
 pub trait LabRoutes: Send + Sync {
-    /// Answers a request that has passed all checks. The future is dropped if the client disconnects.
+    /// Answers a request that has passed all checks. The future is dropped if the client
+    /// disconnects.
     fn handle(self: Arc<Self>, request: LabRequest) -> LabFuture;
 }
 
@@ -94,7 +96,8 @@ pub(crate) fn serves(path: &str) -> bool {
     path.starts_with(PREFIX)
 }
 
-/// Answers a request whose origin is allowed. `node` decides who may use the lab; without one, there are no users.
+/// Answers a request whose origin is allowed. `node` decides who may use the lab; without one,
+/// there are no users.
 pub(crate) async fn serve(
     routes: Arc<dyn LabRoutes>,
     node: Option<&SharedState>,
@@ -143,7 +146,8 @@ fn bearer_token(headers: &HeaderMap) -> Option<&str> {
     scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
 }
 
-/// Refuses all parameters except `node`, which every read of `/v1` can have. All nodes share one lab, so it changes nothing.
+/// Refuses all parameters except `node`, which every read of `/v1` can have. All nodes share one
+/// lab, so it changes nothing.
 fn check_query(query: &str) -> Result<(), LabError> {
     let mut names = query.split('&').filter_map(|pair| pair.split('=').next());
     let Some(name) = names.find(|name| !["", "node"].contains(name)) else { return Ok(()) };

@@ -1,13 +1,14 @@
 //! Runs a `Host` in the real world: provides sockets, files, threads, clocks and settings. The
 //! crate `host` and the crates below it are not async.
 //!
-//! `http` serves HTTP/1, HTTP/2 and gRPC. `resp` serves Redis clients, `endpoint` relays them to the primary, `name_server` answers DNS
-//! queries, and `peer` connects nodes. All work of an HTTP connection runs in one task
-//! (`http::driver`). Everything that the task writes in one poll is sent together (`http::socket`).
+//! `http` serves HTTP/1, HTTP/2 and gRPC. `resp` serves Redis clients, `endpoint` relays them to
+//! the primary, `name_server` answers DNS queries, and `peer` connects nodes. All work of an HTTP
+//! connection runs in one task (`http::driver`). Everything that the task writes in one poll is
+//! sent together (`http::socket`).
 //!
-//! This crate limits the resources that a connection uses (`Limits`). It decodes received data into `host::Arrival` and
-//! encodes `host::Sending`. Disk jobs run on one thread and bcrypt on several others. A timer wakes `Host` at its
-//! deadline.
+//! This crate limits the resources that a connection uses (`Limits`). It decodes received data into
+//! `host::Arrival` and encodes `host::Sending`. Disk jobs run on one thread and bcrypt on several
+//! others. A timer wakes `Host` at its deadline.
 //!
 //! ```text
 //!  accept ─► connection task (hyper) ─► host.deliver ─► … ─► HttpConnection::wake ─► the waiting call

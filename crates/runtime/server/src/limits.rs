@@ -18,7 +18,8 @@ pub const BODY_TIMEOUT: Limit = Limit::new("body_timeout");
 pub const CONNECTION_BODIES: Limit = Limit::new("connection_bodies");
 /// Bytes of the incomplete bodies of all known senders.
 pub const BODIES: Limit = Limit::new("bodies");
-/// Bytes of the incomplete bodies of senders that have shown no valid token, in total or of one address.
+/// Bytes of the incomplete bodies of senders that have shown no valid token, in total or of one
+/// address.
 pub const ANONYMOUS_BODIES: Limit = Limit::new("anonymous_bodies");
 /// Time for a client to read a response completely, counted from the start of the response.
 pub const ANSWER_TIMEOUT: Limit = Limit::new("answer_timeout");
@@ -36,7 +37,8 @@ pub const PEER_STALL: Limit = Limit::new("peer_stall");
 pub const STORE_CONNECTIONS: Limit = Limit::new("store_connections");
 /// Time for which a client of the primary endpoint waits for a primary.
 pub const PRIMARY_WAIT: Limit = Limit::new("primary_wait");
-/// Time for which the primary endpoint keeps a connection to a store that does not confirm its role.
+/// Time for which the primary endpoint keeps a connection to a store that does not confirm its
+/// role.
 pub const PRIMARY_SILENCE: Limit = Limit::new("primary_silence");
 /// Time for a client of the primary endpoint to accept more of its replies.
 pub const RELAY_STALL: Limit = Limit::new("relay_stall");

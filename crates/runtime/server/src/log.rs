@@ -1,6 +1,6 @@
 //! Log lines for operators: one per event, in the past tense, with the same key for the same kind
-//! of value. `node` is the name of the node that writes the line, and `member` that of another node.
-//! Lines also have `node_id` and `member_id`, because names can change.
+//! of value. `node` is the name of the node that writes the line, and `member` that of another
+//! node. Lines also have `node_id` and `member_id`, because names can change.
 
 use crate::{
     Settings,
@@ -33,7 +33,8 @@ pub(crate) fn accessible_to_others(directory: &Path) -> Option<u32> {
     (mode & 0o077 != 0).then_some(mode)
 }
 
-/// Warns of problems with the data directory and the limit of open files. See [`log_permissions`] for `mode_before`.
+/// Warns of problems with the data directory and the limit of open files. See [`log_permissions`]
+/// for `mode_before`.
 pub(crate) fn log_environment(settings: &Settings, mode_before: Option<u32>) {
     if let Some(data) = &settings.data {
         log_permissions(data, mode_before);
@@ -46,8 +47,8 @@ pub(crate) fn log_environment(settings: &Settings, mode_before: Option<u32>) {
     }
 }
 
-/// Logs a line if other users can access the data directory, or could before the node started to use it. `before` holds the
-/// earlier permissions, if they gave other users access.
+/// Logs a line if other users can access the data directory, or could before the node started to
+/// use it. `before` holds the earlier permissions, if they gave other users access.
 fn log_permissions(directory: &Path, before: Option<u32>) {
     let path = directory.display();
     if let Some(bits) = accessible_to_others(directory) {
@@ -64,14 +65,15 @@ fn log_permissions(directory: &Path, before: Option<u32>) {
     }
 }
 
-/// Whether the permissions of the directory are left to its owner: it belongs to another user, and not everybody can
-/// write to it. For example, a Kubernetes volume belongs to root and is shared with the server through its group.
+/// Whether the permissions of the directory are left to its owner: it belongs to another user, and
+/// not everybody can write to it. For example, a Kubernetes volume belongs to root and is shared
+/// with the server through its group.
 fn is_managed_by_owner(owner: u32, own: u32, mode: u32) -> bool {
     owner != own && mode & 0o002 == 0
 }
 
-/// What the log calls a node. While a cluster forms, it has granted no names yet. This node then goes by the name in its
-/// settings, and the others by their addresses.
+/// What the log calls a node. While a cluster forms, it has granted no names yet. This node then
+/// goes by the name in its settings, and the others by their addresses.
 fn name_of(host: &Host, own_name: &str, node: NodeId) -> String {
     if let Some(name) = host.views.names().get(node) {
         return name.to_owned();
@@ -91,7 +93,8 @@ pub(crate) fn own_name(host: &Host, settings: &Settings) -> String {
     settings.cluster.name.as_deref().map_or_else(|| host.id().to_string(), str::to_owned)
 }
 
-/// The span that adds the node to its log lines. It has the level `error`, so that it is enabled at every log level.
+/// The span that adds the node to its log lines. It has the level `error`, so that it is enabled at
+/// every log level.
 pub(crate) fn node_span(host: &Host, settings: &Settings) -> tracing::Span {
     tracing::error_span!("node", node = own_name(host, settings), node_id = %host.id())
 }

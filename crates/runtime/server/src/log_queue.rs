@@ -1,6 +1,7 @@
-//! Decouples the process from the reader of its log. A write to a full pipe blocks, and would freeze every thread that logs.
-//! So one thread of its own writes the lines, and those that do not fit into its queue are dropped and counted.
-//! Audit lines have room of their own, so that no other line can displace them.
+//! Decouples the process from the reader of its log. A write to a full pipe blocks, and would
+//! freeze every thread that logs. So one thread of its own writes the lines, and those that do not
+//! fit into its queue are dropped and counted. Audit lines have room of their own, so that no other
+//! line can displace them.
 
 use std::{
     io::{self, Write},

@@ -41,8 +41,8 @@ fn read_cpu_times() -> Option<CpuTimes> {
 }
 
 impl CpuTimes {
-    /// Parses the first line of `/proc/stat`: user, nice, system, idle, iowait, irq, softirq, steal. The guest times that follow
-    /// are skipped, because user and nice already include them.
+    /// Parses the first line of `/proc/stat`: user, nice, system, idle, iowait, irq, softirq,
+    /// steal. The guest times that follow are skipped, because user and nice already include them.
     fn parse(text: &str) -> Option<Self> {
         let mut words = text.lines().next()?.split_whitespace();
         if words.next() != Some("cpu") {

@@ -1,9 +1,10 @@
 //! `/metrics` in the text format of OpenMetrics.
 //!
-//! Names follow the Prometheus conventions: one prefix, base units, and `_total` for counters. Ids are never labels,
-//! and every label has a known or limited number of values.
+//! Names follow the Prometheus conventions: one prefix, base units, and `_total` for counters. Ids
+//! are never labels, and every label has a known or limited number of values.
 //!
-//! Several nodes can run in one process, so there is no global registry. Each scrape creates a page from plain numbers.
+//! Several nodes can run in one process, so there is no global registry. Each scrape creates a page
+//! from plain numbers.
 
 mod authorization;
 mod cache;

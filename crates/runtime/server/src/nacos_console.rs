@@ -1,8 +1,9 @@
-//! The official console of Nacos, version 2 or 3, served from a directory that the operator provides.
+//! The official console of Nacos, version 2 or 3, served from a directory that the operator
+//! provides.
 //!
-//! All files are read at the start. A request only looks up its path in a map, so a crafted path cannot reach the file system.
-//! Only files with web extensions, such as `.html` and `.js`, are read. So a private key in the directory is not published, and
-//! no file can shadow an API path.
+//! All files are read at the start. A request only looks up its path in a map, so a crafted path
+//! cannot reach the file system. Only files with web extensions, such as `.html` and `.js`, are
+//! read. So a private key in the directory is not published, and no file can shadow an API path.
 
 use crate::{http::response_body::ResponseBody, web_console};
 use bytes::Bytes;
@@ -22,7 +23,8 @@ const BYTES_MAX: usize = 128 << 20;
 const CONTEXT_PATH: &str = "/nacos";
 /// Path prefixes of the APIs that the console port serves.
 const CONSOLE_APIS: [&str; 2] = ["/v3/console/", "/v3/auth/"];
-/// Directories that can contain the start page. From Nacos 3.2 on there are two consoles, and the newer is the default.
+/// Directories that can contain the start page. From Nacos 3.2 on there are two consoles, and the
+/// newer is the default.
 const START_DIRECTORIES: [&str; 3] = ["next/", "legacy/", ""];
 
 const CONTENT_TYPES: [(&str, &str); 15] = [
@@ -91,7 +93,8 @@ impl NacosConsole {
                 if name.starts_with('.') {
                     // Hidden files and directories, such as `.git`, are not part of a console.
                 } else if entry.file_type().map_err(error_at(&path))?.is_dir() {
-                    // `file_type` does not follow symbolic links, so links to directories are not entered.
+                    // `file_type` does not follow symbolic links, so links to directories are not
+                    // entered.
                     pending.push(format!("{parent}{name}/"));
                 } else if let Some(content_type) = content_type(&name) {
                     let content = files::read_unlinked(&path).map_err(error_at(&path))?;
@@ -132,10 +135,12 @@ impl NacosConsole {
         for (name, value) in [
             (header::CONTENT_TYPE, file.content_type),
             (header::CACHE_CONTROL, "no-cache"),
-            // A stricter policy would break these consoles, because they use inline scripts and `eval`.
+            // A stricter policy would break these consoles, because they use inline scripts and
+            // `eval`.
             (header::CONTENT_SECURITY_POLICY, "frame-ancestors 'none'"),
             (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
-            // Sends no referrer to other sites, because the URL of an export contains the login token.
+            // Sends no referrer to other sites, because the URL of an export contains the login
+            // token.
             (header::REFERRER_POLICY, "same-origin"),
         ] {
             response.headers_mut().insert(name, HeaderValue::from_static(value));
@@ -144,7 +149,8 @@ impl NacosConsole {
     }
 }
 
-/// Prepends `/nacos` to the path, so that a request on the console port looks like a request on the API port.
+/// Prepends `/nacos` to the path, so that a request on the console port looks like a request on the
+/// API port.
 pub(crate) fn add_context_path<B>(request: &mut Request<B>) {
     let mut parts = request.uri().clone().into_parts();
     let Some(target) = parts.path_and_query else { return };

@@ -11,7 +11,8 @@ use std::{
 };
 use tokio::sync::watch;
 
-/// Interval at which a node checks for the reset file. Until the reset is applied, each check proposes it again.
+/// Interval at which a node checks for the reset file. Until the reset is applied, each check
+/// proposes it again.
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// Carries out resets until the node has stopped.

@@ -1,9 +1,10 @@
 //! Connections between the nodes of a cluster: authentication, and transport of frames.
 //!
 //! # Problem
-//! A peer can write every config and remove every instance. Therefore a node must authenticate before its frames are
-//! read. Unauthenticated data has a fixed size and is parsed only by TLS and `hello`. The number of unauthenticated
-//! connections is limited, and each must finish its handshake within seconds.
+//! A peer can write every config and remove every instance. Therefore a node must authenticate
+//! before its frames are read. Unauthenticated data has a fixed size and is parsed only by TLS and
+//! `hello`. The number of unauthenticated connections is limited, and each must finish its
+//! handshake within seconds.
 //!
 //! # Handshake, within one timeout
 //! ```text
@@ -19,8 +20,8 @@
 //!    ◄─ status frames, on the urgent lane ───
 //! ```
 //!
-//! A *proof* is an HMAC-SHA256 with the named key. It covers the role of the sender, both hellos, and keying material
-//! that TLS exports for this connection. So a proof is useless
+//! A *proof* is an HMAC-SHA256 with the named key. It covers the role of the sender, both hellos,
+//! and keying material that TLS exports for this connection. So a proof is useless
 //! - for a relay between two connections, because their exported keying material differs;
 //! - in a later connection, because nonces and keying material differ;
 //! - when it is sent back to its sender, because the role differs.
@@ -31,11 +32,12 @@
 //! configured, TLS verifies them, and the proofs are exchanged nevertheless. They use the cluster
 //! secret, or a public placeholder if no secret is configured.
 //!
-//! During a rotation, a node has two cluster secrets. As an acceptor, it answers with the one that the dialer has proved.
-//! As a dialer, it connects again with the next secret if the current one is refused.
+//! During a rotation, a node has two cluster secrets. As an acceptor, it answers with the one that
+//! the dialer has proved. As a dialer, it connects again with the next secret if the current one is
+//! refused.
 //!
-//! A replica of the cache reaches its primary through the same handshake, up to the proofs (`stores.rs`). So does a client of the
-//! primary endpoint (`relay.rs`).
+//! A replica of the cache reaches its primary through the same handshake, up to the proofs
+//! (`stores.rs`). So does a client of the primary endpoint (`relay.rs`).
 //!
 //! # Not included
 //! Separate keys for parts of the protocol: an authenticated node can send every message.
@@ -224,7 +226,8 @@ pub(crate) enum PeerError {
 }
 
 impl PeerError {
-    /// Whether the other machine has closed or reset the connection, as it does when the node's process ends.
+    /// Whether the other machine has closed or reset the connection, as it does when the node's
+    /// process ends.
     fn is_close_by_peer(&self) -> bool {
         use io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
         match self {

@@ -7,8 +7,8 @@ use tokio::sync::watch;
 pub(crate) enum Phase {
     /// The server accepts clients.
     Serving,
-    /// The HTTP and gRPC listeners and the primary endpoint are closed, and their clients are asked to leave. DNS, the
-    /// stores and peer links still work.
+    /// The HTTP and gRPC listeners and the primary endpoint are closed, and their clients are asked
+    /// to leave. DNS, the stores and peer links still work.
     Draining,
     /// All tasks end.
     Stopped,

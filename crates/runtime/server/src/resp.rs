@@ -1,10 +1,10 @@
 //! Serves the Redis clients of the cache.
 //!
-//! This module has the sockets and threads; `store::StoreHost` makes all decisions. Each store has its own thread with an event
-//! loop (`mio`), so commands do not wait for locks or
-//! tasks of the node. Only a slow disk can delay them. The thread and the node exchange only
-//! messages (`Mail`). A separate task passes logins and changes of users from the thread to the
-//! node, and the current users and permissions back.
+//! This module has the sockets and threads; `store::StoreHost` makes all decisions. Each store has
+//! its own thread with an event loop (`mio`), so commands do not wait for locks or tasks of the
+//! node. Only a slow disk can delay them. The thread and the node exchange only messages (`Mail`).
+//! A separate task passes logins and changes of users from the thread to the node, and the current
+//! users and permissions back.
 
 mod accounts;
 mod bus;
@@ -73,7 +73,8 @@ pub(crate) enum Mail {
     Request(CacheRequest, tokio::sync::oneshot::Sender<CacheReply>),
     /// A connection from another store, whose node has this address.
     Store(shards::StoreName, SocketAddr, LocalStream),
-    /// A client of the primary endpoint. The store confirms that it accepts the client, or drops the sender.
+    /// A client of the primary endpoint. The store confirms that it accepts the client, or drops
+    /// the sender.
     Relayed(Addresses, LocalStream, tokio::sync::oneshot::Sender<()>),
     /// Close all connections and end the thread.
     Stop,

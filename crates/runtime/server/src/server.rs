@@ -130,7 +130,8 @@ pub struct RunningServer {
     span: Span,
 }
 
-/// Starts a server. On return its listeners are open, but it is not ready until it has read its disk.
+/// Starts a server. On return its listeners are open, but it is not ready until it has read its
+/// disk.
 ///
 /// # Errors
 /// If a listener, the disk, a thread or randomness is not available. Nothing keeps running then.
@@ -397,7 +398,8 @@ impl RunningServer {
         self.tasks.push(spawn(task));
     }
 
-    /// Starts to accept clients. Returns the channel that updates the `SharedState` for new connections.
+    /// Starts to accept clients. Returns the channel that updates the `SharedState` for new
+    /// connections.
     fn spawn_listeners(
         &mut self,
         listeners: impl IntoIterator<Item = Option<HttpListener>>,
@@ -417,8 +419,8 @@ impl RunningServer {
         sender
     }
 
-    /// Starts to dial other nodes and to accept them. The peer listener starts to work once this node knows the cluster
-    /// secret.
+    /// Starts to dial other nodes and to accept them. The peer listener starts to work once this
+    /// node knows the cluster secret.
     fn spawn_peer_tasks(
         &mut self,
         peers: PeerContext,
@@ -468,7 +470,8 @@ impl RunningServer {
         self.host.lifecycle.is_ready()
     }
 
-    /// Waits until the node and its stores have read their files, which needs no quorum. Never returns if the node halts first.
+    /// Waits until the node and its stores have read their files, which needs no quorum. Never
+    /// returns if the node halts first.
     pub async fn loaded(&self) {
         self.wait_until(Lifecycle::is_loaded).await;
         self.cache_loaded().await;
@@ -490,7 +493,8 @@ impl RunningServer {
         self.wait_until(|node| node.is_ready() || node.halted().is_some()).await;
     }
 
-    /// Whether `/readyz` reports the node as ready. It serves some requests earlier: see [`Self::is_ready`].
+    /// Whether `/readyz` reports the node as ready. It serves some requests earlier: see
+    /// [`Self::is_ready`].
     #[must_use]
     pub fn passes_readiness_probe(&self) -> bool {
         self.host.lifecycle.health().is_ready
@@ -501,7 +505,8 @@ impl RunningServer {
         self.wait_until(|node| node.health().is_ready).await;
     }
 
-    /// Waits until the node has caught up as a member. Never returns if it was removed before its start.
+    /// Waits until the node has caught up as a member. Never returns if it was removed before its
+    /// start.
     pub async fn membership_confirmed(&self) {
         self.wait_until(Lifecycle::is_confirmed_member).await;
     }
@@ -565,7 +570,8 @@ impl RunningServer {
         self.host.connections.clients_count()
     }
 
-    /// Returns the password of the first administrator, if this start has generated one. Later calls return `None`.
+    /// Returns the password of the first administrator, if this start has generated one. Later
+    /// calls return `None`.
     #[must_use]
     pub fn take_generated_password(&self) -> Option<String> {
         self.host.first_secrets.take_generated_password()
@@ -575,7 +581,8 @@ impl RunningServer {
 /// Time after which the timer lets the other tasks of its thread run.
 const TIMER_TURN: Duration = Duration::from_millis(1);
 
-/// Wakes the node at its deadline. The resulting responses and pushes are rendered on the session thread.
+/// Wakes the node at its deadline. The resulting responses and pushes are rendered on the session
+/// thread.
 async fn run_timer(host: Arc<Host>, clock: Clock, mut phase: watch::Receiver<Phase>) {
     let (deadline_changed, waker) = waker::notify_one();
     host.timers.signal.listen(waker);
@@ -595,7 +602,8 @@ async fn run_timer(host: Arc<Host>, clock: Clock, mut phase: watch::Receiver<Pha
             () = sleep => {}
             () = deadline_changed.notified() => {}
         }
-        // Long work consists of short steps, each due at once. Requests take their turns between them.
+        // Long work consists of short steps, each due at once. Requests take their turns between
+        // them.
         let began = clock.now().instant;
         while let now = clock.now()
             && now.instant.since(began) < TIMER_TURN

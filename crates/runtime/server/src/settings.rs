@@ -1,7 +1,8 @@
-//! Settings of a server. `table.rs` and `limit_table.rs` define them, one row each. The other modules check their values.
+//! Settings of a server. `table.rs` and `limit_table.rs` define them, one row each. The other
+//! modules check their values.
 //!
-//! Flags override environment variables, which override the file, which overrides the defaults. Unknown keys in the
-//! file are errors.
+//! Flags override environment variables, which override the file, which overrides the defaults.
+//! Unknown keys in the file are errors.
 
 pub(crate) mod bus;
 pub(crate) mod cache;
@@ -39,7 +40,8 @@ const GRPC_PORT_OFFSET: u16 = 1000;
 
 /// Minimum length of a metrics token. Shorter ones could be guessed.
 const METRICS_TOKEN_BYTES_MIN: usize = 16;
-/// Highest allowed value of `min_password_length`. bcrypt ignores everything after the first 72 bytes of a password.
+/// Highest allowed value of `min_password_length`. bcrypt ignores everything after the first 72
+/// bytes of a password.
 const PASSWORD_CHARS_MIN_MAX: usize = 72;
 
 /// Whether clients need a login.
@@ -50,7 +52,8 @@ pub enum Auth {
     On,
     /// Every client can do everything.
     Off,
-    /// Like `on`, but clients without a login can use services, configs and locks. `trine user anonymous` lists them.
+    /// Like `on`, but clients without a login can use services, configs and locks.
+    /// `trine user anonymous` lists them.
     Warn,
 }
 
@@ -98,7 +101,8 @@ pub enum LogLevel {
 pub struct Listen {
     /// HTTP, and gRPC on the same port.
     pub api: Option<SocketAddr>,
-    /// gRPC for SDKs. If it equals `api` and has port 0, the server chooses two free ports at the distance that SDKs expect.
+    /// gRPC for SDKs. If it equals `api` and has port 0, the server chooses two free ports at the
+    /// distance that SDKs expect.
     pub grpc: Option<SocketAddr>,
     /// Listener for other nodes. Without cluster settings or a cluster secret, the port is open
     /// only for a while after the start, to detect a cluster that expects a member at this address.
@@ -198,7 +202,8 @@ pub enum SettingsError {
         /// Suggested correction, or empty.
         suggestion: String,
     },
-    /// A Nacos setting (an environment variable or a key of `application.properties`) has an invalid or refused value.
+    /// A Nacos setting (an environment variable or a key of `application.properties`) has an
+    /// invalid or refused value.
     #[error("{name}: {problem}")]
     Nacos {
         /// Name of the variable or key.
@@ -225,8 +230,8 @@ pub enum SettingsError {
 }
 
 impl Settings {
-    /// Combines the flags and the settings file, and checks the result. Flags and their environment variables override the file.
-    /// The file overrides the defaults.
+    /// Combines the flags and the settings file, and checks the result. Flags and their environment
+    /// variables override the file. The file overrides the defaults.
     ///
     /// # Errors
     /// Returns the first error, with the name of the setting.
@@ -292,8 +297,9 @@ impl Settings {
         })
     }
 
-    /// Like `resolve`, but also reads Nacos settings from `variables`, and from `file` if its name ends with `.properties`.
-    /// Also returns the names of the Nacos settings that have no effect in Trine.
+    /// Like `resolve`, but also reads Nacos settings from `variables`, and from `file` if its name
+    /// ends with `.properties`. Also returns the names of the Nacos settings that have no effect in
+    /// Trine.
     ///
     /// # Errors
     /// Like `resolve`, and if the value of a Nacos setting is invalid or unsafe.
@@ -308,8 +314,8 @@ impl Settings {
         Ok((Self::resolve(flags, file.filter(|_| properties.is_none()))?, unused))
     }
 
-    /// Settings for tests and trials: everything in memory, free ports of the loopback interface, and this password for
-    /// the first administrator.
+    /// Settings for tests and trials: everything in memory, free ports of the loopback interface,
+    /// and this password for the first administrator.
     #[must_use]
     pub fn in_memory(admin_password: &str, limits: Limits) -> Self {
         let loopback = SocketAddr::from(([127, 0, 0, 1], 0));
@@ -390,8 +396,8 @@ fn time(name: &'static str, text: &str) -> Result<Duration, SettingsError> {
     limit_table::parse_time(text).map_err(|problem| SettingsError::Value { name, problem })
 }
 
-/// The shortest timeout spans five heartbeats. With the longest, an election still begins before a starting node concludes
-/// that quorum is lost.
+/// The shortest timeout spans five heartbeats. With the longest, an election still begins before a
+/// starting node concludes that quorum is lost.
 fn election_timeout(text: &str) -> Result<Duration, SettingsError> {
     let name = "election-timeout";
     let timeout = time(name, text)?;
@@ -404,7 +410,8 @@ fn election_timeout(text: &str) -> Result<Duration, SettingsError> {
     })
 }
 
-/// Nodes refuse tokens that live longer than the default, and a retired token key must outlive them.
+/// Nodes refuse tokens that live longer than the default, and a retired token key must outlive
+/// them.
 fn session_lifetime(text: &str) -> Result<Duration, SettingsError> {
     let name = "session-lifetime";
     let lifetime = time(name, text)?;
@@ -465,7 +472,8 @@ fn tls_settings(flags: &Flags) -> Result<(Option<TlsSettings>, Plaintext), Setti
     let (client_authority, plaintext) = (flags.tls_client_ca.clone(), flags.tls_plaintext);
     match (flags.tls_cert.clone(), flags.tls_key.clone()) {
         (Some(certificate), Some(key)) => {
-            // If client certificates are required, remote clients must use TLS by default. Otherwise they could skip the check.
+            // If client certificates are required, remote clients must use TLS by default.
+            // Otherwise they could skip the check.
             let default =
                 if client_authority.is_some() { Plaintext::Local } else { Plaintext::Allow };
             let tls = TlsSettings { certificate, key, client_authority };

@@ -1,7 +1,7 @@
 //! Starts tasks with a boxed future.
 //!
-//! Tokio compiles its task machinery anew for each type of future. All boxed futures with the same output have one type, which
-//! shortens the build. The cost is one more allocation per task.
+//! Tokio compiles its task machinery anew for each type of future. All boxed futures with the same
+//! output have one type, which shortens the build. The cost is one more allocation per task.
 
 use std::pin::Pin;
 use tokio::task::{AbortHandle, JoinHandle, JoinSet};

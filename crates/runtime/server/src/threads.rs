@@ -1,4 +1,5 @@
-//! Threads for blocking work: one for the log, one for the tables, one for sessions that the timer has woken, several for jobs.
+//! Threads for blocking work: one for the log, one for the tables, one for sessions that the timer
+//! has woken, several for jobs.
 
 use crate::clock::Clock;
 use host::{DiskDone, DiskLane, DiskWorkers, Host, QueuedJob, Signal, WorkLane};
@@ -79,7 +80,8 @@ impl Threads {
         self.stop.store(true, Ordering::Release);
         for handle in self.handles {
             handle.thread().unpark();
-            // The error can be ignored: if the thread panicked, the panic has already halted the node.
+            // The error can be ignored: if the thread panicked, the panic has already halted the
+            // node.
             let _ = handle.join();
         }
     }
@@ -148,7 +150,8 @@ fn run_jobs(host: &Host, clock: Clock, lane: WorkLane, stop: &AtomicBool) {
 /// Size of an input from which its handling takes about a millisecond.
 const SLOW_INPUT_BYTES: usize = 256 << 10;
 
-/// Handles an input of this size. If it is large, another thread serves the other connections meanwhile.
+/// Handles an input of this size. If it is large, another thread serves the other connections
+/// meanwhile.
 pub(crate) fn handle_input<T>(bytes: usize, handle: impl FnOnce() -> T) -> T {
     if bytes >= SLOW_INPUT_BYTES && Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread
     {

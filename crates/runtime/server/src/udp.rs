@@ -21,7 +21,8 @@ pub(crate) struct Udp {
 }
 
 impl Udp {
-    /// Opens a free port at the IP address of the HTTP listener. Clients learn the port from the datagrams.
+    /// Opens a free port at the IP address of the HTTP listener. Clients learn the port from the
+    /// datagrams.
     ///
     /// # Errors
     /// If the address does not belong to this machine.

@@ -22,14 +22,15 @@ impl Wake for NotifyAll {
     }
 }
 
-/// Creates a waker for one task. If the task is not waiting, its next wait ends immediately, so a signal between two
-/// checks is not lost.
+/// Creates a waker for one task. If the task is not waiting, its next wait ends immediately, so a
+/// signal between two checks is not lost.
 pub(crate) fn notify_one() -> (Arc<Notify>, Waker) {
     let notify = Arc::new(Notify::new());
     (notify.clone(), Waker::from(Arc::new(NotifyOne(notify))))
 }
 
-/// Creates a waker for all waiting tasks. Each task must register before it checks the state, or it misses a signal.
+/// Creates a waker for all waiting tasks. Each task must register before it checks the state, or it
+/// misses a signal.
 pub(crate) fn notify_all() -> (Arc<Notify>, Waker) {
     let notify = Arc::new(Notify::new());
     (notify.clone(), Waker::from(Arc::new(NotifyAll(notify))))

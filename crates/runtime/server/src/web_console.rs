@@ -1,7 +1,7 @@
 //! Web console: static files, embedded in the program. Their source is in `web`.
 //!
-//! The files contain no data. The console reads and writes through `/v1` like any other client, with the token of its
-//! user, so the rules for web pages (`http::origins`) apply to it, too.
+//! The files contain no data. The console reads and writes through `/v1` like any other client,
+//! with the token of its user, so the rules for web pages (`http::origins`) apply to it, too.
 
 use crate::http::response_body::ResponseBody;
 use bytes::Bytes;
@@ -16,7 +16,8 @@ const NACOS_CONSOLE: [&str; 2] = ["/nacos/", "/nacos/index.html"];
 const NACOS_PAGE: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Trine</title>\
     <meta http-equiv=\"refresh\" content=\"0; url=../\"><a href=\"../\">Trine</a></html>\n";
 
-/// Content security policy: the console loads files only from this server, and no other page can embed the console.
+/// Content security policy: the console loads files only from this server, and no other page can
+/// embed the console.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; \
     img-src 'self' data:; form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
 

@@ -26,7 +26,8 @@ pub(crate) const LOCK_FILE: &str = "lock";
 pub enum Location {
     /// A directory of the file system, created if missing. Only one node can use it at a time.
     Directory(PathBuf),
-    /// Memory: the data is lost with the last clone of this value and its [`crate::Disk`] (`--memory`).
+    /// Memory: the data is lost with the last clone of this value and its [`crate::Disk`]
+    /// (`--memory`).
     Memory(MemoryDisk),
     /// A simulated disk with faults.
     Simulated(SimDisk),
@@ -107,8 +108,8 @@ pub(crate) enum Area {
 pub(crate) struct Directory {
     path: PathBuf,
     reserve_held: AtomicBool,
-    /// Locked while the reserve is allocated or released. An allocation that fails takes all free space for a moment, which
-    /// must not fail a write of another thread.
+    /// Locked while the reserve is allocated or released. An allocation that fails takes all free
+    /// space for a moment, which must not fail a write of another thread.
     reserve_lock: Mutex<()>,
     /// Holds the lock on the directory. The lock ends with the process, even after a crash.
     _lock: File,
@@ -206,8 +207,8 @@ impl Area {
         }
     }
 
-    /// Runs a write. If the disk is full, releases the reserved space and repeats the write. Unlike an fsync, a write can
-    /// safely be repeated.
+    /// Runs a write. If the disk is full, releases the reserved space and repeats the write. Unlike
+    /// an fsync, a write can safely be repeated.
     pub(crate) fn with_reserve(&self, write: impl Fn() -> io::Result<()>) -> io::Result<()> {
         let result = write();
         if !result.as_ref().is_err_and(is_full) {

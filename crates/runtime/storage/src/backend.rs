@@ -1,5 +1,5 @@
-//! The storage backend for redb. It remembers the first error of a file, and releases the reserved space when the disk
-//! is full.
+//! The storage backend for redb. It remembers the first error of a file, and releases the reserved
+//! space when the disk is full.
 
 use crate::{
     area::{Area, RawFile},

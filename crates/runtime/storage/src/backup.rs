@@ -21,7 +21,8 @@ use crate::{
 };
 use base::Row;
 
-/// Newest format version of backup files. It increases when older versions of Trine can no longer read them.
+/// Newest format version of backup files. It increases when older versions of Trine can no longer
+/// read them.
 pub const BACKUP_VERSION: u32 = 2;
 /// Format version of a backup without keys.
 pub const STATE_BACKUP_VERSION: u32 = 1;

@@ -7,7 +7,8 @@
 //! without an fsync, so it survives a crash of the process, but may be outdated after a power
 //! failure. Therefore a flip of this one bit together with a power failure can go undetected.
 //!
-//! The log needs no mark against flipped bits. Its mark reveals a segment that was cut short or deleted.
+//! The log needs no mark against flipped bits. Its mark reveals a segment that was cut short or
+//! deleted.
 
 use crate::{
     Error,

@@ -1,7 +1,8 @@
 //! Damage that a running node finds when it reads its tables.
 //!
-//! The node does not stop for it, because its log and its state in memory are intact. Damage often shows while another node is
-//! being replaced, and the cluster then needs this node's vote to elect a leader that can send the snapshot.
+//! The node does not stop for it, because its log and its state in memory are intact. Damage often
+//! shows while another node is being replaced, and the cluster then needs this node's vote to elect
+//! a leader that can send the snapshot.
 
 use crate::{Error, database::catch_panic, tables::FILE};
 use std::sync::{Arc, OnceLock};

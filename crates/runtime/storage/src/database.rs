@@ -12,7 +12,8 @@ use redb::{
 };
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// Format version of the tables. It increases when older versions of Trine can no longer read the files.
+/// Format version of the tables. It increases when older versions of Trine can no longer read the
+/// files.
 pub const FORMAT_VERSION: u32 = 2;
 
 /// Small named records of a file.
@@ -45,7 +46,8 @@ impl File {
         Self::open_checked(area, spec)
     }
 
-    /// Creates an empty file under its temporary name. The caller renames it when its content is complete.
+    /// Creates an empty file under its temporary name. The caller renames it when its content is
+    /// complete.
     ///
     /// redb cannot open a file whose creation was interrupted by a power failure. The temporary
     /// name keeps that case apart from real damage: if a file has its final name and cannot be
@@ -166,8 +168,9 @@ impl File {
     }
 }
 
-/// Runs a read of a file, and reports a panic as corruption: redb parses pages without verifying them, and panics if they are
-/// malformed. Catching the panic is safe, because a read changes no rows.
+/// Runs a read of a file, and reports a panic as corruption: redb parses pages without verifying
+/// them, and panics if they are malformed. Catching the panic is safe, because a read changes no
+/// rows.
 pub(crate) fn catch_panic<T>(
     name: &'static str,
     read: impl FnOnce() -> Result<T, Error>,

@@ -1,4 +1,5 @@
-//! The persistent state of one node: opening it, and checking that the log and the tables belong together.
+//! The persistent state of one node: opening it, and checking that the log and the tables belong
+//! together.
 
 use crate::{
     Error, Location, LogStore, TableStore, area::Area, commit_marks::CommitMarks, log::Log,
@@ -33,11 +34,12 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// Opens or creates the files of a node, verifies all pages and rows, and reads the durable state.
+    /// Opens or creates the files of a node, verifies all pages and rows, and reads the durable
+    /// state.
     ///
     /// # Errors
-    /// [`Error::InUse`], `Error::Outdated`, `Error::Unfinished`, [`Error::Version`], [`Error::Corrupt`], [`Error::Full`],
-    /// `Error::SyncFailed`, [`Error::Io`].
+    /// [`Error::InUse`], `Error::Outdated`, `Error::Unfinished`, [`Error::Version`],
+    /// [`Error::Corrupt`], [`Error::Full`], `Error::SyncFailed`, [`Error::Io`].
     pub fn open(place: Location) -> Result<(Self, Recovered), Error> {
         let area = Area::open(place)?;
         // Decided by the name, because opening a file of redb already writes to it.
@@ -100,8 +102,8 @@ impl Disk {
         Ok((Self { log, tables, lacked_marks }, recovered))
     }
 
-    /// Damage that was found at the start and does not prevent it. The commit marks are written without an fsync, so a power
-    /// failure can damage them on a healthy disk.
+    /// Damage that was found at the start and does not prevent it. The commit marks are written
+    /// without an fsync, so a power failure can damage them on a healthy disk.
     #[must_use]
     pub fn warning(&self) -> Option<&'static str> {
         self.lacked_marks.then_some(
@@ -110,7 +112,8 @@ impl Disk {
     }
 }
 
-/// Error of a store whose files are closed. That happens only if they could not be reopened on a full disk.
+/// Error of a store whose files are closed. That happens only if they could not be reopened on a
+/// full disk.
 pub(crate) const CLOSED: Error = Error::Full { file: "the data directory" };
 
 /// State that the log and the tables have in common.
@@ -122,7 +125,8 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
-    /// Runs a change of the files. After a fatal error in either store, all later changes fail with it.
+    /// Runs a change of the files. After a fatal error in either store, all later changes fail with
+    /// it.
     pub(crate) fn change<T>(&self, change: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
         if let Some(error) = self.fatal.get() {
             return Err(error.clone());

@@ -44,7 +44,8 @@ pub enum Error {
     },
     /// A read has found damage in the tables of a running node.
     ///
-    /// The node continues, but must report it and give up the leadership. It cannot create snapshots or backups any more.
+    /// The node continues, but must report it and give up the leadership. It cannot create
+    /// snapshots or backups any more.
     #[error(
         "tables.redb is damaged ({where_}), so this node provides no snapshots or backups. Keep it running until the other members are ready, and then replace it: see docs/operate/runbooks/tables-damaged.md"
     )]
@@ -62,7 +63,8 @@ pub enum Error {
         /// The data directory in use.
         location: String,
     },
-    /// The data directory has a log whose entries this build would apply by other rules than the build that wrote them.
+    /// The data directory has a log whose entries this build would apply by other rules than the
+    /// build that wrote them.
     ///
     /// The node must stop. Nothing in the directory was changed.
     #[error(
@@ -96,7 +98,8 @@ pub enum Error {
     },
     /// A piece of a received snapshot is invalid.
     ///
-    /// The node must call [`crate::TableStore::abandon_install`]. The leader then starts a new transfer.
+    /// The node must call [`crate::TableStore::abandon_install`]. The leader then starts a new
+    /// transfer.
     #[error("invalid piece {number} of a snapshot: {why}; the transfer starts again")]
     Piece {
         /// Number of the piece, starting at 0.

@@ -1,5 +1,5 @@
-//! Persistent storage of one node: the Raft log with its hard state, and tables with the replicated state (configs,
-//! users, locks, …).
+//! Persistent storage of one node: the Raft log with its hard state, and tables with the replicated
+//! state (configs, users, locks, …).
 //!
 //! # Problem
 //!
@@ -16,13 +16,13 @@
 //!   serves clients sooner. The node also starts without it. It consists of pieces with a checksum
 //!   each, written without fsync. A new snapshot is written under another name and renamed when it
 //!   is complete.
-//! * `witness`: the commit marks. They record the latest commit of the log and of the tables, so that a lost
-//!   commit is detected at start.
+//! * `witness`: the commit marks. They record the latest commit of the log and of the tables, so
+//!   that a lost commit is detected at start.
 //!
 //! # Backups
 //!
-//! A backup file contains the state tables at one log index ([`BackupWriter`], [`BackupDecoder`]). [`NewDisk`] creates
-//! the files of a new node from it.
+//! A backup file contains the state tables at one log index ([`BackupWriter`], [`BackupDecoder`]).
+//! [`NewDisk`] creates the files of a new node from it.
 //!
 //! # Invariants
 //!
@@ -32,16 +32,16 @@
 //! * acknowledged(append) ⇒ recovered(append) or an error, after any single bit flip while the node
 //!   was down. This also holds after a power failure.
 //! * a value is only returned if the checksum of its key and value is correct.
-//! * the tables open, and a snapshot or backup gets its last piece, only if the rows match the count and checksum that were
-//!   maintained with the writes.
+//! * the tables open, and a snapshot or backup gets its last piece, only if the rows match the
+//!   count and checksum that were maintained with the writes.
 //! * after a failed fsync, no change of the log or the tables begins until the node restarts.
 //! * rows of an incomplete snapshot are never returned.
 //! * a backup is either restored completely, or [`Disk::open`] refuses the files.
 //!
 //! # Left out
 //!
-//! Encryption at rest, wiping of freed pages, and concurrent writers of a file: one thread owns the [`LogStore`], and one the
-//! [`TableStore`].
+//! Encryption at rest, wiping of freed pages, and concurrent writers of a file: one thread owns the
+//! [`LogStore`], and one the [`TableStore`].
 #![forbid(unsafe_code)]
 
 mod area;

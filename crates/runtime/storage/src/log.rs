@@ -1,10 +1,11 @@
 //! The consensus log, its hard state and small named values, in append-only files.
 //!
-//! A *group* of changes is atomic, and costs one fsync. Nothing is changed in place: replacing, truncating and compacting
-//! entries are changes like appending one, and a start replays them all.
+//! A *group* of changes is atomic, and costs one fsync. Nothing is changed in place: replacing,
+//! truncating and compacting entries are changes like appending one, and a start replays them all.
 //!
-//! The log has two *segments*, and appends to the newer one. Once all entries of the older one are compacted, a new segment
-//! takes its name. So compaction copies no entries. The first group of a segment repeats everything except the entries.
+//! The log has two *segments*, and appends to the newer one. Once all entries of the older one are
+//! compacted, a new segment takes its name. So compaction copies no entries. The first group of a
+//! segment repeats everything except the entries.
 
 mod change;
 mod segment;
@@ -19,7 +20,8 @@ use std::collections::BTreeMap;
 pub const LOG_FILES: [&str; 2] = ["log-4a", "log-4b"];
 pub(crate) const FILE: &str = LOG_FILES[0];
 pub(crate) const FRESH_FILE: &str = "log-4.new";
-/// Length at which a segment is replaced even without a compaction, in bytes. Votes and named values also make it grow.
+/// Length at which a segment is replaced even without a compaction, in bytes. Votes and named
+/// values also make it grow.
 const IDLE_SEGMENT_BYTES_MAX: u64 = 1 << 20;
 
 #[derive(Debug)]
@@ -43,7 +45,8 @@ struct State {
     last_in_older: u64,
     /// No entry has a greater index.
     last: u64,
-    /// Whether the newer segment has removed entries by a compaction, or by the truncation before a snapshot.
+    /// Whether the newer segment has removed entries by a compaction, or by the truncation before a
+    /// snapshot.
     has_compacted: bool,
     /// Whether entries were ever written to the segment, even if they have been removed since.
     newer_has_entries: bool,
@@ -91,12 +94,13 @@ impl State {
 }
 
 const BEGIN: Change<'static> = Change::Begin { version: FORMAT_VERSION };
-/// Format version of the segments. It increases when older versions of Trine can no longer read them.
+/// Format version of the segments. It increases when older versions of Trine can no longer read
+/// them.
 const FORMAT_VERSION: u32 = 1;
 
 impl Log {
-    /// Opens or creates the log, and returns its entries. At least `acknowledged` groups must be there. Damaged files are
-    /// left as they are.
+    /// Opens or creates the log, and returns its entries. At least `acknowledged` groups must be
+    /// there. Damaged files are left as they are.
     pub(crate) fn open(area: &Area, acknowledged: u64) -> Result<(Self, Vec<LogRecord>), Error> {
         match area.log_file() {
             None => Self::create(area, &[], &LogWrite::default())?,

@@ -21,7 +21,8 @@ impl LogStore {
         Self { log: Some(log), shared }
     }
 
-    /// Reopens the log after [`Error::Full`], and returns its entries. Unacknowledged changes may be lost.
+    /// Reopens the log after [`Error::Full`], and returns its entries. Unacknowledged changes may
+    /// be lost.
     ///
     /// # Errors
     /// As [`Self::append`]. After [`Error::Full`], the call can be repeated.
@@ -38,13 +39,14 @@ impl LogStore {
     /// `LogWrite::install` is ignored here; use [`Self::install`] for such a write.
     ///
     /// # Errors
-    /// [`Error::Full`], [`Error::SyncFailed`], [`Error::Corrupt`], [`Error::Io`]. The writes must not be acknowledged.
+    /// [`Error::Full`], [`Error::SyncFailed`], [`Error::Corrupt`], [`Error::Io`]. The writes must
+    /// not be acknowledged.
     pub fn append(&mut self, writes: &[LogWrite]) -> Result<(), Error> {
         self.change(|log| log.append(writes, None))
     }
 
-    /// Second half of installing a snapshot, after [`crate::TableStore::install`]: replaces the whole log, which then continues
-    /// after `index`. The call can be repeated.
+    /// Second half of installing a snapshot, after [`crate::TableStore::install`]: replaces the
+    /// whole log, which then continues after `index`. The call can be repeated.
     ///
     /// # Errors
     /// As [`Self::append`].

@@ -29,8 +29,8 @@ impl NewDisk {
     /// Creates the state tables.
     ///
     /// # Errors
-    /// [`Error::NotEmpty`] if the location contains anything but an interrupted restore, [`Error::InUse`],
-    /// [`Error::Full`], [`Error::Io`].
+    /// [`Error::NotEmpty`] if the location contains anything but an interrupted restore,
+    /// [`Error::InUse`], [`Error::Full`], [`Error::Io`].
     pub fn create(place: Location) -> Result<Self, Error> {
         if let Some(name) = place.other_file(&REPLACED)? {
             return Err(Error::NotEmpty { name });
@@ -56,8 +56,9 @@ impl NewDisk {
         self.tables.apply(0, rows)
     }
 
-    /// Completes the restore: makes the tables durable, then creates the log. The new log contains `write`, the node's
-    /// `identity` and the named `value`. `write` must compact the log up to the last index that the tables include.
+    /// Completes the restore: makes the tables durable, then creates the log. The new log contains
+    /// `write`, the node's `identity` and the named `value`. `write` must compact the log up to the
+    /// last index that the tables include.
     ///
     /// # Errors
     /// As [`Self::put`].

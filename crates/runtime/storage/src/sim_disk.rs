@@ -14,7 +14,8 @@ pub const SECTOR_BYTES: usize = 512;
 /// A simulated disk. It outlives the nodes that use it. Clones share it.
 ///
 /// A write is visible immediately, but only durable after an fsync of its file. A crash keeps an
-/// arbitrary part of the writes that were not durable, down to any subset of the sectors of a write.
+/// arbitrary part of the writes that were not durable, down to any subset of the sectors of a
+/// write.
 #[derive(Clone, Debug)]
 pub struct SimDisk(Arc<Mutex<State>>);
 
@@ -35,7 +36,8 @@ pub enum Survivors {
 struct State {
     rng: Rng,
     files: BTreeMap<&'static str, SimFileState>,
-    /// Grows whenever the disk is opened or crashes. File handles of earlier generations are invalid.
+    /// Grows whenever the disk is opened or crashes. File handles of earlier generations are
+    /// invalid.
     generation: u64,
     in_use: bool,
     sync_failures: u32,
@@ -125,8 +127,8 @@ impl SimDisk {
         self.lock().crash(survivors);
     }
 
-    /// Simulates a power failure after `operations` more writes, length changes, renames and fsyncs; later
-    /// ones fail. Call [`Self::crash`] afterwards to select the surviving writes.
+    /// Simulates a power failure after `operations` more writes, length changes, renames and
+    /// fsyncs; later ones fail. Call [`Self::crash`] afterwards to select the surviving writes.
     pub fn crash_after(&self, operations: u64) {
         let mut state = self.lock();
         state.crash_after = Some(state.operations + operations);

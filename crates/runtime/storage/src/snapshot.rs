@@ -60,7 +60,8 @@ impl SnapshotReader {
         Self { includes, ..self }
     }
 
-    /// Replaces each value by the result of `map`, which receives the table, key and value of the row.
+    /// Replaces each value by the result of `map`, which receives the table, key and value of the
+    /// row.
     #[must_use]
     pub fn map_values(
         self,
@@ -78,8 +79,8 @@ impl SnapshotReader {
     /// Returns the next piece, or `None` after the last one.
     ///
     /// # Errors
-    /// [`Error::Damaged`] if a row is damaged, missing or outdated. The last piece is then never returned, so the damage cannot
-    /// spread to other nodes or backups.
+    /// [`Error::Damaged`] if a row is damaged, missing or outdated. The last piece is then never
+    /// returned, so the damage cannot spread to other nodes or backups.
     pub fn next_piece(&mut self) -> Result<Option<Vec<u8>>, Error> {
         if self.done {
             return Ok(None);

@@ -42,8 +42,9 @@ impl TableStore {
         self.damage.clone()
     }
 
-    /// Reopens the tables after [`Error::Full`], and returns their applied index. Rows applied since the last checkpoint may
-    /// be lost. A received snapshot is kept only if it was complete before the last checkpoint.
+    /// Reopens the tables after [`Error::Full`], and returns their applied index. Rows applied
+    /// since the last checkpoint may be lost. A received snapshot is kept only if it was complete
+    /// before the last checkpoint.
     ///
     /// # Errors
     /// As [`Self::apply_rows`]. After [`Error::Full`], the call can be repeated.
@@ -61,8 +62,9 @@ impl TableStore {
         })
     }
 
-    /// Changes rows of the state tables. The changes are visible immediately, and durable after the next
-    /// [`Self::checkpoint`]. After a crash, rows and applied index are those of the last checkpoint.
+    /// Changes rows of the state tables. The changes are visible immediately, and durable after the
+    /// next [`Self::checkpoint`]. After a crash, rows and applied index are those of the last
+    /// checkpoint.
     ///
     /// # Errors
     /// [`Error::Full`], [`Error::SyncFailed`], [`Error::Corrupt`], [`Error::Io`].
@@ -87,21 +89,24 @@ impl TableStore {
         Ok(applied)
     }
 
-    /// Makes the next [`Self::reclaim_space`] act as on a full disk, where even a small gain justifies the work.
+    /// Makes the next [`Self::reclaim_space`] act as on a full disk, where even a small gain
+    /// justifies the work.
     pub fn urge_reclaim(&mut self) {
         self.is_reclaim_urgent = true;
     }
 
-    /// Returns free pages to the file system, if there are enough to justify the work. Rows move within the file, so there
-    /// need not be room for a copy. Does nothing while a [`SnapshotReader`] exists, because it may still need these pages.
-    /// Damaged tables are left as they are.
+    /// Returns free pages to the file system, if there are enough to justify the work. Rows move
+    /// within the file, so there need not be room for a copy. Does nothing while a
+    /// [`SnapshotReader`] exists, because it may still need these pages. Damaged tables are left as
+    /// they are.
     ///
     /// # Errors
     /// As [`Self::apply_rows`].
     pub fn reclaim_space(&mut self) -> Result<(), Error> {
         let is_urgent =
             std::mem::take(&mut self.is_reclaim_urgent) || !self.shared.area.has_reserve();
-        // Without a running transfer, staged rows are the remains of one that a crash or a full disk has ended.
+        // Without a running transfer, staged rows are the remains of one that a crash or a full
+        // disk has ended.
         if self.incoming.is_none() && self.opened()?.has_staged_rows()? {
             self.abandon_install()?;
         }
@@ -123,7 +128,8 @@ impl TableStore {
     /// Reads a range of rows from one table.
     ///
     /// # Errors
-    /// [`Error::Corrupt`] if a checksum is wrong. The node must then stop, because it cannot load its state.
+    /// [`Error::Corrupt`] if a checksum is wrong. The node must then stop, because it cannot load
+    /// its state.
     pub fn range(&self, range: &Range) -> Result<Vec<KeyValue>, Error> {
         self.opened()?.range(range)
     }
@@ -168,7 +174,8 @@ impl TableStore {
     pub fn snapshot_reader(&self) -> Result<SnapshotReader, Error> {
         self.damage.check()?;
         let tables = self.opened()?;
-        // The index matches the rows although they are read separately, because writes need `&mut self`.
+        // The index matches the rows although they are read separately, because writes need
+        // `&mut self`.
         self.damage.watch(|| {
             Ok(SnapshotReader::new(
                 tables.view()?,
@@ -198,8 +205,8 @@ impl TableStore {
         self.change(|tables| tables.discard_install())
     }
 
-    /// Stores the next piece of a snapshot. Returns `true` after the last one. The complete snapshot survives a
-    /// [`Self::reopen`] only after the next checkpoint.
+    /// Stores the next piece of a snapshot. Returns `true` after the last one. The complete
+    /// snapshot survives a [`Self::reopen`] only after the next checkpoint.
     ///
     /// # Errors
     /// [`Error::Piece`] if the piece is invalid, or as [`Self::apply_rows`].
@@ -212,11 +219,12 @@ impl TableStore {
         Ok(incoming.is_complete())
     }
 
-    /// First half of installing a snapshot: replaces the tables with the received rows, durably. [`crate::LogStore::install`]
-    /// must follow. After a crash between the two, [`crate::Disk::open`] replaces the log.
+    /// First half of installing a snapshot: replaces the tables with the received rows, durably.
+    /// [`crate::LogStore::install`] must follow. After a crash between the two,
+    /// [`crate::Disk::open`] replaces the log.
     ///
-    /// After [`Error::Full`] and [`Self::reopen`], the call can be repeated, provided that a [`Self::checkpoint`] had made the
-    /// complete snapshot durable.
+    /// After [`Error::Full`] and [`Self::reopen`], the call can be repeated, provided that a
+    /// [`Self::checkpoint`] had made the complete snapshot durable.
     ///
     /// # Errors
     /// [`Error::Piece`] if pieces are missing, or as [`Self::apply_rows`].

@@ -25,15 +25,17 @@ pub(crate) const FILE: &str = "tables.redb";
 pub(crate) const FRESH_FILE: &str = "tables.redb.new";
 const SPEC: FileSpec = FileSpec { name: FILE, fresh: FRESH_FILE, cache_bytes: TABLES_CACHE_BYTES };
 
-/// Size of the page cache for the state tables, in bytes. It can be small: the planes keep current data in memory, and the
-/// operating system caches the file, too.
+/// Size of the page cache for the state tables, in bytes. It can be small: the planes keep current
+/// data in memory, and the operating system caches the file, too.
 pub const TABLES_CACHE_BYTES: usize = 8 << 20;
 
 /// The file is compacted when its size divided by this number is free.
 const COMPACT_AT: u64 = 4;
-/// Measuring the free space reads the whole file. So it waits until rows of its size divided by this number have been removed.
+/// Measuring the free space reads the whole file. So it waits until rows of its size divided by
+/// this number have been removed.
 const MEASURE_AT: u64 = 16;
-/// Less space than this is never worth measuring or compacting, in bytes. On a full disk, this much always is.
+/// Less space than this is never worth measuring or compacting, in bytes. On a full disk, this much
+/// always is.
 const RECLAIMED_BYTES_MIN: u64 = 256 << 10;
 
 const APPLIED: &str = "applied";
@@ -87,15 +89,16 @@ pub(crate) struct Tables {
     generation: usize,
     /// Digest of the rows in use, as they were written.
     digest: Digest,
-    /// Size of the rows that were replaced or deleted since the free space was measured. `None` if it is unknown.
+    /// Size of the rows that were replaced or deleted since the free space was measured. `None` if
+    /// it is unknown.
     freed_bytes: Option<u64>,
     /// Counts the open views through its reference count.
     views: Arc<()>,
 }
 
 impl Tables {
-    /// Opens the tables, and verifies their rows. The checksums of redb are not enough, because a write to a damaged page gives
-    /// it a valid one.
+    /// Opens the tables, and verifies their rows. The checksums of redb are not enough, because a
+    /// write to a damaged page gives it a valid one.
     pub(crate) fn open(area: &Area) -> Result<Self, Error> {
         let file = File::open(area, SPEC)?;
         let generation = match file.meta(GENERATION)?.as_deref() {
@@ -199,7 +202,8 @@ impl Tables {
         if has_views || !is_worthwhile(self.freed_bytes.unwrap_or(occupied), MEASURE_AT) {
             return Ok(());
         }
-        // Measuring and compacting follow every page pointer, and compacting frees the pages that they lead to.
+        // Measuring and compacting follow every page pointer, and compacting frees the pages that
+        // they lead to.
         damage.watch(|| self.view()?.scan()?.check(self.digest))?;
         let free = occupied.saturating_sub(self.file.used_bytes()?);
         if is_worthwhile(free, COMPACT_AT) {
@@ -295,8 +299,9 @@ impl Tables {
     }
 }
 
-/// Identifies the state that a stored digest describes. Version 0.1.0-rc.1 changes rows without updating the digest, but never
-/// without changing one of these values. So the digest is rebuilt after a rollback, instead of being taken for damage.
+/// Identifies the state that a stored digest describes. Version 0.1.0-rc.1 changes rows without
+/// updating the digest, but never without changing one of these values. So the digest is rebuilt
+/// after a rollback, instead of being taken for damage.
 fn digest_stamp(generation: usize, applied: u64) -> Vec<u8> {
     [&[generation as u8], applied.to_le_bytes().as_slice()].concat()
 }

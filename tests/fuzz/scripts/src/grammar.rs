@@ -1,10 +1,12 @@
-//! Builds a valid script from bytes. The fuzzer sees no coverage of C code, so it would rarely get past the parser by itself.
+//! Builds a valid script from bytes. The fuzzer sees no coverage of C code, so it would rarely get
+//! past the parser by itself.
 
 /// All names that scripts can reach, each at the start of a line.
 const REACHABLE: &str = include_str!("../../../../crates/cache/lua/tests/reachable.txt");
 const DEPTH_MAX: usize = 5;
 
-/// In the forms below, `E` stands for an expression, `S` for statements, `F` for a name of a library, and `V` for a variable.
+/// In the forms below, `E` stands for an expression, `S` for statements, `F` for a name of a
+/// library, and `V` for a variable.
 #[rustfmt::skip]
 const ATOMS: &[&str] = &[
     "V", "V", "V", "V", "F", "nil", "true", "0", "1", "-1", "2", "7999", "0.5", "2^31", "(-2^31)", "(2^31-1)", "2^32", "2^53", "2^63",

@@ -1,6 +1,8 @@
-//! Scripts of the cache. No script crashes the interpreter, survives a kill, or changes the result of the next one.
+//! Scripts of the cache. No script crashes the interpreter, survives a kill, or changes the result
+//! of the next one.
 //!
-//! An input that begins with `--` is the text of a script. Any other input chooses the parts of a valid script.
+//! An input that begins with `--` is the text of a script. Any other input chooses the parts of a
+//! valid script.
 #![no_main]
 #![forbid(unsafe_code)]
 
@@ -20,7 +22,8 @@ const NEXT_REPLY: &[u8] = b"*3\r\n$6\r\n[1.25]\r\n$1\r\nA\r\n:0\r\n";
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     let code = if data.starts_with(b"--") { data.to_vec() } else { grammar::script(data).into() };
-    // Each reading advances the clock, so that slow instructions lead to a pause and the run stays repeatable.
+    // Each reading advances the clock, so that slow instructions lead to a pause and the run stays
+    // repeatable.
     let now = Cell::new(Instant::START);
     let clock = move || now.replace(now.get().after(Duration::from_micros(50)));
     let mut interpreter = Interpreter::new(1, Rc::new(clock));

@@ -1,4 +1,5 @@
-//! Files of the cache. The first byte chooses: the manifest, a log of an older Redis, or the end of a log of Trine.
+//! Files of the cache. The first byte chooses: the manifest, a log of an older Redis, or the end of
+//! a log of Trine.
 #![no_main]
 #![forbid(unsafe_code)]
 

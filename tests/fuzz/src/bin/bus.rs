@@ -1,5 +1,6 @@
-//! The cluster bus of a cache, as the member of a cluster: records (see [`fuzz::records`]) with messages of other members,
-//! frames of strangers, events of connections, and time. Also nodes files.
+//! The cluster bus of a cache, as the member of a cluster: records (see [`fuzz::records`]) with
+//! messages of other members, frames of strangers, events of connections, and time. Also nodes
+//! files.
 #![no_main]
 #![forbid(unsafe_code)]
 

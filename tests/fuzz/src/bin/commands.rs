@@ -1,8 +1,8 @@
-//! Commands of the cache with arbitrary arguments: a line for each, with blanks between the words. A line `+N` lets N
-//! milliseconds pass.
+//! Commands of the cache with arbitrary arguments: a line for each, with blanks between the words.
+//! A line `+N` lets N milliseconds pass.
 //!
-//! Each reply is well-formed. A copy that applies the log gets the same keys. Nothing is left in memory
-//! after all keys are removed.
+//! Each reply is well-formed. A copy that applies the log gets the same keys. Nothing is left in
+//! memory after all keys are removed.
 #![no_main]
 #![forbid(unsafe_code)]
 
@@ -13,7 +13,8 @@ use keyspace::{
     Rights, command,
 };
 
-/// Memory of keys and values beyond that of an empty store. A reply can repeat a value for each argument.
+/// Memory of keys and values beyond that of an empty store. A reply can repeat a value for each
+/// argument.
 const MEMORY_BYTES: usize = 64 * 1024;
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {

@@ -1,5 +1,5 @@
-//! Values and files in the format of Redis. The first byte chooses: the payload of `RESTORE` with the version of Redis 7.0,
-//! 7.4 or Valkey 9, or a file that arrives in pieces.
+//! Values and files in the format of Redis. The first byte chooses: the payload of `RESTORE` with
+//! the version of Redis 7.0, 7.4 or Valkey 9, or a file that arrives in pieces.
 #![no_main]
 #![forbid(unsafe_code)]
 

@@ -1,4 +1,5 @@
-//! Bytes from a Redis client. The replies are well-formed, and do not depend on how the bytes are split.
+//! Bytes from a Redis client. The replies are well-formed, and do not depend on how the bytes are
+//! split.
 #![no_main]
 #![forbid(unsafe_code)]
 
@@ -36,9 +37,9 @@ impl Connection {
         Self { store, client, now, output: Vec::new(), is_open: true }
     }
 
-    /// Sends the input in pieces whose length depends on their first byte. Returns the replies, and the messages of
-    /// channels. Those can arrive between any two replies, also after a change of the protocol, and are lost with the
-    /// connection.
+    /// Sends the input in pieces whose length depends on their first byte. Returns the replies, and
+    /// the messages of channels. Those can arrive between any two replies, also after a change of
+    /// the protocol, and are lost with the connection.
     fn send_all(
         mut self,
         mut input: &[u8],
@@ -61,7 +62,8 @@ impl Connection {
         (replies.into_iter().map(show).collect(), messages.map(show).collect())
     }
 
-    /// Handles an input, and the work that follows at once, such as commands that have waited for many replies.
+    /// Handles an input, and the work that follows at once, such as commands that have waited for
+    /// many replies.
     fn run(&mut self, input: Input<'_>) {
         self.turn(input);
         while self.is_open
@@ -99,7 +101,8 @@ fn check_password(operation: AccountOperation) -> AccountReply {
     }
 }
 
-/// Whether this is a message of a channel. Other arrays that look like one do so however the input is split.
+/// Whether this is a message of a channel. Other arrays that look like one do so however the input
+/// is split.
 fn is_message(reply: &[u8]) -> bool {
     let name = reply.splitn(4, |byte| *byte == b'\n').nth(2).unwrap_or_default();
     matches!(reply[0], b'*' | b'>')

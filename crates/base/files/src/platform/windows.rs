@@ -1,7 +1,8 @@
 //! Files on Windows.
 //!
-//! The standard library cannot set access control lists, and Windows documents no way to sync a directory. A node's data
-//! needs both, so the operations that only a data directory uses return an error.
+//! The standard library cannot set access control lists, and Windows documents no way to sync a
+//! directory. A node's data needs both, so the operations that only a data directory uses return an
+//! error.
 
 use std::{
     fs::{self, File, FileType, OpenOptions},

@@ -4,11 +4,12 @@ use crate::object::block_size;
 use std::ops::{Deref, Range};
 use triomphe::{Arc, HeaderSlice};
 
-/// The content is preceded by its length, in this many bytes. As a field of the header, the length would need padding.
+/// The content is preceded by its length, in this many bytes. As a field of the header, the length
+/// would need padding.
 const LENGTH: usize = size_of::<u16>();
 
-/// A header and less than 64 KiB of bytes, which clones share. It fills a size class of the allocator, so most changes happen
-/// in place.
+/// A header and less than 64 KiB of bytes, which clones share. It fills a size class of the
+/// allocator, so most changes happen in place.
 #[derive(Clone, Debug)]
 pub(crate) struct Block<H = ()>(Arc<HeaderSlice<H, [u8]>>);
 
@@ -57,7 +58,8 @@ impl<H: Clone> Block<H> {
         block_size(Self::HEAD + LENGTH + self.len() + added).max(self.heap_size())
     }
 
-    /// Replaces a range of bytes. Moves to a new allocation if the block is shared, too small, or a third empty.
+    /// Replaces a range of bytes. Moves to a new allocation if the block is shared, too small, or a
+    /// third empty.
     #[inline]
     pub fn splice(&mut self, range: Range<usize>, new: &[u8]) {
         let old_len = self.len();

@@ -1,10 +1,12 @@
-//! A column of integers in frame-of-reference encoding: each is stored as its distance from a common base.
+//! A column of integers in frame-of-reference encoding: each is stored as its distance from a
+//! common base.
 //!
 //! ```text
 //!  count (2 bytes) · width (1) · base (8) · distance (`width` bytes)*
 //! ```
 //!
-//! So the width depends on how far the integers are apart, not on how large they are. That suits IDs and timestamps.
+//! So the width depends on how far the integers are apart, not on how large they are. That suits
+//! IDs and timestamps.
 
 use super::Block;
 use std::ops::Range;
@@ -106,7 +108,8 @@ impl<'a> Integers<'a> {
         self.frame.offset(self.len)
     }
 
-    /// Upper bound for the growth of the column if each integer is written as text, after a byte with its length.
+    /// Upper bound for the growth of the column if each integer is written as text, after a byte
+    /// with its length.
     pub fn expansion(self) -> usize {
         self.len * (1 + self.frame.text_len_max() - self.frame.width)
     }
@@ -128,7 +131,8 @@ impl<'a> Integers<'a> {
         if index < self.len && self.get(index) == integer { Ok(index) } else { Err(index) }
     }
 
-    /// Inserts into the column at offset `at`. An integer outside of the frame has the column encoded again.
+    /// Inserts into the column at offset `at`. An integer outside of the frame has the column
+    /// encoded again.
     pub fn insert(block: &mut Block, at: usize, index: usize, integer: i64) {
         let column @ Integers { len, frame, .. } = Integers::new(&block[at..]);
         let distance = frame.distance(integer);

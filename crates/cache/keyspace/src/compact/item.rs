@@ -5,7 +5,8 @@ use std::{cmp::Ordering, ops::Deref};
 /// Length of `i64::MIN` in decimal notation.
 const DIGITS_MAX: usize = 20;
 
-/// A string that is borrowed from a collection, or formatted from a stored integer. Items compare by their bytes.
+/// A string that is borrowed from a collection, or formatted from a stored integer. Items compare
+/// by their bytes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Item<'a> {
     Borrowed(&'a [u8]),

@@ -12,7 +12,8 @@ fn text() -> impl Strategy<Value = Vec<u8>> {
     prop_oneof![select(almost_integers).prop_map(Vec::from), vec(any::<u8>(), 0..40)]
 }
 
-/// A few runs of similar elements. Each run can force a conversion: by its width, its kind or its count.
+/// A few runs of similar elements. Each run can force a conversion: by its width, its kind or its
+/// count.
 pub fn elements() -> impl Strategy<Value = Vec<Vec<u8>>> {
     let centre = select(vec![0, 1_800_000_000_000, i64::MAX]);
     let run = prop_oneof![

@@ -1,6 +1,7 @@
 //! Geospatial indexes: sorted sets whose scores are geohashes of 52 bits.
 //!
-//! Scores, distances and replies are the same as in Redis 7.0, so Trine and Redis can read each other's geospatial indexes.
+//! Scores, distances and replies are the same as in Redis 7.0, so Trine and Redis can read each
+//! other's geospatial indexes.
 
 mod area;
 mod members;

@@ -13,7 +13,8 @@ pub(super) struct ManyKeys<E> {
 }
 
 impl<E> ManyKeys<E> {
-    /// Parses the arguments from position `numkeys` on. The argument at that position is the number of keys.
+    /// Parses the arguments from position `numkeys` on. The argument at that position is the number
+    /// of keys.
     pub fn parse(
         call: &Call<'_, '_>,
         numkeys: usize,

@@ -55,7 +55,8 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("zunionstore", algebra::zunionstore),
 ];
 
-/// Replies with members. If the scores are included, RESP3 clients receive pairs, and RESP2 clients a flat array.
+/// Replies with members. If the scores are included, RESP3 clients receive pairs, and RESP2 clients
+/// a flat array.
 fn reply_members<'a>(
     reply: &mut ReplyWriter<'_>,
     members: impl ExactSizeIterator<Item = (Item<'a>, f64)>,

@@ -1,4 +1,5 @@
-//! Streams, as in Redis 7.2. The order of the checks is that of Redis, too, because it decides which error a client gets.
+//! Streams, as in Redis 7.2. The order of the checks is that of Redis, too, because it decides
+//! which error a client gets.
 
 mod add;
 mod claim;
@@ -69,7 +70,8 @@ impl Keyspace {
         self.set(at, key, Content::Object(Stream::default().wrap()), NEVER);
     }
 
-    /// Counts a change of groups or counters, and publishes its event. As in Redis, `WATCH` and client-side caching ignore it.
+    /// Counts a change of groups or counters, and publishes its event. As in Redis, `WATCH` and
+    /// client-side caching ignore it.
     fn changed_metadata(&mut self, at: KeyLocation, key: &[u8], event: &'static str) {
         self.changes += 1;
         if !self.is_loading && !self.keys.foreign.contains(at.slot) {

@@ -1,8 +1,9 @@
 //! Decides before the first command of a transaction whether all of them fit.
 //!
-//! As in Redis, a transaction may begin while the store is within its limit, and then store its arguments beyond it. Half of
-//! the overdraft is for those. The other half is for results whose size is unknown in advance, such as that of `SUNIONSTORE`.
-//! All further growth that can be predicted must fit within the limit.
+//! As in Redis, a transaction may begin while the store is within its limit, and then store its
+//! arguments beyond it. Half of the overdraft is for those. The other half is for results whose
+//! size is unknown in advance, such as that of `SUNIONSTORE`. All further growth that can be
+//! predicted must fit within the limit.
 
 use super::OVERDRAFT_BYTES;
 use crate::{
@@ -117,7 +118,8 @@ impl<'a> Forecast<'a> {
         }
     }
 
-    /// Adds a command that pads the string at its first argument to `len` bytes. With an invalid length, it stores nothing.
+    /// Adds a command that pads the string at its first argument to `len` bytes. With an invalid
+    /// length, it stores nothing.
     fn extend(&mut self, args: Arguments<'a>, len: Option<usize>) {
         if let Some(key) = args.get(1)
             && let Some(len) = len.filter(|len| *len < VALUE_BYTES_MAX)
@@ -150,7 +152,8 @@ impl<'a> Forecast<'a> {
         }
     }
 
-    /// Expected size of a key after the commands so far. Unlike a command, it neither expires the key nor marks it as used.
+    /// Expected size of a key after the commands so far. Unlike a command, it neither expires the
+    /// key nor marks it as used.
     fn size(&self, key: &[u8]) -> usize {
         if let Some(size) = self.sizes.get(&(self.database, key)) {
             return *size;

@@ -46,8 +46,8 @@ impl Cursor {
     }
 }
 
-/// A search for a key with an expiry time gives up after this many segments. A slot needs about 100 000 keys to have
-/// this many segments.
+/// A search for a key with an expiry time gives up after this many segments. A slot needs about
+/// 100 000 keys to have this many segments.
 const SEGMENTS_MAX: usize = 1000;
 
 /// If this many random slots are foreign, the next other one after a random slot is taken.
@@ -60,7 +60,8 @@ impl Part for Tables {
 }
 
 impl KeyMap {
-    /// Finds the first segment at or after the cursor. Returns its slot, the segment, and the cursor at which to continue.
+    /// Finds the first segment at or after the cursor. Returns its slot, the segment, and the
+    /// cursor at which to continue.
     pub fn segment_from(&self, from: Cursor) -> Option<(u16, &Segment<Value>, Cursor)> {
         let (mut slot, mut position) = (from.slot(), from.position());
         while slot < SLOTS {
@@ -79,7 +80,8 @@ impl KeyMap {
         None
     }
 
-    /// Passes at least `count` entries to `accept`, unless the keys run out. Returns the next cursor, or `None` at the end.
+    /// Passes at least `count` entries to `accept`, unless the keys run out. Returns the next
+    /// cursor, or `None` at the end.
     pub fn scan<'a>(
         &'a self,
         from: Cursor,
@@ -125,8 +127,9 @@ impl KeyMap {
         Some(tables.find(|(slot, table)| !skipped.contains(slot) && below(table.len()))?.0)
     }
 
-    /// Like [`Self::random_slot`], but never a foreign slot. An import can have far more keys than all other slots, and a
-    /// choice that always fell on the same other slot would evict its keys, however busy they are.
+    /// Like [`Self::random_slot`], but never a foreign slot. An import can have far more keys than
+    /// all other slots, and a choice that always fell on the same other slot would evict its keys,
+    /// however busy they are.
     fn random_own_slot(&self, rng: &mut Rng) -> Option<u16> {
         let mut skipped = [0; DRAWS_MAX];
         for draw in 0..DRAWS_MAX {
@@ -183,19 +186,22 @@ impl KeyMap {
         self.next_expiry
     }
 
-    /// Resets the earliest expiry of a slot. To recompute it, call [`Self::end_segment`] for each segment of the slot.
+    /// Resets the earliest expiry of a slot. To recompute it, call [`Self::end_segment`] for each
+    /// segment of the slot.
     pub fn begin_slot(&mut self, slot: usize) {
         self.earliest_expiry[slot] = NEVER;
     }
 
-    /// Recomputes the earliest expiry of the segment at a cursor. Call it after removing the segment's expired keys.
+    /// Recomputes the earliest expiry of the segment at a cursor. Call it after removing the
+    /// segment's expired keys.
     pub fn end_segment(&mut self, at: Cursor) {
         let slot = at.slot() as u16;
         let earliest = self.update(slot, |table, _| table.update_earliest_expiry(at.position()));
         self.will_expire(slot, earliest);
     }
 
-    /// Recomputes the earliest expiry of the whole keyspace. Call it after a pass over all slots has removed expired keys.
+    /// Recomputes the earliest expiry of the whole keyspace. Call it after a pass over all slots
+    /// has removed expired keys.
     pub fn end_sweep(&mut self) {
         self.next_expiry = self.earliest_expiry.iter().copied().min().unwrap_or(NEVER);
     }

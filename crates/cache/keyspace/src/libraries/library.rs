@@ -12,16 +12,19 @@ const HEADER_BYTES_MAX: usize = 4096;
 /// Maximum size of the libraries in one dump, after decompression.
 const DUMP_BYTES_MAX: usize = 256 << 20;
 
-/// The user who has loaded a library. A function has the permissions of its caller, who must therefore trust the owner.
+/// The user who has loaded a library. A function has the permissions of its caller, who must
+/// therefore trust the owner.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Owner {
-    /// An administrator, or a Redis server whose data an administrator has imported. All users can call the library.
+    /// An administrator, or a Redis server whose data an administrator has imported. All users can
+    /// call the library.
     Administrator,
     /// Any other user. Only this user can call the library.
     User(Arc<str>),
 }
 
-/// A library of `FUNCTION LOAD`. Its first line is valid, but its code may not compile. Clones share the text.
+/// A library of `FUNCTION LOAD`. Its first line is valid, but its code may not compile. Clones
+/// share the text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Library {
     name: Arc<str>,

@@ -1,8 +1,9 @@
 //! Records effects of commands.
 //!
-//! An effect is the command that is written to the log. Most commands are logged unchanged. A command that depends on time or
-//! randomness is replaced in the log: `EXPIRE` is logged as `PEXPIREAT`, and `SPOP` as `SREM`.
-//! Effects are recorded only while the log has a reader, such as a replica or the append-only file.
+//! An effect is the command that is written to the log. Most commands are logged unchanged. A
+//! command that depends on time or randomness is replaced in the log: `EXPIRE` is logged as
+//! `PEXPIREAT`, and `SPOP` as `SREM`. Effects are recorded only while the log has a reader, such as
+//! a replica or the append-only file.
 
 use crate::{
     arguments::{Arguments, OwnedArguments},
@@ -17,7 +18,8 @@ const MULTI: &[u8] = b"*1\r\n$5\r\nMULTI\r\n";
 const EXEC: &[u8] = b"*1\r\n$4\r\nEXEC\r\n";
 /// Size of the items from which a long effect continues in another command.
 const PART_BYTES: usize = 1 << 20;
-/// Up to this size, effects are copied to their reader, so that the buffer is reused. Above it, the reader gets the buffer.
+/// Up to this size, effects are copied to their reader, so that the buffer is reused. Above it, the
+/// reader gets the buffer.
 const COPIED_BYTES_MAX: usize = 1 << 20;
 /// Least size of an argument's framing.
 const FRAME_BYTES: usize = "$0\r\n\r\n".len();
@@ -35,7 +37,8 @@ pub(crate) struct Effects {
     needs_select: bool,
     /// Encoded effects that no reader has taken yet.
     log: Vec<u8>,
-    /// Offset in `log` at which the current group starts. A group holds the effects of one command, script or transaction.
+    /// Offset in `log` at which the current group starts. A group holds the effects of one command,
+    /// script or transaction.
     group: usize,
     /// Number of effects in the current group.
     group_len: usize,
@@ -47,7 +50,8 @@ pub(crate) struct Effects {
 }
 
 impl Effects {
-    /// Adds a replacement command, which is recorded instead of the current command. A command can have several replacements.
+    /// Adds a replacement command, which is recorded instead of the current command. A command can
+    /// have several replacements.
     pub fn name<'a, I>(&mut self, args: I)
     where
         I: IntoIterator<Item = &'a [u8], IntoIter: Clone>,
@@ -58,10 +62,11 @@ impl Effects {
         }
     }
 
-    /// Like [`Self::name`], for a command with any number of items between `head` and `tail`. Without items, it adds nothing.
+    /// Like [`Self::name`], for a command with any number of items between `head` and `tail`.
+    /// Without items, it adds nothing.
     ///
-    /// Readers limit the size of a command, so a long one is split. Each part repeats `head`, and therefore has at least as
-    /// many bytes of items: a long key at most doubles the effect.
+    /// Readers limit the size of a command, so a long one is split. Each part repeats `head`, and
+    /// therefore has at least as many bytes of items: a long key at most doubles the effect.
     pub fn name_in_parts<T: AsRef<[u8]>, const N: usize>(
         &mut self,
         head: &[&[u8]],
@@ -113,13 +118,14 @@ impl Effects {
         self.discard();
     }
 
-    /// Records a `DEL` for a key that the store has removed on its own, for example because the key expired. In the log, the
-    /// `DEL` precedes the current command.
+    /// Records a `DEL` for a key that the store has removed on its own, for example because the key
+    /// expired. In the log, the `DEL` precedes the current command.
     pub fn record_removal(&mut self, key: &[u8]) {
         self.record_unasked(key, [b"DEL", key]);
     }
 
-    /// Records a change of a key that no command has requested. In the log, it precedes the current command.
+    /// Records a change of a key that no command has requested. In the log, it precedes the current
+    /// command.
     pub fn record_unasked<'a, I>(&mut self, key: &[u8], args: I)
     where
         I: IntoIterator<Item = &'a [u8], IntoIter: Clone>,
@@ -142,7 +148,8 @@ impl Effects {
         }
     }
 
-    /// Discards the replacements for the current command, for example because the command has changed nothing.
+    /// Discards the replacements for the current command, for example because the command has
+    /// changed nothing.
     pub fn discard(&mut self) {
         self.named.clear();
         self.named_len = 0;
@@ -160,8 +167,8 @@ impl Effects {
         self.group_len += effects;
     }
 
-    /// As in Redis 7.0, the first `SELECT` of a transaction precedes its `MULTI`. It must be in lower case: in a torn
-    /// file, a `SELECT` in upper case shows that Redis has appended to it.
+    /// As in Redis 7.0, the first `SELECT` of a transaction precedes its `MULTI`. It must be in
+    /// lower case: in a torn file, a `SELECT` in upper case shows that Redis has appended to it.
     #[cold]
     fn write_select(&mut self) {
         (self.logged, self.needs_select) = (self.selected, false);

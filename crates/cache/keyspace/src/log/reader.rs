@@ -30,7 +30,8 @@ pub enum LogError {
     },
 }
 
-/// Handles `SCRIPT`, `EVAL` and `EVALSHA`, which only the logs of Redis 6 and older contain. The error says why it cannot.
+/// Handles `SCRIPT`, `EVAL` and `EVALSHA`, which only the logs of Redis 6 and older contain. The
+/// error says why it cannot.
 type RunScript<'a> = &'a mut dyn FnMut(&mut Keyspace, &Caller, Arguments<'_>) -> Result<(), String>;
 
 /// Applies a log to a store incrementally, as its bytes arrive.
@@ -38,7 +39,8 @@ pub struct LogReader {
     caller: Caller,
     /// Positions of the arguments received so far, while a command is incomplete.
     spans: Vec<Span>,
-    /// Progress of the parser in an incomplete command. Parsing resumes there when more bytes arrive.
+    /// Progress of the parser in an incomplete command. Parsing resumes there when more bytes
+    /// arrive.
     progress: Progress,
     reply: Vec<u8>,
     /// Commands since `MULTI`. They run at `EXEC`.
@@ -47,7 +49,8 @@ pub struct LogReader {
     offset: u64,
     /// Number of bytes that were read after `offset`.
     pending: u64,
-    /// Whether the log is the replication stream of a primary, which also contains messages such as `PING`.
+    /// Whether the log is the replication stream of a primary, which also contains messages such as
+    /// `PING`.
     is_stream: bool,
     wants_offset: bool,
     note: Option<Box<[u8]>>,
@@ -56,7 +59,8 @@ pub struct LogReader {
 impl Default for LogReader {
     fn default() -> Self {
         let caller = Caller {
-            // Ignores the memory limit, because these changes have already succeeded on the store that wrote the log.
+            // Ignores the memory limit, because these changes have already succeeded on the store
+            // that wrote the log.
             ignores_memory_limit: true,
             keeps_access: true,
             ..Caller::new(ClientId::default(), Rights::all())
@@ -77,8 +81,9 @@ impl Default for LogReader {
 }
 
 impl LogReader {
-    /// Creates a reader for the stream that a primary sends to its replicas. Besides effects, it contains published
-    /// messages, `PING`, and requests for the offset. The stream continues in `database`.
+    /// Creates a reader for the stream that a primary sends to its replicas. Besides effects, it
+    /// contains published messages, `PING`, and requests for the offset. The stream continues in
+    /// `database`.
     #[must_use]
     pub fn of_primary(database: Database) -> Self {
         let mut reader = Self { is_stream: true, ..Self::default() };
@@ -97,19 +102,21 @@ impl LogReader {
         mem::take(&mut self.wants_offset)
     }
 
-    /// Takes the argument of the last `PING` that had one. A primary uses it for information that Redis may ignore.
+    /// Takes the argument of the last `PING` that had one. A primary uses it for information that
+    /// Redis may ignore.
     pub fn take_note(&mut self) -> Option<Box<[u8]>> {
         self.note.take()
     }
 
-    /// Offset in the log after the last applied command or transaction. An unfinished transaction is not counted.
+    /// Offset in the log after the last applied command or transaction. An unfinished transaction
+    /// is not counted.
     #[must_use]
     pub fn offset(&self) -> u64 {
         self.offset
     }
 
-    /// Advances the offset by `bytes` without running anything, for example to skip a comment in a file. Inside a
-    /// transaction, the offset advances only at `EXEC`.
+    /// Advances the offset by `bytes` without running anything, for example to skip a comment in a
+    /// file. Inside a transaction, the offset advances only at `EXEC`.
     pub fn skip(&mut self, bytes: u64) {
         self.pending += bytes;
         if self.transaction.is_none() {
@@ -123,14 +130,15 @@ impl LogReader {
         self.transaction.is_some()
     }
 
-    /// Runs the complete commands at the beginning of `bytes`, up to the first comment (`#`). Returns the number of bytes read.
-    /// The next call must begin with the unread bytes.
+    /// Runs the complete commands at the beginning of `bytes`, up to the first comment (`#`).
+    /// Returns the number of bytes read. The next call must begin with the unread bytes.
     ///
-    /// Keys do not expire during this call, because the log has its own commands that remove expired keys.
+    /// Keys do not expire during this call, because the log has its own commands that remove
+    /// expired keys.
     ///
     /// # Errors
-    /// If the bytes are not valid commands, or if the store refuses a command. The reader never skips a command, so it cannot
-    /// continue after an error.
+    /// If the bytes are not valid commands, or if the store refuses a command. The reader never
+    /// skips a command, so it cannot continue after an error.
     pub fn apply(&mut self, keyspace: &mut Keyspace, bytes: &[u8]) -> Result<usize, LogError> {
         self.apply_with_scripts(keyspace, bytes, &mut |_, _, args| {
             let changes_keys = !args[0].eq_ignore_ascii_case(b"script");
@@ -266,7 +274,8 @@ impl LogReader {
 }
 
 impl LogReader {
-    /// Handles a message in the replication stream, such as `PING` or `PUBLISH`. Returns false if `args` is an ordinary command.
+    /// Handles a message in the replication stream, such as `PING` or `PUBLISH`. Returns false if
+    /// `args` is an ordinary command.
     fn accept_message(&mut self, keyspace: &mut Keyspace, args: Arguments<'_>) -> bool {
         let is = |number: usize, word: &str| {
             args.get(number).is_some_and(|arg| arg.eq_ignore_ascii_case(word.as_bytes()))
@@ -279,8 +288,9 @@ impl LogReader {
         } else if args.len() == 2 && is(0, "ping") {
             self.note = Some(args[1].into());
         } else if is(0, "cluster") && (is(1, "setslot") || is(1, "syncslots")) {
-            // Valkey sends these commands to its replicas when a slot moves. They can be ignored: this store learns slot owners
-            // over the cluster bus, and the keys arrive in separate commands.
+            // Valkey sends these commands to its replicas when a slot moves. They can be ignored:
+            // this store learns slot owners over the cluster bus, and the keys arrive in separate
+            // commands.
         } else {
             return is(0, "ping");
         }
@@ -303,7 +313,8 @@ pub fn command_len(bytes: &[u8]) -> Result<usize, LogError> {
     parse(bytes, &mut Progress::default(), &mut Vec::new())
 }
 
-/// Returns the command at the beginning of `bytes` and its length, or `None` if it is incomplete. `spans` is scratch space.
+/// Returns the command at the beginning of `bytes` and its length, or `None` if it is incomplete.
+/// `spans` is scratch space.
 ///
 /// # Errors
 /// If `bytes` does not begin with a well-formed command.
@@ -316,15 +327,17 @@ pub fn read_command<'a>(
     Ok((length > 0).then(|| (Arguments::new(bytes, spans), length)))
 }
 
-/// Parses the first command in `bytes`, and adds the positions of its arguments to `spans`. Returns the command's length.
-/// Returns 0 if the command is incomplete. In that case, pass the same `progress` and `spans` to the next call.
+/// Parses the first command in `bytes`, and adds the positions of its arguments to `spans`. Returns
+/// the command's length. Returns 0 if the command is incomplete. In that case, pass the same
+/// `progress` and `spans` to the next call.
 fn parse(bytes: &[u8], progress: &mut Progress, spans: &mut Vec<Span>) -> Result<usize, LogError> {
     if bytes.len() < progress.expected {
         return Ok(0);
     }
     match request::parse(bytes, progress, spans, RequestLimits::LOG) {
         Ok(Parsed::Incomplete) => Ok(0),
-        // The request parser does not check the `\r\n` after each argument. Checking it here detects a damaged log.
+        // The request parser does not check the `\r\n` after each argument. Checking it here
+        // detects a damaged log.
         Ok(Parsed::Request(length))
             if !spans.is_empty()
                 && spans.iter().all(|span| bytes[span.end as usize..].starts_with(b"\r\n")) =>

@@ -1,7 +1,8 @@
 //! Writes a stream as short commands of Redis 7.0.
 //!
-//! `XCLAIM` creates a pending entry only if the entry exists, but that may be deleted. So the groups come first, and each
-//! pending entry is claimed from a placeholder. The real entries follow. The idle times of consumers begin anew.
+//! `XCLAIM` creates a pending entry only if the entry exists, but that may be deleted. So the
+//! groups come first, and each pending entry is claimed from a placeholder. The real entries
+//! follow. The idle times of consumers begin anew.
 
 use crate::{
     arguments::OwnedArguments,
@@ -26,7 +27,8 @@ fn write(log: &mut Vec<u8>, args: &[&[u8]]) {
     write_command(log, args.iter().copied());
 }
 
-/// Size of the names that the commands repeat, while the stream stores them once: of the key, groups, consumers and fields.
+/// Size of the names that the commands repeat, while the stream stores them once: of the key,
+/// groups, consumers and fields.
 pub(super) fn repeated_bytes(key: &[u8], stream: &Stream) -> usize {
     let nodes = stream.entries.nodes.iter();
     let mut bytes: usize =

@@ -1,7 +1,7 @@
 //! Writes the keys of some slots as commands.
 //!
-//! A large value takes many short commands, each of which repeats the key. If that would multiply its size, one `RESTORE`
-//! carries the whole value instead.
+//! A large value takes many short commands, each of which repeats the key. If that would multiply
+//! its size, one `RESTORE` carries the whole value instead.
 
 use super::stream::{self, StreamStep};
 use crate::{
@@ -18,14 +18,17 @@ use crate::{
 use rdb::Element;
 use triomphe::Arc;
 
-/// A command ends with the element that exceeds this size. So a large value delays no turn of the receiver.
+/// A command ends with the element that exceeds this size. So a large value delays no turn of the
+/// receiver.
 pub(super) const PART_BYTES: usize = 64 * 1024;
-/// What an argument counts towards [`PART_BYTES`] besides its length, so that many short ones end a command too.
+/// What an argument counts towards [`PART_BYTES`] besides its length, so that many short ones end a
+/// command too.
 const ARGUMENT_BYTES: usize = 24;
 /// The commands for a value may repeat names for up to this many times its memory.
 const REPETITION_FACTOR_MAX: usize = 32;
 
-/// The keys of some slots at one moment. Each item has whole commands, which create these keys in a store without them.
+/// The keys of some slots at one moment. Each item has whole commands, which create these keys in a
+/// store without them.
 pub struct SlotWriter {
     /// The function libraries that remain to be written, before the keys.
     pub(super) libraries: Vec<Library>,

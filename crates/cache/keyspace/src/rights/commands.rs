@@ -20,7 +20,8 @@ impl Default for CommandSet {
 }
 
 impl CommandSet {
-    /// Adds or removes commands. `target` is `@all`, `@CATEGORY`, `COMMAND` or `COMMAND|SUBCOMMAND`, in lower case.
+    /// Adds or removes commands. `target` is `@all`, `@CATEGORY`, `COMMAND` or
+    /// `COMMAND|SUBCOMMAND`, in lower case.
     pub fn set(&mut self, target: &str, is_allowed: bool) -> Result<(), RuleError> {
         let is_known = match target.strip_prefix('@') {
             Some(category) => category == "all" || CATEGORIES.contains(&category),
@@ -32,7 +33,8 @@ impl CommandSet {
         for command in command::all().iter().filter(|command| is_target(command, target)) {
             self.members[command.number] = is_allowed;
         }
-        // Drops an earlier rule for the same target, so that repeated changes do not make the list grow. `@all` drops all rules.
+        // Drops an earlier rule for the same target, so that repeated changes do not make the list
+        // grow. `@all` drops all rules.
         self.rules.retain(|rule| target != "@all" && rule[1..] != *target);
         self.rules.push(format!("{}{target}", if is_allowed { '+' } else { '-' }));
         Ok(())

@@ -10,8 +10,8 @@ use std::{fmt, sync::LazyLock};
 const ORDINARY_COMMANDS: &str = "+@all -@admin -@dangerous -randomkey -script|flush -function|flush -function|restore \
                                  +info +role +psync +replconf +sync +sort +sort_ro";
 
-/// Further rules for users who may read all keys, and for those who may also write them. Frameworks clear their caches
-/// with these commands, and queues list their workers.
+/// Further rules for users who may read all keys, and for those who may also write them. Frameworks
+/// clear their caches with these commands, and queues list their workers.
 const READER_COMMANDS: &str = "+keys +randomkey";
 const OWNER_COMMANDS: &str = "+flushdb +flushall +swapdb +restore +config|get +client|list";
 /// Further rules for users who may write no key. Function libraries are stored data.
@@ -26,7 +26,8 @@ pub enum RuleError {
     /// The rule names a command or a category that does not exist.
     #[error("Unknown command or category name in ACL")]
     UnknownCommand,
-    /// The rule restricts the first argument of a command, as `+select|0` does. Redis 7.0 has deprecated such rules.
+    /// The rule restricts the first argument of a command, as `+select|0` does. Redis 7.0 has
+    /// deprecated such rules.
     #[error("Rules for the first argument of a command are not supported: name only the command")]
     FirstArgument,
 }
@@ -34,7 +35,8 @@ pub enum RuleError {
 /// Glob patterns, each with the access that it allows.
 type Patterns = Vec<(Box<str>, Use)>;
 
-/// A set of commands, with the keys and channels that these commands may use. The default allows nothing.
+/// A set of commands, with the keys and channels that these commands may use. The default allows
+/// nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Selector {
     commands: CommandSet,
@@ -162,7 +164,8 @@ impl Selector {
         }
     }
 
-    /// Whether this selector allows everything that `other` allows. If in doubt, the result is false.
+    /// Whether this selector allows everything that `other` allows. If in doubt, the result is
+    /// false.
     pub(super) fn includes(&self, other: &Self) -> bool {
         let includes = |ours: &Patterns, theirs: &Patterns| {
             theirs.iter().all(|(wanted, needed)| {
@@ -210,10 +213,12 @@ fn allows(patterns: &Patterns, needed: Use, is_match: impl Fn(&str) -> bool) -> 
 
 /// Whether `pattern` matches every text that `wanted` matches. If in doubt, the result is false.
 ///
-/// The check matches `pattern` against `wanted` as plain text. This is safe only if `pattern` has no wildcards except `*`:
-/// `a?` matches the text `a*`, but allows fewer channels than the pattern `a*`.
+/// The check matches `pattern` against `wanted` as plain text. This is safe only if `pattern` has
+/// no wildcards except `*`: `a?` matches the text `a*`, but allows fewer channels than the pattern
+/// `a*`.
 fn includes_pattern(pattern: &str, wanted: &[u8]) -> bool {
-    // Sets (`[a-z]`) and escapes are not analysed. Everything in `wanted` from the first `[` or `\` on is replaced by `*`.
+    // Sets (`[a-z]`) and escapes are not analysed. Everything in `wanted` from the first `[` or `\`
+    // on is replaced by `*`.
     let end = wanted.iter().position(|byte| b"[\\".contains(byte));
     let widened = end.map_or(wanted.to_vec(), |end| [&wanted[..end], b"*"].concat());
     pattern.as_bytes() == wanted

@@ -1,15 +1,16 @@
-//! A part of a sequence, with a limited number of elements. One buffer holds the elements, followed by their offsets.
+//! A part of a sequence, with a limited number of elements. One buffer holds the elements, followed
+//! by their offsets.
 
 use crate::{compact::partition_point, object::block_size};
 
 pub(super) const ELEMENTS_MAX: usize = 128;
 const BYTES_MAX: usize = 4096;
-/// Maximum length of an element that is packed together with other elements. A longer element gets its own part, so that it is
-/// not copied when its neighbours change.
+/// Maximum length of an element that is packed together with other elements. A longer element gets
+/// its own part, so that it is not copied when its neighbours change.
 const SHARED_MAX: usize = 1024;
 const OFFSET: usize = size_of::<u16>();
-/// Estimated extra bytes per part: 8 for its reference count, 24 for its entry in the tree, and 8 of allocator overhead
-/// for each of its two allocations.
+/// Estimated extra bytes per part: 8 for its reference count, 24 for its entry in the tree, and 8
+/// of allocator overhead for each of its two allocations.
 const OVERHEAD: usize = 8 + 24 + 2 * 8;
 
 #[derive(Clone, Debug, Default)]
@@ -65,7 +66,8 @@ impl Part {
         self.len == 0 || is_shared && self.len < ELEMENTS_MAX && !self.is_long()
     }
 
-    /// Whether the part holds a single element that is longer than `SHARED_MAX`. No other element may be added then.
+    /// Whether the part holds a single element that is longer than `SHARED_MAX`. No other element
+    /// may be added then.
     fn is_long(&self) -> bool {
         self.len == 1 && self.bytes() > SHARED_MAX
     }
@@ -75,7 +77,8 @@ impl Part {
         let (start, size, old) = (self.offset(number), element.len(), self.buffer.len());
         let new = old + size + OFFSET;
         if new > self.buffer.capacity() {
-            // Grows the buffer by only one size class, because doubling it would waste much memory per element.
+            // Grows the buffer by only one size class, because doubling it would waste much memory
+            // per element.
             self.buffer.reserve_exact(block_size(new) - old);
         }
         self.buffer.resize(new, 0);
@@ -117,7 +120,8 @@ impl Part {
         }
     }
 
-    /// Returns the index at which to split the part. After the split, each half has room for a short element.
+    /// Returns the index at which to split the part. After the split, each half has room for a
+    /// short element.
     pub fn middle(&self) -> usize {
         let half = self.bytes() / 2;
         let by_count = self.len / 2;

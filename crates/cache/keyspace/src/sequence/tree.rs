@@ -29,8 +29,8 @@ pub(super) struct Branch {
     children: Vec<Subtree>,
 }
 
-/// Returns the first eight bytes of an element as a number. If the numbers of two elements differ, the element with the
-/// smaller number sorts first.
+/// Returns the first eight bytes of an element as a number. If the numbers of two elements differ,
+/// the element with the smaller number sorts first.
 fn prefix(element: &[u8]) -> u64 {
     let mut bytes = [0; 8];
     let len = element.len().min(bytes.len());
@@ -53,7 +53,8 @@ impl Branch {
         self.children.into_iter()
     }
 
-    /// Finds the child that contains an element. Returns the child, and the index of the element in it.
+    /// Finds the child that contains an element. Returns the child, and the index of the element in
+    /// it.
     fn locate(&self, mut index: usize) -> (usize, usize) {
         let holds = |child: &Subtree| {
             if index < child.len {
@@ -66,8 +67,9 @@ impl Branch {
         (child.expect("a branch counts its elements"), index)
     }
 
-    /// Chooses the child that receives a new element, and the index within that child. At the border between two children, it
-    /// chooses the left child, unless that child is full and the right child is not.
+    /// Chooses the child that receives a new element, and the index within that child. At the
+    /// border between two children, it chooses the left child, unless that child is full and the
+    /// right child is not.
     fn locate_insertion(&self, index: usize, element: &[u8]) -> (usize, usize) {
         let Some(previous) = index.checked_sub(1) else { return (0, 0) };
         let (child, previous) = self.locate(previous);
@@ -143,7 +145,8 @@ fn insert(
         return Vec::new();
     }
     if index == part.len() {
-        // Starts a new part instead of splitting the full one. This keeps parts full when elements arrive in order.
+        // Starts a new part instead of splitting the full one. This keeps parts full when elements
+        // arrive in order.
         return vec![Subtree::part(Part::new(element), heap_size)];
     }
     if index == 0 {
@@ -193,7 +196,8 @@ impl Subtree {
         if let Node::Part(part) = &self.node { part.accepts(element) } else { true }
     }
 
-    /// Finds the part that contains an element. Returns the part, and the index of the element in it.
+    /// Finds the part that contains an element. Returns the part, and the index of the element in
+    /// it.
     pub fn locate(&self, mut index: usize) -> (&Part, usize) {
         let mut subtree = self;
         loop {
@@ -230,7 +234,8 @@ impl Subtree {
         }
     }
 
-    /// Inserts an element. Returns any additional subtrees, which the caller must place after this subtree.
+    /// Inserts an element. Returns any additional subtrees, which the caller must place after this
+    /// subtree.
     pub fn insert(&mut self, index: usize, element: &[u8], heap_size: &mut usize) -> Vec<Self> {
         let new = match &mut self.node {
             Node::Part(part) => insert(part, index, element, heap_size),
@@ -254,12 +259,13 @@ impl Subtree {
         self.first = self.node.prefix();
     }
 
-    /// Removes up to `count` elements, but only from one part. Returns the number of removed elements.
+    /// Removes up to `count` elements, but only from one part. Returns the number of removed
+    /// elements.
     pub fn remove(&mut self, index: usize, count: usize, heap_size: &mut usize) -> usize {
         let removed = match &mut self.node {
             Node::Part(part) if index == 0 && count >= part.len() => {
-                // Replaces the part with an empty part. Calling `change` instead would needlessly copy a part that a snapshot
-                // shares.
+                // Replaces the part with an empty part. Calling `change` instead would needlessly
+                // copy a part that a snapshot shares.
                 *heap_size -= part.heap_size();
                 let removed = std::mem::take(part).len();
                 *heap_size += part.heap_size();

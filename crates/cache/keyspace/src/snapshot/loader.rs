@@ -3,7 +3,8 @@ use crate::{
 };
 use rdb::{Error, Event, FileError, FileReader, KeyFacts};
 
-/// Maximum number of auxiliary fields. Redis writes about ten, and up to version 6 one for each script.
+/// Maximum number of auxiliary fields. Redis writes about ten, and up to version 6 one for each
+/// script.
 const FACTS_MAX: usize = 1_000_000;
 
 /// Loads an RDB file into a store incrementally, as its bytes arrive.
@@ -17,11 +18,12 @@ pub struct Loader {
 }
 
 impl Loader {
-    /// Loads more bytes of the file. Returns true if the file is complete. Clients are not notified of the loaded keys,
-    /// effects are not recorded, and the memory limit does not apply.
+    /// Loads more bytes of the file. Returns true if the file is complete. Clients are not notified
+    /// of the loaded keys, effects are not recorded, and the memory limit does not apply.
     ///
     /// # Errors
-    /// If the bytes are damaged, or if the store does not support a feature of the file. No data is skipped.
+    /// If the bytes are damaged, or if the store does not support a feature of the file. No data is
+    /// skipped.
     pub fn receive(&mut self, keyspace: &mut Keyspace, bytes: &[u8]) -> Result<bool, FileError> {
         self.pending.extend_from_slice(bytes);
         let Self { reader, pending, current, facts } = self;

@@ -13,13 +13,14 @@ use triomphe::Arc;
 /// Minimum size of a part of the file. Only the last part can be smaller.
 const PART_BYTES: usize = 64 * 1024;
 
-/// Writes a snapshot of all keys while the store continues to run commands. If the store changes a segment, the writer keeps
-/// the old version until it has written that segment.
+/// Writes a snapshot of all keys while the store continues to run commands. If the store changes a
+/// segment, the writer keeps the old version until it has written that segment.
 ///
 /// The writer releases each segment right after writing it, so that old versions do not pile up.
 #[derive(Clone)]
 pub struct SnapshotWriter {
-    /// Tables that remain to be written, in groups of neighbouring slots. The last group in the vector is written next.
+    /// Tables that remain to be written, in groups of neighbouring slots. The last group in the
+    /// vector is written next.
     tables: Vec<Tables>,
     /// The databases after the current one. The last is written next.
     databases: Vec<DatabaseCopy>,
@@ -59,7 +60,8 @@ impl DatabaseCopy {
 }
 
 impl Keyspace {
-    /// Begins a file with all keys and function libraries. `facts` are auxiliary fields for the reader, such as the version of the server.
+    /// Begins a file with all keys and function libraries. `facts` are auxiliary fields for the
+    /// reader, such as the version of the server.
     #[must_use]
     pub fn snapshot(&self, dialect: Dialect, facts: &[(&str, &str)]) -> SnapshotWriter {
         let mut file = FileWriter::new(dialect, facts);
@@ -85,8 +87,9 @@ impl Keyspace {
 }
 
 impl SnapshotWriter {
-    /// Sends `$LENGTH\r\n` before the file, like the header of a RESP bulk string. The writer finds the length by encoding
-    /// all keys an extra time, so it does not have to keep the file in memory.
+    /// Sends `$LENGTH\r\n` before the file, like the header of a RESP bulk string. The writer finds
+    /// the length by encoding all keys an extra time, so it does not have to keep the file in
+    /// memory.
     pub fn announce_length(&mut self) {
         self.announces_length = true;
     }
@@ -134,8 +137,8 @@ impl SnapshotWriter {
     }
 }
 
-/// Writes the next piece of an entry: the key and the start of its value, or more of the value if `element` is set.
-/// Returns the position at which to continue, or `None` if the value is complete.
+/// Writes the next piece of an entry: the key and the start of its value, or more of the value if
+/// `element` is set. Returns the position at which to continue, or `None` if the value is complete.
 fn write_entry(
     file: &mut FileWriter,
     entry: &Entry<'_, Value>,

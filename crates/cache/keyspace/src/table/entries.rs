@@ -9,8 +9,8 @@ use crate::{
 use base::Rng;
 
 impl<V: Object> Table<V> {
-    /// Iterates over the segments, starting with the segment that contains `position`. Each item also has the start position
-    /// of the following segment, if there is one.
+    /// Iterates over the segments, starting with the segment that contains `position`. Each item
+    /// also has the start position of the following segment, if there is one.
     pub fn segments(&self, position: u64) -> impl Iterator<Item = (&Segment<V>, Option<u64>)> {
         std::iter::successors(self.segment_at(position), |(_, end)| self.segment_at((*end)?))
     }

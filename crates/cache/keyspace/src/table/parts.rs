@@ -1,4 +1,5 @@
-//! Frees tables step by step. A removed table is freed through the trash. A snapshot releases its tables segment by segment.
+//! Frees tables step by step. A removed table is freed through the trash. A snapshot releases its
+//! tables segment by segment.
 
 use super::{Node, Table};
 use crate::{
@@ -8,7 +9,8 @@ use crate::{
 };
 use triomphe::Arc;
 
-/// Iterates over the segments of several tables, in order. It keeps no reference to segments that it has already returned.
+/// Iterates over the segments of several tables, in order. It keeps no reference to segments that
+/// it has already returned.
 #[derive(Clone)]
 pub(crate) struct IntoSegments<V> {
     /// Stack of the tree nodes that are still to be visited.

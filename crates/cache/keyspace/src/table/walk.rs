@@ -8,10 +8,12 @@ use crate::{
     value::stream::StreamCursor,
 };
 
-/// Marks where the next read of a collection or table continues. A change to the collection or table invalidates the cursor.
+/// Marks where the next read of a collection or table continues. A change to the collection or
+/// table invalidates the cursor.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ReadCursor {
-    /// For a table, the hash position at which the current segment begins. For a sequence, the index of the next element.
+    /// For a table, the hash position at which the current segment begins. For a sequence, the
+    /// index of the next element.
     pub position: u64,
     /// Number of entries of the current segment that were already read.
     number: usize,
@@ -32,7 +34,8 @@ impl<V: Object> Table<V> {
         }
     }
 
-    /// Returns the segment that contains `position`, and the position at which the next segment begins, if there is one.
+    /// Returns the segment that contains `position`, and the position at which the next segment
+    /// begins, if there is one.
     pub fn segment_at(&self, position: u64) -> Option<(&Segment<V>, Option<u64>)> {
         let (mut node, mut end) = (self.root.as_ref()?, None);
         loop {
@@ -47,8 +50,9 @@ impl<V: Object> Table<V> {
         }
     }
 
-    /// Passes entries to `accept`, starting at `position`: at least `count`, unless the table ends first. Returns the position
-    /// for the next call, or `None` at the end. A key that exists during the whole scan is never missed.
+    /// Passes entries to `accept`, starting at `position`: at least `count`, unless the table ends
+    /// first. Returns the position for the next call, or `None` at the end. A key that exists
+    /// during the whole scan is never missed.
     pub fn scan<'a>(
         &'a self,
         mut position: u64,
@@ -64,7 +68,8 @@ impl<V: Object> Table<V> {
             entries.sort_unstable();
             let mut last = None;
             for (at, number) in entries {
-                // Keys with the same hash position are passed in the same call, because a cursor cannot point between them.
+                // Keys with the same hash position are passed in the same call, because a cursor
+                // cannot point between them.
                 if count == 0 && last != Some(at) {
                     return Some(at);
                 }

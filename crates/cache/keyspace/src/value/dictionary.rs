@@ -14,7 +14,8 @@ use either::Either;
 use std::collections::BTreeSet;
 use triomphe::Arc;
 
-/// The elements of a hash or set. Clones share memory, and a change copies only the parts that it touches.
+/// The elements of a hash or set. Clones share memory, and a change copies only the parts that it
+/// touches.
 #[derive(Clone, Debug)]
 pub(crate) enum Dictionary<V> {
     /// A few short elements that do not expire.
@@ -31,7 +32,8 @@ pub(crate) struct Expiring<V> {
     sweep: Sweep,
 }
 
-/// Progress of one pass over the table that removes expired elements, see [`Dictionary::remove_expired`].
+/// Progress of one pass over the table that removes expired elements, see
+/// [`Dictionary::remove_expired`].
 #[derive(Clone, Copy, Debug)]
 struct Sweep {
     /// Hash position at which the pass continues.
@@ -210,7 +212,8 @@ impl<V: Object> Dictionary<V> {
         rng: &mut Rng,
         is_wanted: impl Fn(&Element<'_>) -> bool,
     ) -> Option<Element<'_>> {
-        /// Maximum number of random draws. If all of them fail, the function searches all elements instead.
+        /// Maximum number of random draws. If all of them fail, the function searches all elements
+        /// instead.
         const ATTEMPTS: usize = 64;
         (0..ATTEMPTS)
             .filter_map(|_| self.pick(rng))
@@ -226,16 +229,16 @@ impl<V: Object> Dictionary<V> {
         }
     }
 
-    /// Returns `count` different random elements for which `is_wanted` is true, or all such elements if there are
-    /// fewer.
+    /// Returns `count` different random elements for which `is_wanted` is true, or all such
+    /// elements if there are fewer.
     pub fn sample(
         &self,
         count: usize,
         rng: &mut Rng,
         is_wanted: impl Fn(&Element<'_>) -> bool,
     ) -> Vec<Element<'_>> {
-        // Draws a small sample one element at a time. Makes up to `4 * count` draws, because a draw can return a duplicate or
-        // an unwanted element.
+        // Draws a small sample one element at a time. Makes up to `4 * count` draws, because a draw
+        // can return a duplicate or an unwanted element.
         if count < self.len() / 4 {
             let attempts = (0..count * 4).filter_map(|_| self.pick(rng)).filter(&is_wanted);
             let mut keys = BTreeSet::new();
@@ -248,8 +251,9 @@ impl<V: Object> Dictionary<V> {
         draw(self.iter().filter(is_wanted).collect(), count, rng)
     }
 
-    /// Passes elements to `accept`, starting at `cursor`, and advances the cursor. Stops and returns true when `accept`
-    /// returns true. Returns false after the last element. A packed dictionary is always read to its end.
+    /// Passes elements to `accept`, starting at `cursor`, and advances the cursor. Stops and
+    /// returns true when `accept` returns true. Returns false after the last element. A packed
+    /// dictionary is always read to its end.
     pub fn read_from<'a>(
         &'a self,
         cursor: &mut ReadCursor,
@@ -287,10 +291,11 @@ impl<V: Object> Dictionary<V> {
         }
     }
 
-    /// Removes expired elements, and returns their keys. One call examines only a part of the table. Call it again until
-    /// `earliest_expiry` is later than `now`.
+    /// Removes expired elements, and returns their keys. One call examines only a part of the
+    /// table. Call it again until `earliest_expiry` is later than `now`.
     pub fn remove_expired(&mut self, hasher: &KeyHasher, now: u64) -> Vec<Box<[u8]>> {
-        /// Maximum number of segments that one call visits. A segment counts even if it has no expired elements.
+        /// Maximum number of segments that one call visits. A segment counts even if it has no
+        /// expired elements.
         const PARTS: usize = 8;
         let Self::Table(elements) = self else { return Vec::new() };
         if elements.earliest_expiry > now {

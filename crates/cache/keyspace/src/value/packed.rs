@@ -53,7 +53,8 @@ impl Packed {
         self.0[0] as usize
     }
 
-    /// Counts shared keys in full. Sharing can end at a delete or a restart, which must not take a store beyond its limit.
+    /// Counts shared keys in full. Sharing can end at a delete or a restart, which must not take a
+    /// store beyond its limit.
     pub fn heap_size(&self) -> usize {
         self.0.heap_size_with(self.0.header().as_ref().map_or(0, |shape| shape.slice.len()))
     }

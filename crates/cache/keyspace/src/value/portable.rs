@@ -62,7 +62,8 @@ impl Stored<'_, Value> {
         (payload.len() <= VALUE_BYTES_MAX).then_some(payload)
     }
 
-    /// Writes elements, beginning at a cursor. Returns true if another call must write more elements.
+    /// Writes elements, beginning at a cursor. Returns true if another call must write more
+    /// elements.
     pub fn write_part(&self, form: Form, cursor: &mut ReadCursor, output: &mut Vec<u8>) -> bool {
         let end = output.len() + PART_BYTES;
         if let Self::Object(Value::Stream(stream)) = self {
@@ -74,7 +75,8 @@ impl Stored<'_, Value> {
         })
     }
 
-    /// Passes elements to `write`, beginning at a cursor, until it returns true. Returns true if there may be more.
+    /// Passes elements to `write`, beginning at a cursor, until it returns true. Returns true if
+    /// there may be more.
     pub fn visit(
         &self,
         cursor: &mut ReadCursor,
@@ -129,7 +131,8 @@ impl Value {
         }
     }
 
-    /// Adds an element that was read from RDB data. Fails if the element is a duplicate or has the wrong type.
+    /// Adds an element that was read from RDB data. Fails if the element is a duplicate or has the
+    /// wrong type.
     pub fn add(&mut self, hasher: &KeyHasher, element: rdb::Element<'_>) -> Result<(), Error> {
         let is_new = match (self, element) {
             (Self::Text(text), rdb::Element::Text(bytes)) => {
@@ -156,12 +159,14 @@ impl Value {
         if is_new { Ok(()) } else { Err(Error::Corrupt("an element occurs twice")) }
     }
 
-    /// Whether this is a collection without elements, which must not be stored under a key. False for a string or stream.
+    /// Whether this is a collection without elements, which must not be stored under a key. False
+    /// for a string or stream.
     pub fn is_empty(&self) -> bool {
         !matches!(self, Self::Text(_) | Self::Stream(_)) && Stored::Object(self).elements() == 0
     }
 
-    /// Returns this value in the form that a table stores: a short string as inline bytes, any other value as an object.
+    /// Returns this value in the form that a table stores: a short string as inline bytes, any
+    /// other value as an object.
     pub fn content(&self) -> Content<'_, Self> {
         match self.as_bytes() {
             Some(bytes) if bytes.len() <= INLINE_MAX => Content::Bytes(bytes),

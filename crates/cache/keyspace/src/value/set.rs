@@ -15,9 +15,11 @@ use crate::{
 use base::Rng;
 use either::Either;
 
-/// Maximum number of members that are stored as integers. It bounds the work of a conversion, and a reply to `SSCAN`.
+/// Maximum number of members that are stored as integers. It bounds the work of a conversion, and a
+/// reply to `SSCAN`.
 const INTEGERS_MAX: usize = 512;
-/// Maximum number of members of any other compact set. It is low, because a search reads all of them.
+/// Maximum number of members of any other compact set. It is low, because a search reads all of
+/// them.
 const TEXTS_MAX: usize = 128;
 
 /// Placeholder for the value of an element, because members of sets have no values.
@@ -41,7 +43,8 @@ impl Object for Nothing {
 /// The members of a set. Clones share memory.
 #[derive(Clone, Debug)]
 pub(crate) enum Set {
-    /// A few short members, as a column of [`Strings`]. It is sorted while it stores them as integers.
+    /// A few short members, as a column of [`Strings`]. It is sorted while it stores them as
+    /// integers.
     Compact(Block),
     Dictionary(Dictionary<Nothing>),
 }
@@ -158,7 +161,8 @@ impl Set {
         }
     }
 
-    /// Members that are in all of at least one set. Merges sets of integers. Otherwise, looks up the members of the smallest set.
+    /// Members that are in all of at least one set. Merges sets of integers. Otherwise, looks up
+    /// the members of the smallest set.
     pub fn intersection<'a>(
         sets: &'a mut [Self],
         hasher: &'a KeyHasher,
@@ -180,7 +184,8 @@ impl Set {
         )
     }
 
-    /// Passes about `count` members to `accept`, see [`Dictionary::scan`]. A compact set is passed in one call.
+    /// Passes about `count` members to `accept`, see [`Dictionary::scan`]. A compact set is passed
+    /// in one call.
     pub fn scan<'a>(
         &'a self,
         cursor: u64,
@@ -195,7 +200,8 @@ impl Set {
         0
     }
 
-    /// Passes members to `accept`, see [`Dictionary::read_from`]. A compact set is always read to its end.
+    /// Passes members to `accept`, see [`Dictionary::read_from`]. A compact set is always read to
+    /// its end.
     pub fn read_from(
         &self,
         cursor: &mut ReadCursor,

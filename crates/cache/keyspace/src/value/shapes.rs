@@ -1,7 +1,7 @@
 //! Shares field names between hashes.
 //!
-//! Applications store objects as hashes, so many hashes have the same field names in the same order: the same *shape*.
-//! The names often take as much memory as the values.
+//! Applications store objects as hashes, so many hashes have the same field names in the same
+//! order: the same *shape*. The names often take as much memory as the values.
 
 use std::collections::{BTreeMap, BTreeSet};
 use triomphe::ThinArc;
@@ -9,7 +9,8 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// Maximum size of a shape. A hash grows by no more than this when it stops sharing its names.
 pub(super) const SHAPE_BYTES_MAX: usize = 256;
-/// Maximum number of shapes, and of candidates. It bounds their memory, which counts towards no key.
+/// Maximum number of shapes, and of candidates. It bounds their memory, which counts towards no
+/// key.
 const SHAPES_MAX: usize = 1024;
 
 /// The field names of a hash, each after a byte with its length.
@@ -19,12 +20,14 @@ pub(super) type Shape = ThinArc<(), u8>;
 #[derive(Default)]
 pub(crate) struct Shapes {
     shared: BTreeMap<u64, Shape>,
-    /// Names that were seen once. Waiting for a second time keeps out hashes whose names are data, such as IDs.
+    /// Names that were seen once. Waiting for a second time keeps out hashes whose names are data,
+    /// such as IDs.
     candidates: BTreeSet<u64>,
 }
 
 impl Shapes {
-    /// Returns the shape with these names, unless they are seen for the first time or there is no room.
+    /// Returns the shape with these names, unless they are seen for the first time or there is no
+    /// room.
     pub(super) fn intern(&mut self, names: &[u8]) -> Option<Shape> {
         let fingerprint = xxh3_64(names);
         if let Some(shape) = self.shared.get(&fingerprint) {
@@ -41,7 +44,8 @@ impl Shapes {
         Some(shape)
     }
 
-    /// Returns whether one more shape fits. If needed, drops a shape near `fingerprint` that no hash uses.
+    /// Returns whether one more shape fits. If needed, drops a shape near `fingerprint` that no
+    /// hash uses.
     fn make_room(&mut self, fingerprint: u64) -> bool {
         /// Number of shapes that one call examines.
         const PROBES: usize = 8;

@@ -139,7 +139,8 @@ impl SortedSet {
         self.range(0..self.len())
     }
 
-    /// Passes about `count` members to `accept`, see [`Tree::scan`]. A small set is passed in one call.
+    /// Passes about `count` members to `accept`, see [`Tree::scan`]. A small set is passed in one
+    /// call.
     pub fn scan<'a>(
         &'a self,
         cursor: u64,

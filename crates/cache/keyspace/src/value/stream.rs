@@ -1,7 +1,8 @@
-//! A stream: entries in the order of their ids, and consumer groups. Unlike a collection, it can be empty.
+//! A stream: entries in the order of their ids, and consumer groups. Unlike a collection, it can be
+//! empty.
 //!
-//! Nodes of entries, groups, consumers and pending entries are each kept in a [`SharedTree`]. So a clone takes constant time,
-//! and a change copies only the parts on its path.
+//! Nodes of entries, groups, consumers and pending entries are each kept in a [`SharedTree`]. So a
+//! clone takes constant time, and a change copies only the parts on its path.
 
 mod entries;
 mod group;
@@ -23,7 +24,8 @@ pub(crate) const NAME_BYTES_MAX: usize = 4096;
 const ENTRY_BYTES_MAX: usize = 128 << 20;
 /// Maximum number of fields of an entry, so that one command can add it.
 const FIELDS_MAX: usize = 500_000;
-/// Maximum number of entries of a node, whatever `stream-node-max-entries` is. A search reads a node from its start.
+/// Maximum number of entries of a node, whatever `stream-node-max-entries` is. A search reads a
+/// node from its start.
 pub(crate) const NODE_ENTRIES_MAX: usize = 1000;
 
 #[derive(Clone, Debug, Default)]

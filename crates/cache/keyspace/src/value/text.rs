@@ -36,7 +36,8 @@ impl Text {
         }
     }
 
-    /// Returns the bytes, to change them in place. Copies them first if they are fixed, or if a snapshot still refers to them.
+    /// Returns the bytes, to change them in place. Copies them first if they are fixed, or if a
+    /// snapshot still refers to them.
     pub fn bytes_mut(&mut self) -> &mut Vec<u8> {
         match self {
             Self::Fixed(bytes) => {

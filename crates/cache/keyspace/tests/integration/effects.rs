@@ -5,10 +5,11 @@ use base::{Duration, Now, Rng};
 use keyspace::{EvictionPolicy, Keyspace, LogReader};
 use proptest::prelude::*;
 
-/// Commands that the log may record in a different form than the client sent, and commands that create data for them.
+/// Commands that the log may record in a different form than the client sent, and commands that
+/// create data for them.
 ///
-/// The placeholders `G`, `H`, `S` and `T` are keys of a geo index, a hash, a set and a string. `K` is any key, `m` a member,
-/// `n` a number and `ms` a short time.
+/// The placeholders `G`, `H`, `S` and `T` are keys of a geo index, a hash, a set and a string. `K`
+/// is any key, `m` a member, `n` a number and `ms` a short time.
 const COMMANDS: &[&str] = &[
     "hset H m n m n",
     "hset H m n",

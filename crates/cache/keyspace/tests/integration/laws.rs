@@ -28,7 +28,8 @@ sort K by nosort store K|flushall";
 
 fn random_write(rng: &mut Rng) -> String {
     let writes: Vec<&str> = WRITES.split('|').map(str::trim).collect();
-    // `flushall` is the last command in the list. It is chosen rarely, so that the store gets many keys.
+    // `flushall` is the last command in the list. It is chosen rarely, so that the store gets many
+    // keys.
     let last = writes.len() as u64 - u64::from(rng.below(50) > 0);
     let words = writes[rng.below(last) as usize].split(' ').map(|word| {
         let word = word.replace('K', &format!("key{}", rng.below(12)));
@@ -61,7 +62,8 @@ fn content(keyspace: &mut Keyspace) -> Vec<String> {
     content
 }
 
-/// A store that applies the log gets the same keys as the primary, although it draws different random numbers.
+/// A store that applies the log gets the same keys as the primary, although it draws different
+/// random numbers.
 #[test]
 fn log_leads_to_equal_keys() {
     let (mut rng, mut time) = (Rng::from_seed([7; 32]), now());

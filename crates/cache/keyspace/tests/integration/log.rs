@@ -128,8 +128,9 @@ fn command_can_arrive_in_pieces() {
     assert_eq!(run(&mut copy, "mget a b"), "*2\r\n$1\r\n2\r\n$4\r\n2345\r\n");
 }
 
-/// A turn removes more expired keys if there were many recent changes. Changes that the store received as a replica must not
-/// count, or the first turn after its promotion would remove too many keys at once.
+/// A turn removes more expired keys if there were many recent changes. Changes that the store
+/// received as a replica must not count, or the first turn after its promotion would remove too
+/// many keys at once.
 #[test]
 fn promoted_replica_removes_expired_keys_in_steps() {
     const KEYS: usize = 20_000;

@@ -31,7 +31,8 @@ fn scan_returns_only_keys_that_the_user_may_read() {
     assert!(run(&mut keyspace, &user, "randomkey").starts_with("-NOPERM"));
 }
 
-/// The permission check sees only the key after the first `STORE`. A second destination would be unchecked, so it is refused.
+/// The permission check sees only the key after the first `STORE`. A second destination would be
+/// unchecked, so it is refused.
 #[test]
 fn georadius_stores_only_in_a_checked_key() {
     let mut keyspace = Keyspace::new(Now::START, Rng::from_seed([1; 32]));

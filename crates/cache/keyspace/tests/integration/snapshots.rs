@@ -69,7 +69,8 @@ fn fill(keyspace: &mut Keyspace, elements: usize) {
     send(keyspace, "hpexpire hash 5000 fields 2 field1 field2");
 }
 
-/// The file contains the keys as they were at one moment, although they change while the file is written.
+/// The file contains the keys as they were at one moment, although they change while the file is
+/// written.
 #[test]
 fn snapshot_ignores_later_changes() {
     for dialect in [Dialect::Redis, Dialect::Valkey] {
@@ -112,7 +113,8 @@ fn damaged_snapshot_is_refused() {
     assert!(loader.receive(&mut copy, &file).is_err());
 }
 
-/// Commands that Redis and Valkey ran before they saved the RDB files in `files/`. Redis 7.0 does not know the last command.
+/// Commands that Redis and Valkey ran before they saved the RDB files in `files/`. Redis 7.0 does
+/// not know the last command.
 const SAVED: &str = "set text 12
 set long LONG pxat 9000000000000
 rpush list a 1 b

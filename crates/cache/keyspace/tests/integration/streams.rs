@@ -1,4 +1,5 @@
-//! Streams survive the log, payloads, files and slot moves. `tests/conformance/cache` compares their replies with Redis.
+//! Streams survive the log, payloads, files and slot moves. `tests/conformance/cache` compares
+//! their replies with Redis.
 
 use crate::common::run;
 use base::{Duration, Now, Rng};
@@ -200,7 +201,8 @@ fn names_and_consumers_are_limited() {
     assert!((0..17_000).position(|number| read(number).starts_with("-OOM")) > Some(14_000));
 }
 
-/// The payloads are from Redis 6.2, 7.0, 7.2 and 8.8. The last one has an idempotent producer, and a released entry.
+/// The payloads are from Redis 6.2, 7.0, 7.2 and 8.8. The last one has an idempotent producer, and
+/// a released entry.
 #[test]
 fn payloads_of_redis_are_restored() {
     let mut keyspace = store();

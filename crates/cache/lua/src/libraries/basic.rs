@@ -15,7 +15,8 @@ use std::cell::Cell;
 
 /// First byte of compiled code. Lua does not verify such code, so it could do anything.
 const BINARY_MARK: u8 = 27;
-/// The parser reads code in parts of this length, and can be stopped between them. Some code needs quadratic time.
+/// The parser reads code in parts of this length, and can be stopped between them. Some code needs
+/// quadratic time.
 const CODE_PART_BYTES: usize = 512;
 
 pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
@@ -27,7 +28,8 @@ pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
     Ok(library)
 }
 
-/// `collectgarbage([option])`. Options that would change the collector for later scripts have no effect.
+/// `collectgarbage([option])`. Options that would change the collector for later scripts have no
+/// effect.
 fn collect_garbage(parameters: &Parameters<'_>) -> mlua::Result<Value> {
     let lua = parameters.lua;
     let option = parameters.get(1).map(|_| parameters.text(1)).transpose()?;
@@ -49,7 +51,8 @@ fn load_string(parameters: &Parameters<'_>) -> mlua::Result<MultiValue> {
     loaded(parameters.lua, compile(parameters.lua, &code, &name)?)
 }
 
-/// `load(reader [, name])`. It calls the reader before the parser starts, so that no script runs within the parser.
+/// `load(reader [, name])`. It calls the reader before the parser starts, so that no script runs
+/// within the parser.
 fn load(parameters: &Parameters<'_>) -> mlua::Result<MultiValue> {
     let (lua, reader) = (parameters.lua, parameters.function(1)?);
     let name = parameters.get(2).map(|_| parameters.text(2)).transpose()?;
@@ -89,8 +92,9 @@ pub(crate) fn compile(
     if code.first() == Some(&BINARY_MARK) {
         return "binary code cannot be loaded".into_lua(lua).map(Err);
     }
-    // The parser does not protect the name from the garbage collector (CVE-2025-49844). This reference does, because Lua has
-    // only one copy of each string. The collector is stopped as well.
+    // The parser does not protect the name from the garbage collector (CVE-2025-49844). This
+    // reference does, because Lua has only one copy of each string. The collector is stopped as
+    // well.
     let name = lua.create_string(c_string(name))?;
     let (rest, budget) = (Cell::new(code), Budget::of(lua));
     lua.gc_stop();
@@ -110,8 +114,9 @@ pub(crate) fn compile(
     }
 }
 
-/// `unpack(list [, first [, last]])` without its last step. Returns a table whose elements from 1 on are the results, and
-/// their number. `sandbox.lua` puts them on the stack, because a function in Rust cannot return as many values as in Redis.
+/// `unpack(list [, first [, last]])` without its last step. Returns a table whose elements from 1
+/// on are the results, and their number. `sandbox.lua` puts them on the stack, because a function
+/// in Rust cannot return as many values as in Redis.
 fn unpack(parameters: &Parameters<'_>) -> mlua::Result<(Table, i64)> {
     let (lua, list) = (parameters.lua, parameters.table(1)?);
     let (first, last) = (parameters.int_or(2, 1)?, parameters.int_or(3, list.raw_len() as i64)?);

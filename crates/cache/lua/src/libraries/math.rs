@@ -1,4 +1,5 @@
-//! `math.max` and `math.min`. Lua's own convert thousands of long strings to numbers in one call, which nothing can interrupt.
+//! `math.max` and `math.min`. Lua's own convert thousands of long strings to numbers in one call,
+//! which nothing can interrupt.
 
 use super::{add, parameters::Parameters};
 use mlua::{Lua, Table};

@@ -127,7 +127,8 @@ fn write_integer(number: i64, output: &mut Vec<u8>) {
     }
 }
 
-/// Writes a table. Tables whose keys are the integers from 1 to their length become arrays, other tables become maps.
+/// Writes a table. Tables whose keys are the integers from 1 to their length become arrays, other
+/// tables become maps.
 fn write_table(table: &Table, depth: usize, output: &mut Buffer<'_>) -> mlua::Result<()> {
     let (mut len, mut last, mut is_array) = (0, 0.0, true);
     for pair in table.pairs::<Value, Value>() {
@@ -168,7 +169,8 @@ fn unpack_one(lua: &Lua, values: MultiValue) -> mlua::Result<MultiValue> {
     read_values(lua, &parameters.text(1)?, Some(1.0), parameters.number_or(2, 0.0)?)
 }
 
-/// `cmsgpack.unpack_limit(data, limit [, offset])` returns the next offset and up to `limit` values.
+/// `cmsgpack.unpack_limit(data, limit [, offset])` returns the next offset and up to `limit`
+/// values.
 fn unpack_limit(lua: &Lua, values: MultiValue) -> mlua::Result<MultiValue> {
     let parameters = Parameters::new(lua, values);
     let (limit, offset) = (parameters.number(2)?, parameters.number_or(3, 0.0)?);

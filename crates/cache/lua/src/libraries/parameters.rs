@@ -40,7 +40,8 @@ impl<'l> Parameters<'l> {
         self.budget.spend_bytes(self.lua, len)
     }
 
-    /// Raises an error about an argument. Like Lua, it uses the name by which the script has called the function.
+    /// Raises an error about an argument. Like Lua, it uses the name by which the script has called
+    /// the function.
     pub fn refuse<T>(&self, number: usize, reason: &str) -> mlua::Result<T> {
         let call = self.lua.inspect_stack(0, |function| {
             let names = function.names();
@@ -87,7 +88,8 @@ impl<'l> Parameters<'l> {
         if self.get(number).is_none() { Ok(default) } else { self.long(number) }
     }
 
-    /// Returns an argument in the range of C's `int`: only the lowest 32 bits count. Sums of such numbers cannot overflow.
+    /// Returns an argument in the range of C's `int`: only the lowest 32 bits count. Sums of such
+    /// numbers cannot overflow.
     pub fn int(&self, number: usize) -> mlua::Result<i64> {
         self.long(number).map(|value| i64::from(value as i32))
     }

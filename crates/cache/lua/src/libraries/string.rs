@@ -1,4 +1,5 @@
-//! `string`: operations on bytes. Letters are those of ASCII. `sandbox.lua` adds Lua's own `byte`, `len` and `sub`.
+//! `string`: operations on bytes. Letters are those of ASCII. `sandbox.lua` adds Lua's own `byte`,
+//! `len` and `sub`.
 
 mod format;
 mod pattern;

@@ -1,4 +1,5 @@
-//! Scripts that try to crash the process. Each script ends with a result or an error, and the next script still runs.
+//! Scripts that try to crash the process. Each script ends with a result or an error, and the next
+//! script still runs.
 
 use base::{Duration, Instant};
 use keyspace::{OwnedArguments, Protocol};
@@ -53,7 +54,8 @@ fn check(pauses: usize, cases: &[(&str, &str)]) {
     }
 }
 
-// The numbers collide only after the table has doubled, so the script reaches that assignment quickly.
+// The numbers collide only after the table has doubled, so the script reaches that assignment
+// quickly.
 #[test]
 fn table_with_colliding_keys_does_not_grow() {
     let fill = "local n = 2^15 local m = 2 * n - 1 local k = math.floor(2^32 / m) local t = {} \
@@ -188,7 +190,8 @@ fn endless_work_can_be_killed() {
     check(1, &cases.map(|code| (code, "killed")));
 }
 
-/// A few instructions can take long. Here, each reading of the clock finds that much time has passed.
+/// A few instructions can take long. Here, each reading of the clock finds that much time has
+/// passed.
 #[test]
 fn slow_instructions_lead_to_a_pause() {
     let now = Cell::new(Instant::START);

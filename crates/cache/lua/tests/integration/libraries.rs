@@ -1,13 +1,16 @@
-//! Compares the libraries in Rust with Lua's own, in C: both must return the same results and errors.
+//! Compares the libraries in Rust with Lua's own, in C: both must return the same results and
+//! errors.
 //!
-//! Numbers out of the range of `long` are left out, because C converts them differently on each processor.
+//! Numbers out of the range of `long` are left out, because C converts them differently on each
+//! processor.
 
 use base::Instant;
 use keyspace::{OwnedArguments, Protocol};
 use lua::{Input, Interpreter, Invocation, Output, ScriptId};
 use std::rc::Rc;
 
-/// Defines `show`, which records the results or the error of a call, and generators of random arguments.
+/// Defines `show`, which records the results or the error of a call, and generators of random
+/// arguments.
 const PRELUDE: &str = r#"
 local lines, state = {}, SEED
 local function below(n) state = (state * 16807 + 1) % 2147483647 return state % n end

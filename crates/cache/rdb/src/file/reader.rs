@@ -93,8 +93,9 @@ impl FileReader {
         self.offset
     }
 
-    /// Reads the next bytes of the file. Returns how many of them were consumed. The caller must pass the remaining
-    /// bytes again, followed by new ones, because they are the beginning of an incomplete element.
+    /// Reads the next bytes of the file. Returns how many of them were consumed. The caller must
+    /// pass the remaining bytes again, followed by new ones, because they are the beginning of an
+    /// incomplete element.
     pub fn read(&mut self, bytes: &[u8], accept: Accept<'_>) -> Result<usize, FileError> {
         let mut input = Input::new(bytes);
         let mut summed = 0;

@@ -13,11 +13,13 @@ pub struct FileWriter {
 }
 
 impl FileWriter {
-    /// Begins a file. `facts` are its auxiliary fields; readers ignore fields that they do not know.
+    /// Begins a file. `facts` are its auxiliary fields; readers ignore fields that they do not
+    /// know.
     #[must_use]
     pub fn new(dialect: Dialect, facts: &[(&str, &str)]) -> Self {
         let (magic, version) = match dialect {
-            // A newer version is not needed: Redis accepts expiring hash fields in files of every version.
+            // A newer version is not needed: Redis accepts expiring hash fields in files of every
+            // version.
             Dialect::Redis => (MAGIC_REDIS, "0010"),
             Dialect::Valkey => (MAGIC_VALKEY, "080"),
         };
@@ -36,7 +38,8 @@ impl FileWriter {
         write_string(&mut self.output, text);
     }
 
-    /// Begins a database. Writes the number of keys and of keys that expire, so that the reader can allocate its hash tables.
+    /// Begins a database. Writes the number of keys and of keys that expire, so that the reader can
+    /// allocate its hash tables.
     pub fn begin_keys(&mut self, database: usize, keys: usize, expiring: usize) {
         self.output.push(code::DATABASE);
         write_length(&mut self.output, database as u64);

@@ -60,7 +60,8 @@ pub fn read_bare<'a>(first: u8, input: &mut Input<'a>) -> Result<Scalar<'a>, Err
     })
 }
 
-/// Appends an element and its length. The length has seven bits per byte, and all bytes but the first have the high bit.
+/// Appends an element and its length. The length has seven bits per byte, and all bytes but the
+/// first have the high bit.
 pub fn write(output: &mut Vec<u8>, element: Scalar<'_>) {
     let start = output.len();
     element.write(output);

@@ -20,7 +20,8 @@ pub fn read_head(input: &mut Input<'_>) -> Result<(), Error> {
     if size == input.len() + HEAD { Ok(()) } else { Err(Error::Truncated) }
 }
 
-/// Reads an element. `previous` is the first byte of the field that contains the length of the previous element.
+/// Reads an element. `previous` is the first byte of the field that contains the length of the
+/// previous element.
 pub fn read<'a>(previous: u8, input: &mut Input<'a>) -> Result<Cow<'a, [u8]>, Error> {
     if previous == LONG {
         let _length: [u8; 4] = input.array()?;

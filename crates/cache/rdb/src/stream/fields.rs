@@ -1,4 +1,5 @@
-//! The fields of an entry, encoded like the elements of a listpack, but without the length after each element.
+//! The fields of an entry, encoded like the elements of a listpack, but without the length after
+//! each element.
 
 use crate::{input::Input, packed::listpack};
 

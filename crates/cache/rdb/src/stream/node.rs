@@ -15,7 +15,8 @@ use crate::{
 const DELETED: i64 = 1;
 /// The entry has the names of its node.
 const SHARES_NAMES: i64 = 2;
-/// Maximum size of shared names, because a few bytes stand for all of them. By default, a whole node has half this size.
+/// Maximum size of shared names, because a few bytes stand for all of them. By default, a whole
+/// node has half this size.
 const SHARED_BYTES_MAX: usize = 8192;
 const DAMAGED: Error = Error::Corrupt("a node of a stream is damaged");
 

@@ -31,7 +31,8 @@ enum Section {
 #[derive(Clone, Debug)]
 pub(crate) struct StreamReader {
     number: u8,
-    /// The sections that follow, the next one last, each with its repetitions. `None` if that number is yet to be read.
+    /// The sections that follow, the next one last, each with its repetitions. `None` if that
+    /// number is yet to be read.
     expected: Vec<(Section, Option<u64>)>,
     group: Vec<u8>,
     consumer: Vec<u8>,

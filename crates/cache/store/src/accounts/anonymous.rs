@@ -1,6 +1,7 @@
 //! Clients that need no login because of their address, see [`crate::Settings::anonymous_from`].
 //!
-//! They run as one user without an account, so all permission checks and limits of users apply to them.
+//! They run as one user without an account, so all permission checks and limits of users apply to
+//! them.
 
 use super::Accounts;
 use crate::{Facts, auditing::ip_of, session::Session};
@@ -22,7 +23,8 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of reports in one turn. Further connections report with a later command.
 const REPORTS_MAX: usize = 1_024;
 
-/// Report that a client has used the cache without a login, for the node's list of anonymous clients.
+/// Report that a client has used the cache without a login, for the node's list of anonymous
+/// clients.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AnonymousUse {
     /// Address without a port.
@@ -64,8 +66,8 @@ impl Session {
 }
 
 impl Accounts {
-    /// Counts a command of an anonymous client. Commands about the connection do not count, because health checks and
-    /// clients that are about to log in send them too.
+    /// Counts a command of an anonymous client. Commands about the connection do not count, because
+    /// health checks and clients that are about to log in send them too.
     pub fn count_anonymous(&mut self, session: &mut Session, command: &Command, now: Instant) {
         if command.group == "connection" {
             return;

@@ -37,7 +37,8 @@ impl Store {
         self.deliver();
     }
 
-    /// Applies new users and permissions. Closes all connections of users who were removed or disabled, or whose password was reset.
+    /// Applies new users and permissions. Closes all connections of users who were removed or
+    /// disabled, or whose password was reset.
     ///
     /// If a user loses a permission, also closes those of the user's connections that are replicas,
     /// subscribers, or blocked in a command such as `BLPOP`.
@@ -55,7 +56,8 @@ impl Store {
                 return false;
             }
             let rights = known.entry(user.clone()).or_insert_with(|| accounts.rights(user));
-            // A client that changes its own password receives the reply first. It runs no command until then.
+            // A client that changes its own password receives the reply first. It runs no command
+            // until then.
             let is_revoked =
                 session.is_revoked(accounts, facts) && session.waits != Some(Waits::SetUser);
             let rights =
@@ -153,7 +155,8 @@ impl Session {
     }
 }
 
-/// Rights of a user whose password was correct at `revision`. `None` if the user is disabled, or was removed since then.
+/// Rights of a user whose password was correct at `revision`. `None` if the user is disabled, or
+/// was removed since then.
 fn rights_at_login(accounts: &Accounts, user: &str, revision: Revision) -> Option<Arc<Rights>> {
     let is_disabled =
         |view: &access::View| view.users.contains_key(user) && accounts.rights(user).is_none();

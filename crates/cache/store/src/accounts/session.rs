@@ -42,14 +42,15 @@ pub enum AccountOutput {
     },
     /// The waiting client, and the reply to its request.
     Reply(ClientId, AccountReply),
-    /// Subscribes this session to `SessionEvent::AccessChanged`. The event is sent once immediately, and then after
-    /// each change of users or permissions.
+    /// Subscribes this session to `SessionEvent::AccessChanged`. The event is sent once
+    /// immediately, and then after each change of users or permissions.
     WatchAccess,
     /// Users and permissions.
     Access(Arc<access::View>),
 }
 
-/// Session that a store opens on its node, either for one [`AccountRequest`] or to watch users and permissions.
+/// Session that a store opens on its node, either for one [`AccountRequest`] or to watch users and
+/// permissions.
 #[derive(Debug)]
 pub struct AccountSession {
     password_chars_min: usize,

@@ -1,7 +1,8 @@
 //! Events for changes of function libraries.
 //!
-//! They come from comparing the libraries before and after a request. So they name what has changed even if the request
-//! does not, or fails halfway. An application that loads the same code at each start causes no event.
+//! They come from comparing the libraries before and after a request. So they name what has changed
+//! even if the request does not, or fails halfway. An application that loads the same code at each
+//! start causes no event.
 
 use super::{AuditQueue, Audited, ip_of, request_name};
 use crate::commands::{Context, Handler, shown};
@@ -10,8 +11,8 @@ use base::Duration;
 use keyspace::{CommandError, Libraries, Library};
 
 pub(super) const WINDOW: Duration = Duration::from_secs(60);
-/// Number of changed libraries in a window from which further commands of a user are rejected. Otherwise any cache user
-/// could flood the audit log. Administrators have no limit.
+/// Number of changed libraries in a window from which further commands of a user are rejected.
+/// Otherwise any cache user could flood the audit log. Administrators have no limit.
 const CHANGES_MAX: usize = 256;
 const NAMES_PER_EVENT_MAX: usize = 100;
 

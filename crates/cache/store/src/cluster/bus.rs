@@ -1,4 +1,5 @@
-//! The cluster bus of a store. It is shared by the store's thread and the *bus task*, which runs the connections to other stores.
+//! The cluster bus of a store. It is shared by the store's thread and the *bus task*, which runs
+//! the connections to other stores.
 
 use super::LinkTraffic;
 use base::{Instant, Network, Now};
@@ -15,13 +16,14 @@ use std::{
     task::Waker,
 };
 
-/// Maximum total size of queued Pub/Sub messages. The limit applies separately to outgoing and to incoming messages.
+/// Maximum total size of queued Pub/Sub messages. The limit applies separately to outgoing and to
+/// incoming messages.
 const PUBLISHED_BYTES_MAX: usize = 64 << 20;
 
 /// The slot map and the write lease. A store checks both for each command that has keys.
 ///
-/// Each view has its own lease. Only the lease of the newest view is extended, so a store with an outdated slot map soon loses
-/// the right to write.
+/// Each view has its own lease. Only the lease of the newest view is extended, so a store with an
+/// outdated slot map soon loses the right to write.
 #[derive(Debug)]
 pub struct ClusterView {
     pub(crate) map: SlotMap,
@@ -80,8 +82,8 @@ impl ClusterView {
 
 struct State {
     bus: Bus,
-    /// The newest published view. The store keeps its own reference, which can be older. The slot map of this view can lag
-    /// behind `bus` until [`ClusterBus::publish_slot_map`] runs.
+    /// The newest published view. The store keeps its own reference, which can be older. The slot
+    /// map of this view can lag behind `bus` until [`ClusterBus::publish_slot_map`] runs.
     view: Arc<ClusterView>,
     /// Number of `CLUSTER` commands that have run on the bus.
     commands: u64,
@@ -90,7 +92,8 @@ struct State {
     published_bytes: usize,
 }
 
-/// The cluster bus of a store, shared by the store's thread and the bus task, which runs the connections to other stores.
+/// The cluster bus of a store, shared by the store's thread and the bus task, which runs the
+/// connections to other stores.
 pub struct ClusterBus {
     state: Mutex<State>,
     allowed: Vec<Network>,
@@ -103,7 +106,8 @@ pub struct ClusterBus {
 }
 
 impl ClusterBus {
-    /// Wraps a bus so that two threads can share it. `task` is woken whenever the store's thread has changed the bus.
+    /// Wraps a bus so that two threads can share it. `task` is woken whenever the store's thread
+    /// has changed the bus.
     pub(crate) fn new(bus: Bus, allowed: Vec<Network>, task: Waker) -> Self {
         let view = ClusterView::new(&bus, 0);
         let state = State { bus, view, commands: 0, report: None, published_bytes: 0 };
@@ -128,7 +132,8 @@ impl ClusterBus {
 
 /// Functions for the bus task.
 impl ClusterBus {
-    /// Runs `step` on the bus, typically to pass an event to it. Then updates the write lease of the current view.
+    /// Runs `step` on the bus, typically to pass an event to it. Then updates the write lease of
+    /// the current view.
     pub(crate) fn step<R>(&self, step: impl FnOnce(&mut Bus) -> R) -> R {
         let mut state = self.state();
         let result = step(&mut state.bus);
@@ -147,7 +152,8 @@ impl ClusterBus {
         });
     }
 
-    /// Moves the outputs of the bus to `outputs`. Returns the number of `CLUSTER` commands that have run so far.
+    /// Moves the outputs of the bus to `outputs`. Returns the number of `CLUSTER` commands that
+    /// have run so far.
     pub(crate) fn take_outputs(&self, outputs: &mut VecDeque<Output>) -> u64 {
         let mut state = self.state();
         state.published_bytes = 0;
@@ -155,8 +161,9 @@ impl ClusterBus {
         state.commands
     }
 
-    /// Reserves space for a Pub/Sub message from another store before the message is queued for this store. Returns
-    /// false if too many bytes are already queued; the caller must then drop the message.
+    /// Reserves space for a Pub/Sub message from another store before the message is queued for
+    /// this store. Returns false if too many bytes are already queued; the caller must then drop
+    /// the message.
     pub(crate) fn admit_publication(&self, publication: &Publication) -> bool {
         let bytes = waiting_bytes(publication);
         let is_admitted =
@@ -183,8 +190,8 @@ impl ClusterBus {
         self.state().view.clone()
     }
 
-    /// Runs a client's `CLUSTER` command. Returns the result and the command's sequence number. The caller must hold back the
-    /// reply until `BusOrder::CommandsDone` has reached this number.
+    /// Runs a client's `CLUSTER` command. Returns the result and the command's sequence number. The
+    /// caller must hold back the reply until `BusOrder::CommandsDone` has reached this number.
     pub(crate) fn run(
         &self,
         now: Now,
@@ -204,8 +211,8 @@ impl ClusterBus {
         read(&self.state().bus)
     }
 
-    /// Sends a message to the subscribers of other stores. Drops the message if too many bytes are already queued for the
-    /// bus task. This can happen while the bus task waits for a slow disk.
+    /// Sends a message to the subscribers of other stores. Drops the message if too many bytes are
+    /// already queued for the bus task. This can happen while the bus task waits for a slow disk.
     pub(crate) fn publish(&self, now: Now, publication: Publication, is_sharded: bool) {
         let mut state = self.state();
         state.published_bytes +=
@@ -216,19 +223,21 @@ impl ClusterBus {
         }
     }
 
-    /// Releases the space that `admit_publication` has reserved for a message. Called when the store takes the message.
+    /// Releases the space that `admit_publication` has reserved for a message. Called when the
+    /// store takes the message.
     pub(crate) fn take_publication(&self, publication: &Publication) {
         self.received_bytes.fetch_sub(waiting_bytes(publication), Ordering::Relaxed);
     }
 
-    /// Applies `change` to the bus. Use [`Self::run`] instead if a reply must wait until the change is durable.
+    /// Applies `change` to the bus. Use [`Self::run`] instead if a reply must wait until the change
+    /// is durable.
     pub(crate) fn change(&self, change: impl FnOnce(&mut Bus)) {
         change(&mut self.state().bus);
         self.task.wake_by_ref();
     }
 
-    /// Saves the store's latest report. The next [`Self::tick`] passes the report to the bus. The bus considers the store hung
-    /// if no reports arrive.
+    /// Saves the store's latest report. The next [`Self::tick`] passes the report to the bus. The
+    /// bus considers the store hung if no reports arrive.
     pub(crate) fn report(&self, report: StoreReport) {
         self.state().report = Some(report);
     }

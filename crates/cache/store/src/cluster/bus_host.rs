@@ -1,11 +1,14 @@
-//! The cluster bus of a store, with everything around it except sockets, files and clocks. `server` and `sim` both drive it,
-//! apart from the store: a store that hangs must fall silent, and a busy one must not.
+//! The cluster bus of a store, with everything around it except sockets, files and clocks. `server`
+//! and `sim` both drive it, apart from the store: a store that hangs must fall silent, and a busy
+//! one must not.
 //!
 //! # Invariants
 //!
-//! * Outputs leave in the order in which the bus has made them, and none while the nodes file is being saved. So a vote or a
-//!   claim is durable before another store, or the own one, learns of it.
-//! * No connection is accepted or opened, and no primary is followed, outside of the allowed networks.
+//! * Outputs leave in the order in which the bus has made them, and none while the nodes file is
+//!   being saved. So a vote or a claim is durable before another store, or the own one, learns of
+//!   it.
+//! * No connection is accepted or opened, and no primary is followed, outside of the allowed
+//!   networks.
 
 use super::{BusOrder, ClusterBus};
 use base::{Duration, Instant, Network, Now};
@@ -17,8 +20,9 @@ use std::{
     task::Waker,
 };
 
-/// The bus asks its store for a liveness report this many times per node timeout. After half a node timeout without a report,
-/// the bus stops sending. Other stores then suspect this store, and a replica can take over.
+/// The bus asks its store for a liveness report this many times per node timeout. After half a node
+/// timeout without a report, the bus stops sending. Other stores then suspect this store, and a
+/// replica can take over.
 const REPORTS_PER_TIMEOUT: u32 = 8;
 /// Maximum number of connections. Each pair of stores needs two.
 const LINKS_MAX: usize = 2 * slots::MEMBERS_LEN_MAX;
@@ -73,7 +77,8 @@ pub enum BusNotice {
     Line(LogLevel, String),
     /// A store outside of the allowed networks was not contacted.
     NotContacted(SocketAddr),
-    /// The new primary is outside of the allowed networks. The store follows neither it nor the former one.
+    /// The new primary is outside of the allowed networks. The store follows neither it nor the
+    /// former one.
     NotFollowed(StoreId, IpAddr),
     /// A Pub/Sub message of another store was dropped, because too many wait for this store.
     PublicationDropped,

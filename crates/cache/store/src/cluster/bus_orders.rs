@@ -71,8 +71,9 @@ impl Store {
             BusOrder::PauseWrites(until) => {
                 let pause = Pause { until, only_writes: true };
                 self.state.pauses.set(PauseSource::Handover, Some(pause), &mut self.state.keyspace);
-                // Delays the next `PING` to replicas, because it would raise the replication offset. During a handover,
-                // the offset must stay fixed so that the replica can catch up.
+                // Delays the next `PING` to replicas, because it would raise the replication
+                // offset. During a handover, the offset must stay fixed so that the replica can
+                // catch up.
                 self.state.replication.delay_ping(until);
                 self.report_to_cluster();
             }
@@ -98,15 +99,17 @@ impl Store {
         self.deliver();
     }
 
-    /// Reports the replication offset and the pause state to the cluster bus. The report also shows that the store is
-    /// not hung.
+    /// Reports the replication offset and the pause state to the cluster bus. The report also shows
+    /// that the store is not hung.
     fn report_to_cluster(&mut self) {
-        // Moves the changes of earlier commands to the replication stream first, so that the reported offset includes them.
+        // Moves the changes of earlier commands to the replication stream first, so that the
+        // reported offset includes them.
         self.state.flush_log();
         let status = self.replication();
         let now = self.state.now.instant;
         let pause = self.state.pauses.of(PauseSource::Handover);
-        // While a script or `MIGRATE` is running, the offset is not final, because both can still add changes to the stream.
+        // While a script or `MIGRATE` is running, the offset is not final, because both can still
+        // add changes to the stream.
         let is_final = !self.state.has_running_command();
         let pause = pause.filter(|pause| pause.until > now && is_final);
         let Some(bus) = self.state.cluster.bus() else { return };
@@ -117,8 +120,8 @@ impl Store {
         });
     }
 
-    /// Switches to the newest slot map. Redirects blocked clients whose keys have moved, and ends the subscriptions to
-    /// sharded channels whose slots have moved.
+    /// Switches to the newest slot map. Redirects blocked clients whose keys have moved, and ends
+    /// the subscriptions to sharded channels whose slots have moved.
     pub(super) fn apply_slot_map(&mut self, view: Arc<ClusterView>) {
         // A `CLUSTER` command returns its view at once, so an older one can arrive after it.
         if let Some(member) =
@@ -145,7 +148,8 @@ impl Store {
         }
     }
 
-    /// Ends all subscriptions to a sharded channel, because its slot has moved. The clients subscribe again elsewhere.
+    /// Ends all subscriptions to a sharded channel, because its slot has moved. The clients
+    /// subscribe again elsewhere.
     fn end_channel(&mut self, channel: &[u8]) {
         for client in self.state.keyspace.pubsub.clients(Subscription::Shard, channel) {
             self.step(client, |session, state, _, output| {

@@ -1,21 +1,25 @@
 //! Keeps files that may be the last copy of acknowledged writes.
 //!
-//! A store replaces its files when it takes other keys, for example in a full sync. Usually its shard has everything that the
-//! old files had. But if a shard has elected a primary without this store, the map records a [`Loss`], and these files may have
-//! the missing writes. The store then first *sets them aside*: it links them into `lost+found`, where an operator can recover them.
+//! A store replaces its files when it takes other keys, for example in a full sync. Usually its
+//! shard has everything that the old files had. But if a shard has elected a primary without this
+//! store, the map records a [`Loss`], and these files may have the missing writes. The store then
+//! first *sets them aside*: it links them into `lost+found`, where an operator can recover them.
 //!
-//! A loss is *open* until an operator acknowledges it. A copy is named after its loss, and is *protected* from deletion while
-//! that is open. A store whose allowed copies are all protected cannot replace its files, and waits for the operator.
+//! A loss is *open* until an operator acknowledges it. A copy is named after its loss, and is
+//! *protected* from deletion while that is open. A store whose allowed copies are all protected
+//! cannot replace its files, and waits for the operator.
 
 use aof::SetAside;
 use shards::{Loss, LossState, Map, Position};
 use slots::SlotSet;
 
-/// Maximum number of copies when a primary deletes slots. A crash between the copy and the replacement leads to another copy
-/// under a new name, and a limit of one would then stop the shard. Such copies are links to the same files, so they are cheap.
+/// Maximum number of copies when a primary deletes slots. A crash between the copy and the
+/// replacement leads to another copy under a new name, and a limit of one would then stop the
+/// shard. Such copies are links to the same files, so they are cheap.
 const PRIMARY_COPIES_MAX: usize = 8;
-/// Maximum number of copies of a store that was silent during elections, and has returned with more writes than the winner.
-/// Often no client was told of these writes, so a few power failures in a row must not keep the store from syncing.
+/// Maximum number of copies of a store that was silent during elections, and has returned with more
+/// writes than the winner. Often no client was told of these writes, so a few power failures in a
+/// row must not keep the store from syncing.
 const SKIPPED_COPIES_MAX: usize = 8;
 
 /// Decides which copies a store makes.
@@ -26,17 +30,20 @@ pub(super) struct LastCopy {
 }
 
 impl LastCopy {
-    /// Called before a primary deletes slots of other shards. Returns whether its files must be set aside first.
+    /// Called before a primary deletes slots of other shards. Returns whether its files must be set
+    /// aside first.
     pub fn before_deletion(&mut self, map: &Map, files: Position, slots: &SlotSet) -> bool {
         let Some(copy) = set_aside_slots(map, files, slots) else { return false };
         self.pending = Some(copy);
         true
     }
 
-    /// The copy to make before the files are replaced. `overwritten` is their position, if the new files have other keys.
+    /// The copy to make before the files are replaced. `overwritten` is their position, if the new
+    /// files have other keys.
     pub fn before_replacement(&self, map: &Map, overwritten: Option<Position>) -> Option<SetAside> {
         match &self.pending {
-            // An earlier attempt may have failed because of a protected copy, whose loss is acknowledged by now.
+            // An earlier attempt may have failed because of a protected copy, whose loss is
+            // acknowledged by now.
             Some(copy) => Some(SetAside { protected: protected(map), ..copy.clone() }),
             None => set_aside(map, overwritten?),
         }
@@ -52,10 +59,12 @@ impl LastCopy {
     }
 }
 
-/// The copy for files that end at this position. `None` if their shard still exists, and no loss concerns them. They may
-/// then have a few writes that a failover has discarded, but only as far as the setting `acks` allows that.
+/// The copy for files that end at this position. `None` if their shard still exists, and no loss
+/// concerns them. They may then have a few writes that a failover has discarded, but only as far as
+/// the setting `acks` allows that.
 fn set_aside(map: &Map, files: Position) -> Option<SetAside> {
-    // If several losses concern the files, an open one must give the name, so that the copy is protected.
+    // If several losses concern the files, an open one must give the name, so that the copy is
+    // protected.
     let loss = map.open_losses().chain(&map.losses).find(|loss| loss.concerns(files));
     let (prefix, copies_max) = match loss {
         Some(loss @ Loss { state: LossState::Confirmed(_) | LossState::Unverified(_), .. }) => {
@@ -63,17 +72,20 @@ fn set_aside(map: &Map, files: Position) -> Option<SetAside> {
         }
         Some(loss) => (prefix_of(loss), 1),
         None if map.shards.values().any(|shard| shard.lineage == files.lineage) => return None,
-        // The map does not know the shard of these files. For example, all nodes have lost their logs and formed a new cluster.
+        // The map does not know the shard of these files. For example, all nodes have lost their
+        // logs and formed a new cluster.
         None => (format!("{}of-{:016x}-", SetAside::PREFIX, files.lineage), 1),
     };
     Some(copy_named(&prefix, map, files, copies_max))
 }
 
-/// The copy for a primary that has keys in `slots`, which the map gives to other shards. `None` if it may just delete them.
+/// The copy for a primary that has keys in `slots`, which the map gives to other shards. `None` if
+/// it may just delete them.
 ///
-/// Such keys are normally left over from a move. But a map that was recovered from an older state can lack the move that has
-/// brought them here. It then names their former shard, which has deleted them. So while this shard has an open loss, only
-/// a move that has ended after the loss proves that another shard has the keys.
+/// Such keys are normally left over from a move. But a map that was recovered from an older state
+/// can lack the move that has brought them here. It then names their former shard, which has
+/// deleted them. So while this shard has an open loss, only a move that has ended after the loss
+/// proves that another shard has the keys.
 fn set_aside_slots(map: &Map, files: Position, slots: &SlotSet) -> Option<SetAside> {
     let loss = map
         .losses

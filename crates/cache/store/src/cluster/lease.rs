@@ -1,10 +1,11 @@
 //! What clients see while the map names this store as primary, but it has no lease.
 //!
-//! Another store may take over at any moment, and this one would not learn of its writes. So client-side caches are
-//! invalidated at once. Commands wait for [`LEASE_WAIT`], because most gaps are short. After that, they are rejected, and
-//! blocked clients are released.
+//! Another store may take over at any moment, and this one would not learn of its writes. So
+//! client-side caches are invalidated at once. Commands wait for [`LEASE_WAIT`], because most gaps
+//! are short. After that, they are rejected, and blocked clients are released.
 //!
-//! Clients of the primary endpoint never see such a rejection. Their connections close instead, as they do when the role ends.
+//! Clients of the primary endpoint never see such a rejection. Their connections close instead, as
+//! they do when the role ends.
 
 use super::{
     ClusterView, Member, Redirect, loaded::KeyOrigin, member::Authority, single::close_data_clients,
@@ -144,15 +145,16 @@ impl LeaseHandler<'_> {
         self.check();
     }
 
-    /// Treats a store that has just left its bus like a primary after a handover: its keys are current, and its clients wait.
+    /// Treats a store that has just left its bus like a primary after a handover: its keys are
+    /// current, and its clients wait.
     pub fn take_over_from_bus(&mut self) {
         self.keys.note_running();
         self.watch.handover = Handover::AwaitingSuccessor;
         self.apply_role();
     }
 
-    /// Begins, continues or ends the wait for a lease. A former primary waits in the same way until its successor leads, or
-    /// the two would send clients back and forth.
+    /// Begins, continues or ends the wait for a lease. A former primary waits in the same way until
+    /// its successor leads, or the two would send clients back and forth.
     fn check(&mut self) {
         self.observe_link();
         let lacks_lease = self.view.slots_len > 0 && !self.view.has_lease(self.now);
@@ -181,7 +183,8 @@ impl LeaseHandler<'_> {
         }
     }
 
-    /// Decides whether a client of the primary endpoint may connect. During a handover, it had better wait for the successor.
+    /// Decides whether a client of the primary endpoint may connect. During a handover, it had
+    /// better wait for the successor.
     pub fn admit_relayed(&mut self) -> bool {
         let is_admitted =
             self.leads_all_keys() && self.view.has_lease(self.now) && !self.role.is_handing_over();
@@ -193,7 +196,8 @@ impl LeaseHandler<'_> {
         self.is_standalone && self.view.slots_len > 0 && self.role.leading().is_some()
     }
 
-    /// Closes the clients of the primary endpoint, after the replies that exist. A handover has waited for those of all writes.
+    /// Closes the clients of the primary endpoint, after the replies that exist. A handover has
+    /// waited for those of all writes.
     fn dismiss_relayed(&mut self) {
         self.watch.has_relayed = false;
         self.clients.close_where(|session| {

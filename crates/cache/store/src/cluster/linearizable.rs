@@ -1,8 +1,9 @@
 //! A store of a linearizable cache, whose policy is [`Acks::Durable`].
 //!
-//! A change is *committed* once it is on the disks of the primary and of all in-sync replicas, of which there must be one.
-//! Commands run at once, but **no reply shows a change before it is committed**. So a read is handled like a write: its
-//! client counts as a writer of the turn, and `host/replies.rs` holds its reply.
+//! A change is *committed* once it is on the disks of the primary and of all in-sync replicas, of
+//! which there must be one. Commands run at once, but **no reply shows a change before it is
+//! committed**. So a read is handled like a write: its client counts as a writer of the turn, and
+//! `host/replies.rs` holds its reply.
 //!
 //! ```text
 //!  primary    run ─┬─ fsync ────────────────────────┬─ check the lease ─ reply
@@ -11,8 +12,9 @@
 //!
 //! * The disks work in parallel, and one fsync covers all commands since the previous one.
 //! * While everything is committed, a read needs only the lease.
-//! * A new primary first appends a request for confirmations to its stream. So its first reply waits until the inherited
-//!   changes are committed in its own epoch, as with the empty entry of a new Raft leader.
+//! * A new primary first appends a request for confirmations to its stream. So its first reply
+//!   waits until the inherited changes are committed in its own epoch, as with the empty entry of a
+//!   new Raft leader.
 //! * Commands that show no keys never wait, so clients can always look for the primary.
 
 use super::{Cluster, Member, Redirect, redirect::reads_keyspace};
@@ -30,7 +32,8 @@ use slots::SlotSet;
 const REDIRECTS: [&[u8]; 3] = [b"-MOVED", b"-CLUSTERDOWN", b"-READONLY"];
 
 impl Member {
-    /// Makes the client's reply wait for the commit. Returns false if nothing can be committed for lack of a replica.
+    /// Makes the client's reply wait for the commit. Returns false if nothing can be committed for
+    /// lack of a replica.
     pub(super) fn begin_read(&mut self, client: ClientId, role: &RoleState) -> bool {
         let has_replica = !role.lacks_replica();
         if has_replica {
@@ -39,7 +42,8 @@ impl Member {
         has_replica
     }
 
-    /// Admits a read that is routed to this store. `allows_stale` says whether the client has sent `READONLY`.
+    /// Admits a read that is routed to this store. `allows_stale` says whether the client has sent
+    /// `READONLY`.
     pub(super) fn admit_read(
         &mut self,
         client: ClientId,
@@ -60,12 +64,14 @@ impl Member {
         if self.begin_read(client, role) { Ok(()) } else { Err(self.no_replica()) }
     }
 
-    /// Whether a read of all slots is unsafe, because the target of a move may already accept writes for the paused ones.
+    /// Whether a read of all slots is unsafe, because the target of a move may already accept
+    /// writes for the paused ones.
     pub(super) fn may_have_stale_slots(&self) -> bool {
         self.is_linearizable && self.paused_slots().is_some()
     }
 
-    /// A partitioned replica can miss the change of the policy, but its node had the setting before that.
+    /// A partitioned replica can miss the change of the policy, but its node had the setting before
+    /// that.
     fn may_be_linearizable(&self) -> bool {
         let node = self.shard().and_then(|it| it.topology.view.nodes.get(&it.topology.me.node));
         self.is_linearizable || node.is_some_and(|node| node.stores.policy.acks == Acks::Durable)
@@ -76,7 +82,8 @@ impl Member {
         if self.is_linearizable { Redirect::NoCommit } else { Redirect::NoReplica }
     }
 
-    /// Whether an error for a blocked client must wait for the commit, because it shows a change, as `WRONGTYPE` does.
+    /// Whether an error for a blocked client must wait for the commit, because it shows a change,
+    /// as `WRONGTYPE` does.
     pub fn holds_error(&self, error: &[u8], role: &RoleState) -> bool {
         self.is_linearizable
             && role.leading().is_some()
@@ -85,7 +92,8 @@ impl Member {
 }
 
 impl Cluster {
-    /// Applies the policy in the map. During a rolling restart, it overrides the node's own eviction policy.
+    /// Applies the policy in the map. During a rolling restart, it overrides the node's own
+    /// eviction policy.
     pub fn apply_policy(&mut self, keyspace: &mut Keyspace) {
         let Some(member) = &mut self.member else { return };
         let policy = member.shard().and_then(|it| Some(it.topology.view.map.policy(it.shard()?.1)));
@@ -135,7 +143,8 @@ impl Cluster {
         }
     }
 
-    /// Returns whether a subscriber may receive a message. A keyspace event is handled like a read of its key.
+    /// Returns whether a subscriber may receive a message. A keyspace event is handled like a read
+    /// of its key.
     pub fn admit_message(
         &mut self,
         client: ClientId,
@@ -157,8 +166,8 @@ impl Cluster {
         true
     }
 
-    /// Whether the shard has lost its primary during this store's full sync, and finds no other. The keys in memory are
-    /// then incomplete, while the files may be the last copy.
+    /// Whether the shard has lost its primary during this store's full sync, and finds no other.
+    /// The keys in memory are then incomplete, while the files may be the last copy.
     pub fn needs_old_files(
         &self,
         replication: &Replication,

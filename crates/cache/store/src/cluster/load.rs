@@ -12,7 +12,8 @@ const INTERVAL: Duration = Duration::from_secs(10);
 /// A slot is listed if it has this many times the mean size of the slots, or this many samples.
 const LARGE_FACTOR: u64 = 16;
 const BUSY_SAMPLES_MIN: usize = 3;
-/// Below this CPU time a second, or this size, nothing is worth listing. So an idle cache has short reports.
+/// Below this CPU time a second, or this size, nothing is worth listing. So an idle cache has short
+/// reports.
 const NOTABLE: SlotLoad = SlotLoad { bytes: 1 << 20, cpu_ns: 50_000_000 };
 
 /// The last report.

@@ -61,7 +61,8 @@ impl KeyOrigin {
         self.files = files;
     }
 
-    /// Notes that the store writes a stream, or has caught up with one. A restart has then taken nothing from its keys.
+    /// Notes that the store writes a stream, or has caught up with one. A restart has then taken
+    /// nothing from its keys.
     pub fn note_running(&mut self) {
         self.has_run = true;
     }
@@ -81,8 +82,8 @@ impl KeyOrigin {
     }
 }
 
-/// The note in the manifest of a store that syncs each write of this epoch. It names the epoch, because a later run can have
-/// another setting.
+/// The note in the manifest of a store that syncs each write of this epoch. It names the epoch,
+/// because a later run can have another setting.
 pub(crate) fn durable_note(Position { lineage, epoch, .. }: Position) -> String {
     format!("appendfsync always in epoch {} of {lineage:016x}", epoch.0)
 }

@@ -1,4 +1,5 @@
-//! A store of the mode `manual`: it runs `CLUSTER` commands on its bus, and deletes the keys of the slots that it loses.
+//! A store of the mode `manual`: it runs `CLUSTER` commands on its bus, and deletes the keys of the
+//! slots that it loses.
 
 use super::{Barrier, ClusterBus, ClusterView};
 use crate::commands::run_internally;
@@ -13,7 +14,8 @@ const DELETED_KEYS: usize = 1000;
 /// The state that a store has only while its bus decides.
 pub(super) struct ManualMember {
     bus: Arc<ClusterBus>,
-    /// Numbers of the last `CLUSTER` command that has run on the bus, and of the last one whose changes are durable.
+    /// Numbers of the last `CLUSTER` command that has run on the bus, and of the last one whose
+    /// changes are durable.
     commands: Barrier,
     /// Clients that have run such a command in this turn.
     commanders: Vec<ClientId>,
@@ -51,7 +53,8 @@ impl ManualMember {
             if let Command::SetSlot(slot, _) = command { keyspace.slot_len(slot) } else { 0 };
         let keys = Keys { total: keyspace.len() as u64, in_slot: in_slot as u64 };
         let is_reset = matches!(command, Command::Reset { .. });
-        // An import brings the present keys of a slot. Those that the store has kept after a refused claim are outdated.
+        // An import brings the present keys of a slot. Those that the store has kept after a
+        // refused claim are outdated.
         let outdated = match command {
             Command::SetSlot(slot, SlotChange::Importing(_)) => {
                 self.bus.read(|bus| bus.keeps_keys_of(slot)).then_some(slot)
@@ -65,8 +68,9 @@ impl ManualMember {
         let changed = result.map_err(refuse)?;
         self.lost_slots = &self.lost_slots | &SlotSet::from_iter(outdated);
         if is_reset {
-            // `CLUSTER RESET` on a replica deletes all keys. They are deleted at once, because a deletion spread over several
-            // turns could also remove keys that are written after the reset.
+            // `CLUSTER RESET` on a replica deletes all keys. They are deleted at once, because a
+            // deletion spread over several turns could also remove keys that are written after the
+            // reset.
             run_internally(keyspace, Database::FIRST, &[b"flushall"]);
         }
         self.clear_regained_slots(&view.map, keyspace);
@@ -91,8 +95,8 @@ impl ManualMember {
         mem::take(&mut self.commanders)
     }
 
-    /// Marks slots as lost, so that their keys are deleted. A slot that the store owns again or is importing is not marked,
-    /// because it contains new keys.
+    /// Marks slots as lost, so that their keys are deleted. A slot that the store owns again or is
+    /// importing is not marked, because it contains new keys.
     pub fn lose_slots(&mut self, slots: &SlotSet, map: &SlotMap) {
         self.lost_slots = &self.lost_slots | &(slots - &served(slots, map));
     }
@@ -101,7 +105,8 @@ impl ManualMember {
         !self.lost_slots.is_empty()
     }
 
-    /// Deletes up to `DELETED_KEYS` keys of the lost slots. A replica deletes none, because replication replaces all its keys.
+    /// Deletes up to `DELETED_KEYS` keys of the lost slots. A replica deletes none, because
+    /// replication replaces all its keys.
     pub fn delete_lost_keys(&mut self, map: &SlotMap, keyspace: &mut Keyspace) {
         if keyspace.is_loading || !self.has_lost_slots() {
             return;
@@ -118,8 +123,8 @@ impl ManualMember {
         self.lost_slots = SlotSet::default();
     }
 
-    /// Deletes the remaining old keys of each lost slot that the store now owns or imports again. Otherwise, clients could
-    /// read keys from before the loss.
+    /// Deletes the remaining old keys of each lost slot that the store now owns or imports again.
+    /// Otherwise, clients could read keys from before the loss.
     pub fn clear_regained_slots(&mut self, map: &SlotMap, keyspace: &mut Keyspace) {
         let regained = served(&self.lost_slots, map);
         self.lost_slots = &self.lost_slots - &regained;

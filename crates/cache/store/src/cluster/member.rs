@@ -14,8 +14,8 @@ use shards::{Run, StoreName};
 use slots::{Bus, ClusterInfo, NodeDescription, Shard, ShardNode, SlotMap, SlotSet, StoreId};
 use std::{mem, sync::Arc};
 
-/// Form in which redirects and `CLUSTER SLOTS` give the address of a store. The variants are the values of Redis's
-/// setting `cluster-preferred-endpoint-type`.
+/// Form in which redirects and `CLUSTER SLOTS` give the address of a store. The variants are the
+/// values of Redis's setting `cluster-preferred-endpoint-type`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum PreferredEndpoint {
     /// By IP address.
@@ -38,7 +38,8 @@ impl PreferredEndpoint {
         }
     }
 
-    /// Host that clients use to connect to `node`. `None` for `Unknown`, which gives clients no host.
+    /// Host that clients use to connect to `node`. `None` for `Unknown`, which gives clients no
+    /// host.
     pub(crate) fn host(self, node: &ShardNode) -> Option<String> {
         match self {
             Self::Ip => Some(ip(node)),
@@ -57,7 +58,8 @@ pub(crate) fn ip(node: &ShardNode) -> String {
 /// The kind of cluster that a store belongs to.
 #[derive(Clone)]
 pub enum Membership {
-    /// The mode `manual`: a Redis Cluster with this bus. The store has this name if the map adopts it.
+    /// The mode `manual`: a Redis Cluster with this bus. The store has this name if the map adopts
+    /// it.
     Bus(Arc<ClusterBus>, StoreName),
     /// The mode `auto`, in which the store has this name.
     Shards(StoreName),
@@ -87,8 +89,9 @@ pub(crate) struct Member {
     pub(super) writers: Writers,
 }
 
-/// Clients whose replies in this turn confirm a write. These replies are sent only if the write lease is still valid at the
-/// end of the turn. In a linearizable cache, this includes every reply that shows a key.
+/// Clients whose replies in this turn confirm a write. These replies are sent only if the write
+/// lease is still valid at the end of the turn. In a linearizable cache, this includes every reply
+/// that shows a key.
 #[derive(Default)]
 pub(super) struct Writers(Vec<ClientId>);
 
@@ -99,7 +102,8 @@ impl Writers {
         }
     }
 
-    /// Ends the turn. A script that is still running replies in a later one, so its client also stays if it has written.
+    /// Ends the turn. A script that is still running replies in a later one, so its client also
+    /// stays if it has written.
     pub fn take(&mut self, script_client: Option<ClientId>) -> Vec<ClientId> {
         let writers = mem::take(&mut self.0);
         self.0.extend(script_client.filter(|client| writers.contains(client)));
@@ -230,7 +234,8 @@ impl Member {
         }
     }
 
-    /// Content of `CLUSTER MYSHARDID`. Version 1 of the bus has no ids of shards, so there it is the id of the primary.
+    /// Content of `CLUSTER MYSHARDID`. Version 1 of the bus has no ids of shards, so there it is
+    /// the id of the primary.
     pub fn shard_id(&self) -> String {
         match self.shard().and_then(ShardMember::shard) {
             Some((_, shard)) => format!("{:040x}", shard.lineage),
@@ -267,8 +272,9 @@ impl Member {
         self.shard().is_none() || self.view.has_lease(now)
     }
 
-    /// Fast check whether this store can run a command. It succeeds if the command has one key, and this store serves the
-    /// key's slot. A write also needs a valid write lease. If the result is false, the caller does the full check.
+    /// Fast check whether this store can run a command. It succeeds if the command has one key, and
+    /// this store serves the key's slot. A write also needs a valid write lease. If the result is
+    /// false, the caller does the full check.
     pub fn admit_fast(
         &mut self,
         client: ClientId,
@@ -287,15 +293,16 @@ impl Member {
             }
     }
 
-    /// Whether the slot of a sharded channel belongs to this store or to its primary. If so, subscriptions to the channel
-    /// can continue on this store.
+    /// Whether the slot of a sharded channel belongs to this store or to its primary. If so,
+    /// subscriptions to the channel can continue on this store.
     pub fn serves_channel(&self, channel: &[u8]) -> bool {
         let map = &self.view.map;
         let owner = map.owner(slots::slot(channel)).map(|owner| owner.primary.id);
         owner.is_some() && (owner == Some(map.me) || owner == map.primary)
     }
 
-    /// Returns whether the write lease is valid. If it is, records `client` as a writer of this turn.
+    /// Returns whether the write lease is valid. If it is, records `client` as a writer of this
+    /// turn.
     pub fn begin_write(&mut self, client: ClientId, now: Instant) -> bool {
         let has_lease = self.view.has_lease(now);
         if has_lease {

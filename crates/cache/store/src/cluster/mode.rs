@@ -1,4 +1,5 @@
-//! The differences between the cluster modes. The rest of the store asks [`Cluster`] what to do, and not for the mode.
+//! The differences between the cluster modes. The rest of the store asks [`Cluster`] what to do,
+//! and not for the mode.
 //!
 //! | | alone | `manual` | `auto`, and `single` with replicas |
 //! |---|---|---|---|
@@ -42,8 +43,8 @@ use std::sync::Arc;
 /// so offsets after a restart are higher than all offsets before it.
 const STREAM_BYTES_PER_MS: u64 = 1 << 20;
 
-/// Maximum combined size of a channel name and a message in a cluster. Both must fit into one frame of the cluster bus,
-/// together with the frame's other fields.
+/// Maximum combined size of a channel name and a message in a cluster. Both must fit into one frame
+/// of the cluster bus, together with the frame's other fields.
 const MESSAGE_BYTES_MAX: usize = slots::PUBLISH_BYTES_MAX - (1 << 20);
 
 /// Answer to commands that need a cluster bus.
@@ -71,7 +72,8 @@ pub(crate) struct Identity {
 
 /// Membership.
 impl Cluster {
-    /// Makes the store a member of a cluster. `run_id` is the random id of this run, in hexadecimal digits.
+    /// Makes the store a member of a cluster. `run_id` is the random id of this run, in hexadecimal
+    /// digits.
     pub fn join(
         &mut self,
         membership: Membership,
@@ -132,7 +134,8 @@ impl Cluster {
         }
     }
 
-    /// The end of the lease or of a step of a move. The store must notice it even if it receives nothing.
+    /// The end of the lease or of a step of a move. The store must notice it even if it receives
+    /// nothing.
     pub fn deadline(&self, role: &RoleState, now: Instant) -> Option<Instant> {
         let lease_end = role.leading().map(|it| it.lease_end).filter(|end| *end > now);
         lease_end.into_iter().chain(self.shard()?.moves.deadline()).min()
@@ -191,8 +194,8 @@ impl Cluster {
 
 /// Commands on keys, and their replies.
 impl Cluster {
-    /// Whether a command can use the fast path, which records its client as a writer if it writes. If not,
-    /// the caller does the full check of [`Session::check_slot`].
+    /// Whether a command can use the fast path, which records its client as a writer if it writes.
+    /// If not, the caller does the full check of [`Session::check_slot`].
     #[inline]
     pub fn admit_fast(
         &mut self,
@@ -228,7 +231,8 @@ impl Cluster {
         self.view().is_none_or(|view| view.has_lease(now))
     }
 
-    /// A blocking command such as `BLPOP` can change keys. So its reply needs the lease, like the reply to any write.
+    /// A blocking command such as `BLPOP` can change keys. So its reply needs the lease, like the
+    /// reply to any write.
     pub fn note_unblocked(&mut self, client: ClientId, reply: &[u8], role: &RoleState) {
         if let Some(member) = &mut self.member
             && member.map().has_slots()
@@ -238,7 +242,8 @@ impl Cluster {
         }
     }
 
-    /// The reply to `MIGRATE` confirms a deletion. In a shard, it needs the lease and the replicas like that of any write.
+    /// The reply to `MIGRATE` confirms a deletion. In a shard, it needs the lease and the replicas
+    /// like that of any write.
     pub fn note_migrated(&mut self, client: ClientId) {
         if let Some(Member { authority: Authority::Node(_), writers, .. }) = &mut self.member {
             writers.add(client);
@@ -250,8 +255,8 @@ impl Cluster {
         self.member.as_mut().map_or_else(Vec::new, |it| it.writers.take(scripts.client()))
     }
 
-    /// The clients whose replies of this turn must wait for the barrier: those that have changed the cluster, or the
-    /// `writers` if writes wait for replicas.
+    /// The clients whose replies of this turn must wait for the barrier: those that have changed
+    /// the cluster, or the `writers` if writes wait for replicas.
     pub fn take_barred(&mut self, writers: &[ClientId], role: &RoleState) -> Vec<ClientId> {
         match self.authority_mut() {
             Some(Authority::Bus(manual)) => manual.take_commanders(),
@@ -260,7 +265,8 @@ impl Cluster {
         }
     }
 
-    /// The barrier after this turn. With a bus it counts `CLUSTER` commands, and otherwise the bytes of the stream.
+    /// The barrier after this turn. With a bus it counts `CLUSTER` commands, and otherwise the
+    /// bytes of the stream.
     pub fn barrier(
         &self,
         may_acknowledge: bool,
@@ -270,14 +276,16 @@ impl Cluster {
         match self.authority() {
             None => Barrier::default(),
             Some(Authority::Bus(manual)) => manual.barrier(),
-            // Nothing is left to wait for. If it may not acknowledge, `Replies::decide` closes the writers' connections.
+            // Nothing is left to wait for. If it may not acknowledge, `Replies::decide` closes the
+            // writers' connections.
             Some(Authority::Node(_)) if !may_acknowledge || !role.awaits_replicas() => {
                 Barrier { needed: 0, reached: u64::MAX }
             }
             Some(Authority::Node(_)) => {
                 let mut reached = replication.replicated(role).unwrap_or(0);
                 if self.is_linearizable() {
-                    // A replica that disconnects takes nothing back, so reads of an idle shard go on.
+                    // A replica that disconnects takes nothing back, so reads of an idle shard go
+                    // on.
                     reached = reached.max(role.acknowledged().map_or(0, |it| it.offset));
                 }
                 Barrier { needed: replication.offset(), reached }
@@ -298,7 +306,8 @@ impl Cluster {
     /// Checks that a client may publish a message.
     pub fn check_publication(&self, channel: &[u8], message: &[u8]) -> Result<(), CommandError> {
         let Some(member) = self.member() else { return Ok(()) };
-        // A forged event of Sentinel would send other clients, with their passwords, to any address.
+        // A forged event of Sentinel would send other clients, with their passwords, to any
+        // address.
         if member.is_standalone && is_sentinel_event(channel) {
             return Err("ERR this channel is reserved for Sentinel events: use another name".into());
         }
@@ -308,7 +317,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// Passes a message to the other stores. Returns false if it must travel in the replication stream instead.
+    /// Passes a message to the other stores. Returns false if it must travel in the replication
+    /// stream instead.
     pub fn forward(
         &mut self,
         kind: Subscription,
@@ -328,7 +338,8 @@ impl Cluster {
         true
     }
 
-    /// Runs a `CLUSTER` command that changes the cluster. Without a bus, only a plain `CLUSTER FAILOVER` is possible.
+    /// Runs a `CLUSTER` command that changes the cluster. Without a bus, only a plain
+    /// `CLUSTER FAILOVER` is possible.
     pub fn run(
         &mut self,
         client: ClientId,
@@ -391,7 +402,8 @@ impl Cluster {
         }
     }
 
-    /// Whether the store that replaces this one after a panic takes its role. A node assigns a role to one run only.
+    /// Whether the store that replaces this one after a panic takes its role. A node assigns a role
+    /// to one run only.
     pub fn keeps_role_after_restart(&self) -> bool {
         self.shard().is_none()
     }
@@ -405,8 +417,9 @@ impl Cluster {
         }
     }
 
-    /// The offset at which a new stream begins. In a cluster it comes from the clock, so offsets keep growing across restarts.
-    /// A failover promotes the replica with the highest offset, and this must be the one with the newest data.
+    /// The offset at which a new stream begins. In a cluster it comes from the clock, so offsets
+    /// keep growing across restarts. A failover promotes the replica with the highest offset, and
+    /// this must be the one with the newest data.
     pub fn first_offset(&self, now: Now) -> u64 {
         if self.member.is_some() { now.unix_ms * STREAM_BYTES_PER_MS } else { 0 }
     }
@@ -430,7 +443,8 @@ impl Cluster {
         let leads = role.leading().is_some_and(|leading| leading.epoch == epoch);
         let shard = self.shard().filter(|shard| leads && shard.includes(replica));
         let shard = shard.ok_or("ERR this store does not lead that shard")?;
-        // The replica would drop the slots too. If it then took over, no store would keep their keys.
+        // The replica would drop the slots too. If it then took over, no store would keep their
+        // keys.
         if shard.last_copy.is_pending() {
             return Err("ERR this store is setting its files aside".into());
         }
@@ -480,14 +494,16 @@ impl Cluster {
         self.shard().is_some()
     }
 
-    /// Checks that the loaded keys can be used in this mode. `is_marked` says whether their files record a position.
+    /// Checks that the loaded keys can be used in this mode. `is_marked` says whether their files
+    /// record a position.
     pub fn check_files(&self, is_marked: bool, keyspace: &Keyspace) -> Result<(), aof::Error> {
         match self.authority() {
             // Clients could not reach these keys. A map stays with one shard instead.
             Some(Authority::Bus(_)) => {
                 other_database(keyspace).map_or(Ok(()), |it| Err(aof::Error::OtherDatabase(it)))
             }
-            // A store that has crashed right after sealing its bus has not consented, and returns to the bus.
+            // A store that has crashed right after sealing its bus has not consented, and returns
+            // to the bus.
             Some(Authority::Node(_))
                 if !is_marked && self.switcher().is_none() && !keyspace.is_empty() =>
             {
@@ -497,7 +513,8 @@ impl Cluster {
         }
     }
 
-    /// Tells the bus which slots contain keys, because the files may contain keys of slots that the store does not own.
+    /// Tells the bus which slots contain keys, because the files may contain keys of slots that the
+    /// store does not own.
     pub fn adopt_slots(&self, keyspace: &Keyspace, now: Now) {
         let Some(bus) = self.bus() else { return };
         let slots = (0..SLOTS as u16).filter(|slot| keyspace.slot_len(*slot) > 0).collect();
@@ -511,7 +528,8 @@ impl Cluster {
         }
     }
 
-    /// The copy to make before the files are replaced. `overwritten` is their position, if the new files have other keys.
+    /// The copy to make before the files are replaced. `overwritten` is their position, if the new
+    /// files have other keys.
     pub fn copy_to_keep(&self, overwritten: Option<Position>) -> Option<SetAside> {
         let shard = self.shard()?;
         shard.last_copy.before_replacement(&shard.topology.view.map, overwritten)

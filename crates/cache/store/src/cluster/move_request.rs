@@ -1,5 +1,5 @@
-//! `CLUSTER MIGRATESLOTS` in the mode `auto`. One request to the node begins only one move, so the source's primary repeats
-//! it until all slots have left.
+//! `CLUSTER MIGRATESLOTS` in the mode `auto`. One request to the node begins only one move, so the
+//! source's primary repeats it until all slots have left.
 
 use super::{shard::ShardMember, topology::store_id};
 use crate::role::RoleState;
@@ -8,7 +8,8 @@ use keyspace::CommandError;
 use shards::{Move, Obstacle, Purpose, Request, ShardId};
 use slots::{SlotSet, StoreId};
 
-/// The node does not tell a store why it refuses a move. So the store gives up if none begins for this long.
+/// The node does not tell a store why it refuses a move. So the store gives up if none begins for
+/// this long.
 const WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// The last `CLUSTER MIGRATESLOTS`, until all its slots have left.
@@ -72,7 +73,8 @@ impl ShardMember {
         Ok(())
     }
 
-    /// Asks for the next move, if that is due. Runs after each order, so at least with each renewal of the lease.
+    /// Asks for the next move, if that is due. Runs after each order, so at least with each renewal
+    /// of the lease.
     pub(super) fn continue_move_request(&mut self, role: &RoleState, now: Instant) {
         let map = self.topology.view.map.clone();
         let is_leading = role.leading().is_some();
@@ -100,7 +102,8 @@ impl ShardMember {
         }
     }
 
-    /// The moves of this store's shard, newest first, preceded by the requested slots that are in none yet.
+    /// The moves of this store's shard, newest first, preceded by the requested slots that are in
+    /// none yet.
     pub fn migrations(&self) -> Vec<SlotMigration> {
         let map = &self.topology.view.map;
         let own = self.shard().map(|(id, _)| id);

@@ -1,4 +1,5 @@
-//! Moves slots between the primaries of two shards, in the mode `auto`. Clients see one `MOVED`, and never `ASK`.
+//! Moves slots between the primaries of two shards, in the mode `auto`. Clients see one `MOVED`,
+//! and never `ASK`.
 //!
 //! ```text
 //!  target                               source
@@ -13,10 +14,12 @@
 //!
 //! # Invariants
 //!
-//! * **Only a map without the move ends the pause of its slots.** A timeout would not do: the change of the owner could
-//!   still be applied, and the writes since would be lost. A side that gives up asks its node to cancel the move.
-//! * Only a store that leads drops foreign keys. Its map includes its own promotion, so it is not older than its keys.
-//!   The exception is a recovered map, for which the store first sets its files aside (`last_copy.rs`).
+//! * **Only a map without the move ends the pause of its slots.** A timeout would not do: the
+//!   change of the owner could still be applied, and the writes since would be lost. A side that
+//!   gives up asks its node to cancel the move.
+//! * Only a store that leads drops foreign keys. Its map includes its own promotion, so it is not
+//!   older than its keys. The exception is a recovered map, for which the store first sets its
+//!   files aside (`last_copy.rs`).
 
 mod export;
 mod import;
@@ -297,7 +300,8 @@ impl MoveHandler<'_> {
 }
 
 impl Cluster {
-    /// Whether a command must wait for the new owner of a slot. A write or script without keys may touch any slot.
+    /// Whether a command must wait for the new owner of a slot. A write or script without keys may
+    /// touch any slot.
     pub fn holds_for_move(&self, session: &Session, args: Arguments<'_>) -> bool {
         let Some(member) = self.shard() else { return false };
         let pause = member.moves.pause.as_ref();
@@ -307,7 +311,8 @@ impl Cluster {
             Some((key, _)) => {
                 args.get(*key).is_some_and(|key| pause.slots.contains(slots::slot(key)))
             }
-            // It fails at once. After the pause it would succeed, although its sender cannot have reached the new shard.
+            // It fails at once. After the pause it would succeed, although its sender cannot have
+            // reached the new shard.
             None if changes_libraries(command) && member.has_copied_libraries() => false,
             None => command.is_write || command.runs_script(),
         };

@@ -11,7 +11,8 @@ use keyspace::{
 };
 use slots::{KeyAccess, KeysPresent, Route, ShardNode, SlotMap};
 
-/// Commands whose first argument is a sharded Pub/Sub channel. A replica also serves these commands.
+/// Commands whose first argument is a sharded Pub/Sub channel. A replica also serves these
+/// commands.
 const SHARDED_CHANNELS: [&str; 3] = ["spublish", "ssubscribe", "sunsubscribe"];
 /// Commands that read keys without naming any.
 const KEYSPACE_READS: [&str; 4] = ["dbsize", "keys", "randomkey", "scan"];
@@ -82,7 +83,8 @@ impl From<Redirect> for CommandError {
 struct Request<'a> {
     keys: Vec<&'a [u8]>,
     access: KeyAccess,
-    /// Whether `keys` contains sharded Pub/Sub channels instead of keys. Both the primary and its replicas serve such channels.
+    /// Whether `keys` contains sharded Pub/Sub channels instead of keys. Both the primary and its
+    /// replicas serve such channels.
     has_channels: bool,
     /// Whether the reply depends on keys, named or not.
     uses_keys: bool,
@@ -106,7 +108,8 @@ impl<'a> Request<'a> {
 }
 
 impl Session {
-    /// Checks whether this store may run a command. Returns the slot of the command's keys, or the error for the client.
+    /// Checks whether this store may run a command. Returns the slot of the command's keys, or the
+    /// error for the client.
     pub fn check_slot(
         &self,
         command: &Command,
@@ -197,7 +200,8 @@ impl Session {
 }
 
 impl Member {
-    /// Redirect for a client that waits for a key, for example with `BLPOP`. `None` if the client can keep waiting.
+    /// Redirect for a client that waits for a key, for example with `BLPOP`. `None` if the client
+    /// can keep waiting.
     pub fn redirect_waiting(&self, key: &[u8]) -> Option<Redirect> {
         let slot = slots::slot(key);
         let map = &self.view.map;
@@ -213,8 +217,9 @@ impl Member {
         }
     }
 
-    /// Checks a command of a script or transaction that has already written. Stopping now would leave half of its writes, so
-    /// a lost lease, replica or role does not count. Its reply is then withheld, like that of any other write.
+    /// Checks a command of a script or transaction that has already written. Stopping now would
+    /// leave half of its writes, so a lost lease, replica or role does not count. Its reply is then
+    /// withheld, like that of any other write.
     fn check_after_write(
         &self,
         first_view: &ClusterView,
@@ -224,13 +229,15 @@ impl Member {
         if self.is_standalone {
             return Ok(None);
         }
-        // A store that still acknowledges writes must not accept one for a slot that has moved away.
+        // A store that still acknowledges writes must not accept one for a slot that has moved
+        // away.
         let is_serving = self.view.map.cluster_ok && self.view.has_lease(keyspace.now().instant);
         let map = if is_serving { &self.view.map } else { &first_view.map };
         self.check_owner(map, &mut request, keyspace)
     }
 
-    /// Checks that `map` routes the keys to this store, and that their owner is not about to change. Returns their slot.
+    /// Checks that `map` routes the keys to this store, and that their owner is not about to
+    /// change. Returns their slot.
     fn check_owner(
         &self,
         map: &SlotMap,
@@ -294,8 +301,8 @@ fn find_keys(keys: &[&[u8]], keyspace: &mut Keyspace) -> KeysPresent {
 }
 
 impl PreferredEndpoint {
-    /// Formats the address of `node` for a redirect. If the host part is empty, clients reuse the host that they used to
-    /// connect to this store.
+    /// Formats the address of `node` for a redirect. If the host part is empty, clients reuse the
+    /// host that they used to connect to this store.
     fn address(self, node: &ShardNode) -> String {
         format!("{}:{}", self.host(node).unwrap_or_default(), node.address.port)
     }

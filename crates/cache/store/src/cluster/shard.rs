@@ -2,9 +2,10 @@
 //!
 //! # Invariants
 //!
-//! * The keys change only with the stream. A store that does not lead is a replica, even if it has no primary, so it
-//!   neither expires nor evicts keys.
-//! * A lease takes effect after the map of the same order, and only while the store leads its epoch.
+//! * The keys change only with the stream. A store that does not lead is a replica, even if it has
+//!   no primary, so it neither expires nor evicts keys.
+//! * A lease takes effect after the map of the same order, and only while the store leads its
+//!   epoch.
 
 use super::{
     ClusterView, last_copy::LastCopy, lease::LeaseWatch, load::LoadMeter, loaded::KeyOrigin,
@@ -126,7 +127,8 @@ impl ShardMember {
 }
 
 impl StoreState {
-    /// Begins to wait for the node's orders, with the keys of this position. Does nothing unless the store obeys its node.
+    /// Begins to wait for the node's orders, with the keys of this position. Does nothing unless
+    /// the store obeys its node.
     pub fn begin_at(&mut self, position: Option<Position>) {
         let Some(shard) = self.cluster.shard_mut() else { return };
         shard.keys.end_loading();
@@ -135,7 +137,8 @@ impl StoreState {
         self.reset_role();
     }
 
-    /// Brings lease, pauses and slot moves in line with the role. Does nothing unless the store obeys its node.
+    /// Brings lease, pauses and slot moves in line with the role. Does nothing unless the store
+    /// obeys its node.
     pub fn apply_role_to_shard(&mut self) {
         if let Some(mut lease) = self.lease_handler() {
             lease.apply_role();
@@ -197,8 +200,8 @@ impl Store {
         self.deliver();
     }
 
-    /// The next message for the node, at the end of a turn. `holds_replies` says whether any reply is still waiting,
-    /// and `disk_wait` for how long the oldest output has waited for the disk.
+    /// The next message for the node, at the end of a turn. `holds_replies` says whether any reply
+    /// is still waiting, and `disk_wait` for how long the oldest output has waited for the disk.
     pub fn take_node_mail(
         &mut self,
         holds_replies: bool,
@@ -216,7 +219,8 @@ impl Store {
             return None;
         }
         let is_busy = holds_replies || self.state.has_running_command();
-        // No confirmation is read during a script. Whole seconds keep the report from changing in every turn.
+        // No confirmation is read during a script. Whole seconds keep the report from changing in
+        // every turn.
         let delay = disk_wait.max(self.state.scripts.running_time(self.state.now.instant));
         let delay = Duration::from_secs(delay.as_secs());
         let report = self.report(holds_writes && !is_busy, delay, disk)?;

@@ -1,7 +1,9 @@
-//! The mode `single` with replicas: one shard of the plane `shards`, whose stores look like standalone servers.
+//! The mode `single` with replicas: one shard of the plane `shards`, whose stores look like
+//! standalone servers.
 //!
-//! Clients are never redirected. They find the primary with `SENTINEL`, and learn of a new one as they would from Redis
-//! Sentinel: by the message `+switch-master`, and because their connections close.
+//! Clients are never redirected. They find the primary with `SENTINEL`, and learn of a new one as
+//! they would from Redis Sentinel: by the message `+switch-master`, and because their connections
+//! close.
 
 use super::{Member, Redirect};
 use crate::{clients::Clients, role::RoleState, scripts::Scripts, session::Session};
@@ -38,7 +40,8 @@ impl Member {
         Ok(())
     }
 
-    /// Applies a new map: decides whether clients still see a standalone server, and tells them if the primary is no longer `former`.
+    /// Applies a new map: decides whether clients still see a standalone server, and tells them if
+    /// the primary is no longer `former`.
     pub(super) fn announce_primary(
         &mut self,
         former: Option<StoreName>,
@@ -76,8 +79,9 @@ pub(super) fn other_database(keyspace: &Keyspace) -> Option<Database> {
     used.find(|database| *database != Database::FIRST)
 }
 
-/// Closes the selected connections, so that their clients look for the primary again. This includes subscribers, because
-/// only the primary publishes all key events. Connections that only listen to Sentinel's events stay.
+/// Closes the selected connections, so that their clients look for the primary again. This includes
+/// subscribers, because only the primary publishes all key events. Connections that only listen to
+/// Sentinel's events stay.
 pub(super) fn close_data_clients(
     clients: &mut Clients,
     scripts: &Scripts,
@@ -92,8 +96,8 @@ pub(super) fn close_data_clients(
     });
 }
 
-/// Whether a channel is named like an event of Sentinel. Some clients ignore the case. Signed numbers, such as phone
-/// numbers, are ordinary channels.
+/// Whether a channel is named like an event of Sentinel. Some clients ignore the case. Signed
+/// numbers, such as phone numbers, are ordinary channels.
 pub(super) fn is_sentinel_event(channel: &[u8]) -> bool {
     /// Events that Sentinel's documentation or clients spell without a sign.
     const UNSIGNED: [&[u8]; 4] =
@@ -104,7 +108,8 @@ pub(super) fn is_sentinel_event(channel: &[u8]) -> bool {
     }
 }
 
-/// Whether a connection has subscriptions, and all are to events of Sentinel, such as `+switch-master` or `-sdown`.
+/// Whether a connection has subscriptions, and all are to events of Sentinel, such as
+/// `+switch-master` or `-sdown`.
 fn listens_to_sentinel(session: &Session) -> bool {
     let kinds = [Subscription::Channel, Subscription::Pattern, Subscription::Shard];
     let mut names = kinds.into_iter().flat_map(|kind| session.subscriptions.of(kind));

@@ -1,5 +1,5 @@
-//! The store's part in a [`shards::Switch`] between its bus and the map. The keys stay in memory, and replicas continue
-//! their stream.
+//! The store's part in a [`shards::Switch`] between its bus and the map. The keys stay in memory,
+//! and replicas continue their stream.
 //!
 //! ```text
 //!  Bus ─ adoption opens ─► Sealing ─ nodes file ─► Sealed ─ no reply waits ─► Map
@@ -7,7 +7,8 @@
 //!   └──────── nodes file ─ Reopening ◄─ adoption cancelled, or cache released ─┘
 //! ```
 //!
-//! The nodes file decides where a restarted store begins: with a sealed bus, it serves nothing until its node has a current map.
+//! The nodes file decides where a restarted store begins: with a sealed bus, it serves nothing
+//! until its node has a current map.
 
 use super::{
     Cluster, ClusterBus, ClusterView, lease::LEASE_WAIT, manual::ManualMember, member::Authority,
@@ -197,7 +198,8 @@ impl Switcher {
         });
     }
 
-    /// Describes this store for a switch, or vetoes it. `may_replicate` says whether its user could follow a primary on the bus.
+    /// Describes this store for a switch, or vetoes it. `may_replicate` says whether its user could
+    /// follow a primary on the bus.
     fn consent(
         &self,
         switch: &Switch,
@@ -236,7 +238,8 @@ impl Switcher {
         })
     }
 
-    /// The report of a store that follows its bus, if one is due. It has no position, so it wins no election.
+    /// The report of a store that follows its bus, if one is due. It has no position, so it wins no
+    /// election.
     pub fn take_report(&mut self) -> Option<Report> {
         mem::take(&mut self.wants_report).then(|| Report {
             run: self.run,
@@ -248,7 +251,8 @@ impl Switcher {
 }
 
 impl Cluster {
-    /// Called when the files are read. Keys with a position belong to the map, so a new bus must not claim their slots.
+    /// Called when the files are read. Keys with a position belong to the map, so a new bus must
+    /// not claim their slots.
     pub fn choose_authority(&mut self, position: Option<Position>, role: &mut RoleState, now: Now) {
         let Some(switcher) = self.switcher_mut() else { return };
         switcher.is_loaded = true;
@@ -319,7 +323,8 @@ impl Store {
             && self.state.cluster.member().is_some_and(|member| !member.has_unconfirmed())
     }
 
-    /// Takes the next step towards the mode of the last order. Called before the log of a turn is written.
+    /// Takes the next step towards the mode of the last order. Called before the log of a turn is
+    /// written.
     pub(crate) fn advance_switch(&mut self, holds_replies: bool) {
         let now = self.state.now;
         let is_empty = self.state.keyspace.is_empty();
@@ -394,7 +399,8 @@ impl Store {
         self.apply_slot_map(view);
     }
 
-    /// Answers the open switch. Called after the log of a turn is written. `sync` makes it durable, and returns its end.
+    /// Answers the open switch. Called after the log of a turn is written. `sync` makes it durable,
+    /// and returns its end.
     pub(crate) fn answer_switch(&mut self, holds_replies: bool, sync: impl FnOnce() -> u64) {
         if let Some(switcher) = self.state.cluster.switcher_mut() {
             switcher.begin_login_check(&self.state.replication, &mut self.state.accounts);

@@ -12,7 +12,8 @@ pub(super) fn store_id(store: StoreName) -> StoreId {
     StoreId::from_bytes(store.id())
 }
 
-/// The cache of one store. Spares are not shown to clients, which would send them commands without keys.
+/// The cache of one store. Spares are not shown to clients, which would send them commands without
+/// keys.
 pub(crate) struct Topology {
     pub me: StoreName,
     pub view: Arc<View>,
@@ -52,7 +53,8 @@ impl Topology {
         }
     }
 
-    /// `has_keys` says whether this store, if it is a replica, has keys of its shard and may serve reads.
+    /// `has_keys` says whether this store, if it is a replica, has keys of its shard and may serve
+    /// reads.
     pub fn slot_map(&self, has_keys: bool) -> SlotMap {
         let owner = |Shard { slots, mut nodes, .. }| {
             let primary = nodes.remove(0);
@@ -124,7 +126,8 @@ impl Topology {
         }
     }
 
-    /// Whether most voters seem to be down. No primary on this side of the partition can then keep its lease.
+    /// Whether most voters seem to be down. No primary on this side of the partition can then keep
+    /// its lease.
     pub fn is_isolated(&self) -> bool {
         let voters = &self.view.map.voters.current;
         let known = voters.iter().filter_map(|voter| self.view.nodes.get(voter));
@@ -137,7 +140,8 @@ impl Topology {
         shard.is_some_and(|(id, shard)| !shard.slots.is_empty() && self.view.has_failed(id))
     }
 
-    /// The cluster counts as available once all slots have an owner. A failed shard stops no other one.
+    /// The cluster counts as available once all slots have an owner. A failed shard stops no other
+    /// one.
     pub fn info(&self) -> ClusterInfo {
         let nodes = self.nodes();
         let owners = || nodes.iter().filter(|node| !node.slots.is_empty());

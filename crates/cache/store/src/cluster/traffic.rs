@@ -9,7 +9,8 @@ use std::{
     },
 };
 
-/// Maximum total size of the unsent messages of one connection. If the limit is exceeded, the connection is closed and reopened.
+/// Maximum total size of the unsent messages of one connection. If the limit is exceeded, the
+/// connection is closed and reopened.
 const UNSENT_BYTES_MAX: usize = 64 << 20;
 
 /// Sizes of the messages that connections of the cluster bus have not sent yet.
@@ -24,8 +25,8 @@ impl LinkTraffic {
         self.unsent.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Adds the size of a new message to the unsent bytes of `link`. Returns false if the sum exceeds `UNSENT_BYTES_MAX`;
-    /// the connection must then be closed.
+    /// Adds the size of a new message to the unsent bytes of `link`. Returns false if the sum
+    /// exceeds `UNSENT_BYTES_MAX`; the connection must then be closed.
     pub(crate) fn add(&self, link: LinkId, bytes: usize) -> bool {
         let mut unsent = self.unsent();
         let size = unsent.entry(link).or_default();

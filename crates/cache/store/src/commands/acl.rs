@@ -1,4 +1,5 @@
-//! `ACL`: shows and changes the users of the access plane. `keyspace::Rights` allows most subcommands only to administrators.
+//! `ACL`: shows and changes the users of the access plane. `keyspace::Rights` allows most
+//! subcommands only to administrators.
 
 mod change;
 mod log;

@@ -53,7 +53,8 @@ fn set_name(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Checks that a name contains only printable ASCII and no spaces, because `CLIENT LIST` separates its fields by spaces.
+/// Checks that a name contains only printable ASCII and no spaces, because `CLIENT LIST` separates
+/// its fields by spaces.
 pub(super) fn check_name(name: &[u8]) -> Result<Box<[u8]>, CommandError> {
     check_length(name)?;
     if name.iter().all(|byte| (b'!'..=b'~').contains(byte)) {
@@ -148,7 +149,8 @@ fn type_of(session: &Session) -> &'static str {
     }
 }
 
-/// Formats the line of `CLIENT LIST` for a connection. Redis fields that have no meaning in Trine are left out.
+/// Formats the line of `CLIENT LIST` for a connection. Redis fields that have no meaning in Trine
+/// are left out.
 pub(super) fn describe(session: &Session, now: Now) -> String {
     let seconds = |since: Now| now.instant.since(since.instant).as_secs();
     let count = |of| session.subscriptions.of(of).len();

@@ -45,7 +45,8 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("cluster|slots", show::slots),
 ];
 
-/// Returns the store's state as a cluster member, or an error for the client if the store is not in a cluster.
+/// Returns the store's state as a cluster member, or an error for the client if the store is not in
+/// a cluster.
 fn member<'c>(context: &'c Context<'_, '_>) -> Result<&'c Member, CommandError> {
     let name = context.text(1).to_lowercase();
     context.state.cluster.member().ok_or_else(|| {

@@ -22,8 +22,9 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("config|resetstat", reset_statistics),
 ];
 
-/// Redis settings that clients can change and read, but that have no effect in Trine. Most of them choose how Redis encodes small
-/// collections, and Trine has only one compact encoding. They are accepted because tools and tests set them.
+/// Redis settings that clients can change and read, but that have no effect in Trine. Most of them
+/// choose how Redis encodes small collections, and Trine has only one compact encoding. They are
+/// accepted because tools and tests set them.
 const WITHOUT_EFFECT: [(&str, &str); 21] = [
     ("activerehashing", "yes"),
     ("hash-max-listpack-entries", "512"),
@@ -73,8 +74,9 @@ impl Number {
     }
 }
 
-/// Defines the setting `busy-reply-threshold`, or its alias `lua-time-limit`. While a script runs, other clients wait. If the
-/// script runs longer than this time, they receive `BUSY` errors instead.
+/// Defines the setting `busy-reply-threshold`, or its alias `lua-time-limit`. While a script runs,
+/// other clients wait. If the script runs longer than this time, they receive `BUSY` errors
+/// instead.
 const fn busy_after(name: &'static str) -> Number {
     Number {
         name,
@@ -285,7 +287,8 @@ pub(crate) fn configure(
         } else {
             continue;
         }
-        // Ordinary users may select events, and the file of `CONFIG REWRITE` must not grow with their text.
+        // Ordinary users may select events, and the file of `CONFIG REWRITE` must not grow with
+        // their text.
         let selected = events.filter(|_| name == KEY_EVENTS);
         changed.push((name, selected.map_or(value, |it: EventSelection| it.text())));
     }
@@ -309,7 +312,8 @@ fn set_error(name: &str, reason: &str) -> CommandError {
     CommandError::Other(text.into())
 }
 
-/// Redis and Valkey settings that hold the user and password of a replica. The replica uses them to log in to its primary.
+/// Redis and Valkey settings that hold the user and password of a replica. The replica uses them to
+/// log in to its primary.
 const PRIMARY_LOGIN: [&str; 4] = ["masterauth", "masteruser", "primaryauth", "primaryuser"];
 const PRIMARY_LOGIN_ADVICE: &str =
     "set `primary_user` and `primary_password_file` in the section `cache`, and restart the node";

@@ -51,7 +51,8 @@ fn parse(context: &Context<'_, '_>) -> Result<Failover, CommandError> {
     Ok(failover)
 }
 
-/// Obeys `PSYNC ID OFFSET FAILOVER`. The sender takes an error as proof that this store has not become a primary.
+/// Obeys `PSYNC ID OFFSET FAILOVER`. The sender takes an error as proof that this store has not
+/// become a primary.
 pub(super) fn promote(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     context.state.cluster.check_role_change("FAILOVER")?;
     if !context.session.caller.rights.is_administrator {

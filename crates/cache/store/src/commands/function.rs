@@ -1,7 +1,7 @@
 //! `FCALL`, and the subcommands of `FUNCTION` that change libraries.
 //!
-//! A function runs with the permissions of its caller, but is chosen by a name and not by a hash of its code. Two rules
-//! keep one user from taking over the calls of another:
+//! A function runs with the permissions of its caller, but is chosen by a name and not by a hash of
+//! its code. Two rules keep one user from taking over the calls of another:
 //!
 //! * A user calls only their own libraries and those of administrators.
 //! * Only its owner or an administrator replaces or deletes a library.
@@ -90,7 +90,8 @@ fn load(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     if existing.is_some() && policy == Policy::Append {
         return Err(format!("ERR Library '{name}' already exists").into());
     }
-    // Applications load their libraries at each start. That must also work if an administrator has provided the same code.
+    // Applications load their libraries at each start. That must also work if an administrator has
+    // provided the same code.
     let is_provided = identity(context) != Owner::Administrator
         && existing
             .is_some_and(|it| *it.owner() == Owner::Administrator && it.code() == library.code());
@@ -108,7 +109,8 @@ fn load(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Checks the quotes in the first line, which [`Library::parse`] ignores. Redis reads that line like an inline command.
+/// Checks the quotes in the first line, which [`Library::parse`] ignores. Redis reads that line
+/// like an inline command.
 fn check_quotes(library: &Library) -> Result<(), CommandError> {
     let is_plain =
         |word: &[u8]| !word.iter().any(|it| b"\"'".contains(it) || it.is_ascii_whitespace());
@@ -147,7 +149,8 @@ fn restore(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Stores all libraries or none. They keep the owners that their texts name only if the client is an administrator.
+/// Stores all libraries or none. They keep the owners that their texts name only if the client is
+/// an administrator.
 fn install(
     context: &mut Context<'_, '_>,
     mut new: Vec<Library>,
@@ -187,7 +190,8 @@ fn install(
             state.now.instant,
         )?;
     }
-    // The old versions go first, or a Redis replica would reject a function that moves to another library.
+    // The old versions go first, or a Redis replica would reject a function that moves to another
+    // library.
     state.keyspace.remove_libraries(is_removed);
     for library in new {
         state.keyspace.put_library(library);

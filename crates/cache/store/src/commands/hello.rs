@@ -86,7 +86,8 @@ fn show_server(client: ClientId, state: &StoreState, reply: &mut ReplyWriter<'_>
     reply.integer(if reply.protocol() == Protocol::V3 { 3 } else { 2 });
     reply.bulk(b"id");
     reply.integer(client.0 as i64);
-    // Without a cluster, the mode is `standalone`. Clients then know that one command may use keys of different slots.
+    // Without a cluster, the mode is `standalone`. Clients then know that one command may use keys
+    // of different slots.
     let mode = if state.cluster.is_sharded() { "cluster" } else { "standalone" };
     let role = if state.role.is_replica() { "replica" } else { "master" };
     for (key, value) in [("mode", mode), ("role", role)] {

@@ -235,8 +235,8 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
         ("evicted_keys", context.state.keyspace.evicted_keys.to_string()),
         ("total_error_replies", context.state.errors.total().to_string()),
         ("longest_turn_cpu_usec", context.state.timing.longest_turn().as_micros().to_string()),
-        // Time for which the last snapshot blocked the store. In Redis, this is the duration of `fork`. Trine does not fork, but
-        // keeps the field name for monitoring tools.
+        // Time for which the last snapshot blocked the store. In Redis, this is the duration of
+        // `fork`. Trine does not fork, but keeps the field name for monitoring tools.
         ("latest_fork_usec", context.state.timing.latest_snapshot().as_micros().to_string()),
         ("total_forks", "0".to_owned()),
         // Always 0, because each `MIGRATE` opens its own connection.
@@ -264,7 +264,8 @@ fn cpu(context: &Context<'_, '_>) -> Fields {
     ]
 }
 
-/// Formats the section `Commandstats`. The durations are estimates: for fast commands, only some calls are timed.
+/// Formats the section `Commandstats`. The durations are estimates: for fast commands, only some
+/// calls are timed.
 fn command_statistics(context: &Context<'_, '_>) -> String {
     let all = command::all().iter().zip(context.state.timing.commands());
     let used = all.filter(|(_, counts)| counts.calls + counts.rejected > 0);

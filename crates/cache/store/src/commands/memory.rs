@@ -9,7 +9,8 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("memory|stats", statistics),
     ("memory|doctor", doctor),
     ("memory|purge", |context| {
-        // There is nothing to purge, because the memory of removed values is always freed within the next turns.
+        // There is nothing to purge, because the memory of removed values is always freed within
+        // the next turns.
         context.reply.ok();
         Ok(())
     }),
@@ -19,7 +20,8 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     }),
 ];
 
-/// `MEMORY USAGE KEY [SAMPLES COUNT]` ignores `SAMPLES`, because the store knows the size of each value.
+/// `MEMORY USAGE KEY [SAMPLES COUNT]` ignores `SAMPLES`, because the store knows the size of each
+/// value.
 fn usage(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     match context.args.len() {
         3 => {}
@@ -51,8 +53,8 @@ enum Statistic {
     Tables,
 }
 
-/// `MEMORY STATS` has all fields of Redis, because tools read them by name. The values agree with `INFO memory`. Overheads
-/// that Trine does not measure are 0.
+/// `MEMORY STATS` has all fields of Redis, because tools read them by name. The values agree with
+/// `INFO memory`. Overheads that Trine does not measure are 0.
 fn statistics(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let fields = measure(context.state);
     let reply = &mut context.reply;

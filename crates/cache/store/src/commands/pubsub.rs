@@ -6,7 +6,8 @@ use keyspace::{CommandError, Subscription};
 
 /// Maximum number of different patterns of a store. Each message is matched against all of them.
 const PATTERNS_MAX: usize = 65_536;
-/// A connection with more patterns than this gets only the first half of `PATTERNS_MAX`, so that room remains for usual clients.
+/// A connection with more patterns than this gets only the first half of `PATTERNS_MAX`, so that
+/// room remains for usual clients.
 const USUAL_PATTERNS_MAX: usize = 100;
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
@@ -25,8 +26,8 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("pubsub|numpat", patterns),
 ];
 
-/// Adds the prefix for `kind` to `word`. For example, `subscribe` becomes `psubscribe` for a pattern. Replies begin with this
-/// word.
+/// Adds the prefix for `kind` to `word`. For example, `subscribe` becomes `psubscribe` for a
+/// pattern. Replies begin with this word.
 fn prefixed(kind: Subscription, word: &str) -> String {
     let prefix = match kind {
         Subscription::Channel => "",

@@ -1,4 +1,5 @@
-//! Commands for replication: `REPLCONF`, `PSYNC` and `SYNC`, which replicas send, and `REPLICAOF`, `ROLE` and `WAIT`.
+//! Commands for replication: `REPLCONF`, `PSYNC` and `SYNC`, which replicas send, and `REPLICAOF`,
+//! `ROLE` and `WAIT`.
 
 use super::{Context, Handler};
 use crate::{
@@ -41,7 +42,8 @@ fn replica<'c>(context: &'c mut Context<'_, '_>) -> &'c mut Replica {
     context.state.replication.greet(context.session, context.state.now.instant)
 }
 
-/// `REPLCONF NAME VALUE...`. A replica sends it before `PSYNC` to describe itself, and afterwards to report its offset.
+/// `REPLCONF NAME VALUE...`. A replica sends it before `PSYNC` to describe itself, and afterwards
+/// to report its offset.
 fn configure(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     check_rights(context)?;
     if context.args.len().is_multiple_of(2) {
@@ -81,8 +83,8 @@ fn configure(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             }
             "ip-address" => replica(context).address = format!("{value}:0"),
             "capa" if value.eq_ignore_ascii_case("eof") => replica(context).accepts_mark = true,
-            // Other capabilities are ignored. `rdb-only` needs no action either, because such a client closes the connection
-            // after it has received the RDB file.
+            // Other capabilities are ignored. `rdb-only` needs no action either, because such a
+            // client closes the connection after it has received the RDB file.
             "capa" | "rdb-only" => {}
             // Only Valkey sends its version.
             "version" => {
@@ -128,8 +130,8 @@ fn accept_offset(context: &mut Context<'_, '_>, number: usize) -> Result<(), Com
     Ok(())
 }
 
-/// Common first step of `SYNC` and `PSYNC`: checks that this store can serve the replica, and starts recording the
-/// replication stream.
+/// Common first step of `SYNC` and `PSYNC`: checks that this store can serve the replica, and
+/// starts recording the replication stream.
 fn begin_sync(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     check_rights(context)?;
     if context.state.role.is_stale() {
@@ -158,7 +160,8 @@ fn copy(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `PSYNC ID OFFSET` continues the replication stream at the offset if possible. Otherwise, it starts a full synchronisation.
+/// `PSYNC ID OFFSET` continues the replication stream at the offset if possible. Otherwise, it
+/// starts a full synchronisation.
 fn synchronise(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let next = context.integer(2)?;
     if context.is_word(3, "failover") {
@@ -209,12 +212,14 @@ fn follow(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `WAIT REPLICAS TIMEOUT` returns the number of replicas that have applied all changes made before this command.
+/// `WAIT REPLICAS TIMEOUT` returns the number of replicas that have applied all changes made before
+/// this command.
 fn wait(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     begin_wait(context, LogStage::Written, false)
 }
 
-/// `WAITAOF LOCAL REPLICAS TIMEOUT` returns whether these changes are on the own disk, and on how many disks of replicas.
+/// `WAITAOF LOCAL REPLICAS TIMEOUT` returns whether these changes are on the own disk, and on how
+/// many disks of replicas.
 fn wait_for_disks(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let stage = match context.integer(1)? {
         0 => LogStage::Written,

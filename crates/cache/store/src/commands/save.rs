@@ -18,7 +18,8 @@ fn check(context: &Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `SAVE`. Unlike in Redis, only the calling client waits for the file; other clients are still served.
+/// `SAVE`. Unlike in Redis, only the calling client waits for the file; other clients are still
+/// served.
 fn save(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     check(context)?;
     context.state.persistence.request_dump(Some(context.session.caller.client))?;
@@ -44,7 +45,8 @@ fn rewrite_log(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `LASTSAVE` returns the Unix time of the last successful dump. Before the first dump, it returns the start time of the store.
+/// `LASTSAVE` returns the Unix time of the last successful dump. Before the first dump, it returns
+/// the start time of the store.
 fn last_save(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let dump = context.state.persistence.status().dump;
     let ms = if dump.completed > 0 {

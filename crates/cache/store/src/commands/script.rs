@@ -103,8 +103,8 @@ pub(super) fn run(
     Ok(())
 }
 
-/// Refuses `EVAL_RO` and `EVALSHA_RO` for a script that may write. A script may write if it has a `#!` line without the flag
-/// `no-writes`.
+/// Refuses `EVAL_RO` and `EVALSHA_RO` for a script that may write. A script may write if it has a
+/// `#!` line without the flag `no-writes`.
 fn check_flags(flags: ScriptFlags, only_reads: bool) -> Result<(), CommandError> {
     if only_reads && flags.are_declared && !flags.is_read_only {
         return Err("ERR Can not execute a script with write flag using *_ro command.".into());
@@ -146,8 +146,8 @@ fn flush(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `SCRIPT KILL` and `FUNCTION KILL` end the running script or function, unless it has changed keys.
-/// Only an administrator ends the script of another user.
+/// `SCRIPT KILL` and `FUNCTION KILL` end the running script or function, unless it has changed
+/// keys. Only an administrator ends the script of another user.
 fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let means_function = context.is_word(0, "function");
     context.state.scripts.kill(

@@ -1,5 +1,6 @@
-//! The `SENTINEL` commands with which clients find the primary, in the mode `single` with replicas. Every store answers
-//! from its map, so each is also a sentinel. The name of the *master* is that of the cache.
+//! The `SENTINEL` commands with which clients find the primary, in the mode `single` with replicas.
+//! Every store answers from its map, so each is also a sentinel. The name of the *master* is that
+//! of the cache.
 //!
 //! Source: <https://redis.io/docs/latest/develop/reference/sentinel-clients/>.
 
@@ -25,7 +26,8 @@ type Fields = Vec<(&'static str, String)>;
 /// The cache in the terms of Sentinel.
 struct Group {
     name: String,
-    /// Host and port of the primary. `None` while it does not seem to serve, so that clients ask the next sentinel.
+    /// Host and port of the primary. `None` while it does not seem to serve, so that clients ask
+    /// the next sentinel.
     address: Option<[String; 2]>,
     master: Fields,
     replicas: Vec<Fields>,

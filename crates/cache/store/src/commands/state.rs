@@ -82,8 +82,8 @@ fn select(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `READONLY` lets a replica in a cluster serve this client's reads. After `READWRITE`, the replica redirects them again.
-/// Both commands have no effect without a cluster.
+/// `READONLY` lets a replica in a cluster serve this client's reads. After `READWRITE`, the replica
+/// redirects them again. Both commands have no effect without a cluster.
 fn set_reads_replica(
     context: &mut Context<'_, '_>,
     reads_replica: bool,

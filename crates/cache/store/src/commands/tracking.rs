@@ -40,7 +40,8 @@ fn tracking(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Reads the options. Returns the modes separately, so that the caller can refuse modes that exclude each other.
+/// Reads the options. Returns the modes separately, so that the caller can refuse modes that
+/// exclude each other.
 fn parse(context: &Context<'_, '_>) -> Result<(Vec<Mode>, TrackingOptions), CommandError> {
     let mut modes = Vec::new();
     let mut options = TrackingOptions::default();
@@ -99,8 +100,8 @@ fn check_prefixes(count: usize, prefix: &[u8]) -> Result<(), CommandError> {
     Err(CommandError::Other(text.into()))
 }
 
-/// Finds a prefix that begins with `new`, or with which `new` begins. `prefixes` do not overlap, so only the two neighbours
-/// of `new` can.
+/// Finds a prefix that begins with `new`, or with which `new` begins. `prefixes` do not overlap, so
+/// only the two neighbours of `new` can.
 fn overlapping<'p>(prefixes: &'p BTreeSet<Box<[u8]>>, new: &[u8]) -> Option<&'p [u8]> {
     let before = prefixes.range::<[u8], _>((Unbounded, Included(new))).next_back();
     let after = prefixes.range::<[u8], _>((Included(new), Unbounded)).next();
@@ -135,8 +136,8 @@ fn choose_mode(
     Ok(modes.first().copied().unwrap_or_default())
 }
 
-/// Merges the client's existing prefixes into `options`, and refuses overlapping prefixes. If the command gives no
-/// prefix, adds the empty prefix, which matches all keys.
+/// Merges the client's existing prefixes into `options`, and refuses overlapping prefixes. If the
+/// command gives no prefix, adds the empty prefix, which matches all keys.
 fn add_prefixes(
     options: &mut TrackingOptions,
     before: Option<&TrackingOptions>,
@@ -155,7 +156,8 @@ fn add_prefixes(
     check_prefixes(options.prefixes.len(), b"")
 }
 
-/// `CLIENT CACHING YES|NO` turns tracking on (in `OPTIN` mode) or off (in `OPTOUT` mode) for the next command only.
+/// `CLIENT CACHING YES|NO` turns tracking on (in `OPTIN` mode) or off (in `OPTOUT` mode) for the
+/// next command only.
 fn caching(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let is_yes = context.is_word(2, "yes");
     let is_no = context.is_word(2, "no");

@@ -13,7 +13,8 @@ use keyspace::{CommandError, ReplyWriter, SMALL_REPLY_BYTES_MAX, WRITE_OVERDRAFT
 
 /// A reply of a transaction up to this size is always kept, because an error would not be shorter.
 const KEPT_REPLY_BYTES_MAX: usize = 128;
-/// Size by which the log of a transaction may exceed twice its commands. `SORT STORE` and `SPOP` log much more than they send.
+/// Size by which the log of a transaction may exceed twice its commands. `SORT STORE` and `SPOP`
+/// log much more than they send.
 const LOG_GROWTH_BYTES_MAX: usize = 256 << 20;
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
@@ -33,7 +34,8 @@ fn multi(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Runs the queued commands; no command of another client runs between them. If a watched key has changed, runs nothing.
+/// Runs the queued commands; no command of another client runs between them. If a watched key has
+/// changed, runs nothing.
 fn exec(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let transaction =
         context.session.transaction.take().ok_or(CommandError::from("ERR EXEC without MULTI"))?;
@@ -72,8 +74,9 @@ pub(crate) fn resume_exec(session: &mut Session, state: &mut StoreState, output:
     continue_exec(session, state, output);
 }
 
-/// Runs the rest of a transaction, until one of its commands has to wait. If the replies outgrow the output budget, the
-/// remaining commands still run, but an error replaces each reply that does not fit.
+/// Runs the rest of a transaction, until one of its commands has to wait. If the replies outgrow
+/// the output budget, the remaining commands still run, but an error replaces each reply that does
+/// not fit.
 fn continue_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec<u8>) {
     session.caller.may_wait = false;
     session.caller.ignores_memory_limit = session.may_overdraw;
@@ -118,7 +121,8 @@ fn continue_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec
     }
 }
 
-/// Checks whether the next command of a transaction may run. As in a script that fails, earlier writes stay.
+/// Checks whether the next command of a transaction may run. As in a script that fails, earlier
+/// writes stay.
 fn check_limits(
     session: &Session,
     state: &StoreState,

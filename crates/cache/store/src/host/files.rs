@@ -1,7 +1,9 @@
-//! The disk policy: reads the files at the start, then decides what the [`DiskWorker`] writes, and who waits for it.
+//! The disk policy: reads the files at the start, then decides what the [`DiskWorker`] writes, and
+//! who waits for it.
 //!
-//! A *dump* is the file that `SAVE` or `BGSAVE` requests. A *base* holds the keys at the start of a log, like the base file of
-//! a Redis AOF. Positions in the log count the bytes since the start of the store.
+//! A *dump* is the file that `SAVE` or `BGSAVE` requests. A *base* holds the keys at the start of a
+//! log, like the base file of a Redis AOF. Positions in the log count the bytes since the start of
+//! the store.
 
 use super::{
     DiskJob, DiskReport, DiskWorker, Notice, Output, Persist,
@@ -31,7 +33,8 @@ const HUNG_AFTER: Duration = Duration::from_secs(10);
 /// Changes within this time count as old as the first of them.
 const AGE_RESOLUTION: Duration = Duration::from_millis(10);
 
-/// Number of parts of the files that are read before any input. So clients of a small store never see `LOADING`.
+/// Number of parts of the files that are read before any input. So clients of a small store never
+/// see `LOADING`.
 const QUIET_PARTS: usize = 16;
 
 type Outputs = VecDeque<Output<'static>>;
@@ -62,7 +65,8 @@ impl Files {
         Self::Loading(Box::new((WorkerSetup { directory, persist, rng }, None)), 0)
     }
 
-    /// Passes the changes of a turn to the replicas and the worker, or reads the next part of the files.
+    /// Passes the changes of a turn to the replicas and the worker, or reads the next part of the
+    /// files.
     ///
     /// # Errors
     /// If the files cannot be read.
@@ -100,7 +104,8 @@ impl Files {
         let position = loaded_keys.map(LoadedKeys::position);
         store.state.cluster.check_files(mark.is_some(), &store.state.keyspace)?;
         let has_keys = !store.state.keyspace.is_empty();
-        // An error here, such as a full disk, is not fatal: the store serves the keys that it has read, and refuses writes.
+        // An error here, such as a full disk, is not fatal: the store serves the keys that it has
+        // read, and refuses writes.
         let writer = recovery.finish(setup.rng.next_u64() as u32);
         store.state.cluster.choose_authority(position, &mut store.state.role, store.state.now);
         store.end_loading();
@@ -127,7 +132,8 @@ impl Files {
     /// Brings the log to `stage` without delay, and returns its end.
     pub fn flush(&self, stage: LogStage, outputs: &mut Outputs) -> u64 {
         let Self::Open(log) = self else { return 0 };
-        // The worker would report changes as durable that it never got. The replacement ends with a sync anyway.
+        // The worker would report changes as durable that it never got. The replacement ends with a
+        // sync anyway.
         if !log.awaits_replacement {
             log.push(Job::Flush(stage), outputs);
         }
@@ -201,9 +207,10 @@ impl Files {
 
     pub fn durability(&self) -> Durability {
         let Self::Open(log) = self else { return Durability::default() };
-        // After a disk error, writes are refused, so replies need not wait. The exception is a turn that has changed keys
-        // before it learned of the error: these changes are lost with any policy.
-        // Until a replacement is complete, a restart reads the old files, so `everysec` could lose far more than a second.
+        // After a disk error, writes are refused, so replies need not wait. The exception is a turn
+        // that has changed keys before it learned of the error: these changes are lost with any
+        // policy. Until a replacement is complete, a restart reads the old files, so `everysec`
+        // could lose far more than a second.
         let waits_for_fsync = log.is_always || log.awaits_replacement || log.is_replacing;
         let must_be_durable =
             log.is_linearizable || if log.has_failed { log.has_changed } else { waits_for_fsync };
@@ -230,13 +237,15 @@ impl Files {
 #[derive(Default)]
 pub(super) struct Log {
     is_always: bool,
-    /// Whether the cache is linearizable. During a rolling restart, this overrides the node's own policy.
+    /// Whether the cache is linearizable. During a rolling restart, this overrides the node's own
+    /// policy.
     is_linearizable: bool,
     /// Position after the last turn.
     end: u64,
     /// The last mark that was given to the worker. `None` outside of the mode `auto`.
     mark: Option<Mark>,
-    /// Position of the keys in the files, if they have any. It stays behind `mark` while the files are being replaced.
+    /// Position of the keys in the files, if they have any. It stays behind `mark` while the files
+    /// are being replaced.
     stored: Option<Position>,
     /// Whether the store has replaced those keys in memory.
     has_other_keys: bool,
@@ -245,7 +254,8 @@ pub(super) struct Log {
     /// Position up to which the worker has taken the log.
     written: u64,
     durable: u64,
-    /// Ends of the groups of changes that are not durable, each with the time of its first change. Oldest first.
+    /// Ends of the groups of changes that are not durable, each with the time of its first change.
+    /// Oldest first.
     unsynced: VecDeque<(u64, Instant)>,
     /// Whether the present turn has given changes to the worker.
     has_appended: bool,
@@ -258,17 +268,21 @@ pub(super) struct Log {
     base_estimate: Option<u64>,
     /// See [`crate::DiskSpace::is_full`].
     is_disk_full: bool,
-    /// After `FLUSHALL` on a failed disk, replies wait until this many attempts to write a base have ended.
+    /// After `FLUSHALL` on a failed disk, replies wait until this many attempts to write a base
+    /// have ended.
     awaited_bases: Option<u64>,
-    /// Whether the files must be replaced, but that has not begun. The worker gets no changes meanwhile.
+    /// Whether the files must be replaced, but that has not begun. The worker gets no changes
+    /// meanwhile.
     awaits_replacement: bool,
-    /// Whether a `Job::Replace` is in progress. No change becomes durable until it ends, so `UNSYNCED_MAX` does not apply.
+    /// Whether a `Job::Replace` is in progress. No change becomes durable until it ends, so
+    /// `UNSYNCED_MAX` does not apply.
     is_replacing: bool,
     /// The store's number of changes after the last turn, and whether that turn has increased it.
     changes: u64,
     has_changed: bool,
     is_replica: bool,
-    /// Whether the replies of the turn can acknowledge writes: the store was a primary before or after it.
+    /// Whether the replies of the turn can acknowledge writes: the store was a primary before or
+    /// after it.
     confirms_changes: bool,
 }
 
@@ -308,7 +322,8 @@ impl Log {
         self.has_changed =
             changes != mem::replace(&mut self.changes, changes) || is_again && self.has_changed;
         if self.has_failed && !bytes.is_empty() && store.state.keyspace.is_empty() {
-            // Empty files may fit where the keys did not. An attempt that is running still has the keys.
+            // Empty files may fit where the keys did not. An attempt that is running still has the
+            // keys.
             let running = u64::from(store.state.persistence.started(SaveRequest::Base).is_some());
             self.awaited_bases = Some(store.state.persistence.status().base.ended + running + 1);
             self.has_changed = true;
@@ -324,7 +339,8 @@ impl Log {
         // A mark counts as one byte, so that the worker's progress covers it.
         self.end += bytes.len() as u64 + u64::from(has_moved);
         if self.awaits_replacement {
-            // After a full sync, the files still hold the old keys. The new base will contain these changes.
+            // After a full sync, the files still hold the old keys. The new base will contain these
+            // changes.
             self.written = self.end;
             return;
         }
@@ -339,7 +355,8 @@ impl Log {
         self.push(Job::Log(bytes), outputs);
     }
 
-    /// Whether the disk is too slow. After an error, the store must not wait, because only its turns can begin a new log.
+    /// Whether the disk is too slow. After an error, the store must not wait, because only its
+    /// turns can begin a new log.
     fn is_behind(&self, now: Instant) -> bool {
         let is_old =
             self.unsynced.front().is_some_and(|(_, since)| now.since(*since) > UNSYNCED_MAX);
@@ -353,7 +370,8 @@ impl Log {
         }
         if store.state.replication.replaces_files() {
             self.retry_at = now.after(RETRY_INTERVAL);
-            // The replacement is a new base. If it waited for a requested one, neither would ever begin.
+            // The replacement is a new base. If it waited for a requested one, neither would ever
+            // begin.
             store.state.persistence.cancel_rewrite();
             if !store.state.persistence.is_saving(SaveRequest::Base)
                 && store.state.replication.begin_replacement(&store.state.keyspace)

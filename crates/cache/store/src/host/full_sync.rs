@@ -1,4 +1,5 @@
-//! Full synchronisation: sends a snapshot of all keys to each new replica, and one of some slots to the target of a move.
+//! Full synchronisation: sends a snapshot of all keys to each new replica, and one of some slots to
+//! the target of a move.
 //!
 //! Another thread encodes the next piece of the snapshot while the socket sends the previous one.
 
@@ -33,7 +34,8 @@ impl Encoding {
         self.client
     }
 
-    /// Does the job. Returns the value for [`Input::Encoded`](super::Input::Encoded), if the store still wants it.
+    /// Does the job. Returns the value for [`Input::Encoded`](super::Input::Encoded), if the store
+    /// still wants it.
     #[must_use]
     pub fn run(mut self: Box<Self>) -> Option<Box<Self>> {
         let snapshot = self.snapshot.as_mut().filter(|_| !self.is_cancelled)?;

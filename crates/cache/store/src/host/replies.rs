@@ -1,12 +1,13 @@
 //! Decides when the replies of a turn leave.
 //!
-//! With `persist = always`, a reply waits until all earlier changes are durable. Replies to reads wait too, because they can
-//! show those changes. Meanwhile, the store runs the commands of other clients, and one sync releases all waiting replies.
-//! Some replies also wait for a *barrier*: those to a `CLUSTER` command until the nodes file is saved, and with
-//! `acks = replica` those to a write until the replicas have it.
+//! With `persist = always`, a reply waits until all earlier changes are durable. Replies to reads
+//! wait too, because they can show those changes. Meanwhile, the store runs the commands of other
+//! clients, and one sync releases all waiting replies. Some replies also wait for a *barrier*:
+//! those to a `CLUSTER` command until the nodes file is saved, and with `acks = replica` those to a
+//! write until the replicas have it.
 //!
-//! In a linearizable cache, every reply that shows a key waits for both the log and the barrier. Other output waits for
-//! neither, so the replicas write their disks while the primary does.
+//! In a linearizable cache, every reply that shows a key waits for both the log and the barrier.
+//! Other output waits for neither, so the replicas write their disks while the primary does.
 
 use super::{Output, files::Durability};
 use crate::{
@@ -22,13 +23,16 @@ use std::{
     rc::Rc,
 };
 
-/// A reply that has waited this long for its commit closes its connection. A late replica is dropped much sooner, unless
-/// the consensus log stands still. The output budget limits the size of the waiting replies.
+/// A reply that has waited this long for its commit closes its connection. A late replica is
+/// dropped much sooner, unless the consensus log stands still. The output budget limits the size of
+/// the waiting replies.
 const COMMIT_WAIT_MAX: Duration = Duration::from_secs(10);
-/// The barrier of a reply that may show changes of a running script. They enter the log when the script ends.
+/// The barrier of a reply that may show changes of a running script. They enter the log when the
+/// script ends.
 const AFTER_SCRIPT: u64 = u64::MAX;
 
-/// Output that outlives its turn. It counts against the output budget once, however many connections wait to send it.
+/// Output that outlives its turn. It counts against the output budget once, however many
+/// connections wait to send it.
 #[derive(Debug)]
 pub struct Part {
     bytes: Vec<u8>,
@@ -56,7 +60,8 @@ impl Part {
     }
 }
 
-/// Bytes for a client. Most are borrowed from the turn's buffer, so a socket that accepts them at once causes no copy.
+/// Bytes for a client. Most are borrowed from the turn's buffer, so a socket that accepts them at
+/// once causes no copy.
 pub struct ReplyBytes<'a>(Content<'a>);
 
 enum Content<'a> {
@@ -173,10 +178,11 @@ enum Receiver {
 pub(super) struct Replies {
     /// Replies that wait for the log.
     log: VecDeque<Held>,
-    /// Replies that also wait for the barrier. With a queue of their own, they delay no other client, and no replica.
+    /// Replies that also wait for the barrier. With a queue of their own, they delay no other
+    /// client, and no replica.
     behind_barrier: VecDeque<Held>,
-    /// Clients that have met the barrier. All their replies go into `behind_barrier` until that queue is empty, so that
-    /// the replies stay in order.
+    /// Clients that have met the barrier. All their replies go into `behind_barrier` until that
+    /// queue is empty, so that the replies stay in order.
     barred: BTreeSet<ClientId>,
     /// Whether any of these replies may have the barrier [`AFTER_SCRIPT`].
     awaits_script: bool,
@@ -200,8 +206,8 @@ impl Replies {
         self.congested.contains(&client) || self.held.contains_key(&client)
     }
 
-    /// Whether a paused client has received its earlier replies. Later output does not count, because a subscriber may
-    /// always have a message that waits.
+    /// Whether a paused client has received its earlier replies. Later output does not count,
+    /// because a subscriber may always have a message that waits.
     pub fn may_resume(&self, client: ClientId) -> bool {
         let held = self.held_before_pause.get(&client).or_else(|| self.held.get(&client));
         !self.congested.contains(&client) && held.is_none_or(|count| *count == 0)
@@ -223,7 +229,8 @@ impl Replies {
 
     /// Closes a connection after the commands that it has sent.
     pub fn end_input(&mut self, store: &mut Store, client: ClientId) {
-        // At once if possible: a blocked client must not receive an element that is pushed later in this turn.
+        // At once if possible: a blocked client must not receive an element that is pushed later in
+        // this turn.
         if !self.has_backlog(client) && !has_commands_left(store, client) {
             store.disconnect(client);
         }
@@ -242,7 +249,8 @@ impl Replies {
         !self.log.is_empty() || !self.behind_barrier.is_empty()
     }
 
-    /// Time for which the oldest output has waited for the log. The stream to the replicas waits in the same queue.
+    /// Time for which the oldest output has waited for the log. The stream to the replicas waits in
+    /// the same queue.
     pub fn disk_wait(&self, now: Instant) -> Duration {
         self.log.front().map_or(Duration::ZERO, |held| now.since(held.since))
     }
@@ -263,7 +271,8 @@ impl Replies {
         self.released.push_back(Released::Part(client, Part::for_replicas(bytes)));
     }
 
-    /// Releases the earlier replies that no longer wait. Then releases or holds the replies of this turn.
+    /// Releases the earlier replies that no longer wait. Then releases or holds the replies of this
+    /// turn.
     pub fn confirm(&mut self, store: &mut Store, disk: Durability, now: Instant) {
         let may_acknowledge = store.may_acknowledge(now);
         let StoreState { cluster, role, replication, .. } = &mut store.state;
@@ -277,7 +286,8 @@ impl Replies {
             self.hold_for_script(store, &mut progress);
         }
         if self.holds_any() || !self.barred.is_empty() {
-            // The queue `log` goes first: a client's replies in it are older than its replies in `behind_barrier`.
+            // The queue `log` goes first: a client's replies in it are older than its replies in
+            // `behind_barrier`.
             self.release(|replies| &mut replies.log, &progress);
             self.release(|replies| &mut replies.behind_barrier, &progress);
             if self.behind_barrier.is_empty() && !progress.bars_writes() {
@@ -316,7 +326,8 @@ impl Replies {
         self.close_ended(store);
     }
 
-    /// Lets replies wait for the end of a script that has written, and then for the commit of its changes.
+    /// Lets replies wait for the end of a script that has written, and then for the commit of its
+    /// changes.
     fn hold_for_script(&mut self, store: &Store, progress: &mut Progress) {
         if store.is_running_script() && store.state.keyspace.log_len() > 0 {
             self.awaits_script = true;
@@ -372,8 +383,9 @@ impl Replies {
         }
     }
 
-    /// Releases a reply that no longer waits. If the disk has failed, or the lease or the wait has ended, its change may be
-    /// lost. The client is then disconnected, so it knows that the outcome is unknown.
+    /// Releases a reply that no longer waits. If the disk has failed, or the lease or the wait has
+    /// ended, its change may be lost. The client is then disconnected, so it knows that the outcome
+    /// is unknown.
     fn decide(&mut self, reply: Held, progress: &Progress) {
         let Progress { disk, barrier, may_acknowledge, .. } = *progress;
         let is_incomplete = reply.end > disk.durable || reply.barrier > barrier.reached;
@@ -400,7 +412,8 @@ impl Replies {
         self.ended.retain(|client| {
             let waits = self.held.contains_key(client) || has_commands_left(store, *client);
             if !waits {
-                // Its socket may take long to drain. A command that ran meanwhile could lose its reply.
+                // Its socket may take long to drain. A command that ran meanwhile could lose its
+                // reply.
                 store.disconnect(*client);
                 self.released.push_back(Released::Range(*client, 0..0));
             }

@@ -12,7 +12,8 @@ use edge::{CacheReply, CacheRequest, CacheStatus};
 use keyspace::{ClientId, EvictionPolicy};
 use std::{rc::Rc, sync::Arc};
 
-/// Everything that a store gets at its start. The default is a store in memory, without login and memory limit.
+/// Everything that a store gets at its start. The default is a store in memory, without login and
+/// memory limit.
 #[derive(Clone)]
 pub struct Setup {
     /// Facts for `INFO` and `HELLO`. The host sets `run_id`, `login` and `anonymous_from`.
@@ -31,7 +32,8 @@ pub struct Setup {
     pub config_directory: Option<Arc<dyn Directory>>,
     /// `None` if the store is no member of a Redis Cluster, and therefore owns all slots.
     pub cluster: Option<(Membership, PreferredEndpoint)>,
-    /// Measures commands and the slices of scripts, within a step. No promise about data depends on it.
+    /// Measures commands and the slices of scripts, within a step. No promise about data depends on
+    /// it.
     pub stopwatch: Rc<dyn Fn() -> Instant>,
     /// Reads CPU time and memory, for `INFO`.
     pub read_usage: Rc<dyn Fn() -> ResourceUsage>,
@@ -75,8 +77,8 @@ pub struct Settings {
     pub scripts: ScriptSettings,
     /// Whether clients must log in. A change closes all connections.
     pub login: bool,
-    /// Networks whose clients may use keys, channels and scripts without a login. Removing a network closes its
-    /// anonymous connections.
+    /// Networks whose clients may use keys, channels and scripts without a login. Removing a
+    /// network closes its anonymous connections.
     pub anonymous_from: Vec<Network>,
 }
 
@@ -92,7 +94,8 @@ pub enum Persist {
 /// A source of inputs that the caller can leave unread for a while.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Source {
-    /// Sockets of clients, and their listener: the time for a login runs from [`StoreHost::connect`](super::StoreHost::connect).
+    /// Sockets of clients, and their listener: the time for a login runs from
+    /// [`StoreHost::connect`](super::StoreHost::connect).
     Clients,
     /// Socket to the primary.
     Primary,
@@ -108,8 +111,8 @@ pub enum Input<'a> {
     Received(ClientId, &'a [u8]),
     /// A client has closed its side. It still receives the replies that are due.
     Ended(ClientId),
-    /// A socket has not accepted all output at once, or has accepted more of it since. Until it has accepted all, the
-    /// client's commands wait.
+    /// A socket has not accepted all output at once, or has accepted more of it since. Until it has
+    /// accepted all, the client's commands wait.
     Sent {
         /// Owner of the socket.
         client: ClientId,
@@ -143,7 +146,8 @@ pub enum Input<'a> {
     Cluster(BusOrder),
     /// Slot map, lease and role in the mode `auto`. A [`ToNode::Report`] follows.
     Order(Box<shards::Order>),
-    /// Messages that clients of other stores have published, and their room in the queue to this store.
+    /// Messages that clients of other stores have published, and their room in the queue to this
+    /// store.
     Published(Arc<[shards::Publication]>, Reservation),
     /// Answers [`Output::Migrate`].
     Migrated(MigrationResult),
@@ -233,7 +237,8 @@ pub enum Notice {
     DiskFailed(aof::Error),
     /// The log can be written again.
     DiskRecovered,
-    /// The files had writes that the cache has lost, and were moved to this path in the store's directory.
+    /// The files had writes that the cache has lost, and were moved to this path in the store's
+    /// directory.
     SetAside(String),
     /// `SAVE` or `BGSAVE` has failed.
     DumpFailed(aof::Error),
@@ -249,7 +254,8 @@ pub enum Notice {
     MemoryLow(u64),
     /// A script has called `redis.log`.
     Script(LogLevel, String),
-    /// Scripts have reached their limit of log lines, so further ones are dropped for a few seconds.
+    /// Scripts have reached their limit of log lines, so further ones are dropped for a few
+    /// seconds.
     ScriptLogLimited,
 }
 
@@ -271,7 +277,8 @@ pub struct StoreProbe<'a> {
     pub replication: ReplicationStatus,
     /// Id of the stream that the offset belongs to.
     pub stream: &'a str,
-    /// Whether the files are being replaced, after a full sync or a disk error. Until then, no change becomes durable.
+    /// Whether the files are being replaced, after a full sync or a disk error. Until then, no
+    /// change becomes durable.
     pub replaces_files: bool,
     /// The epoch whose writes the store may acknowledge until this time, in the mode `auto`.
     pub lease: Option<(shards::Epoch, Instant)>,

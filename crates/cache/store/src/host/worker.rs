@@ -1,4 +1,5 @@
-//! Writes the files of a running store. Its steps wait for the disk, so `server` gives it a thread of its own.
+//! Writes the files of a running store. Its steps wait for the disk, so `server` gives it a thread
+//! of its own.
 
 use super::{Notice, Persist};
 use crate::{
@@ -12,10 +13,11 @@ use keyspace::SnapshotWriter;
 use shards::Position;
 use std::{collections::VecDeque, io, sync::Arc};
 
-/// With [`Persist::Everysec`], the worker starts an fsync this long after the first unsynced write. The rest of the second is
-/// left for the fsync itself.
+/// With [`Persist::Everysec`], the worker starts an fsync this long after the first unsynced write.
+/// The rest of the second is left for the fsync itself.
 const SYNC_AFTER: Duration = Duration::from_millis(400);
-/// With [`Persist::Everysec`], jobs are collected for this long. Otherwise each turn would wake the worker.
+/// With [`Persist::Everysec`], jobs are collected for this long. Otherwise each turn would wake the
+/// worker.
 const COLLECT_TIME: Duration = Duration::from_millis(50);
 /// A longer part of the log is not copied behind the previous one, but gets its own write.
 const JOINED_BYTES_MAX: usize = 1 << 20;
@@ -48,7 +50,8 @@ pub(super) enum Job {
     Log(Vec<u8>),
     /// Write all keys to a file.
     Save(SaveRequest, Box<SnapshotWriter>),
-    /// Start over with a base of these keys and a new log. Needed after a disk error or a full sync.
+    /// Start over with a base of these keys and a new log. Needed after a disk error or a full
+    /// sync.
     Replace(Box<SnapshotWriter>, Option<SetAside>),
     Saved(Box<Save>),
 }
@@ -130,7 +133,8 @@ pub struct DiskWorker {
     base_started: Option<Instant>,
     /// Earliest time at which the worker itself requests the next base.
     next_base: Instant,
-    /// Number of the latest attempt to write a base. Results of earlier attempts are ignored, because their log has failed.
+    /// Number of the latest attempt to write a base. Results of earlier attempts are ignored,
+    /// because their log has failed.
     last_base: u64,
     /// The last position in the files.
     position: Option<Position>,
@@ -172,7 +176,8 @@ impl DiskWorker {
         if self.setup.persist == Persist::Everysec { COLLECT_TIME } else { Duration::ZERO }
     }
 
-    /// Does the jobs in order, with one write for consecutive parts of the log. Then syncs the log, if that is due.
+    /// Does the jobs in order, with one write for consecutive parts of the log. Then syncs the log,
+    /// if that is due.
     pub fn step(&mut self, now: Now, jobs: impl IntoIterator<Item = DiskJob>) {
         let mut must_sync = self.setup.persist == Persist::Always;
         let mut jobs = jobs.into_iter().inspect(|job| must_sync |= job.must_sync).peekable();
@@ -374,7 +379,8 @@ impl DiskWorker {
         Ok(())
     }
 
-    /// Stops writing. The end of the log file is now unknown, so writing resumes only with a new log.
+    /// Stops writing. The end of the log file is now unknown, so writing resumes only with a new
+    /// log.
     fn fail(&mut self, now: Now, error: Error) {
         let reason = match &error {
             Error::Io { source, .. } => source.to_string(),
@@ -387,7 +393,8 @@ impl DiskWorker {
         self.writer = None;
         self.written_at = None;
         self.end_base(now, true);
-        // Frees space, because the disk may be full. If the removal fails, the next attempt to write reports the disk error.
+        // Frees space, because the disk may be full. If the removal fails, the next attempt to
+        // write reports the disk error.
         let _ = aof::remove_incomplete_base(&*self.setup.directory);
     }
 }

@@ -1,9 +1,12 @@
-//! The part of a store in `trine backup`: it hands out snapshots of its slots, and runs batches of commands that restore keys.
+//! The part of a store in `trine backup`: it hands out snapshots of its slots, and runs batches of
+//! commands that restore keys.
 //!
 //! # Invariants
 //!
-//! * A snapshot has only slots that the store serves under a valid lease when it is taken. It stays valid if they move later.
-//! * A batch runs only if the store serves all its keys. So the client can send a refused one elsewhere.
+//! * A snapshot has only slots that the store serves under a valid lease when it is taken. It stays
+//!   valid if they move later.
+//! * A batch runs only if the store serves all its keys. So the client can send a refused one
+//!   elsewhere.
 
 use crate::{cluster::Cluster, role::RoleState, scripts::Scripts, state::StoreState, store::Store};
 use base::{Duration, Instant};
@@ -13,7 +16,8 @@ use keyspace::{Arguments, ClientId, Keyspace, LogReader, SlotWriter, read_comman
 use slots::SlotSet;
 use std::collections::BTreeMap;
 
-/// Maximum size of a part. Encoding it takes about a millisecond, and it fits into a response between nodes.
+/// Maximum size of a part. Encoding it takes about a millisecond, and it fits into a response
+/// between nodes.
 const PART_BYTES_MAX: usize = 256 << 10;
 /// Maximum number of snapshots. Each keeps the old versions of the keys that clients change.
 const EXPORTS_MAX: usize = 2;
@@ -263,7 +267,8 @@ impl Store {
         Ok(BatchResult { history, keys: keyspace.len() as u64 })
     }
 
-    /// Like a single command, a batch needs room when it begins, and can then exceed the memory limit.
+    /// Like a single command, a batch needs room when it begins, and can then exceed the memory
+    /// limit.
     fn run_batch(&mut self, commands: &[u8]) -> Result<(), String> {
         if self.state.persistence.lacks_space() {
             return Err("its disk is full".to_owned());

@@ -63,8 +63,8 @@ impl Store {
         overview
     }
 
-    /// Reasons why this store refuses writes to its slots. Only problems of this store are listed; `slot_in_cluster` reports a
-    /// failure of the whole cluster.
+    /// Reasons why this store refuses writes to its slots. Only problems of this store are listed;
+    /// `slot_in_cluster` reports a failure of the whole cluster.
     fn write_obstacles(&self) -> impl Iterator<Item = WriteObstacle> {
         let state = &self.state;
         let status = self.status();
@@ -89,7 +89,8 @@ impl Store {
     }
 }
 
-/// Returns a redirect if an operator requests a key that this store does not serve. Routing is the same as for Redis clients.
+/// Returns a redirect if an operator requests a key that this store does not serve. Routing is the
+/// same as for Redis clients.
 pub(super) fn redirect(
     request: &CacheRequest,
     cluster: &Cluster,
@@ -151,7 +152,8 @@ fn slot_in_cluster(bus: &Bus, slot: u16) -> SlotState {
     }
 }
 
-/// Describes the store with this id. If the cluster bus no longer knows that store, the id is shown in place of the address.
+/// Describes the store with this id. If the cluster bus no longer knows that store, the id is shown
+/// in place of the address.
 fn find(nodes: &[NodeDescription], id: StoreId) -> StoreDescription {
     let forgotten = || {
         let id = id.to_string();

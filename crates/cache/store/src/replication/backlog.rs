@@ -1,13 +1,16 @@
-//! The last part of the replication stream: for replicas that are behind, or were disconnected for a short time.
+//! The last part of the replication stream: for replicas that are behind, or were disconnected for
+//! a short time.
 //!
-//! It is the only copy. Connections share its full blocks, so a replica takes at most two blocks of memory of its own.
+//! It is the only copy. Connections share its full blocks, so a replica takes at most two blocks of
+//! memory of its own.
 
 use crate::Part;
 use std::{collections::VecDeque, mem, rc::Rc};
 
 /// Default of `repl-backlog-size`, as in Redis.
 const BYTES_MAX: usize = 1 << 20;
-/// In a shard, the backlog takes this part of the memory limit, so that a replica can restart under load without a full sync.
+/// In a shard, the backlog takes this part of the memory limit, so that a replica can restart under
+/// load without a full sync.
 const MEMORY_SHARE: usize = 16;
 const SCALED_BYTES_MAX: usize = 64 << 20;
 const BLOCK_BYTES: usize = 64 << 10;

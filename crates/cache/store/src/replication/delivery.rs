@@ -1,8 +1,9 @@
 //! Sends the stream to the replicas, and limits what they cost together.
 //!
-//! A replica has no buffer, only an offset in the backlog. It receives nothing while it loads a snapshot or its socket is full.
-//! Any user who may read all keys can act as a replica, so the number of *external* replicas is limited: those that are no
-//! stores of the same shard. The limits apply separately to the replication user, so that other users cannot lock it out.
+//! A replica has no buffer, only an offset in the backlog. It receives nothing while it loads a
+//! snapshot or its socket is full. Any user who may read all keys can act as a replica, so the
+//! number of *external* replicas is limited: those that are no stores of the same shard. The limits
+//! apply separately to the replication user, so that other users cannot lock it out.
 
 use super::{Replica, ReplicaState, Replication};
 use crate::{clients::Clients, output::TurnOutput};
@@ -11,7 +12,8 @@ use std::{collections::BTreeMap, rc::Rc};
 
 /// Maximum number of external replicas.
 const REPLICAS_MAX: usize = 32;
-/// Maximum number of snapshots for external replicas at a time. Each keeps the old versions of the keys that clients change.
+/// Maximum number of snapshots for external replicas at a time. Each keeps the old versions of the
+/// keys that clients change.
 const FULL_SYNCS_MAX: usize = 4;
 /// Maximum size of the stream that is not sent to a replica yet.
 const LAG_BYTES_MAX: u64 = 256 << 20;
@@ -50,7 +52,8 @@ impl Replication {
         waiting.find(|(_, it)| has_room(it) || it.store.is_some()).map(|(client, _)| *client)
     }
 
-    /// The writes of the present turn do not count, so that a single large value disconnects nobody.
+    /// The writes of the present turn do not count, so that a single large value disconnects
+    /// nobody.
     fn drop_lagging_replicas(&mut self) {
         if self.turn_end == self.backlog.end {
             return;
@@ -64,7 +67,8 @@ impl Replication {
         self.turn_end = self.backlog.end;
     }
 
-    /// The replicas that can take more of the stream now, each with the offset at which it continues.
+    /// The replicas that can take more of the stream now, each with the offset at which it
+    /// continues.
     fn ready_replicas(&self, clients: &Clients) -> impl Iterator<Item = (ClientId, u64)> {
         self.replicas.iter().filter_map(|(client, replica)| {
             let sent = replica.sent.filter(|sent| *sent < self.backlog.end)?;
@@ -78,7 +82,8 @@ impl Replication {
         self.ready_replicas(clients).next().is_some()
     }
 
-    /// Sends the stream to the replicas that are ready, and frees the part that nobody needs any more.
+    /// Sends the stream to the replicas that are ready, and frees the part that nobody needs any
+    /// more.
     pub(super) fn send_stream(&mut self, clients: &Clients, output: &mut TurnOutput) {
         self.drop_lagging_replicas();
         // Replicas at the same offset also share an incomplete block.

@@ -6,7 +6,8 @@ use base::Instant;
 use keyspace::Keyspace;
 use std::collections::VecDeque;
 
-/// Maximum number of turns whose offsets a replica remembers until their fsync. Further ones are confirmed together.
+/// Maximum number of turns whose offsets a replica remembers until their fsync. Further ones are
+/// confirmed together.
 const UNSYNCED_TURNS_MAX: usize = 1024;
 
 /// Bytes of the log since the start of the store.
@@ -21,12 +22,14 @@ pub(crate) struct LogProgress {
 #[derive(Debug, Default)]
 pub(super) struct DurableOffset {
     pub offset: Option<u64>,
-    /// Positions of the log that are not durable yet, each with the offset of the stream there. Oldest first.
+    /// Positions of the log that are not durable yet, each with the offset of the stream there.
+    /// Oldest first.
     unsynced: VecDeque<(u64, u64)>,
 }
 
 impl DurableOffset {
-    /// Notes that the log ends at this offset of the stream. Returns whether the durable offset has changed.
+    /// Notes that the log ends at this offset of the stream. Returns whether the durable offset has
+    /// changed.
     fn advance(&mut self, log: LogProgress, offset: u64) -> bool {
         if self.unsynced.back() != Some(&(log.end, offset)) {
             self.unsynced.truncate(UNSYNCED_TURNS_MAX - 1);
@@ -82,8 +85,8 @@ impl Replication {
         self.log.is_some_and(is_enough)
     }
 
-    /// Called after the log of a turn is written. `log` is `None` while nothing can become durable. Returns the stage
-    /// for which a client has begun to wait.
+    /// Called after the log of a turn is written. `log` is `None` while nothing can become durable.
+    /// Returns the stage for which a client has begun to wait.
     pub(crate) fn note_log_progress(
         &mut self,
         log: Option<LogProgress>,

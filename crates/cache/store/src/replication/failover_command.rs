@@ -1,9 +1,11 @@
 //! `FAILOVER`: a primary and one of its replicas exchange their roles, and lose no write.
 //!
-//! The primary pauses writes, and waits until the replica has confirmed the earlier ones. It then follows the replica, and
-//! promotes it with `PSYNC ID OFFSET FAILOVER`. The paused writes fail with `READONLY`.
+//! The primary pauses writes, and waits until the replica has confirmed the earlier ones. It then
+//! follows the replica, and promotes it with `PSYNC ID OFFSET FAILOVER`. The paused writes fail
+//! with `READONLY`.
 //!
-//! Unless an operator aborts, the store takes its role back only if the replica is sure not to be a primary.
+//! Unless an operator aborts, the store takes its role back only if the replica is sure not to be a
+//! primary.
 
 use super::{ReplicaState, Replication};
 use crate::{
@@ -39,7 +41,8 @@ pub(crate) enum FailoverStep {
 }
 
 impl Failover {
-    /// Decides after a failed connection to the target. `is_refusal`: it has answered the last promotion with an error.
+    /// Decides after a failed connection to the target. `is_refusal`: it has answered the last
+    /// promotion with an error.
     pub(super) fn after_failure(&self, is_refusal: bool) -> Option<FailoverStep> {
         if self.promotions == u32::from(is_refusal) {
             return Some(FailoverStep::Abort);
@@ -104,7 +107,8 @@ impl Replication {
         }
     }
 
-    /// Chooses the target once it has all writes, or gives up. The stream must include the last write.
+    /// Chooses the target once it has all writes, or gives up. The stream must include the last
+    /// write.
     fn advance_failover(&mut self, now: Instant) -> Option<FailoverStep> {
         let failover = self.failover.as_mut()?;
         if failover.offset.is_none() {
@@ -163,7 +167,8 @@ impl StoreState {
         self.replication.end_failover(&mut self.pauses, &mut self.keyspace);
     }
 
-    /// Makes the target of a failover the primary. Unlike its other replicas, the former primary stays connected.
+    /// Makes the target of a failover the primary. Unlike its other replicas, the former primary
+    /// stays connected.
     pub fn accept_promotion(&mut self, former_primary: ClientId) {
         let kept = self.replication.replicas.remove_entry(&former_primary);
         self.assign_role(Assignment::Primary);

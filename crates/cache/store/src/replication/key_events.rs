@@ -1,7 +1,8 @@
 //! Passes `CONFIG SET notify-keyspace-events` from a shard's primary to its replicas.
 //!
-//! Frameworks such as Spring Session send this command once, at their start. Trine moves primaries by itself, so the setting
-//! must follow. It travels as the argument of a `PING`, which every reader of the stream accepts.
+//! Frameworks such as Spring Session send this command once, at their start. Trine moves primaries
+//! by itself, so the setting must follow. It travels as the argument of a `PING`, which every
+//! reader of the stream accepts.
 
 use super::Replication;
 use crate::{config_file::Config, role::RoleState};
@@ -11,7 +12,8 @@ use keyspace::{EventSelection, Keyspace, write_command};
 pub(crate) const KEY_EVENTS: &str = "notify-keyspace-events";
 
 impl Replication {
-    /// Appends the setting to the stream, if a client has chosen it. During a handover, the stream must not grow.
+    /// Appends the setting to the stream, if a client has chosen it. During a handover, the stream
+    /// must not grow.
     pub(crate) fn replicate_key_events(&mut self, role: &RoleState, config: &Config) {
         if role.may_extend_shard()
             && let Some(value) = config.recorded(KEY_EVENTS)

@@ -1,5 +1,5 @@
-//! The connection from a replica to its primary. Here, "the file" is the RDB file with all keys that the primary sends
-//! in a full synchronisation.
+//! The connection from a replica to its primary. Here, "the file" is the RDB file with all keys
+//! that the primary sends in a full synchronisation.
 
 mod handler;
 
@@ -20,15 +20,15 @@ use std::mem;
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// First delay if the primary is another store. That store may learn of its role a moment later.
 const RETRY_INTERVAL_MIN: Duration = Duration::from_millis(10);
-/// Delay before the next attempt to connect, if the primary has sent damaged or unsupported data. The delay is long,
-/// because the next attempt will probably fail, too.
+/// Delay before the next attempt to connect, if the primary has sent damaged or unsupported data.
+/// The delay is long, because the next attempt will probably fail, too.
 const RETRY_UNSUPPORTED: Duration = Duration::from_secs(60);
 /// If the primary sends nothing for this long, the replica reconnects. As in Redis.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Interval at which a replica reports its offset to the primary. As in Redis.
 const OFFSET_INTERVAL: Duration = Duration::from_secs(1);
-/// Version that the replica announces in `REPLCONF version`. A Valkey 9 primary sends hashes with expiring fields only
-/// to replicas that announce at least this version.
+/// Version that the replica announces in `REPLCONF version`. A Valkey 9 primary sends hashes with
+/// expiring fields only to replicas that announce at least this version.
 const VALKEY_VERSION: &[u8] = b"9.0.0";
 
 /// Instruction for the caller, which owns the socket to the primary.
@@ -91,16 +91,18 @@ impl LinkStatus<'_> {
     }
 }
 
-/// A handshake command that the replica has sent to the primary, and whose reply has not arrived yet.
+/// A handshake command that the replica has sent to the primary, and whose reply has not arrived
+/// yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Question {
     Login,
     Ping,
-    /// An option of `REPLCONF`. An error reply is ignored, because old servers do not know all options.
+    /// An option of `REPLCONF`. An error reply is ignored, because old servers do not know all
+    /// options.
     Option,
-    /// `CLUSTER MYID`, which checks that the peer is still the expected primary. A primary that has lost its disk can restart
-    /// empty, at the same address but with a new id. Synchronising with it would delete this replica's keys, which may be
-    /// the last copy.
+    /// `CLUSTER MYID`, which checks that the peer is still the expected primary. A primary that has
+    /// lost its disk can restart empty, at the same address but with a new id. Synchronising with
+    /// it would delete this replica's keys, which may be the last copy.
     Id(StoreId),
     Sync,
 }
@@ -109,12 +111,13 @@ enum Question {
 enum State {
     /// Connects again at this time.
     Waiting(Instant),
-    /// The store has refused a command from a primary that may be another kind of server, and stays disconnected until
-    /// its role is assigned again. Reconnecting would start a full synchronisation, which
-    /// deletes the store's keys and would probably fail, too.
+    /// The store has refused a command from a primary that may be another kind of server, and stays
+    /// disconnected until its role is assigned again. Reconnecting would start a full
+    /// synchronisation, which deletes the store's keys and would probably fail, too.
     Stopped,
     Connecting,
-    /// Waits for the replies to these handshake commands. The list is in reverse order: the next reply is for the last element.
+    /// Waits for the replies to these handshake commands. The list is in reverse order: the next
+    /// reply is for the last element.
     Greeting(Vec<Question>),
     /// Receives the RDB file of a full synchronisation.
     Receiving(Box<Transfer>),
@@ -124,12 +127,13 @@ enum State {
 /// Progress in applying the replication stream that arrives on the current connection.
 struct Stream {
     reader: LogReader,
-    /// Number of bytes at the start of `Link::input` that belong to an incomplete transaction. They are parsed, but not
-    /// applied yet.
+    /// Number of bytes at the start of `Link::input` that belong to an incomplete transaction. They
+    /// are parsed, but not applied yet.
     read: usize,
     /// Number of bytes that were applied on this connection and removed from `Link::input`.
     applied: u64,
-    /// Id of the primary's stream, and the offset at which it begins, while this store has not reached that offset.
+    /// Id of the primary's stream, and the offset at which it begins, while this store has not
+    /// reached that offset.
     next_id: Option<(String, u64)>,
     /// Offset of the primary when it has continued the stream; 0 if that is unknown.
     first_end: u64,
@@ -151,20 +155,24 @@ pub(crate) struct Link {
     /// Received bytes that are not handled yet.
     input: Vec<u8>,
     output: Vec<u8>,
-    /// Time at which data last arrived from the primary, or at which the last attempt to connect began.
+    /// Time at which data last arrived from the primary, or at which the last attempt to connect
+    /// began.
     active_at: Instant,
     offset_sent_at: Instant,
     pub(super) durable: DurableOffset,
-    /// Time at which the store last received a part of the replication stream. `None` until the store has all keys of
-    /// the primary.
+    /// Time at which the store last received a part of the replication stream. `None` until the
+    /// store has all keys of the primary.
     contact: Option<Instant>,
-    /// Time at which the replication stream was last interrupted, or at which this link was created.
+    /// Time at which the replication stream was last interrupted, or at which this link was
+    /// created.
     down_since: Instant,
     /// Whether the store has received all keys of this primary.
     has_synced: bool,
-    /// Whether the store can request a partial synchronisation, because its keys match a known offset of the stream.
+    /// Whether the store can request a partial synchronisation, because its keys match a known
+    /// offset of the stream.
     can_continue: bool,
-    /// Reason why the connection last ended. It is kept so that a repeated failure is reported only once.
+    /// Reason why the connection last ended. It is kept so that a repeated failure is reported only
+    /// once.
     last_failure: String,
 }
 
@@ -324,7 +332,8 @@ impl Link {
         self.active_at = now;
     }
 
-    /// Closes the connection, and decides when to try again. Returns whether the keys differ from those of the shard.
+    /// Closes the connection, and decides when to try again. Returns whether the keys differ from
+    /// those of the shard.
     fn fail(
         &mut self,
         failure: Failure,
@@ -335,11 +344,12 @@ impl Link {
         if self.is_online() {
             self.down_since = now;
         }
-        // A primary of the same shard has no data that this store cannot load, so a full synchronisation repairs the keys.
+        // A primary of the same shard has no data that this store cannot load, so a full
+        // synchronisation repairs the keys.
         let has_diverged =
             failure.is_refusal && matches!(self.primary.upstream, Upstream::Store(..));
-        // After unsupported data or an incomplete RDB file, the keys do not match any offset of the stream. The next
-        // connection then needs a full synchronisation.
+        // After unsupported data or an incomplete RDB file, the keys do not match any offset of the
+        // stream. The next connection then needs a full synchronisation.
         self.can_continue &= !(failure.is_unsupported || self.is_receiving_keys() && is_loading);
         self.state = if has_diverged {
             State::Waiting(now.after(RETRY_INTERVAL))
@@ -368,8 +378,8 @@ impl Link {
         has_diverged
     }
 
-    /// Does the timed work of the link: reconnects, reports the offset to the primary, or fails after
-    /// `TIMEOUT` without data.
+    /// Does the timed work of the link: reconnects, reports the offset to the primary, or fails
+    /// after `TIMEOUT` without data.
     fn tick(
         &mut self,
         replication: &mut Replication,
@@ -426,7 +436,8 @@ impl Failure {
     }
 }
 
-/// Functions for the caller, which owns the socket to the primary. A primary uses that socket for the source of a move.
+/// Functions for the caller, which owns the socket to the primary. A primary uses that socket for
+/// the source of a move.
 impl Store {
     /// New output for the primary.
     pub fn take_link_output(&mut self) -> Option<Vec<u8>> {

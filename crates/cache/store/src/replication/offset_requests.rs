@@ -1,4 +1,5 @@
-//! Decides when a primary asks its replicas for their offsets. The request is part of the stream, so it raises the offset.
+//! Decides when a primary asks its replicas for their offsets. The request is part of the stream,
+//! so it raises the offset.
 
 use super::backlog::Backlog;
 use std::mem;
@@ -30,7 +31,8 @@ impl OffsetRequests {
         self.last_end = None;
     }
 
-    /// Appends a request at the end of a turn, if one is due. A single one waits unless the stream `may_grow`.
+    /// Appends a request at the end of a turn, if one is due. A single one waits unless the stream
+    /// `may_grow`.
     pub fn append_due(&mut self, backlog: &mut Backlog, may_grow: bool) {
         let has_news = self.is_continuous && self.last_end != Some(backlog.end);
         if may_grow && mem::take(&mut self.is_wanted) || has_news {

@@ -1,7 +1,7 @@
 //! The stream of a shard.
 //!
-//! Its id contains the lineage of the shard and the epoch of the primary. So the id and offset of `PSYNC` are the store's
-//! [`Position`], which elections compare.
+//! Its id contains the lineage of the shard and the epoch of the primary. So the id and offset of
+//! `PSYNC` are the store's [`Position`], which elections compare.
 
 use super::{Replica, ReplicaState, Replication, StreamIds};
 use crate::role::RoleState;
@@ -29,7 +29,8 @@ fn parse_stream_id(id: &str) -> Option<(u64, Epoch)> {
     Some((number(lineage)?, LogIndex(number(epoch)?)))
 }
 
-/// The position of the keys, as the files record it, and the database in which the stream continues there.
+/// The position of the keys, as the files record it, and the database in which the stream continues
+/// there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Mark(pub Option<Position>, pub Database);
 
@@ -82,8 +83,8 @@ impl Replication {
         self.database = mark.map(|mark| mark.1).unwrap_or_default();
     }
 
-    /// Turns the stream that the store had on the bus into epoch 0 of a shard. A primary and its replicas derive the same
-    /// lineage from its id.
+    /// Turns the stream that the store had on the bus into epoch 0 of a shard. A primary and its
+    /// replicas derive the same lineage from its id.
     pub fn convert_bus_stream(&mut self) {
         if let Some(lineage) = number_in(self.id()) {
             self.ids =
@@ -92,12 +93,13 @@ impl Replication {
         }
     }
 
-    /// Names the stream after a new epoch. Returns the offset at which it continues, or `None` if it starts empty because the
-    /// keys at `position` are not those of the shard.
+    /// Names the stream after a new epoch. Returns the offset at which it continues, or `None` if
+    /// it starts empty because the keys at `position` are not those of the shard.
     pub fn begin_epoch(&mut self, leading: &Leading, position: Option<Position>) -> Option<u64> {
         let Leading { lineage, epoch, .. } = *leading;
         let id = stream_id(Position { lineage, epoch, offset: 0 });
-        // A confirmation from an earlier epoch must not pass for one of this epoch. `LeaseHandler::apply_role` asks anew.
+        // A confirmation from an earlier epoch must not pass for one of this epoch.
+        // `LeaseHandler::apply_role` asks anew.
         self.confirm_every_write(false);
         let inherited = position.filter(|position| position.lineage == lineage);
         if inherited.is_some() {

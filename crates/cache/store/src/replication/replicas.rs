@@ -1,4 +1,5 @@
-//! The replicas of this store. Here, "the file" is the RDB file with all keys that a replica receives in a full synchronisation.
+//! The replicas of this store. Here, "the file" is the RDB file with all keys that a replica
+//! receives in a full synchronisation.
 
 use super::{LogStage, Replication, ReplicationEvent, new_id, transfer::STREAM_DATABASE};
 use crate::{
@@ -22,12 +23,13 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) enum ReplicaState {
     /// The replica has not requested the stream yet.
     Greeting,
-    /// The replica needs a full synchronisation, which begins at the end of a turn with room for it.
+    /// The replica needs a full synchronisation, which begins at the end of a turn with room for
+    /// it.
     Requested,
     /// The replica receives the file.
     Receiving,
-    /// The replica is loading the RDB file. The stream is held back until the replica sends `REPLCONF ACK`, because Redis
-    /// finds the file's end mark only if no data follows the mark.
+    /// The replica is loading the RDB file. The stream is held back until the replica sends
+    /// `REPLCONF ACK`, because Redis finds the file's end mark only if no data follows the mark.
     Loading,
     /// The replica is ready for the stream. `accept_offsets` will mark it `Online`.
     Loaded,
@@ -47,11 +49,11 @@ pub(crate) struct Replica {
     /// Whether it has logged in as the user with which this store would follow a primary.
     pub is_replication_user: bool,
     pub dialect: Dialect,
-    /// Whether the replica has sent `SYNC` instead of `PSYNC`, as tools like `redis-cli --rdb` do. If so, the file is
-    /// sent without a preceding `FULLRESYNC` reply.
+    /// Whether the replica has sent `SYNC` instead of `PSYNC`, as tools like `redis-cli --rdb` do.
+    /// If so, the file is sent without a preceding `FULLRESYNC` reply.
     pub(super) is_tool: bool,
-    /// Whether the replica has sent `REPLCONF capa eof`. If so, the primary does not announce the file's length. Instead, it
-    /// sends a random string, the *mark*, before and after the file.
+    /// Whether the replica has sent `REPLCONF capa eof`. If so, the primary does not announce the
+    /// file's length. Instead, it sends a random string, the *mark*, before and after the file.
     pub accepts_mark: bool,
     /// Offset up to which the replica has applied the stream.
     pub(super) offset: u64,
@@ -149,7 +151,8 @@ pub struct FullSync {
     pub client: ClientId,
     /// Produces the bytes of the RDB file.
     pub snapshot: SnapshotWriter,
-    /// Random string that must be sent after the file to mark its end. Empty if the file's length is announced instead.
+    /// Random string that must be sent after the file to mark its end. Empty if the file's length
+    /// is announced instead.
     pub mark: String,
 }
 
@@ -170,14 +173,15 @@ impl Replication {
         replicas.filter(|it| it.state == ReplicaState::Online && it.offset >= offset).count()
     }
 
-    /// Registers a client that is blocked in `WAIT`. The replicas are asked for their offsets at the end of this turn.
+    /// Registers a client that is blocked in `WAIT`. The replicas are asked for their offsets at
+    /// the end of this turn.
     pub fn wait_for_replicas(&mut self, wait: ReplicaWait) {
         self.ask_for_offsets();
         self.waits.push(wait);
     }
 
-    /// Appends the changes of the turn to `log`. A primary also appends them to its stream, with a `PING` and a request for
-    /// offsets if they are due.
+    /// Appends the changes of the turn to `log`. A primary also appends them to its stream, with a
+    /// `PING` and a request for offsets if they are due.
     fn take_log(
         &mut self,
         log: &mut Vec<u8>,
@@ -193,8 +197,8 @@ impl Replication {
         }
         let start = log.len();
         keyspace.take_log(log);
-        // Sends no `REPLCONF GETACK` during a handover or `CLIENT PAUSE`. The command is part of the stream,
-        // so it would raise the offset while the replica is catching up to that offset.
+        // Sends no `REPLCONF GETACK` during a handover or `CLIENT PAUSE`. The command is part of
+        // the stream, so it would raise the offset while the replica is catching up to that offset.
         let may_ask = !pauses.has(PauseSource::Handover) && !pauses.has(PauseSource::Client);
         if self.writes_stream(role) {
             self.feed_log(&log[start..]);
@@ -215,15 +219,16 @@ impl Replication {
         self.dropped.pop()
     }
 
-    /// Disconnects replicas that have been inactive for longer than `TIMEOUT`. A replica is active when it sends data or reads
-    /// a part of the file.
+    /// Disconnects replicas that have been inactive for longer than `TIMEOUT`. A replica is active
+    /// when it sends data or reads a part of the file.
     pub(super) fn drop_silent_replicas(&mut self, clients: &Clients, now: Instant) {
         let is_silent = |client: &ClientId, replica: &Replica| {
-            // While a Redis replica loads the file, it sends only empty lines. So all received bytes count as activity, not
-            // just commands.
+            // While a Redis replica loads the file, it sends only empty lines. So all received
+            // bytes count as activity, not just commands.
             let session = clients.get(*client);
             let received = session.map_or(now, |session| session.last_active.instant);
-            // A client that uses `SYNC` may stay silent, because the old `SYNC` protocol has no offset reports.
+            // A client that uses `SYNC` may stay silent, because the old `SYNC` protocol has no
+            // offset reports.
             let may_be_silent = replica.is_tool && replica.state == ReplicaState::Online;
             !matches!(replica.state, ReplicaState::Greeting | ReplicaState::Requested)
                 && !may_be_silent
@@ -270,8 +275,8 @@ impl Replication {
         });
     }
 
-    /// Continues the stream `id` for a replica that has it up to `offset`, and returns the reply to its `PSYNC`. If that is
-    /// impossible, queues a full synchronisation.
+    /// Continues the stream `id` for a replica that has it up to `offset`, and returns the reply to
+    /// its `PSYNC`. If that is impossible, queues a full synchronisation.
     pub fn resume_replica(
         &mut self,
         session: &Session,
@@ -289,8 +294,9 @@ impl Replication {
         replica.state = ReplicaState::Online;
         replica.offset = offset;
         replica.sent = Some(offset);
-        // Another store also learns where the id begins. Until then its position belongs to the former epoch.
-        // The present end tells a restarted store when it has regained the writes that it had confirmed.
+        // Another store also learns where the id begins. Until then its position belongs to the
+        // former epoch. The present end tells a restarted store when it has regained the writes
+        // that it had confirmed.
         let start = self.ids.former().map_or(offset, |(_, start)| start);
         let offsets = session.store.map(|_| format!(" {start} {}", self.backlog.end));
         Some(format!("CONTINUE {}{}", self.id(), offsets.unwrap_or_default()))
@@ -316,17 +322,19 @@ impl Replication {
 }
 
 impl Store {
-    /// Appends the new log records to `log`, which the caller writes to disk. Also sends these records to the replicas.
-    /// Must be called at the end of each turn, before the output of the turn is sent.
+    /// Appends the new log records to `log`, which the caller writes to disk. Also sends these
+    /// records to the replicas. Must be called at the end of each turn, before the output of the
+    /// turn is sent.
     pub fn take_log(&mut self, log: &mut Vec<u8>) {
         let StoreState { replication, role, pauses, keyspace, clients, .. } = &mut self.state;
         replication.take_log(log, role, pauses, keyspace);
         replication.send_stream(clients, &mut self.output);
     }
 
-    /// Starts the full synchronisation of the next replica that needs one. Must be called after [`Self::take_log`], so
-    /// that the snapshot matches the current offset of the stream. Returns `None` while a script runs, because the
-    /// snapshot would contain only a part of the script's changes.
+    /// Starts the full synchronisation of the next replica that needs one. Must be called after
+    /// [`Self::take_log`], so that the snapshot matches the current offset of the stream. Returns
+    /// `None` while a script runs, because the snapshot would contain only a part of the script's
+    /// changes.
     pub fn begin_full_sync(&mut self) -> Option<FullSync> {
         let state = &mut self.state;
         if state.replication.replicas.is_empty() || state.scripts.is_running() {
@@ -371,14 +379,15 @@ impl Store {
         }
     }
 
-    /// Records that the caller has sent the whole file to a replica, including the end mark if there is one.
+    /// Records that the caller has sent the whole file to a replica, including the end mark if
+    /// there is one.
     pub fn end_full_sync(&mut self, client: ClientId) {
         if let Some(mut open) = self.state.open_move() {
             open.continue_export(client, true);
         }
         if let Some(replica) = self.state.replication.replicas.get_mut(&client) {
-            // After a file with an end mark, the stream must wait until the replica has loaded the file. After a file with an
-            // announced length, the stream can follow at once.
+            // After a file with an end mark, the stream must wait until the replica has loaded the
+            // file. After a file with an announced length, the stream can follow at once.
             replica.state =
                 if replica.accepts_mark { ReplicaState::Loading } else { ReplicaState::Loaded };
             self.state.replication.has_offsets |= !replica.accepts_mark;
@@ -394,7 +403,8 @@ impl Store {
             || self.state.cluster.exports_to(client)
     }
 
-    /// Answers the clients in `WAIT` whose changes have reached enough replicas, or whose timeout has expired.
+    /// Answers the clients in `WAIT` whose changes have reached enough replicas, or whose timeout
+    /// has expired.
     pub(super) fn end_waits(&mut self, now: Instant) {
         let waits = mem::take(&mut self.state.replication.waits);
         for wait in waits {
@@ -418,8 +428,8 @@ impl Store {
         }
     }
 
-    /// Handles the offsets that replicas have reported. Starts the stream for replicas that have loaded their
-    /// file, and answers clients that are blocked in `WAIT`.
+    /// Handles the offsets that replicas have reported. Starts the stream for replicas that have
+    /// loaded their file, and answers clients that are blocked in `WAIT`.
     pub(crate) fn accept_offsets(&mut self) {
         if !mem::take(&mut self.state.replication.has_offsets) {
             return;

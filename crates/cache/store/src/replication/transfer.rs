@@ -7,7 +7,8 @@ use std::fmt;
 
 /// Auxiliary field with the database in which the stream continues after the file.
 pub(super) const STREAM_DATABASE: &str = "repl-stream-db";
-/// Length of the mark: a random text that follows the file if the primary has not announced the file's length.
+/// Length of the mark: a random text that follows the file if the primary has not announced the
+/// file's length.
 const MARK_BYTES: usize = 40;
 
 /// Method by which the replica detects the end of the file.
@@ -74,7 +75,8 @@ impl Transfer {
         Loading { bytes: self.received, bytes_total: self.total }
     }
 
-    /// Loads keys, and removes the handled bytes from the input. Returns true if the file is complete.
+    /// Loads keys, and removes the handled bytes from the input. Returns true if the file is
+    /// complete.
     pub fn receive(
         &mut self,
         keyspace: &mut Keyspace,

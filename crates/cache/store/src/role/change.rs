@@ -14,7 +14,8 @@ impl StoreState {
         self.advance_role();
     }
 
-    /// Takes the pending role if that is possible now. Must be called when loading, a script or a transaction has ended.
+    /// Takes the pending role if that is possible now. Must be called when loading, a script or a
+    /// transaction has ended.
     pub fn advance_role(&mut self) {
         if self.role.is_pending() {
             // The position must include the last commands.
@@ -28,7 +29,8 @@ impl StoreState {
         self.apply_role_to_shard();
     }
 
-    /// Begins to wait for the node's orders, whatever the role was. A role that the node has already assigned stays pending.
+    /// Begins to wait for the node's orders, whatever the role was. A role that the node has
+    /// already assigned stays pending.
     pub fn reset_role(&mut self) {
         self.flush_log();
         self.role.present = Role::new(Assignment::Waiting, self.role_conditions());
@@ -72,7 +74,8 @@ impl StoreState {
     }
 }
 
-/// Deletes the keys of another shard. Their files may be the last copy, so the deletion is not appended to them.
+/// Deletes the keys of another shard. Their files may be the last copy, so the deletion is not
+/// appended to them.
 fn discard_keys(keyspace: &mut Keyspace, replication: &mut Replication) {
     if !keyspace.is_empty() {
         replication.detach_files();

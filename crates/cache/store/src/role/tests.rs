@@ -62,7 +62,8 @@ fn store_that_lost_keys_refuses_only_that_epoch() {
     }
 }
 
-/// The node repeats its orders all the time, and each new link would delete the keys for a full sync.
+/// The node repeats its orders all the time, and each new link would delete the keys for a full
+/// sync.
 #[test]
 fn stopped_link_restarts_only_by_address() {
     let by_node = Upstream::Store(NAME, LogIndex(1));

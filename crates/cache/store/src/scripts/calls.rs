@@ -13,8 +13,8 @@ use keyspace::{
 };
 use lua::{Input, Output};
 
-/// Maximum number of commands that a script runs in one turn. The limit lets the store read the requests of other clients, such
-/// as `SCRIPT KILL`, while the script runs.
+/// Maximum number of commands that a script runs in one turn. The limit lets the store read the
+/// requests of other clients, such as `SCRIPT KILL`, while the script runs.
 const CALLS_PER_TURN: usize = 200;
 
 /// Continues the running script of this session until it ends or pauses.
@@ -104,8 +104,8 @@ fn call(
     output
 }
 
-/// Counts what a command has left in memory: its effects in the log, a published message, and keys beyond the memory limit,
-/// which does not stop a script that has written.
+/// Counts what a command has left in memory: its effects in the log, a published message, and keys
+/// beyond the memory limit, which does not stop a script that has written.
 fn count_effects(
     state: &StoreState,
     command: &Command,
@@ -157,8 +157,8 @@ fn admit(
     Ok(command)
 }
 
-/// Checks that this store serves the keys of one command of the running script. All commands of the script must use the same
-/// slot, unless `allows_slots` is set.
+/// Checks that this store serves the keys of one command of the running script. All commands of the
+/// script must use the same slot, unless `allows_slots` is set.
 fn check_slot(
     session: &Session,
     state: &mut StoreState,

@@ -55,8 +55,9 @@ impl ScriptFlags {
     }
 }
 
-/// Parses the first line if it begins with `#!`, and returns the flags and the remaining code. The returned code begins
-/// with the line break of the `#!` line, so that line numbers in error messages stay correct.
+/// Parses the first line if it begins with `#!`, and returns the flags and the remaining code. The
+/// returned code begins with the line break of the `#!` line, so that line numbers in error
+/// messages stay correct.
 pub(crate) fn split_shebang(text: &[u8]) -> Result<(ScriptFlags, &[u8]), CommandError> {
     if !text.starts_with(b"#!") {
         return Ok((ScriptFlags::default(), text));

@@ -1,4 +1,5 @@
-//! Compiles the keyspace's function libraries on demand, and checks new ones before they are stored.
+//! Compiles the keyspace's function libraries on demand, and checks new ones before they are
+//! stored.
 
 use super::{
     ScriptFlags, Scripts,
@@ -38,8 +39,9 @@ impl Scripts {
         Ok(())
     }
 
-    /// Like [`Self::prepare`] for the owners of `wanted`. Only those for whom `is_required` holds can cause an error, so that
-    /// a user's slow or crashing library does not fail the commands of others.
+    /// Like [`Self::prepare`] for the owners of `wanted`. Only those for whom `is_required` holds
+    /// can cause an error, so that a user's slow or crashing library does not fail the commands of
+    /// others.
     pub fn prepare_where_possible(
         &mut self,
         libraries: &Libraries,
@@ -142,7 +144,8 @@ impl Scripts {
         Err(format!("ERR Function not found{hint}").into())
     }
 
-    /// Whether every function of this name has a flag. False while any library remains to be compiled.
+    /// Whether every function of this name has a flag. False while any library remains to be
+    /// compiled.
     pub(super) fn function_has_flag(
         &self,
         libraries: &Libraries,
@@ -160,7 +163,8 @@ impl Scripts {
 
 /// Compiles ahead of a call.
 impl Scripts {
-    /// Compiles the stored libraries as far as possible, so that the flags of their functions are known.
+    /// Compiles the stored libraries as far as possible, so that the flags of their functions are
+    /// known.
     pub fn learn_function_flags(&mut self, libraries: &Libraries) {
         if self.settings.are_enabled && self.running.is_none() {
             let all: Vec<_> = libraries.iter().cloned().collect();
@@ -169,8 +173,9 @@ impl Scripts {
         }
     }
 
-    /// Checks that new libraries compile, and fit beside those that are `kept`: function names are unique, and no owner
-    /// exceeds the share. They run in a scratch interpreter, so a failure leaves no trace.
+    /// Checks that new libraries compile, and fit beside those that are `kept`: function names are
+    /// unique, and no owner exceeds the share. They run in a scratch interpreter, so a failure
+    /// leaves no trace.
     pub fn check_libraries(
         &mut self,
         stored: &Libraries,

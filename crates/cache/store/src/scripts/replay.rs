@@ -1,5 +1,6 @@
-//! Scripts in the stream of Redis 5 and 6. These servers pass on `SCRIPT LOAD`, and with `lua-replicate-commands no` also
-//! `EVAL` and `EVALSHA` instead of their effects. They make scripts deterministic for that, so a replica must do the same.
+//! Scripts in the stream of Redis 5 and 6. These servers pass on `SCRIPT LOAD`, and with
+//! `lua-replicate-commands no` also `EVAL` and `EVALSHA` instead of their effects. They make
+//! scripts deterministic for that, so a replica must do the same.
 
 use super::Scripts;
 use crate::commands;
@@ -10,7 +11,8 @@ use keyspace::{
 use lua::{Input, Invocation, Output, ScriptId};
 use std::collections::BTreeMap;
 
-/// Maximum size of the kept scripts. Further ones are dropped, which matters only if the primary replicates a call of them.
+/// Maximum size of the kept scripts. Further ones are dropped, which matters only if the primary
+/// replicates a call of them.
 const BYTES_MAX: usize = 64 << 20;
 /// Commands whose replies those servers sort for scripts.
 const SORTED: [&str; 7] = ["smembers", "sinter", "sunion", "sdiff", "hkeys", "hvals", "keys"];

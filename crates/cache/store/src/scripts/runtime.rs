@@ -1,7 +1,8 @@
 //! The compiled function libraries of one owner.
 //!
-//! Unlike a script, a library can keep data in its variables from one call to the next. So each owner has a separate
-//! interpreter, whose memory is limited. A runtime is only a cache, which the store can build again from the source code.
+//! Unlike a script, a library can keep data in its variables from one call to the next. So each
+//! owner has a separate interpreter, whose memory is limited. A runtime is only a cache, which the
+//! store can build again from the source code.
 
 use super::{ScriptFlags, ScriptSettings};
 use keyspace::{CommandError, Libraries, Library, Owner};
@@ -38,7 +39,8 @@ pub(super) struct Compiled {
 pub(super) struct LoadLimits {
     pub clock: Clock,
     pub settings: ScriptSettings,
-    /// Number of the interpreter's time slices, each about a millisecond. Unlike a deadline, it tolerates a stalled machine.
+    /// Number of the interpreter's time slices, each about a millisecond. Unlike a deadline, it
+    /// tolerates a stalled machine.
     pub slices: usize,
 }
 
@@ -103,7 +105,8 @@ impl Runtime {
         }
     }
 
-    /// Loads a stored library. An error is kept for its callers, and does not affect other libraries.
+    /// Loads a stored library. An error is kept for its callers, and does not affect other
+    /// libraries.
     pub fn add(&mut self, library: &Library, limits: &LoadLimits) {
         let compiled = self.compile(library, Globals::All, limits, &mut |_, _| {});
         self.entries.insert(library.name().clone(), Entry { source: library.clone(), compiled });
@@ -116,7 +119,8 @@ impl Runtime {
         for (library, entry) in &self.entries {
             for function in entry.compiled.iter().flat_map(|compiled| &compiled.functions) {
                 let name = function.name.as_bytes().to_ascii_lowercase();
-                // `FUNCTION LOAD` rejects a name that is taken, but the restore of a backup does not run its libraries.
+                // `FUNCTION LOAD` rejects a name that is taken, but the restore of a backup does
+                // not run its libraries.
                 let found = match defined_by.insert(name.clone(), library) {
                     None => Ok(function.clone()),
                     Some(other) => Err(format!(

@@ -1,7 +1,7 @@
 //! The compiled scripts of a store, and each user's share of them.
 //!
-//! Every user can run every script by its id. A script counts for each user who has sent its text, and exists as long as it
-//! counts for one. So no user can displace the scripts of another.
+//! Every user can run every script by its id. A script counts for each user who has sent its text,
+//! and exists as long as it counts for one. So no user can displace the scripts of another.
 
 use super::ScriptFlags;
 use keyspace::CommandError;
@@ -11,9 +11,11 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum memory of the scripts that one user has sent with `SCRIPT LOAD`. Those sent with `EVAL` can use as much again.
+/// Maximum memory of the scripts that one user has sent with `SCRIPT LOAD`. Those sent with `EVAL`
+/// can use as much again.
 pub(super) const SHARE_BYTES_MAX: usize = 16 << 20;
-/// Maximum number of scripts that one user has sent with `EVAL`. The oldest script is removed first.
+/// Maximum number of scripts that one user has sent with `EVAL`. The oldest script is removed
+/// first.
 const UNLOADED_SCRIPTS_MAX: usize = 500;
 
 #[derive(Clone, Copy, Debug)]

@@ -1,4 +1,5 @@
-//! Amplification at sizes that `scaling` does not reach, and commands that could make the log differ from the memory.
+//! Amplification at sizes that `scaling` does not reach, and commands that could make the log
+//! differ from the memory.
 
 use super::scaling::encode;
 use crate::{Facts, Store, output::Outgoing};

@@ -19,7 +19,8 @@ struct TestStore {
 
 impl TestStore {
     fn start(number: usize) -> Self {
-        // The first store owns the slots 0 to 9999, and the second store the slots 10000 to 16000. The other slots have no owner.
+        // The first store owns the slots 0 to 9999, and the second store the slots 10000 to 16000.
+        // The other slots have no owner.
         let line = |other: usize, slots: &str| {
             let myself = if other == number { "myself," } else { "" };
             let port = other + 1;
@@ -51,7 +52,8 @@ impl TestStore {
 /// The two stores, and the connections between them.
 struct Cluster {
     stores: [TestStore; 2],
-    /// Connections between the stores. Each entry maps a store index and a link id to the link id at the other store.
+    /// Connections between the stores. Each entry maps a store index and a link id to the link id
+    /// at the other store.
     links: BTreeMap<(usize, LinkId), LinkId>,
     now: Now,
 }
@@ -222,7 +224,8 @@ fn transaction_notices_slot_that_moves_during_script() {
     assert_eq!(cluster.replies(0), format!(":7 -MOVED {slot} 127.0.0.1:2"));
 }
 
-/// A store that is partitioned from the cluster must not confirm writes, because another store may replace it.
+/// A store that is partitioned from the cluster must not confirm writes, because another store may
+/// replace it.
 #[test]
 fn writes_without_lease_are_refused() {
     let mut cluster = Cluster::start();
@@ -237,7 +240,8 @@ fn writes_without_lease_are_refused() {
     assert_eq!(cluster.ask(0, &format!("get {MINE}")), "$1 1");
     cluster.advance(Duration::from_secs(10));
     assert_eq!(cluster.ask(0, &format!("set {MINE} 3")), "+OK");
-    // Simulates a process that is suspended after a write. The write lease expires before the reply is sent.
+    // Simulates a process that is suspended after a write. The write lease expires before the reply
+    // is sent.
     let TestStore { clients, client, .. } = &mut cluster.stores[0];
     clients.begin_turn(cluster.now);
     clients.receive(*client, format!("set {MINE} 4\r\n").as_bytes());
@@ -247,8 +251,8 @@ fn writes_without_lease_are_refused() {
     assert_eq!(clients.take_output(), Some((*client, &b""[..])), "the connection is closed");
 }
 
-/// A role change waits until the running script and its transaction have ended. Otherwise, the replication stream would contain
-/// only a part of the transaction.
+/// A role change waits until the running script and its transaction have ended. Otherwise, the
+/// replication stream would contain only a part of the transaction.
 #[test]
 fn store_changes_its_role_after_the_transaction() {
     let mut cluster = Cluster::start();
@@ -269,8 +273,8 @@ fn store_changes_its_role_after_the_transaction() {
     assert!(cluster.stores[0].clients.replication().is_replica);
 }
 
-/// The script writes in its first turn and ends in a later turn. By then, the write lease has expired, so the store closes the
-/// connection instead of replying.
+/// The script writes in its first turn and ends in a later turn. By then, the write lease has
+/// expired, so the store closes the connection instead of replying.
 #[test]
 fn slow_script_is_confirmed_only_with_lease() {
     let mut cluster = Cluster::start();
@@ -296,8 +300,9 @@ fn publications_beyond_limit_are_dropped() {
     assert!(bus.shared().admit_publication(&publication), "the store has taken one");
 }
 
-/// A store that loses a slot deletes the slot's keys over several turns. If the store regains the slot meanwhile, clients must
-/// not see the old keys. Nor must they if the store has kept the keys, because nobody has named the new owner.
+/// A store that loses a slot deletes the slot's keys over several turns. If the store regains the
+/// slot meanwhile, clients must not see the old keys. Nor must they if the store has kept the keys,
+/// because nobody has named the new owner.
 #[test]
 fn regained_slot_has_none_of_its_former_keys() {
     for is_named in [true, false] {
@@ -315,8 +320,8 @@ fn regained_slot_has_none_of_its_former_keys() {
     }
 }
 
-/// A primary that has lost its disk restarts at the same address, with another id and without keys. Its replica must
-/// not synchronise with the restarted store.
+/// A primary that has lost its disk restarts at the same address, with another id and without keys.
+/// Its replica must not synchronise with the restarted store.
 #[test]
 fn replica_synchronises_only_with_the_id_of_its_primary() {
     for (id, is_accepted) in [(IDS[1], true), (IDS[0], false)] {

@@ -61,7 +61,8 @@ impl TestStore {
         self.output()
     }
 
-    /// Makes the next command run out of time for stored libraries: each of the next five clock readings takes a second.
+    /// Makes the next command run out of time for stored libraries: each of the next five clock
+    /// readings takes a second.
     fn slow_down(&mut self) {
         let start = self.0.state.scripts.time();
         let seconds = Cell::new(0_u64);

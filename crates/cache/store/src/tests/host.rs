@@ -173,7 +173,8 @@ fn everysec_stalls_when_a_change_is_a_second_old() {
     assert!(machine.ask(client, "info persistence").contains("aof_delayed_fsync:1"));
 }
 
-/// The primary's keys arrive while an older base is being written. The files then still contain the old keys.
+/// The primary's keys arrive while an older base is being written. The files then still contain the
+/// old keys.
 #[test]
 fn changes_after_full_sync_wait_for_new_base() {
     for persist in [Persist::Always, Persist::Everysec] {
@@ -253,7 +254,8 @@ fn commands_wait_while_the_socket_is_full() {
     assert_eq!(machine.take(client), "+PONG closed");
 }
 
-/// The nodes file can fail while the rest of the disk works. Clients that sent no `CLUSTER` command must still be served.
+/// The nodes file can fail while the rest of the disk works. Clients that sent no `CLUSTER` command
+/// must still be served.
 #[test]
 fn unsaved_cluster_command_delays_only_its_client() {
     let address = NodeAddress { ip: None, port: 1, plain_port: 0, bus_port: 2 };

@@ -40,7 +40,8 @@ impl Keyspace {
         self.clients.receive(client, &bytes);
     }
 
-    /// Ends the turn. Returns the output of each client, with `<closed>` for the end of its connection.
+    /// Ends the turn. Returns the output of each client, with `<closed>` for the end of its
+    /// connection.
     fn outputs(&mut self) -> BTreeMap<ClientId, String> {
         let mut outputs = BTreeMap::<_, String>::new();
         while let Some((client, output)) = self.clients.take_output() {

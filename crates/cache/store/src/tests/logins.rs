@@ -25,7 +25,8 @@ fn wrong_password_is_refused() {
     assert_eq!(reply_to_login(AccountReply::Wrong), refused);
 }
 
-/// Redis client libraries retry a command after `LOADING`, but report other errors to the application.
+/// Redis client libraries retry a command after `LOADING`, but report other errors to the
+/// application.
 #[test]
 fn login_at_starting_node_is_answered_with_loading() {
     let loading = "-LOADING the node is starting: try again in a moment\r\n";

@@ -56,7 +56,8 @@ fn paused_client_runs_no_commands() {
     assert!(clients.paused().next().is_none());
 }
 
-/// A short command such as `MGET a a a` can request the same value many times, so the size of its reply must be limited.
+/// A short command such as `MGET a a a` can request the same value many times, so the size of its
+/// reply must be limited.
 #[test]
 fn reply_with_repeated_value_is_limited() {
     let (mut clients, client) = connected();

@@ -63,7 +63,8 @@ impl TestStore {
                 let command = if other == "+set" { "smembers" } else { "hgetall" };
                 let reply = self.ask(&format!("{command} {key}"));
                 let mut lines: Vec<&str> = reply.lines().collect();
-                // Sorts the lines, because the order of set members and hash fields depends on the seed of the store.
+                // Sorts the lines, because the order of set members and hash fields depends on the
+                // seed of the store.
                 lines.sort_unstable();
                 lines.join(" ")
             }
@@ -197,7 +198,8 @@ fn random_command(rng: &mut Rng) -> String {
     }
 }
 
-/// The primary changes keys even while it sends the RDB file, and the connection breaks at random points.
+/// The primary changes keys even while it sends the RDB file, and the connection breaks at random
+/// points.
 #[test]
 fn replica_gets_all_random_changes() {
     for seed in testkit::seeds(0..20) {
@@ -264,7 +266,8 @@ fn old_primary_continues_behind_promoted_replica() {
     assert_eq!([pair.primary.info("sync_full"), pair.primary.info("sync_partial_ok")], ["0", "1"]);
 }
 
-/// A replica hides a key that has expired by its own clock, but must not remove it. The primary may still extend the key's TTL.
+/// A replica hides a key that has expired by its own clock, but must not remove it. The primary may
+/// still extend the key's TTL.
 #[test]
 fn expired_key_stays_hidden_until_primary_removes_it() {
     let mut pair = Pair::new(1);
@@ -316,8 +319,9 @@ fn wait_returns_when_replica_has_the_change() {
     panic!("no reply");
 }
 
-/// Replication stops at an unsupported command, and the replica keeps its keys. Skipping the command would make the replica
-/// differ from the primary. A full synchronisation would fail too, because the RDB file would contain the unsupported data.
+/// Replication stops at an unsupported command, and the replica keeps its keys. Skipping the
+/// command would make the replica differ from the primary. A full synchronisation would fail too,
+/// because the RDB file would contain the unsupported data.
 #[test]
 fn unsupported_command_stops_replication() {
     let mut pair = Pair::new(1);
@@ -343,7 +347,8 @@ fn unsupported_command_stops_replication() {
     assert_eq!(pair.primary.info("sync_full"), "2");
 }
 
-/// The replica refuses an RDB file, because its second key has an unsupported type. Clients must not see the first key either.
+/// The replica refuses an RDB file, because its second key has an unsupported type. Clients must
+/// not see the first key either.
 #[test]
 fn keys_of_refused_file_are_never_served() {
     let mut store = TestStore::new(1);
@@ -407,8 +412,8 @@ fn late_bytes_of_old_primary_are_ignored() {
     assert!(output.ends_with(b"PSYNC\r\n$1\r\n?\r\n$2\r\n-1\r\n"));
 }
 
-/// If the replica has not sent `REPLCONF capa eof`, the primary announces the length of the RDB file. The stream then
-/// follows the file at once, without waiting for `REPLCONF ACK`.
+/// If the replica has not sent `REPLCONF capa eof`, the primary announces the length of the RDB
+/// file. The stream then follows the file at once, without waiting for `REPLCONF ACK`.
 #[test]
 fn sync_without_mark_announces_length() {
     let mut store = TestStore::new(1);

@@ -1,7 +1,8 @@
 //! No command costs the product of two sizes that a client chooses, unless a limit ends it.
 //!
-//! Each case of `tests/scaling.txt` runs with one dimension enlarged, and with each pair. The measures are deterministic:
-//! allocated bytes, which bound the memory and reveal most repeated work, bytes of the log, and bytes of a backup or slot move.
+//! Each case of `tests/scaling.txt` runs with one dimension enlarged, and with each pair. The
+//! measures are deterministic: allocated bytes, which bound the memory and reveal most repeated
+//! work, bytes of the log, and bytes of a backup or slot move.
 
 mod case;
 mod trial;
@@ -104,7 +105,8 @@ fn products(case: &Case) -> Vec<(String, String)> {
         for (second, other) in &singles[index..] {
             let sizes = enlarge(*first).with(*second, second.large());
             let both = if first == second { one.clone() } else { cost(sizes) };
-            // A count selects at most the stored elements, so a linear cost may grow only when both do.
+            // A count selects at most the stored elements, so a linear cost may grow only when both
+            // do.
             let is_count = (*first, *second) == (Dimension::Arguments, Dimension::Stored);
             let grows = if first == second || is_count {
                 let smaller = sizes

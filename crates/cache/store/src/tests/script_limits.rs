@@ -1,4 +1,5 @@
-//! Limits of scripts that the store enforces: time, effects, and the setting that turns scripts off.
+//! Limits of scripts that the store enforces: time, effects, and the setting that turns scripts
+//! off.
 
 use crate::{Facts, ScriptSettings, Store};
 use base::{Duration, Now, Rng};

@@ -1,4 +1,5 @@
-//! A malicious web page can make a browser send an HTTP request with Redis commands in its body. These commands must not run.
+//! A malicious web page can make a browser send an HTTP request with Redis commands in its body.
+//! These commands must not run.
 
 use crate::{Facts, Store};
 use base::{Now, Rng};

@@ -1,7 +1,8 @@
 //! Sends commands to a store, and compares its replies with the recorded replies of Redis 7.2.
 //!
-//! Each step of a test script is an inline command, as typed into `nc`. `b: get x` sends `get x` from a second client.
-//! To record the replies of a real server, start an empty Redis server and set `REDIS` to its address:
+//! Each step of a test script is an inline command, as typed into `nc`. `b: get x` sends `get x`
+//! from a second client. To record the replies of a real server, start an empty Redis server and
+//! set `REDIS` to its address:
 //!
 //! ```sh
 //! redis-server --port 7000 --save "" &
@@ -35,7 +36,8 @@ struct Conversation {
     server: Box<dyn Server>,
 }
 
-/// A server under test. The test sends lines as different clients, and collects the output for each client.
+/// A server under test. The test sends lines as different clients, and collects the output for each
+/// client.
 trait Server {
     fn send(&mut self, client: char, line: &str);
     fn receive(&mut self) -> BTreeMap<char, Vec<u8>>;
@@ -63,7 +65,8 @@ impl Conversation {
                 let shown = match (previous.as_str(), line.as_str()) {
                     ("id", _) => "(number)",
                     (_, "") => "(empty)",
-                    // The RESP3 booleans are renamed, because a line that begins with `#` would be a comment in the test script.
+                    // The RESP3 booleans are renamed, because a line that begins with `#` would be
+                    // a comment in the test script.
                     (_, "#t") => "(true)",
                     (_, "#f") => "(false)",
                     (_, line) => line,

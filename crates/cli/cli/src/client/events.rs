@@ -1,4 +1,5 @@
-//! Reads server-sent events (WHATWG HTML §9.2). Supports only the features that Trine's server uses.
+//! Reads server-sent events (WHATWG HTML §9.2). Supports only the features that Trine's server
+//! uses.
 
 use crate::problem::{Exit, Failure};
 use http_body_util::BodyExt;

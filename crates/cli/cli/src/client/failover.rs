@@ -1,7 +1,7 @@
 //! Tries the servers of `--server` one after the other.
 //!
-//! A read goes to the next server after any failure of a server. A write does so only if it is certain that the server
-//! has not run it, so no write takes effect twice.
+//! A read goes to the next server after any failure of a server. A write does so only if it is
+//! certain that the server has not run it, so no write takes effect twice.
 
 use super::{Call, Client, Server, read};
 use crate::problem::{Exit, Failure};
@@ -9,9 +9,11 @@ use http::{Method, Response};
 use http_client::Incoming;
 use std::{sync::atomic::Ordering, time::Duration};
 
-/// Time to connect to one of several servers. A machine that is switched off does not refuse connections.
+/// Time to connect to one of several servers. A machine that is switched off does not refuse
+/// connections.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// Codes of the problems with which a node says that it has done nothing, and that another node may succeed.
+/// Codes of the problems with which a node says that it has done nothing, and that another node may
+/// succeed.
 const UNTOUCHED: [&str; 5] = ["starting", "stopping", "no-leader", "too-stale", "not-formed"];
 
 /// Statuses that are no failure.
@@ -29,7 +31,8 @@ struct Attempt {
 }
 
 impl Client {
-    /// Returns the head of the first response. If all servers fail, returns the most informative failure.
+    /// Returns the head of the first response. If all servers fail, returns the most informative
+    /// failure.
     pub(super) async fn send_to_any(
         &self,
         call: &Call,
@@ -85,7 +88,8 @@ impl Client {
 
 /// Chooses among the failures of all servers, and adds those of the others to its reason.
 fn most_informative(mut failures: Vec<(&Server, Failure)>) -> Failure {
-    // A running node knows about its cluster, a starting one only about itself, and a dead one tells nothing.
+    // A running node knows about its cluster, a starting one only about itself, and a dead one
+    // tells nothing.
     failures.sort_by_key(|(_, failure)| match failure.code() {
         "unreachable" => 3,
         _ if failure.exit == Exit::TimedOut => 2,

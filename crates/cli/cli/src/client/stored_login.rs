@@ -1,5 +1,5 @@
-//! Explains the errors that a stored login causes. Nothing on the command line shows that login, and it may be old, or meant
-//! for another cluster.
+//! Explains the errors that a stored login causes. Nothing on the command line shows that login,
+//! and it may be old, or meant for another cluster.
 
 use super::{Login, Server};
 use crate::{options::GlobalOptions, problem::Failure};

@@ -42,8 +42,8 @@ pub(super) fn read_token(path: &Path) -> Result<String, Failure> {
     Ok(text.trim().to_owned())
 }
 
-/// Returns the login that `store` has saved for the first of these servers that has one. A login is valid on all nodes
-/// of a cluster.
+/// Returns the login that `store` has saved for the first of these servers that has one. A login is
+/// valid on all nodes of a cluster.
 pub(super) fn load(servers: &[Server]) -> Result<Option<Login>, Failure> {
     let Some(path) = path() else { return Ok(None) };
     let mut logins = read(&path)?;
@@ -89,7 +89,8 @@ pub(crate) fn store(
     Ok(path)
 }
 
-/// Removes the login for this server, and the copies of its token for other servers. Returns whether there was one.
+/// Removes the login for this server, and the copies of its token for other servers. Returns
+/// whether there was one.
 pub(crate) fn remove(server: &Server) -> Result<bool, Failure> {
     let Some(path) = path() else { return Ok(false) };
     let mut logins = read(&path)?;

@@ -51,7 +51,8 @@ pub(crate) enum Verb {
     Create(CreateArgs),
     /// Tell the cluster that a backup has been stored, which resets the alert on its age
     Record,
-    /// Tell the cluster that `create --follow` has been retired, which ends the alert on unsaved changes
+    /// Tell the cluster that `create --follow` has been retired, which ends the alert on unsaved
+    /// changes
     Unfollow,
     /// Check a backup completely, and show what it contains
     Verify {
@@ -72,11 +73,12 @@ pub(crate) struct CreateArgs {
     /// File to write; an existing file is replaced only once the backup is complete; `-` for
     /// standard output
     file: PathBuf,
-    /// Treat FILE as a directory: add a backup named after the time, keep the newest N, and record the success
+    /// Treat FILE as a directory: add a backup named after the time, keep the newest N, and record
+    /// the success
     #[arg(long, value_name = "N")]
     keep: Option<NonZeroUsize>,
-    /// Treat FILE as a directory, and keep running: save the state without cache keys whenever it has changed, and thin
-    /// older files by hour and day
+    /// Treat FILE as a directory, and keep running: save the state without cache keys whenever it
+    /// has changed, and thin older files by hour and day
     #[arg(long, conflicts_with_all = ["keep", "consistency"])]
     follow: bool,
     /// With --follow: minimum time between two backups
@@ -102,7 +104,8 @@ pub(crate) struct RestoreArgs {
     /// New data directory; it must be empty or missing
     #[arg(long, env = "TRINE_DATA", default_value = "trine-data", value_name = "DIR")]
     data: PathBuf,
-    /// File with the cluster secret at the time of the backup; without it, all clients must log in again
+    /// File with the cluster secret at the time of the backup; without it, all clients must log in
+    /// again
     #[arg(long, value_name = "FILE")]
     cluster_secret_file: Option<PathBuf>,
     /// Consensus engine of the new cluster; it may differ from that of the old one
@@ -198,7 +201,8 @@ async fn create(client: &Client, format: Format, args: &CreateArgs) -> Result<()
     }
     let name = retention::file_name(now().unix_ms) + args.recipients.suffix();
     save(client, format, args, &directory.join(&name)).await?;
-    // Recording needs a quorum, so the backups of a node that is cut off never displace better ones.
+    // Recording needs a quorum, so the backups of a node that is cut off never displace better
+    // ones.
     record(client).await.map_err(|failure| {
         failure.with_what("the backup was written, but not recorded; older ones were kept")
     })?;

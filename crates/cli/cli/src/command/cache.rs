@@ -1,4 +1,5 @@
-//! `trine cache info|get|hot|slots|restart`. The commands for keys and shards have their own modules.
+//! `trine cache info|get|hot|slots|restart`. The commands for keys and shards have their own
+//! modules.
 
 use super::{cache_keys, cache_moves, cache_shards, cache_switch};
 use crate::{
@@ -74,11 +75,13 @@ pub(crate) enum Verb {
     Hot,
     /// Show which store has which hash slots, and the slots with the most keys
     Slots,
-    /// Show the shards of the mode auto with their primaries and replicas, the spares and the voters
+    /// Show the shards of the mode auto with their primaries and replicas, the spares and the
+    /// voters
     Shards,
     /// Show the next steps of the planner in the mode auto, with their reasons
     Plan,
-    /// Hand a shard over to a replica that is in sync, without a loss; balancing may undo this after 30 s
+    /// Hand a shard over to a replica that is in sync, without a loss; balancing may undo this
+    /// after 30 s
     Failover {
         /// Number of the shard, as shown by `trine cache shards`
         shard: u16,
@@ -115,12 +118,14 @@ pub(crate) enum Verb {
         #[arg(long, required = true)]
         accept_loss: bool,
     },
-    /// End the warning about a shard's oldest data loss; a later loss may then replace the files in `lost+found`
+    /// End the warning about a shard's oldest data loss; a later loss may then replace the files in
+    /// `lost+found`
     AcknowledgeLoss {
         /// Number of the shard, as shown by `trine cluster warnings`
         shard: u16,
     },
-    /// Restart a stuck store of the node that receives the command; it loses the keys that are not on disk
+    /// Restart a stuck store of the node that receives the command; it loses the keys that are not
+    /// on disk
     Restart {
         /// Number of the store on its node, or its name, such as n1/2
         store: String,

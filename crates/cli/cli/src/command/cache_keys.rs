@@ -1,4 +1,5 @@
-//! `trine cache set|delete|expire|persist|scan`. Any node accepts them, and finds the store of a key.
+//! `trine cache set|delete|expire|persist|scan`. Any node accepts them, and finds the store of a
+//! key.
 
 use super::{lock::millis, service::print_write_result};
 use crate::{
@@ -66,8 +67,8 @@ pub(super) async fn list(
     output::require_answers(&missing)
 }
 
-/// Scans the keyspace until it has found `limit` keys or reached the end. Also returns the stores whose keys are
-/// missing.
+/// Scans the keyspace until it has found `limit` keys or reached the end. Also returns the stores
+/// whose keys are missing.
 async fn scan(
     client: &Client,
     pattern: &str,

@@ -1,4 +1,5 @@
-//! `trine cache move|drain`. The routes only begin a change, so these commands repeat their request until the map shows it.
+//! `trine cache move|drain`. The routes only begin a change, so these commands repeat their request
+//! until the map shows it.
 
 use super::{
     cache::mebibytes,

@@ -12,7 +12,8 @@ use api_types::{
 use http::Method;
 use std::time::Duration;
 
-/// Longest wait for a new primary. A handover gives up after a second, unless its entry is on its way.
+/// Longest wait for a new primary. A handover gives up after a second, unless its entry is on its
+/// way.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 const RANGES_SHOWN: usize = 3;
 const MOVES_SHOWN: usize = 5;

@@ -34,14 +34,16 @@ pub(crate) enum Verb {
     /// Create a join token for a new node, and print the command to run there
     #[command(args_conflicts_with_subcommands = true)]
     JoinToken(JoinTokenArgs),
-    /// Remove a node from the cluster permanently, after draining its cache; its id can never join again
+    /// Remove a node from the cluster permanently, after draining its cache; its id can never join
+    /// again
     Remove {
         /// Name or id of the node, as shown by `trine cluster members`
         node: String,
         /// Remove the node even if it owns slots of the cache, or other voters do not answer
         #[arg(long)]
         force: bool,
-        /// Remove it even if it may hold leases of the cache together with nodes that were removed just before. Stop them all first
+        /// Remove it even if it may hold leases of the cache together with nodes that were removed
+        /// just before. Stop them all first
         #[arg(long)]
         accept_loss: bool,
     },
@@ -90,7 +92,8 @@ pub(crate) enum Verb {
     },
     /// Replace the key that signs login tokens
     RotateTokenKey(token_key::Args),
-    /// Stop preserving instances for a silent node that you know to be dead. It stays a member; no quorum is needed
+    /// Stop preserving instances for a silent node that you know to be dead. It stays a member; no
+    /// quorum is needed
     DeclareDead {
         /// Name or id of the node, as shown by `trine cluster members`
         node: String,
@@ -102,8 +105,8 @@ pub(crate) enum Verb {
     },
     /// Enable the features of this release, once all nodes run it. You cannot roll back afterwards
     FinalizeUpgrade,
-    /// Form a new cluster from one remaining node, after a majority is lost permanently. The node must be stopped, and
-    /// the command runs on its data directory
+    /// Form a new cluster from one remaining node, after a majority is lost permanently. The node
+    /// must be stopped, and the command runs on its data directory
     Recover(recover::Args),
 }
 
@@ -263,8 +266,8 @@ async fn verify(client: &Client, format: Format, fix: bool) -> Result<(), Failur
     print_verification(&report)
 }
 
-/// Whether an earlier comparison proves that the nodes agreed on the instances of a difference. A service that changes all the
-/// time has other changes in transit at each comparison.
+/// Whether an earlier comparison proves that the nodes agreed on the instances of a difference. A
+/// service that changes all the time has other changes in transit at each comparison.
 fn was_equal(earlier: &Verification, now: &ServiceDifference) -> bool {
     let names_all = |it: &ServiceDifference| it.places.len() == it.instances;
     let mut of_service = earlier.differences.iter().filter(|it| {
@@ -434,7 +437,8 @@ fn advice(members: &[Member]) -> Option<String> {
     Some(format!("note: {down_names}. {advice}"))
 }
 
-/// Removes a node. In the mode `auto`, it is drained first; with `force`, its primaries only hand over.
+/// Removes a node. In the mode `auto`, it is drained first; with `force`, its primaries only hand
+/// over.
 pub(super) async fn remove(
     client: &Client,
     node: &str,

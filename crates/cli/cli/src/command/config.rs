@@ -94,11 +94,13 @@ pub(crate) enum Verb {
     /// unhealthy
     #[command(subcommand)]
     Rollout(config_rollout::Verb),
-    /// Publish an earlier content again, as a new revision; also restores the content of a deleted config
+    /// Publish an earlier content again, as a new revision; also restores the content of a deleted
+    /// config
     Rollback {
         #[command(flatten)]
         config: ConfigArgs,
-        /// Revision from `trine config history`; default: the last one with another content, so a second rollback undoes the first
+        /// Revision from `trine config history`; default: the last one with another content, so a
+        /// second rollback undoes the first
         #[arg(long, value_name = "REVISION")]
         to: Option<u64>,
         #[command(flatten)]
@@ -182,7 +184,8 @@ pub(crate) struct PublishArgs {
     /// Name of the application that owns the config; default: unchanged
     #[arg(long)]
     app: Option<String>,
-    /// Key of an encrypted content, as `-o json` shows it; "" for plain text in place of an encrypted content
+    /// Key of an encrypted content, as `-o json` shows it; "" for plain text in place of an
+    /// encrypted content
     #[arg(long, value_name = "KEY")]
     encrypted_data_key: Option<String>,
     #[command(flatten)]
@@ -414,8 +417,8 @@ pub(super) async fn read_revision(
     })
 }
 
-/// Prints the content byte for byte, so that `trine config get x > file` is exact. On a terminal, a missing final line
-/// break is added.
+/// Prints the content byte for byte, so that `trine config get x > file` is exact. On a terminal, a
+/// missing final line break is added.
 fn print_content(content: &str) {
     output::text(content);
     if io::stdout().is_terminal() && !content.ends_with('\n') {

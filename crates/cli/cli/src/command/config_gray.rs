@@ -30,11 +30,12 @@ pub(crate) enum Verb {
         /// Content as text
         #[arg(long, conflicts_with = "file", value_name = "TEXT")]
         content: Option<String>,
-        /// IP addresses of the clients, separated by commas; required for a new gray version without a tag; default:
-        /// unchanged
+        /// IP addresses of the clients, separated by commas; required for a new gray version
+        /// without a tag; default: unchanged
         #[arg(long, value_delimiter = ',', conflicts_with = "tag", value_name = "ADDRESSES")]
         ips: Option<Vec<Arc<str>>>,
-        /// Key of an encrypted content, as `-o json` shows it; "" for plain text in place of an encrypted content
+        /// Key of an encrypted content, as `-o json` shows it; "" for plain text in place of an
+        /// encrypted content
         #[arg(long, value_name = "KEY")]
         encrypted_data_key: Option<Arc<str>>,
         #[command(flatten)]

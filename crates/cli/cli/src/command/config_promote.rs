@@ -1,4 +1,5 @@
-//! `trine config promote --from ID --to ID CONFIG…`: shows a preview, and publishes it once it is confirmed.
+//! `trine config promote --from ID --to ID CONFIG…`: shows a preview, and publishes it once it is
+//! confirmed.
 
 use super::{
     config_apply, config_compare::Namespaces, config_options::PublishOptions, review::ReviewOptions,
@@ -23,7 +24,8 @@ pub(crate) struct Args {
     configs: Vec<String>,
     #[command(flatten)]
     namespaces: Namespaces,
-    /// Leave out these blocks of the preview, separated by commas; the target keeps its own lines there
+    /// Leave out these blocks of the preview, separated by commas; the target keeps its own lines
+    /// there
     #[arg(long, value_delimiter = ',', value_name = "BLOCKS")]
     skip: Vec<String>,
     /// Publish, but only if the preview still has this fingerprint

@@ -22,7 +22,8 @@ pub(crate) struct RetentionArgs {
     /// Keep at most this many versions of each config, up to 1000
     #[arg(long, value_name = "COUNT")]
     versions: Option<u32>,
-    /// Limit all past versions to this size, such as 512MiB; `auto` follows the smallest voter's disk
+    /// Limit all past versions to this size, such as 512MiB; `auto` follows the smallest voter's
+    /// disk
     #[arg(long, value_parser = size, value_name = "SIZE")]
     size: Option<u64>,
 }

@@ -80,8 +80,8 @@ fn is_current(change: &ConfigChange, current: Option<&ConfigSummary>) -> bool {
     })
 }
 
-/// After a gray version or a rollout, the operator probably means to undo that. A rollback would instead take the last
-/// good content away from all clients.
+/// After a gray version or a rollout, the operator probably means to undo that. A rollback would
+/// instead take the last good content away from all clients.
 async fn require_no_newer_gray(
     client: &Client,
     config: &ConfigArgs,
@@ -96,7 +96,8 @@ async fn require_no_newer_gray(
     Err(Failure::new(Exit::Conflict, "conflict", NOT_PUBLISHED, why, next))
 }
 
-/// Finds the newest revision with another content that all clients received. A deletion records the deleted content.
+/// Finds the newest revision with another content that all clients received. A deletion records the
+/// deleted content.
 async fn previous_revision(
     client: &Client,
     config: &ConfigArgs,

@@ -60,7 +60,8 @@ pub(crate) struct StartArgs {
     /// Content as text
     #[arg(long, conflicts_with = "file", value_name = "TEXT")]
     content: Option<String>,
-    /// Key of an encrypted content, as `-o json` shows it; "" for plain text in place of an encrypted content
+    /// Key of an encrypted content, as `-o json` shows it; "" for plain text in place of an
+    /// encrypted content
     #[arg(long, value_name = "KEY")]
     encrypted_data_key: Option<Arc<str>>,
     /// Share of the clients during each step, in percent

@@ -1,4 +1,5 @@
-//! `trine login --sso`: the device flow of OIDC. The server talks to the provider, so the CLI needs no settings for it.
+//! `trine login --sso`: the device flow of OIDC. The server talks to the provider, so the CLI needs
+//! no settings for it.
 
 use crate::{
     client::{Call, Client},

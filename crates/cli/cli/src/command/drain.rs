@@ -1,4 +1,5 @@
-//! `trine drain`: takes an instance out of traffic, and waits until every subscriber has confirmed a list without it.
+//! `trine drain`: takes an instance out of traffic, and waits until every subscriber has confirmed
+//! a list without it.
 
 use super::{instance::InstanceArgs, watch::data};
 use crate::{

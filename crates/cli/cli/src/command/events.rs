@@ -1,4 +1,5 @@
-//! Prints events of the journal as a table, for `explain` and for the `history` of services, instances and namespaces.
+//! Prints events of the journal as a table, for `explain` and for the `history` of services,
+//! instances and namespaces.
 
 use crate::{
     client::{Call, Client},

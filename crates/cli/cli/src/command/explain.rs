@@ -31,7 +31,8 @@ struct Report<'a> {
 /// Objects that can be explained.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Target {
-    /// Explain which instances of a service get traffic, why the others do not, and who subscribes to it
+    /// Explain which instances of a service get traffic, why the others do not, and who subscribes
+    /// to it
     Service(ServiceArgs),
     /// Explain why an instance is listed or missing
     Instance {

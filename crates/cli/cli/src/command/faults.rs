@@ -95,7 +95,8 @@ pub(crate) async fn run(client: &Client, format: Format, verb: FaultVerb) -> Res
     Ok(())
 }
 
-/// Reads the faults from a named server, or from the lab's port if that server is a first node that is down.
+/// Reads the faults from a named server, or from the lab's port if that server is a first node that
+/// is down.
 async fn find_lab(client: &Client) -> Result<Faults, Failure> {
     let failure = match client.call(Call::get(&PATH)).await {
         Ok(faults) => return Ok(faults),
@@ -125,7 +126,8 @@ async fn find_lab(client: &Client) -> Result<Faults, Failure> {
     Err(failure.with_next("start `trine dev`, or name a running node or its lab with --server"))
 }
 
-/// A client with TLS withholds its token from the lab's port. A login there is no remedy if the nodes require TLS.
+/// A client with TLS withholds its token from the lab's port. A login there is no remedy if the
+/// nodes require TLS.
 fn with_token_advice(failure: Failure, client: &Client, lab: SocketAddr) -> Failure {
     if failure.exit != Exit::Denied || !client.uses_tls() {
         return failure;

@@ -1,7 +1,9 @@
-//! `trine init`: writes the settings, secrets and certificates of a cluster, one directory per node.
+//! `trine init`: writes the settings, secrets and certificates of a cluster, one directory per
+//! node.
 //!
-//! All files are prepared in memory first, so invalid arguments leave nothing behind. Only `cluster.json`, the record from
-//! which `--add` and `--renew` take their options, is ever replaced.
+//! All files are prepared in memory first, so invalid arguments leave nothing behind. Only
+//! `cluster.json`, the record from which `--add` and `--renew` take their options, is ever
+//! replaced.
 
 mod authority;
 mod directory;
@@ -30,10 +32,12 @@ pub(crate) struct Args {
     /// Directory to write; it gets one subdirectory per node
     #[arg(long, default_value = "trine-cluster")]
     dir: PathBuf,
-    /// Create a certificate authority (CA) and a certificate per node, and require TLS from remote clients
+    /// Create a certificate authority (CA) and a certificate per node, and require TLS from remote
+    /// clients
     #[arg(long, conflicts_with = "later")]
     tls: bool,
-    /// Another name or address for the certificates, such as that of a load balancer; can be repeated
+    /// Another name or address for the certificates, such as that of a load balancer; can be
+    /// repeated
     #[arg(long, value_name = "HOST", value_parser = plan::parse_host)]
     tls_name: Vec<String>,
     /// Validity of the node certificates; default: 825, or the value of the last run

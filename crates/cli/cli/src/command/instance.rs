@@ -305,8 +305,8 @@ async fn register(
     client.call(call).await
 }
 
-/// Sends beats until a permanent error. If the server is unavailable, tries again. If the server does not know the
-/// instance, registers it again.
+/// Sends beats until a permanent error. If the server is unavailable, tries again. If the server
+/// does not know the instance, registers it again.
 async fn keep_alive(
     client: &Client,
     instance: &InstanceArgs,
@@ -403,8 +403,8 @@ fn state(instance: &Instance) -> &'static str {
     }
 }
 
-/// Shows each change: as lines for added (`+`), removed (`-`) and changed (`~`) instances, or as one JSON document per
-/// line.
+/// Shows each change: as lines for added (`+`), removed (`-`) and changed (`~`) instances, or as
+/// one JSON document per line.
 pub(super) async fn watch(
     client: &Client,
     format: Format,

@@ -1,4 +1,5 @@
-//! `trine lab list`, `run` and `compare`. They run the simulator in this process, and need no server.
+//! `trine lab list`, `run` and `compare`. They run the simulator in this process, and need no
+//! server.
 
 mod comparison;
 
@@ -48,7 +49,8 @@ pub struct RunArgs {
     /// Use this seed instead of the story's own. Recorded outcomes may then differ
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
-    /// Replay the steps with this consensus engine, without captions and recorded outcomes. Only the checkers judge the run
+    /// Replay the steps with this consensus engine, without captions and recorded outcomes. Only
+    /// the checkers judge the run
     #[arg(long, value_name = "ENGINE", conflicts_with = "record")]
     #[arg(value_parser = PossibleValuesParser::new(Engine::ALL.map(Engine::name)).try_map(|name| name.parse::<Engine>()))]
     consensus: Option<Engine>,
@@ -71,7 +73,8 @@ pub struct CompareArgs {
     /// Time of a message: 0.5 ms in a lan, 30 ms in a wan
     #[arg(long, default_value = "lan", value_parser = ["lan", "wan"])]
     network: String,
-    /// Also print Raft with the stale-read fallback, which applies to reads without a consistency level
+    /// Also print Raft with the stale-read fallback, which applies to reads without a consistency
+    /// level
     #[arg(long)]
     stale_reads: bool,
     #[command(flatten)]

@@ -5,7 +5,8 @@
 //!
 //! If renewals fail until only a sixth of the ttl is left, the command gets SIGTERM, and then
 //! SIGKILL at the end of the lease. If the server reports that the lock is lost, the command gets
-//! SIGTERM at once, and SIGKILL after 5 seconds. Windows has no SIGTERM, so the command is killed in its place.
+//! SIGTERM at once, and SIGKILL after 5 seconds. Windows has no SIGTERM, so the command is killed
+//! in its place.
 //!
 //! Only the command itself gets the signals, not its child processes. So writes can still happen
 //! after the lease has ended. The fencing token protects against such writes.
@@ -87,8 +88,8 @@ pub(crate) async fn run(
     let owner = args.owner()?;
     let (grant, requested_at) = acquire(client, args, &owner).await?;
     let mut lease = Lease::new(args, &grant, requested_at);
-    // The lease is measured from the start of the request, so little of it may be left after a long wait. Renew it
-    // before the command starts.
+    // The lease is measured from the start of the request, so little of it may be left after a long
+    // wait. Renew it before the command starts.
     if requested_at.elapsed() > lease.ttl / 3
         && let RenewalOutcome::Lost(why) = lease.renew(client).await
     {

@@ -22,7 +22,8 @@ pub(crate) struct LoginArgs {
     /// Log in with single sign-on, in a browser on any device
     #[arg(long, conflicts_with_all = ["user", "password_file"])]
     sso: bool,
-    /// Use this login for another node of the same cluster, too; the default scheme is that of --server; can be repeated
+    /// Use this login for another node of the same cluster, too; the default scheme is that of
+    /// --server; can be repeated
     #[arg(long, value_name = "URL")]
     also: Vec<String>,
 }

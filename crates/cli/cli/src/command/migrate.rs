@@ -1,7 +1,9 @@
-//! `trine migrate SOURCE`: copies the data of a Nacos server, or of a dump of its database, to this cluster.
+//! `trine migrate SOURCE`: copies the data of a Nacos server, or of a dump of its database, to this
+//! cluster.
 //!
-//! The command shows a plan, carries it out after a confirmation, and compares again. A second run changes nothing.
-//! The command deletes nothing, except that `--follow` removes its own copies of instances that have ended.
+//! The command shows a plan, carries it out after a confirmation, and compares again. A second run
+//! changes nothing. The command deletes nothing, except that `--follow` removes its own copies of
+//! instances that have ended.
 
 mod check;
 mod copy;
@@ -170,7 +172,8 @@ fn count(inventory: &Inventory) -> [(&'static str, usize); 9] {
     ]
 }
 
-/// Prints a message on one line. Replaces control characters, because names and texts from the source are not trusted.
+/// Prints a message on one line. Replaces control characters, because names and texts from the
+/// source are not trusted.
 fn message(text: &str) {
     output::message(&output::replace_control_characters(text));
 }

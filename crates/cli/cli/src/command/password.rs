@@ -1,5 +1,5 @@
-//! Reads passwords. No command takes a password as an argument, because other users of the machine can see the
-//! arguments of a process.
+//! Reads passwords. No command takes a password as an argument, because other users of the machine
+//! can see the arguments of a process.
 
 use crate::{platform, problem::Failure};
 use std::{
@@ -8,7 +8,8 @@ use std::{
     path::Path,
 };
 
-/// Reads a password from a file, the terminal, or standard input. At the terminal, `prompt` names the password.
+/// Reads a password from a file, the terminal, or standard input. At the terminal, `prompt` names
+/// the password.
 pub(super) fn read(file: Option<&Path>, prompt: &str) -> Result<String, Failure> {
     let (source, read) = match file {
         Some(path) => (path.display().to_string(), first_line_of(path)),

@@ -34,10 +34,10 @@ pub(crate) enum Verb {
 pub(crate) struct PermissionOfRole {
     /// Name of the role; at least one user must have it
     role: String,
-    /// Pattern NAMESPACE:GROUP:TYPE/NAME, e.g. 'public:*:*'. TYPE is naming or config, and * matches any text. For a
-    /// lock, the whole pattern is lock/NAME; for all locks, grpc/lock. For keys of the cache, it is cache/PATTERN.
-    /// For backups, it is backup. In protected namespaces, approve/PATTERN allows reviews, and direct/PATTERN
-    /// allows writes without one
+    /// Pattern NAMESPACE:GROUP:TYPE/NAME, e.g. 'public:*:*'. TYPE is naming or config, and *
+    /// matches any text. For a lock, the whole pattern is lock/NAME; for all locks, grpc/lock. For
+    /// keys of the cache, it is cache/PATTERN. For backups, it is backup. In protected namespaces,
+    /// approve/PATTERN allows reviews, and direct/PATTERN allows writes without one
     resource: String,
     /// r to read, w to write, rw for both
     #[arg(value_parser = ["r", "w", "rw"])]

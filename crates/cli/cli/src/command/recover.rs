@@ -1,5 +1,5 @@
-//! `trine cluster recover`: forms a new cluster from one remaining node, after a majority is lost permanently. The
-//! command works on the data directory of the stopped node.
+//! `trine cluster recover`: forms a new cluster from one remaining node, after a majority is lost
+//! permanently. The command works on the data directory of the stopped node.
 
 use super::{backup::now, data_directory};
 use crate::{
@@ -86,7 +86,8 @@ pub(crate) fn run(format: Format, args: &Args) -> Result<(), Failure> {
     Ok(())
 }
 
-/// How to start a node on this data directory. `--data` alone would serve the data without the node's TLS settings.
+/// How to start a node on this data directory. `--data` alone would serve the data without the
+/// node's TLS settings.
 pub(super) fn start_advice(data: &Path) -> String {
     format!(
         "start it with its usual settings, because the data directory does not contain them (TLS, for example): \

@@ -1,4 +1,5 @@
-//! The common steps of all commands that take access away: show the consequences first, and name the nodes that lag behind.
+//! The common steps of all commands that take access away: show the consequences first, and name
+//! the nodes that lag behind.
 
 use crate::{
     client::{Call, Client},
@@ -23,7 +24,8 @@ pub(crate) struct Consent {
 }
 
 impl Consent {
-    /// Names the users and tokens that a change of this role affects. In a terminal, fails unless the operator accepts that.
+    /// Names the users and tokens that a change of this role affects. In a terminal, fails unless
+    /// the operator accepts that.
     pub(crate) async fn obtain_for_role(&self, client: &Client, role: &str) -> Result<(), Failure> {
         let holders = holders_of(client, role).await?;
         if holders.is_empty() {
@@ -43,7 +45,8 @@ impl Consent {
         ))
     }
 
-    /// Fails unless the operator accepts the end of the instances that this query of `/v1/registrations` finds.
+    /// Fails unless the operator accepts the end of the instances that this query of
+    /// `/v1/registrations` finds.
     pub(crate) async fn obtain(
         &self,
         client: &Client,

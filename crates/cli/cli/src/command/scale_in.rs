@@ -1,4 +1,5 @@
-//! `trine cluster scale-in`: drains and removes the surplus nodes of a numbered set. It can be repeated.
+//! `trine cluster scale-in`: drains and removes the surplus nodes of a numbered set. It can be
+//! repeated.
 
 use super::{cache_moves, cluster};
 use crate::{
@@ -9,7 +10,8 @@ use crate::{
 use api_types::{Cluster, Member};
 use std::time::Duration;
 
-/// A removal is rejected for some seconds after the previous one, until the leader and the cache's voters have settled.
+/// A removal is rejected for some seconds after the previous one, until the leader and the cache's
+/// voters have settled.
 const ATTEMPTS_MAX: u32 = 30;
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 

@@ -23,7 +23,8 @@ pub(crate) enum Verb {
         all_namespaces: bool,
         #[command(flatten)]
         page: ListOptions,
-        /// Show only services with an unhealthy instance, without instances, or with a different list on another node
+        /// Show only services with an unhealthy instance, without instances, or with a different
+        /// list on another node
         #[arg(long, value_parser = ["unhealthy", "empty", "differs"])]
         state: Option<String>,
         /// Order: by name, newest change first, or most instances first
@@ -48,7 +49,8 @@ pub(crate) enum Verb {
     Put(ServiceArgs),
     /// Delete a service without instances
     Delete(ServiceArgs),
-    /// Show the clients that receive the changes of a service, and whether they have the newest list
+    /// Show the clients that receive the changes of a service, and whether they have the newest
+    /// list
     Subscribers(ServiceArgs),
     /// Show each change of a service's instances, until interrupted
     Watch {
@@ -105,7 +107,8 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             if list.more_differences {
                 output::message("note: not all services were compared, so more of them can differ");
             }
-            // A plain list is complete without other nodes; only the numbers of callers depend on them.
+            // A plain list is complete without other nodes; only the numbers of callers depend on
+            // them.
             if state.as_deref() == Some("differs") {
                 output::require_answers(&list.silent)?;
             } else if !list.silent.is_empty() {

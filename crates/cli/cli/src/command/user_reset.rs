@@ -1,4 +1,5 @@
-//! `trine user reset`: sets a new administrator password without a login, from the data directory of a node.
+//! `trine user reset`: sets a new administrator password without a login, from the data directory
+//! of a node.
 
 use super::{data_directory, password, recover::random};
 use crate::{
@@ -13,8 +14,8 @@ use std::{
     time::Duration,
 };
 
-/// Maximum time to wait until a running node has applied the reset. The node checks its data directory for the request
-/// every two seconds.
+/// Maximum time to wait until a running node has applied the reset. The node checks its data
+/// directory for the request every two seconds.
 const PATIENCE: Duration = Duration::from_secs(10);
 const INTERVAL: Duration = Duration::from_millis(200);
 

@@ -13,9 +13,10 @@ use std::time::Duration;
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 const REOPEN_AFTER: Duration = Duration::from_secs(1);
 
-/// Passes each event to `show`. After a lost connection, opens a new stream, which continues after the last event if
-/// the events have ids. Returns only with an error: the first stream could not be opened, a reconnect failed
-/// permanently, `show` failed, or the server ended the stream with a reason.
+/// Passes each event to `show`. After a lost connection, opens a new stream, which continues after
+/// the last event if the events have ids. Returns only with an error: the first stream could not be
+/// opened, a reconnect failed permanently, `show` failed, or the server ended the stream with a
+/// reason.
 pub(crate) async fn watch(
     client: &Client,
     call: impl Fn() -> Call,

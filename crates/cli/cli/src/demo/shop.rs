@@ -1,4 +1,5 @@
-//! Data of the demo. Its addresses are reserved for documentation (RFC 5737), so no real machine has them.
+//! Data of the demo. Its addresses are reserved for documentation (RFC 5737), so no real machine
+//! has them.
 
 use crate::{
     client::Call,

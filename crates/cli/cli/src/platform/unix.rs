@@ -52,7 +52,8 @@ impl Job {
         Self { exited: wait_for_exit(Pid::from_child(&child)), child }
     }
 
-    /// Completes when the process has exited. It can be canceled and called again, until it has completed.
+    /// Completes when the process has exited. It can be canceled and called again, until it has
+    /// completed.
     pub(crate) async fn exited(&mut self) {
         let _ = (&mut self.exited).await;
     }

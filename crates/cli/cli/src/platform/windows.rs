@@ -56,7 +56,8 @@ impl Job {
             // The console sends Ctrl-C to all its processes.
             Stop::Interrupt => {}
             Stop::Terminate | Stop::Kill => {
-                // `kill` alone would end only the interpreter of a batch file, whose program would go on without the lock.
+                // `kill` alone would end only the interpreter of a batch file, whose program would
+                // go on without the lock.
                 let id = self.0.id().to_string();
                 let _ = Command::new("taskkill").args(["/T", "/F", "/PID", &id]).output();
                 // Fails only if the process has already exited.

@@ -1,5 +1,5 @@
-//! Reads the rows in a MySQL dump. Knows `USE`, `CREATE TABLE`, which names the columns, and `INSERT`. Skips other
-//! statements, unless they could change the rows.
+//! Reads the rows in a MySQL dump. Knows `USE`, `CREATE TABLE`, which names the columns, and
+//! `INSERT`. Skips other statements, unless they could change the rows.
 
 use super::DumpError;
 use std::{
@@ -55,8 +55,8 @@ struct Lexer<'a> {
     line: usize,
 }
 
-/// Calls `each` with every row of the dump. Fails at a statement that could change the rows of one of the `used` tables
-/// in another way, because only a database can run it.
+/// Calls `each` with every row of the dump. Fails at a statement that could change the rows of one
+/// of the `used` tables in another way, because only a database can run it.
 pub(super) fn read_rows(
     text: &str,
     used: &[&str],
@@ -115,7 +115,8 @@ pub(super) fn read_rows(
     Ok(())
 }
 
-/// Whether a statement may change the rows of the `used` tables. `words` are its keywords and names after `verb`.
+/// Whether a statement may change the rows of the `used` tables. `words` are its keywords and names
+/// after `verb`.
 fn changes_rows(verb: &str, words: &[String], used: &[&str], filled: &BTreeSet<&str>) -> bool {
     let has = |wanted: &str| words.iter().any(|word| word.eq_ignore_ascii_case(wanted));
     let names_filled = filled.iter().any(|table| has(table));
@@ -130,8 +131,8 @@ fn changes_rows(verb: &str, words: &[String], used: &[&str], filled: &BTreeSet<&
     }
 }
 
-/// Whether the inside of a conditional comment is a statement that could change rows, or how they are read. The others
-/// hold options, views and triggers, whose syntax this module does not know.
+/// Whether the inside of a conditional comment is a statement that could change rows, or how they
+/// are read. The others hold options, views and triggers, whose syntax this module does not know.
 fn is_read(inside: &str) -> bool {
     let verb = inside.trim_start_matches(|c: char| c.is_ascii_digit()).split_whitespace().next();
     let verbs = ["INSERT", "REPLACE", "UPDATE", "DELETE", "TRUNCATE", "LOAD", "CALL", "SET"];
@@ -153,8 +154,8 @@ impl<'a> Lexer<'a> {
         DumpError { line: self.line(), why: why.into() }
     }
 
-    /// Skips blanks and comments. MySQL runs the inside of a conditional comment (`/*!40101 … */`), so only its marks are
-    /// skipped.
+    /// Skips blanks and comments. MySQL runs the inside of a conditional comment (`/*!40101 … */`),
+    /// so only its marks are skipped.
     fn skip_blanks(&mut self) -> Result<(), DumpError> {
         loop {
             let rest = self.rest();
@@ -269,7 +270,8 @@ impl<'a> Lexer<'a> {
         }
     }
 
-    /// Reads the names of the columns in a `CREATE TABLE`. Keys and constraints begin with a keyword instead of a name.
+    /// Reads the names of the columns in a `CREATE TABLE`. Keys and constraints begin with a
+    /// keyword instead of a name.
     fn column_definitions(&mut self) -> Result<Vec<Cow<'a, str>>, DumpError> {
         if self.next()? != Some(Token::Symbol('(')) {
             return Err(self.error("the columns of a table are missing"));
@@ -291,7 +293,8 @@ impl<'a> Lexer<'a> {
         Ok(columns)
     }
 
-    /// Reads the rows of an `INSERT`. Their columns are those that the statement names, or all columns of the table.
+    /// Reads the rows of an `INSERT`. Their columns are those that the statement names, or all
+    /// columns of the table.
     fn insert(
         &mut self,
         (database, table): &TableName,
@@ -371,7 +374,8 @@ impl<'a> Lexer<'a> {
         }
     }
 
-    /// Value of a word without quotes. Fails for expressions such as `DEFAULT` or `@name`, which need a database.
+    /// Value of a word without quotes. Fails for expressions such as `DEFAULT` or `@name`, which
+    /// need a database.
     fn literal(&mut self, word: &'a str) -> Result<&'a str, DumpError> {
         match word.to_ascii_uppercase().as_str() {
             "TRUE" => Ok("1"),
@@ -391,8 +395,8 @@ impl<'a> Lexer<'a> {
         text.map(Cow::Owned).ok_or_else(|| self.error("a hexadecimal value is not UTF-8"))
     }
 
-    /// Reads the rest of a statement, including its `;`, and returns its keywords and names. Fails if the file ends
-    /// first, because the dump is truncated.
+    /// Reads the rest of a statement, including its `;`, and returns its keywords and names. Fails
+    /// if the file ends first, because the dump is truncated.
     fn rest_of_statement(&mut self) -> Result<Vec<String>, DumpError> {
         let mut words = Vec::new();
         loop {
@@ -410,7 +414,8 @@ impl<'a> Lexer<'a> {
     }
 }
 
-/// Decodes an escape sequence. `escaped` is the character after the backslash: `n` stands for a line feed.
+/// Decodes an escape sequence. `escaped` is the character after the backslash: `n` stands for a
+/// line feed.
 fn unescape(escaped: char) -> char {
     match escaped {
         '0' => '\0',

@@ -225,8 +225,9 @@ impl Tables {
         self.has_configs
     }
 
-    /// Whether version 3 wrote the rows, if they show it. Version 3 stores each config of the default namespace under
-    /// the id `public`, and may keep a copy under the empty id. Older versions use only the empty id.
+    /// Whether version 3 wrote the rows, if they show it. Version 3 stores each config of the
+    /// default namespace under the id `public`, and may keep a copy under the empty id. Older
+    /// versions use only the empty id.
     fn is_of_version_3(&self) -> Option<bool> {
         if self.in_public.is_empty() {
             return (!self.in_empty.is_empty()).then_some(false);
@@ -251,7 +252,8 @@ impl Tables {
             inventory.gaps.push(Gap::failure(format!("config {key}"), reason));
         }
         inventory.name_uncopied_details();
-        // Of two rows for a config in the default namespace, the server shows only one, with its tags.
+        // Of two rows for a config in the default namespace, the server shows only one, with its
+        // tags.
         let hidden_id = if is_of_version_3 == Some(true) { "" } else { PUBLIC_NAMESPACE };
         for ((key, namespace_id), tags) in tags {
             let has_two_rows = self.in_empty.contains(&key) && self.in_public.contains(&key);
@@ -319,7 +321,8 @@ mod tests {
         assert_eq!((inventory.grants.len(), inventory.permissions.len()), (2, 1));
     }
 
-    /// Reads a dump with a permission for `public`, and these rows of data id, namespace, content and key.
+    /// Reads a dump with a permission for `public`, and these rows of data id, namespace, content
+    /// and key.
     fn read_configs(rows: &str, version: Option<u8>) -> Inventory {
         let text = format!(
             "INSERT INTO config_info (data_id, tenant_id, content, encrypted_data_key, group_id) VALUES {};\

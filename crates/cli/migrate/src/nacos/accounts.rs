@@ -9,7 +9,8 @@ use access::Permission;
 use std::sync::Arc;
 
 impl Source {
-    /// Reads users, roles and permissions into the inventory. Adds a gap for each list that the source refuses.
+    /// Reads users, roles and permissions into the inventory. Adds a gap for each list that the
+    /// source refuses.
     pub(super) async fn accounts(&self, inventory: &mut Inventory) -> Result<(), Error> {
         let users = self.pages::<UserJson>(&self.api.users, &[], |_, _| {}).await;
         let users = or_gap(inventory, "users", users)?;

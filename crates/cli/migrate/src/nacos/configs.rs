@@ -11,8 +11,8 @@ use config::{CONTENT_TYPES, ConfigKey, Details, GrayName, GrayRule, md5_hex};
 use std::{collections::BTreeMap, sync::Arc};
 
 impl Source {
-    /// Reads the configs of all namespaces. Adds a gap for each config that is listed, but cannot be
-    /// copied.
+    /// Reads the configs of all namespaces. Adds a gap for each config that is listed, but cannot
+    /// be copied.
     pub(super) async fn configs(
         self: &Arc<Self>,
         created: &[Arc<str>],
@@ -60,7 +60,8 @@ impl Source {
         if namespace == PUBLIC_NAMESPACE { self.api.public } else { namespace }
     }
 
-    /// Reads a config that was listed. Returns a gap if the server does not have it any more, or has decrypted it.
+    /// Reads a config that was listed. Returns a gap if the server does not have it any more, or
+    /// has decrypted it.
     pub(super) async fn config(
         &self,
         key: &ConfigKey,

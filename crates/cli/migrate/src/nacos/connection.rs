@@ -95,7 +95,8 @@ impl Connections {
         self.exchange(Method::POST, path, path, encode(form)).await
     }
 
-    /// Sends a request. `path` is shown in error messages, which must not contain the parameters of the request.
+    /// Sends a request. `path` is shown in error messages, which must not contain the parameters of
+    /// the request.
     async fn exchange(
         &self,
         method: Method,
@@ -184,8 +185,8 @@ impl Response {
         }
     }
 
-    /// Whether the requested item does not exist, or a compatible server lacks the call. Version 1 reports a missing
-    /// item with status 500.
+    /// Whether the requested item does not exist, or a compatible server lacks the call. Version 1
+    /// reports a missing item with status 500.
     pub(super) fn is_not_found(&self) -> bool {
         let ends = |end: &[u8]| self.body.trim_ascii().ends_with(end);
         self.status == 404 || (self.status == 500 && ends(b"is not found!;"))

@@ -1,13 +1,14 @@
 //! Recognizes contents that the server has decrypted.
 //!
-//! With an encryption plugin, Nacos decrypts `cipher-…` configs for its administrators, but still returns the key and
-//! the md5 of the stored content. A copy would put a secret in plain text beside a key that does not fit it.
+//! With an encryption plugin, Nacos decrypts `cipher-…` configs for its administrators, but still
+//! returns the key and the md5 of the stored content. A copy would put a secret in plain text
+//! beside a key that does not fit it.
 
 use crate::Gap;
 use config::md5_hex;
 
-/// Checks that `content` is the one that the server stores. `md5` and `key` are those of the same answer, and `data`
-/// names the content for the gap.
+/// Checks that `content` is the one that the server stores. `md5` and `key` are those of the same
+/// answer, and `data` names the content for the gap.
 pub(super) fn check_stored(
     data: impl FnOnce() -> String,
     data_id: &str,

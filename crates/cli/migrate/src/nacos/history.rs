@@ -14,7 +14,8 @@ use config::{Author, ConfigKey, PastVersion};
 use std::sync::Arc;
 
 impl Source {
-    /// Reads the past versions of a config, oldest first. Returns a gap if the server does not have them.
+    /// Reads the past versions of a config, oldest first. Returns a gap if the server does not have
+    /// them.
     ///
     /// # Errors
     /// Fails if the server cannot be reached, or its answer cannot be parsed.

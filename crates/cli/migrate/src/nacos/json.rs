@@ -145,7 +145,8 @@ impl PastTime {
     }
 }
 
-/// Parses `2026-11-21T03:44:55.824+00:00`, also with another offset or without the colon in the offset.
+/// Parses `2026-11-21T03:44:55.824+00:00`, also with another offset or without the colon in the
+/// offset.
 fn unix_ms(text: &str) -> Option<u64> {
     let (local, offset) = text.split_at_checked(text.rfind(['+', '-', 'Z'])?)?;
     let time = humantime::parse_rfc3339(&format!("{local}Z")).ok()?;
@@ -165,8 +166,8 @@ fn unix_ms(text: &str) -> Option<u64> {
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct BetaJson {
-    /// Never read. It is required so that other JSON objects fail to parse as this type, whose other fields are all
-    /// optional.
+    /// Never read. It is required so that other JSON objects fail to parse as this type, whose
+    /// other fields are all optional.
     #[serde(rename = "dataId")]
     pub(super) _data_id: Arc<str>,
     pub(super) content: Option<Arc<str>>,

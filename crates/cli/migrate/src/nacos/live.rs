@@ -1,4 +1,5 @@
-//! Reads data that changes while applications move: live instances, their callers, and contents of configs.
+//! Reads data that changes while applications move: live instances, their callers, and contents of
+//! configs.
 
 use super::{
     Error, Source,
@@ -69,8 +70,8 @@ impl Source {
         }
     }
 
-    /// Reads the configs whose md5 differs from the one in `known`. Updates `known`. Adds a gap for each changed config
-    /// that cannot be copied.
+    /// Reads the configs whose md5 differs from the one in `known`. Updates `known`. Adds a gap for
+    /// each changed config that cannot be copied.
     ///
     /// # Errors
     /// Fails if a request fails. Then `known` is unchanged.

@@ -9,8 +9,8 @@ const PAGE_ITEMS: usize = 100;
 /// soon as its reported total is reached, because every known server returns such a short list in
 /// one page.
 const SHORT_LIST_ITEMS: usize = 10;
-/// Maximum number of items in a list; `LIST_BYTES_MAX` limits its size. They stop a source that returns pages forever,
-/// or more data than this machine should hold in memory.
+/// Maximum number of items in a list; `LIST_BYTES_MAX` limits its size. They stop a source that
+/// returns pages forever, or more data than this machine should hold in memory.
 const LIST_ITEMS_MAX: usize = 200_000;
 const LIST_BYTES_MAX: usize = 1 << 30;
 
@@ -58,7 +58,8 @@ impl<T: DeserializeOwned + PartialEq> List<T> {
     /// limit the page size.
     fn add(&mut self, response: &Response) -> Result<bool, Error> {
         let is_confirmed = self.total == Some(self.items.len());
-        // Some versions answer a request for the page after the last one with an error or an empty body.
+        // Some versions answer a request for the page after the last one with an error or an empty
+        // body.
         if self.pages > 0 && is_confirmed && (response.status >= 500 || response.body.is_empty()) {
             return Ok(true);
         }
@@ -100,8 +101,9 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    /// Reads 120 items from a server that returns at most `cap` items per page. `total` computes the reported
-    /// `totalCount` from the page number and the page's length. Returns the numbers of items and of pages read.
+    /// Reads 120 items from a server that returns at most `cap` items per page. `total` computes
+    /// the reported `totalCount` from the page number and the page's length. Returns the numbers of
+    /// items and of pages read.
     fn read(cap: usize, total: impl Fn(usize, usize) -> usize) -> Result<(usize, usize), Error> {
         let mut list = List::<usize>::new();
         for page in 0.. {

@@ -1,5 +1,5 @@
-//! Finds configs and services in namespaces that were never created. Nacos accepts any namespace id from clients, but
-//! lists only created ones.
+//! Finds configs and services in namespaces that were never created. Nacos accepts any namespace id
+//! from clients, but lists only created ones.
 
 use super::{
     Error, Progress, Source,
@@ -19,7 +19,8 @@ use std::{
 const DATUM_PREFIX: &str = "com.alibaba.nacos.naming.iplist.ephemeral.";
 
 impl Source {
-    /// Lists the configs of all namespaces, without their details. Adds a [`Gap`] if the list may be incomplete.
+    /// Lists the configs of all namespaces, without their details. Adds a [`Gap`] if the list may
+    /// be incomplete.
     pub(super) async fn all_configs(
         &self,
         created: &[Arc<str>],
@@ -46,14 +47,16 @@ impl Source {
                     gaps.push(gap("configs"));
                 }
             }
-            // The server does not support `*` as a namespace, so configs in other namespaces may be missing.
+            // The server does not support `*` as a namespace, so configs in other namespaces may be
+            // missing.
             Some(_) | None => gaps.push(gap("configs")),
         }
         Ok(listed)
     }
 
-    /// Before version 3, a namespace with the id `public` is not the default namespace, whose id is empty. The target
-    /// has only one namespace for both, so this function names the configs of the first.
+    /// Before version 3, a namespace with the id `public` is not the default namespace, whose id is
+    /// empty. The target has only one namespace for both, so this function names the configs of the
+    /// first.
     fn gaps_of_public(&self, all: &[ConfigJson]) -> Vec<Gap> {
         let is_separate = |config: &&ConfigJson| {
             self.api.public.is_empty()
@@ -77,7 +80,8 @@ impl Source {
         Ok(page.map(|page| page.total))
     }
 
-    /// Reads the services of all namespaces, with all their instances. Adds a [`Gap`] if the list may be incomplete.
+    /// Reads the services of all namespaces, with all their instances. Adds a [`Gap`] if the list
+    /// may be incomplete.
     pub(super) async fn all_services(
         self: &Arc<Self>,
         created: &[Arc<str>],
@@ -99,7 +103,8 @@ impl Source {
         Ok(services)
     }
 
-    /// Namespaces with ephemeral instances. Empty if the server does not show them: only version 1 does.
+    /// Namespaces with ephemeral instances. Empty if the server does not show them: only version 1
+    /// does.
     async fn namespaces_in_use(&self) -> Result<BTreeSet<Arc<str>>, Error> {
         let datums = self.get_optional::<BTreeMap<String, IgnoredAny>>(&DATUMS, &[]).await?;
         let datums = datums.unwrap_or_default();

@@ -42,7 +42,8 @@ pub(super) fn examples(command: &str) -> String {
     EXAMPLES.split('#').filter(runs_command).flat_map(|group| ["#", group]).collect()
 }
 
-/// Hides the global options from a command that calls no server. clap prefers the command's own copy of such an option.
+/// Hides the global options from a command that calls no server. clap prefers the command's own
+/// copy of such an option.
 fn without_connection_options(mut command: Command, global: &[Arg]) -> Command {
     for option in global {
         if command.get_arguments().all(|own| own.get_id() != option.get_id()) {

@@ -10,7 +10,8 @@ use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore, oneshot, watch};
 const RUNS_MAX: usize = 2;
 /// Maximum number of requests that wait for a run. Further ones are rejected.
 const WAITING_MAX: usize = 16;
-/// Maximum number of requests that wait for the running comparison to end. Further ones are rejected.
+/// Maximum number of requests that wait for the running comparison to end. Further ones are
+/// rejected.
 const WAITING_COMPARISONS_MAX: usize = 16;
 /// Real time after which a story or a sandbox session is cancelled.
 const RUN_TIME_MAX: Duration = Duration::from_secs(30);
@@ -55,7 +56,8 @@ pub(super) struct Simulator {
     runs: Arc<Semaphore>,
     waiting: Semaphore,
     waiting_comparisons: Semaphore,
-    /// There are six comparisons, and each always gives the same result. The lock lets one run at a time.
+    /// There are six comparisons, and each always gives the same result. The lock lets one run at a
+    /// time.
     comparisons: Arc<Mutex<BTreeMap<CompareRequest, String>>>,
     running_comparison: watch::Sender<Option<RunningComparison>>,
 }
@@ -176,13 +178,14 @@ fn invalid(why: impl ToString) -> LabError {
     )
 }
 
-/// A blocking task of tokio would delay the end of the process until the run has ended. A thread does not. `work`
-/// can ask whether the client still waits.
+/// A blocking task of tokio would delay the end of the process until the run has ended. A thread
+/// does not. `work` can ask whether the client still waits.
 async fn on_thread(
     work: impl FnOnce(&dyn Fn() -> bool) -> Result<String, LabError> + Send + 'static,
 ) -> Result<String, LabError> {
     let (sender, receiver) = oneshot::channel();
-    // If the thread does not start or panics, the sender is dropped. If the client has left, nobody receives.
+    // If the thread does not start or panics, the sender is dropped. If the client has left, nobody
+    // receives.
     let _ = std::thread::Builder::new().name("lab".to_owned()).spawn(move || {
         let result = work(&|| !sender.is_closed());
         sender.send(result).is_ok()

@@ -10,7 +10,8 @@ use tokio::signal::windows::{CtrlBreak, CtrlC, ctrl_break, ctrl_c};
 /// Here, `SO_REUSEADDR` would share a port with another program's listener.
 pub(crate) const NEEDS_REUSE_ADDRESS: bool = false;
 
-/// As on Linux. Microsoft's linker gives the main thread 1 MiB, which an unoptimized build nearly fills.
+/// As on Linux. Microsoft's linker gives the main thread 1 MiB, which an unoptimized build nearly
+/// fills.
 const MAIN_STACK_BYTES: usize = 8 << 20;
 
 pub(crate) fn run_main(main: fn() -> ExitCode) -> ExitCode {

@@ -18,7 +18,8 @@ macro_rules! print_line {
     }};
 }
 
-/// Prints the start message of `trine dev`, with the addresses that a developer needs. There is at least one node.
+/// Prints the start message of `trine dev`, with the addresses that a developer needs. There is at
+/// least one node.
 pub(super) fn dev(
     settings: &[Settings],
     nodes: &[&RunningServer],
@@ -70,8 +71,8 @@ fn print_addresses(label: &str, addresses: impl Iterator<Item = SocketAddr>, use
     }
 }
 
-/// Prints the start message of `trine server`. It does not wait for readiness, because the operator may need the generated
-/// password to find out why the node is not ready.
+/// Prints the start message of `trine server`. It does not wait for readiness, because the operator
+/// may need the generated password to find out why the node is not ready.
 pub(super) fn server(
     settings: &Settings,
     running: &RunningServer,

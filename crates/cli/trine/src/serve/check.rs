@@ -10,7 +10,8 @@ use std::{
 };
 use tracing::Level;
 
-/// `unused` names the given Nacos settings that have no effect. `further` has the warnings that the caller has found.
+/// `unused` names the given Nacos settings that have no effect. `further` has the warnings that the
+/// caller has found.
 pub(super) async fn run(
     settings: &Settings,
     unused: &[String],

@@ -1,6 +1,7 @@
 //! `trine dev`: one node, or a cluster of several nodes in this process.
 //!
-//! `trine lab` breaks this cluster from outside the servers: `network` cuts their links, and `nodes` ends and starts them.
+//! `trine lab` breaks this cluster from outside the servers: `network` cuts their links, and
+//! `nodes` ends and starts them.
 
 mod faults;
 mod network;
@@ -24,7 +25,8 @@ const PORT_DISTANCE: u16 = 10;
 /// Default name of the first node. The others are `n2`, `n3` and so on.
 const FIRST_NAME: &str = "n1";
 
-/// Sets the defaults of `trine dev`. The help of `Dev` describes them. `cache` is the default mode of the cache.
+/// Sets the defaults of `trine dev`. The help of `Dev` describes them. `cache` is the default mode
+/// of the cache.
 pub(super) fn with_defaults(mut flags: Flags, cache: CacheCluster) -> Flags {
     flags.memory.get_or_insert(flags.data.is_none());
     flags.listen_api.get_or_insert_with(|| "127.0.0.1:8848".to_owned());
@@ -162,7 +164,8 @@ fn share_password(settings: &mut [Settings]) -> Result<Option<String>, StartErro
     Ok(Some(password))
 }
 
-/// Opens the listeners of the nodes. Also returns a password that several nodes share and must show.
+/// Opens the listeners of the nodes. Also returns a password that several nodes share and must
+/// show.
 async fn bind(settings: &mut [Settings]) -> Result<(Vec<BoundServer>, Option<String>), StartError> {
     if let [only] = settings {
         return Ok((vec![server::bind(only.clone()).await?], None));
@@ -173,7 +176,8 @@ async fn bind(settings: &mut [Settings]) -> Result<(Vec<BoundServer>, Option<Str
     Ok((server::bind_cluster(settings.to_vec()).await?, password))
 }
 
-/// Starts the nodes and the lab. Also returns the lab's address, and a generated password that no node will report.
+/// Starts the nodes and the lab. Also returns the lab's address, and a generated password that no
+/// node will report.
 async fn start(settings: &mut [Settings]) -> Result<(Nodes, SocketAddr, Option<String>), ExitCode> {
     let failed =
         |error: StartError| fail(NOT_STARTED, "the nodes did not start", &with_advice(&error));
@@ -188,7 +192,8 @@ async fn start(settings: &mut [Settings]) -> Result<(Nodes, SocketAddr, Option<S
     Ok((nodes, address, password))
 }
 
-/// Opens the lab's port beside the API of the first node, where the command line looks for it, or else any free port.
+/// Opens the lab's port beside the API of the first node, where the command line looks for it, or
+/// else any free port.
 async fn open_lab(api: Option<SocketAddr>) -> std::io::Result<LabListener> {
     let api = api.unwrap_or_else(|| ([127, 0, 0, 1], 0).into());
     let beside = SocketAddr::new(api.ip(), api.port().saturating_sub(LAB_PORT_OFFSET));

@@ -1,12 +1,14 @@
-//! The first start of a cluster that must not be empty: `--import`, or settings that name a Nacos database.
+//! The first start of a cluster that must not be empty: `--import`, or settings that name a Nacos
+//! database.
 //!
 //! Up to two nodes run in memory before the real one starts:
 //!
-//! 1. A *surveying* node has the real addresses. It finds out whether to join or to import (`membership::Finding`), and
-//!    answers health probes meanwhile. It serves no client.
+//! 1. A *surveying* node has the real addresses. It finds out whether to join or to import
+//!    (`membership::Finding`), and answers health probes meanwhile. It serves no client.
 //! 2. A *staging* node has a private port on loopback, and receives the content of the file.
 //!
-//! Neither touches the data directory. The only write is the restore of the staging node's state, which is atomic.
+//! Neither touches the data directory. The only write is the restore of the staging node's state,
+//! which is atomic.
 
 use super::{INVALID_SETTINGS, NOT_STARTED, fail, fail_halted, fail_start, systemd};
 use cli::{Import, ImportError, ImportedState};
@@ -32,11 +34,13 @@ struct Staged<'a> {
     generated_password: Option<String>,
 }
 
-/// Prepares the disk of `trine server`. If the cluster needs data, waits until this node has imported it or can join.
+/// Prepares the disk of `trine server`. If the cluster needs data, waits until this node has
+/// imported it or can join.
 pub(super) async fn prepare(settings: &Settings) -> Result<PreparedDisk, ExitCode> {
     let location = location(settings);
     if needs_survey(settings, &location) {
-        // The surveyor opens no port of the cache. A start that fails after the import never shows the generated password.
+        // The surveyor opens no port of the cache. A start that fails after the import never shows
+        // the generated password.
         Box::pin(server::bind(settings.clone()))
             .await
             .map(drop)
@@ -55,8 +59,8 @@ pub(super) async fn prepare(settings: &Settings) -> Result<PreparedDisk, ExitCod
     Ok(PreparedDisk { location, password: None })
 }
 
-/// Imports into the first node of `trine dev`, which the others then join. It needs no survey, because it has all disks.
-/// Returns a generated password.
+/// Imports into the first node of `trine dev`, which the others then join. It needs no survey,
+/// because it has all disks. Returns a generated password.
 pub(super) async fn prepare_dev(nodes: &mut [BoundServer]) -> Result<Option<String>, ExitCode> {
     let Some(source) = nodes[0].settings.cluster.import.clone() else { return Ok(None) };
     // A cluster in memory needs the setting at every start, so it must not warn about it.

@@ -1,8 +1,10 @@
-//! `--join-epoch`: lets a removed node join again without an operator who empties its data directory.
+//! `--join-epoch`: lets a removed node join again without an operator who empties its data
+//! directory.
 //!
-//! Kubernetes keeps the volume of a pod after a scale-in, and restarts a removed node until the pod is gone. The node must stay
-//! out then, and come back at the next scale-out. The epoch tells the two apart. The data directory records the epoch of its
-//! last start as a member. Its files are moved aside only if the cluster has removed the node *and* the epoch has risen since.
+//! Kubernetes keeps the volume of a pod after a scale-in, and restarts a removed node until the pod
+//! is gone. The node must stay out then, and come back at the next scale-out. The epoch tells the
+//! two apart. The data directory records the epoch of its last start as a member. Its files are
+//! moved aside only if the cluster has removed the node *and* the epoch has risen since.
 
 use crate::platform;
 use files::NewFile;
@@ -17,7 +19,8 @@ use std::{
 const EPOCH_FILE: &str = "join-epoch";
 /// Folder with the files of the last removed node.
 const REMOVED: &str = "removed";
-/// Name of that folder until it is complete. If it exists, the next start moves the remaining files.
+/// Name of that folder until it is complete. If it exists, the next start moves the remaining
+/// files.
 const INCOMPLETE: &str = "removed.new";
 
 /// A data directory, and the epoch of the settings.
@@ -31,7 +34,8 @@ impl JoinEpoch {
         Some(Self { directory: settings.data.clone()?, epoch: settings.cluster.join_epoch? })
     }
 
-    /// Prepares the directory before the node opens it. Returns whether the epoch is above the recorded one.
+    /// Prepares the directory before the node opens it. Returns whether the epoch is above the
+    /// recorded one.
     pub(super) fn prepare(&self) -> io::Result<bool> {
         fs::create_dir_all(&self.directory)?;
         if self.directory.join(INCOMPLETE).try_exists()? {
@@ -40,7 +44,8 @@ impl JoinEpoch {
         if let Some(recorded) = self.recorded()?.filter(|recorded| *recorded <= self.epoch) {
             return Ok(recorded < self.epoch);
         }
-        // A lower epoch is recorded too, because a chart that is installed again counts from the beginning.
+        // A lower epoch is recorded too, because a chart that is installed again counts from the
+        // beginning.
         self.record()?;
         Ok(false)
     }
@@ -53,7 +58,8 @@ impl JoinEpoch {
         Ok(())
     }
 
-    /// Replaces this process by one that starts as a new node, so that no thread still uses the files. Returns only if that fails.
+    /// Replaces this process by one that starts as a new node, so that no thread still uses the
+    /// files. Returns only if that fails.
     pub(super) fn restart_as_new_node(&self) -> io::Error {
         match self.mark_removed().and_then(|()| std::env::current_exe()) {
             Ok(program) => platform::exec(Command::new(program).args(std::env::args_os().skip(1))),

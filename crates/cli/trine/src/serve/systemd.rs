@@ -1,7 +1,7 @@
 //! What a node tells systemd and its journal. Without systemd, nothing here has an effect.
 //!
-//! A node counts as started once its ports are open and its data is loaded. It must not wait for a quorum, because a tool
-//! that starts the nodes one after another would never reach the second one.
+//! A node counts as started once its ports are open and its data is loaded. It must not wait for a
+//! quorum, because a tool that starts the nodes one after another would never reach the second one.
 
 #[cfg(target_os = "linux")]
 mod linux;
@@ -56,7 +56,8 @@ impl Drop for Startup {
     }
 }
 
-/// The prefix from which the journal takes the priority of a line. Empty unless standard error is the journal.
+/// The prefix from which the journal takes the priority of a line. Empty unless standard error is
+/// the journal.
 pub(super) fn priority_prefix(level: Level) -> &'static str {
     static IS_JOURNAL: LazyLock<bool> = LazyLock::new(platform::is_stderr_the_journal);
     match level {
@@ -68,7 +69,8 @@ pub(super) fn priority_prefix(level: Level) -> &'static str {
     }
 }
 
-/// A warning if these are the settings of the service, and its sandbox does not let it keep data in that directory.
+/// A warning if these are the settings of the service, and its sandbox does not let it keep data in
+/// that directory.
 pub(super) fn sandbox_warning(file: &Path, data: &Path) -> Option<String> {
     if file != Path::new(SETTINGS_FILE) || !platform::is_running() {
         return None;

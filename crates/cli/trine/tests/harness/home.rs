@@ -37,7 +37,8 @@ impl Home {
         fs::write(self.path(name), content).expect("a file");
     }
 
-    /// `trine` with the words of `line` as arguments, and with pipes. `--flag=` passes an empty value.
+    /// `trine` with the words of `line` as arguments, and with pipes. `--flag=` passes an empty
+    /// value.
     pub fn command(&self, line: &str) -> Command {
         self.command_through(&[PROGRAM], line)
     }

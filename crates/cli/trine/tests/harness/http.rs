@@ -70,7 +70,8 @@ impl Connection {
     }
 }
 
-/// Sends one request to a node that may be down, paused or cut off. `None` if there was no complete reply in time.
+/// Sends one request to a node that may be down, paused or cut off. `None` if there was no complete
+/// reply in time.
 pub fn exchange(to: SocketAddr, verb: &str, target: &str, form: &str) -> Option<Response> {
     let stream = TcpStream::connect_timeout(&to, Duration::from_secs(1)).ok()?;
     stream.set_read_timeout(Some(ANSWER_TIMEOUT)).ok()?;

@@ -1,6 +1,7 @@
 //! Servers of the binary under test, on top of `testkit::process`, and clients for HTTP and Redis.
 //!
-//! A test creates a [`Home`], and starts a [`Server`] in it. Processes and files end with the test, also after a panic.
+//! A test creates a [`Home`], and starts a [`Server`] in it. Processes and files end with the test,
+//! also after a panic.
 
 mod home;
 pub mod http;

@@ -1,4 +1,5 @@
-//! Client for Redis, and real servers of Redis. `REDIS_SERVER=/path/to/valkey-server` selects another server.
+//! Client for Redis, and real servers of Redis. `REDIS_SERVER=/path/to/valkey-server` selects
+//! another server.
 
 use super::{Home, Process, wait_until};
 use std::{

@@ -75,7 +75,8 @@ impl Server {
         words.clone().zip(words.skip(1)).filter(move |(it, _)| *it == word).map(|(_, next)| next)
     }
 
-    /// Addresses that the banner shows for a listener: `nacos`, `grpc`, `redis`, `peers` or `metrics`.
+    /// Addresses that the banner shows for a listener: `nacos`, `grpc`, `redis`, `peers` or
+    /// `metrics`.
     pub fn addresses(&self, listener: &str) -> Vec<SocketAddr> {
         let parts = self.after(listener).flat_map(|url| url.split(['/', ',']));
         parts.filter_map(|part| part.parse().ok()).collect()
@@ -164,7 +165,8 @@ impl Server {
         serde_json::from_str(&self.run(&format!("{line} -o json"))).expect("JSON")
     }
 
-    /// Runs a command that must fail with this code, and without output. Returns its standard error.
+    /// Runs a command that must fail with this code, and without output. Returns its standard
+    /// error.
     #[track_caller]
     pub fn fails(&self, exit: i32, line: &str) -> String {
         let (code, output, errors) = self.run_with(line, "");

@@ -125,7 +125,8 @@ fn stopped_node_lists_its_instances_after_restart() {
     assert!(registry::lists_slow(cluster.api(0)));
 }
 
-/// Clients write to a leader while it is paused, and after it continues. No write that the leader acknowledges is lost.
+/// Clients write to a leader while it is paused, and after it continues. No write that the leader
+/// acknowledges is lost.
 #[test]
 fn leader_paused_for_15_s_acknowledges_no_lost_write() {
     let cluster = Cluster::on_loopback(3).started();
@@ -162,8 +163,8 @@ fn leader_paused_for_15_s_acknowledges_no_lost_write() {
     history.verify();
 }
 
-/// A node is restarted on an older copy of its data directory. It catches up, and no acknowledged write is lost.
-/// Only Raft protects against copies.
+/// A node is restarted on an older copy of its data directory. It catches up, and no acknowledged
+/// write is lost. Only Raft protects against copies.
 #[test]
 fn node_on_older_copy_of_its_data_loses_nothing() {
     let mut cluster = Cluster::on_loopback(3).with_engine(Engine::Raft).started();
@@ -195,7 +196,8 @@ fn copy_directory(from: &Path, to: &Path) {
 }
 
 /// Two processes run with the same node id, one of them on a copy of the other's data directory.
-/// One of the two stops and reports the reason, and no write is lost. Only Raft protects against copies.
+/// One of the two stops and reports the reason, and no write is lost. Only Raft protects against
+/// copies.
 #[test]
 fn duplicate_node_stops_and_reports_reason() {
     let mut cluster = Cluster::on_loopback(3).with_engine(Engine::Raft).started();
@@ -217,8 +219,8 @@ fn duplicate_node_stops_and_reports_reason() {
     load.wait_for(BETWEEN);
     load.stop();
     assert!([2, duplicate].contains(&stopped));
-    // The remaining process serves, whether it is the original or the duplicate. But if its disk lacks writes that the
-    // stopped process has acknowledged, it must stop as well.
+    // The remaining process serves, whether it is the original or the duplicate. But if its disk
+    // lacks writes that the stopped process has acknowledged, it must stop as well.
     let remaining = 2 + duplicate - stopped;
     let mut nodes = cluster.apis()[..2].to_vec();
     match cluster.wait_serves_or_ends(remaining) {

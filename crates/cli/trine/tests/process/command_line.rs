@@ -3,7 +3,8 @@
 use crate::harness::Server;
 use std::fs;
 
-/// Reads a service list like an SDK of version 1.x. This request also subscribes the client to pushes over UDP.
+/// Reads a service list like an SDK of version 1.x. This request also subscribes the client to
+/// pushes over UDP.
 fn poll_as_old_sdk(server: &Server, service: &str) -> String {
     let login = format!(r#"{{"username":"nacos","password":"{}"}}"#, server.password());
     let reply = server.request("POST", "/v1/login", &login).body;

@@ -1,4 +1,5 @@
-//! `--import`, and the refusal to found an empty cluster, on one machine. `cluster::import` has several.
+//! `--import`, and the refusal to found an empty cluster, on one machine. `cluster::import` has
+//! several.
 
 use crate::harness::{Home, Server};
 use std::{fs, net::TcpListener};
@@ -92,7 +93,8 @@ fn bad_file_leaves_no_data() {
     }
 }
 
-/// The tests of `host::restore_backup` show that a crash at any moment leaves a complete disk, or tables without a log.
+/// The tests of `host::restore_backup` show that a crash at any moment leaves a complete disk, or
+/// tables without a log.
 #[test]
 fn interrupted_import_is_never_served_and_starts_over() {
     let home = home();

@@ -10,8 +10,8 @@ use std::net::SocketAddr;
 const DEV: &str =
     "dev --listen-api 127.0.0.1:0 --listen-peer 127.0.0.1:0 --listen-redis 127.0.0.1:0";
 
-/// Starts a `trine dev` whose lab has its usual port, one below that of n1, so that commands find it while n1 is down. The system
-/// chooses the port of n1, and another test may have the one below.
+/// Starts a `trine dev` whose lab has its usual port, one below that of n1, so that commands find
+/// it while n1 is down. The system chooses the port of n1, and another test may have the one below.
 fn start_dev(options: &str) -> Server {
     let mut attempts = (0..20).map(|_| Server::start(&Home::new(), &format!("{DEV} {options}")));
     let has_usual_port =

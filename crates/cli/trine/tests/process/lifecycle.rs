@@ -29,8 +29,8 @@ fn poll(server: &Server, data_id: &str) -> Connection {
     client
 }
 
-/// After SIGTERM the server answers waiting polls, closes idle connections, and exits with 0. A restart has every
-/// acknowledged write.
+/// After SIGTERM the server answers waiting polls, closes idle connections, and exits with 0. A
+/// restart has every acknowledged write.
 #[test]
 fn stop_signal_answers_polls_and_keeps_acknowledged_writes() {
     let home = Home::new();
@@ -56,7 +56,8 @@ fn stop_signal_answers_polls_and_keeps_acknowledged_writes() {
         }
         acknowledged
     });
-    // Sends one request first, because a stopping server would reset a connection that it has not accepted yet.
+    // Sends one request first, because a stopping server would reset a connection that it has not
+    // accepted yet.
     let mut idle = server.connect();
     assert!(idle.request("GET", "/livez", "", "").is_some_and(|answer| answer.status == 200));
     server.process.signal("TERM");

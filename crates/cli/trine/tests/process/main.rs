@@ -1,6 +1,6 @@
-//! Tests of the `trine` binary, in real processes. They are one program, because each program takes long to link.
-//! A filter selects a module: `cargo xtask system kill::`.
-//! With `CONSENSUS=paxos` or `CONSENSUS=zab` in the environment, the servers run that engine.
+//! Tests of the `trine` binary, in real processes. They are one program, because each program takes
+//! long to link. A filter selects a module: `cargo xtask system kill::`. With `CONSENSUS=paxos` or
+//! `CONSENSUS=zab` in the environment, the servers run that engine.
 #![allow(missing_docs, clippy::disallowed_methods)] // real processes need real time
 
 mod allocator;

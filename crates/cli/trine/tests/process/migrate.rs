@@ -1,4 +1,5 @@
-//! Tests of migrations from an old server to Trine, with the real binary. The old server replays recorded answers.
+//! Tests of migrations from an old server to Trine, with the real binary. The old server replays
+//! recorded answers.
 
 mod old_server;
 
@@ -20,8 +21,8 @@ fn copies_everything(version: Version, size: Size) {
     let server = Server::logged_in();
     let (code, report) = migrate(&server, &old, "--yes --overwrite");
     assert_eq!((code, &report["differences"]), (0, &Value::Array(Vec::new())), "{report}");
-    // Besides configs, services and instances, the plan has seven items: a health check, a namespace, a gray version, a
-    // new user, its role, a permission, and the password of `nacos`.
+    // Besides configs, services and instances, the plan has seven items: a health check, a
+    // namespace, a gray version, a new user, its role, a permission, and the password of `nacos`.
     let instances = size.services.div_ceil(2);
     let planned = size.configs + size.services + instances + 7;
     assert_eq!(report["copied"], planned);
@@ -332,7 +333,8 @@ fn restart_of_old_server_ends_no_copy() {
     assert_eq!(follow.exit_code(), None, "it goes on");
 }
 
-/// Runs the commands of the manual against a replayed Nacos server that no application uses any more.
+/// Runs the commands of the manual against a replayed Nacos server that no application uses any
+/// more.
 #[test]
 fn commands_of_the_manual_succeed() {
     let old = OldServer::start(Version::V2, Size { configs: 2, services: 1 });

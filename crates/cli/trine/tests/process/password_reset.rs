@@ -1,5 +1,5 @@
-//! Logins in a cluster, and `trine user reset`: a lost administrator password is replaced from the data directory of
-//! any node.
+//! Logins in a cluster, and `trine user reset`: a lost administrator password is replaced from the
+//! data directory of any node.
 
 use crate::harness::{Home, Server, wait_until};
 

@@ -15,8 +15,8 @@ use std::{
     thread,
 };
 
-/// Number of keys before the replication begins. It is large enough that clients write while the RDB file is
-/// transferred.
+/// Number of keys before the replication begins. It is large enough that clients write while the
+/// RDB file is transferred.
 const KEYS: usize = 50_000;
 const WRITERS: usize = 3;
 
@@ -27,8 +27,8 @@ fn ask(address: SocketAddr, command: &str) -> String {
 
 /// Waits until the replica has applied all earlier writes of all clients.
 ///
-/// In Redis, `WAIT` covers only the writes of its own connection, and returns at once on a new one. So this function
-/// sends a write before `WAIT`.
+/// In Redis, `WAIT` covers only the writes of its own connection, and returns at once on a new one.
+/// So this function sends a write before `WAIT`.
 fn wait_for_replica(primary: SocketAddr) {
     let mut client = Connection::open(primary);
     assert_eq!(client.ask("set key1 1").as_deref(), Some("+OK"));

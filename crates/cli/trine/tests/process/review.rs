@@ -14,7 +14,8 @@ fn start(home: &Home, data: &str) -> Server {
     server
 }
 
-/// A server whose protected namespace `public` has the config `app`. The administrator is logged in.
+/// A server whose protected namespace `public` has the config `app`. The administrator is logged
+/// in.
 fn protected() -> Server {
     let server = start(&Home::new(), "data");
     server.log_in();

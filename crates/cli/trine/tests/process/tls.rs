@@ -24,7 +24,8 @@ impl Authority {
         Self(Issuer::new(params, key))
     }
 
-    /// Writes a certificate and its key to `tls.crt` and `tls.key` in a new directory, as Kubernetes names them.
+    /// Writes a certificate and its key to `tls.crt` and `tls.key` in a new directory, as
+    /// Kubernetes names them.
     fn sign(&self, name: &str, directory: &Path) {
         self.sign_until(4000, name, directory);
     }
@@ -128,8 +129,8 @@ fn replaced_certificate_is_used_without_restart() {
     wait_until("the first certificate is back", || server.run_with("whoami", "").0 == 0);
 }
 
-/// The client refuses a server certificate with `CA:TRUE`, and explains how to create a valid one. By default,
-/// `openssl req -x509` creates certificates with `CA:TRUE`, and curl accepts them.
+/// The client refuses a server certificate with `CA:TRUE`, and explains how to create a valid one.
+/// By default, `openssl req -x509` creates certificates with `CA:TRUE`, and curl accepts them.
 #[test]
 fn authority_as_server_certificate_is_explained() {
     let (server, _) = start("");

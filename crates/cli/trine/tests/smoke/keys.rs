@@ -60,8 +60,8 @@ fn restore_keeps_logins_only_with_the_secret() {
     }
 }
 
-/// The backup has what the first format lacks: encrypted token keys, API tokens, audit records, shared contents and cache
-/// keys. It must restore with every later build. Never make it again.
+/// The backup has what the first format lacks: encrypted token keys, API tokens, audit records,
+/// shared contents and cache keys. It must restore with every later build. Never make it again.
 #[test]
 fn backup_of_first_release_restores() {
     const BACKUP: &[u8] = include_bytes!("../../../../../tests/upgrade/backups/0.1.0-rc.1.backup");

@@ -1,5 +1,5 @@
-//! Quick tests of the `trine` binary. They need only 127.0.0.1, 256 open files and an ordinary user.
-//! All other tests of real processes are in `../process`, which `cargo xtask system` runs.
+//! Quick tests of the `trine` binary. They need only 127.0.0.1, 256 open files and an ordinary
+//! user. All other tests of real processes are in `../process`, which `cargo xtask system` runs.
 #![allow(missing_docs, clippy::disallowed_methods)] // real processes need real time
 
 mod audit_log;

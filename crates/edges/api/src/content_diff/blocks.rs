@@ -1,8 +1,8 @@
 //! Blocks of changed lines, which a promotion takes or leaves out one by one.
 //!
-//! Lines are compared together with the keys that enclose them. A block's id is derived from both, not from its position.
-//! So it never names a different change after an edit, and it stays valid for as long as two environments differ in the
-//! same way.
+//! Lines are compared together with the keys that enclose them. A block's id is derived from both,
+//! not from its position. So it never names a different change after an edit, and it stays valid
+//! for as long as two environments differ in the same way.
 
 use super::{
     Budget, CHANGES_MAX,
@@ -31,7 +31,8 @@ pub(crate) struct Blocks<'a> {
 pub(crate) struct MisplacedLine<'a>(pub(crate) &'a str);
 
 impl<'a> Blocks<'a> {
-    /// `name` keeps the ids of different configs apart. Returns `None` if the contents exceed the budget.
+    /// `name` keeps the ids of different configs apart. Returns `None` if the contents exceed the
+    /// budget.
     pub(crate) fn new(
         name: &str,
         format: Option<Format>,
@@ -102,8 +103,8 @@ impl<'a> Blocks<'a> {
     }
 }
 
-/// Gives each line whose key stays the same a block of its own. So a database address can be left out although the pool
-/// size on the next line is promoted.
+/// Gives each line whose key stays the same a block of its own. So a database address can be left
+/// out although the pool size on the next line is promoted.
 fn split_by_key(hunk: &Hunk, old: &[Line<'_>], new: &[Line<'_>], budget: &mut Budget) -> Vec<Hunk> {
     let old_keys = keys(&old[hunk.old.clone()]);
     let new_keys = keys(&new[hunk.new.clone()]);
@@ -122,7 +123,8 @@ fn split_by_key(hunk: &Hunk, old: &[Line<'_>], new: &[Line<'_>], budget: &mut Bu
     parts
 }
 
-/// Separates the last lines of a section, which only one side has, from a new section on the other side.
+/// Separates the last lines of a section, which only one side has, from a new section on the other
+/// side.
 fn split_by_depth(hunk: &Hunk, old: &[Line<'_>], new: &[Line<'_>]) -> Vec<Hunk> {
     let (removed, added) = (&old[hunk.old.clone()], &new[hunk.new.clone()]);
     let old_end = hunk.old.start + outline::deeper_prefix(removed, added);

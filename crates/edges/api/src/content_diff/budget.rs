@@ -11,9 +11,9 @@ const KEY_COST: usize = 64;
 /// Maximum number of lines in all contents that are compared by line. Contents that exceed the
 /// limit are not compared.
 const LINES_MAX: usize = 1_000_000;
-/// Maximum number of lines between the first and the last difference of all contents. For contents that exceed
-/// the limit, all lines between the first and the last difference are reported as removed and
-/// added.
+/// Maximum number of lines between the first and the last difference of all contents. For contents
+/// that exceed the limit, all lines between the first and the last difference are reported as
+/// removed and added.
 const ALIGNED_LINES_MAX: usize = 100_000;
 
 /// Remaining work and memory for the comparisons of one request.

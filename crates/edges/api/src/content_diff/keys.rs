@@ -64,8 +64,8 @@ impl<'a> Reader<'a> {
         Self { keys: Keys::new(), path: String::new(), budget }
     }
 
-    /// Adds the value at the current path, or the values below it. Values keep their JSON text, because parsed numbers
-    /// could lose digits.
+    /// Adds the value at the current path, or the values below it. Values keep their JSON text,
+    /// because parsed numbers could lose digits.
     fn add_json(&mut self, value: &RawValue, depth: usize) -> Option<()> {
         let text = value.get();
         if depth < DEPTH_MAX && text.starts_with(['{', '[']) {
@@ -136,8 +136,8 @@ impl<'a> Reader<'a> {
         Some(())
     }
 
-    /// Adds a value at the current path. Names can contain dots, so a path can have several values, for example `a.b`
-    /// in `{"a.b": 1, "a": {"b": 2}}`.
+    /// Adds a value at the current path. Names can contain dots, so a path can have several values,
+    /// for example `a.b` in `{"a.b": 1, "a": {"b": 2}}`.
     fn add_value(&mut self, text: &str) {
         let value = self.keys.entry(self.path.clone()).or_default();
         if !value.is_empty() {

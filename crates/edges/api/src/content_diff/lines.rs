@@ -4,7 +4,8 @@ use super::{Budget, Changes};
 use similar::{Algorithm, DiffTag};
 use std::{collections::BTreeMap, ops::Range};
 
-/// Lines of the old text, and the lines of the new text that replace them. One of the ranges may be empty.
+/// Lines of the old text, and the lines of the new text that replace them. One of the ranges may be
+/// empty.
 #[derive(Clone, Debug)]
 pub(super) struct Hunk {
     pub(super) old: Range<usize>,
@@ -44,7 +45,8 @@ pub(super) fn hunks<T: Ord>(old: &[T], new: &[T], budget: &mut Budget) -> Vec<Hu
     if is_one_sided || budget.take_aligned_lines(all.old.len() + all.new.len()).is_none() {
         return vec![all];
     }
-    // Equal lines get the same number. Comparing numbers is fast, even if long lines differ only at their end.
+    // Equal lines get the same number. Comparing numbers is fast, even if long lines differ only at
+    // their end.
     let mut numbers = BTreeMap::new();
     let [old, new] = [&old[all.old], &new[all.new]].map(|lines| {
         let numbered = lines.iter().map(|line| {

@@ -1,8 +1,9 @@
-//! The nesting of lines, as documents, sections and indentation show it. It needs no parser, so it also covers INI files
-//! and invalid contents.
+//! The nesting of lines, as documents, sections and indentation show it. It needs no parser, so it
+//! also covers INI files and invalid contents.
 //!
-//! A *heading* is a line that encloses others, such as `db:`, `[db]` or `<db>`. It is identified by its text. Repeated
-//! headings, such as `[[server]]`, are told apart by their first line, and then by their order.
+//! A *heading* is a line that encloses others, such as `db:`, `[db]` or `<db>`. It is identified by
+//! its text. Repeated headings, such as `[[server]]`, are told apart by their first line, and then
+//! by their order.
 
 use std::collections::{BTreeMap, BTreeSet};
 use syntax::Format;
@@ -10,7 +11,8 @@ use syntax::Format;
 /// The key with which Spring assigns a document to a profile.
 const PROFILE_KEY: &str = "on-profile";
 
-/// A hash of a heading and of all that enclose it. The default is the top level of the first document.
+/// A hash of a heading and of all that enclose it. The default is the top level of the first
+/// document.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Path(u64);
 

@@ -137,7 +137,8 @@ fn many_continued_lines_of_properties_are_one_value() {
     );
 }
 
-/// Once the budget is used up, all lines between the first and the last difference count as removed and added.
+/// Once the budget is used up, all lines between the first and the last difference count as removed
+/// and added.
 #[test]
 fn line_comparisons_of_a_request_share_a_budget() {
     let text = |odd: &str| -> String {

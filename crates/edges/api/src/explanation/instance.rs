@@ -59,7 +59,8 @@ fn registers(kind: &Kind) -> bool {
     matches!(kind, Kind::Registered | Kind::Adopted)
 }
 
-/// Whether the instance is no longer listed after this event. An orphan stays listed until it is hidden.
+/// Whether the instance is no longer listed after this event. An orphan stays listed until it is
+/// hidden.
 fn removes(kind: &Kind) -> bool {
     matches!(kind, Kind::Deregistered | Kind::ConnectionLost | Kind::Expired | Kind::OrphanHidden)
 }
@@ -128,8 +129,8 @@ impl Timeline<'_> {
         }
     }
 
-    /// First registration since the instance was last removed. Later ones only repeat the registration of a listed
-    /// instance.
+    /// First registration since the instance was last removed. Later ones only repeat the
+    /// registration of a listed instance.
     fn listed_since(&self) -> Option<&Event> {
         let is_listed = |event: &&Event| !removes(&event.kind);
         let since_removal = self.own_events().rev().take_while(is_listed);
@@ -141,8 +142,8 @@ impl Timeline<'_> {
     fn unreachable_owner(&self) -> Option<ListedCause> {
         let newest = self.last(|kind| registers(kind) || *kind == Kind::Orphaned)?;
         let age = Duration::from_millis(self.now_ms.saturating_sub(newest.unix_ms));
-        // The journal has no event for the return of an owner. But an instance that is still listed after
-        // `ORPHAN_LISTED_TIME` is no longer an orphan, so its owner is back.
+        // The journal has no event for the return of an owner. But an instance that is still listed
+        // after `ORPHAN_LISTED_TIME` is no longer an orphan, so its owner is back.
         let is_orphan = newest.kind == Kind::Orphaned && age <= ORPHAN_LISTED_TIME;
         is_orphan.then(|| ListedCause::OwnerUnreachable { at: self.time_of(newest) })
     }
@@ -178,8 +179,8 @@ impl Timeline<'_> {
         std::iter::once(cause).chain(shrink).collect()
     }
 
-    /// Cause of a missing instance whose newest event is `event`. `None` if the event is a registration by a client
-    /// that may still be connected.
+    /// Cause of a missing instance whose newest event is `event`. `None` if the event is a
+    /// registration by a client that may still be connected.
     fn removal(&self, event: &Event, facts: &InstanceFacts) -> Option<MissingCause> {
         let (at, by) = (self.time_of(event), Trigger::of(&event.cause, self.names));
         let owner_down = |hidden| {
@@ -196,8 +197,9 @@ impl Timeline<'_> {
         Some(match &event.kind {
             Kind::Deregistered => MissingCause::Deregistered { at, by },
             Kind::ConnectionLost => {
-                // The removal event contains the id of the connection, unless a timer removed the instance after
-                // waiting for a reconnect. In that case the id comes from the registration event.
+                // The removal event contains the id of the connection, unless a timer removed the
+                // instance after waiting for a reconnect. In that case the id comes from the
+                // registration event.
                 let end =
                     self.end_of_client(event).or_else(|| self.end_of_client(self.last(registers)?));
                 match end {

@@ -32,7 +32,8 @@ pub(crate) fn explain_lock(
     }
 }
 
-/// Explains who held a lock at a past time, from its events until then. `view` is its current state.
+/// Explains who held a lock at a past time, from its events until then. `view` is its current
+/// state.
 pub(crate) fn explain_past_lock(
     timeline: &Timeline<'_>,
     key: &str,
@@ -49,7 +50,8 @@ pub(crate) fn explain_past_lock(
 }
 
 impl Timeline<'_> {
-    /// The lease that was valid at the time of this timeline, if there is one. `view` is the current state.
+    /// The lease that was valid at the time of this timeline, if there is one. `view` is the
+    /// current state.
     fn past_lease(&self, view: Option<&lock::View>) -> Option<Cause> {
         let lease = view.map(|view| &view.lease).filter(|lease| lease.granted_ms <= self.now_ms);
         if let Some(lease) = lease {

@@ -2,7 +2,8 @@
 //!
 //! Any node accepts reads. With `cluster = "single"`, it forwards them to the node that runs the
 //! cache. In a Redis Cluster, it forwards them to all nodes. Each node then queries its own stores,
-//! and the node that received the request merges the responses. In the mode `auto`, it merges only those of its own cache.
+//! and the node that received the request merges the responses. In the mode `auto`, it merges only
+//! those of its own cache.
 
 pub(crate) mod backup;
 pub(crate) mod explain;
@@ -28,8 +29,8 @@ use edge::{CacheUse, NodeRead, NodeResponse, Right, Then, ask::Ask};
 use serde::de::DeserializeOwned;
 use std::{collections::BTreeSet, sync::Arc};
 
-/// Plan of a read that all stores answer. `of_node` builds the response of one node from the replies of its stores, and `merge`
-/// that for the client from the responses of all nodes.
+/// Plan of a read that all stores answer. `of_node` builds the response of one node from the
+/// replies of its stores, and `merge` that for the client from the responses of all nodes.
 fn read<T>(
     http: &HttpRequest,
     right: Right,
@@ -104,7 +105,8 @@ impl NodeResponses {
         silent.retain(|node| !foreign.contains(node));
         responses.retain(|(node, _)| !foreign.contains(node));
         responses.retain(|(_, response)| problem_code(response).as_deref() != Some("no-cache"));
-        // While one node runs the single cache, the stores of the others stand by, and answer nothing.
+        // While one node runs the single cache, the stores of the others stand by, and answer
+        // nothing.
         responses.retain(|(node, _)| single_owner(cx).is_none() || runs_stores(cx, *node));
         let names = cx.names().of_all(&silent);
         if !responses.is_empty() {
@@ -155,7 +157,8 @@ fn is_auto(cx: &Context<'_>) -> bool {
     !cx.views.shards().nodes.is_empty()
 }
 
-/// Each cache of the mode `auto` has all slots, so a response covers only one: that of this node, or else the first by name.
+/// Each cache of the mode `auto` has all slots, so a response covers only one: that of this node,
+/// or else the first by name.
 fn nodes_of_other_caches(cx: &Context<'_>) -> BTreeSet<NodeId> {
     let view = cx.views.shards();
     let caches = || view.nodes.iter().map(|(id, node)| (*id, &node.stores.cache));

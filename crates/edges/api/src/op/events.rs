@@ -6,8 +6,8 @@
 //! after the client has received all earlier events. So a slow client misses intermediate states,
 //! but never the last one.
 //!
-//! A round of polling pauses after a large event, once its unsent events reach `EVENTS_BYTES_MAX`, and
-//! while the output budget of the node is full.
+//! A round of polling pauses after a large event, once its unsent events reach `EVENTS_BYTES_MAX`,
+//! and while the output budget of the node is full.
 
 mod journal;
 mod topic;
@@ -30,7 +30,8 @@ const TOPICS_MAX: usize = 20;
 const TOPICS_FORM: &str = "up to 20 topics, separated by spaces";
 /// Interval between two reads of all topics.
 const INTERVAL: Duration = Duration::from_millis(500);
-/// Size of the unsent events at which no further topic is read, in bytes. The last event can exceed it.
+/// Size of the unsent events at which no further topic is read, in bytes. The last event can exceed
+/// it.
 const EVENTS_BYTES_MAX: usize = 1 << 20;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {

@@ -1,5 +1,5 @@
-//! GET …/explain of a config or a lock: returns its journal events, and an explanation of its state. With `at=`,
-//! explains the state at this time.
+//! GET …/explain of a config or a lock: returns its journal events, and an explanation of its
+//! state. With `at=`, explains the state at this time.
 
 use super::{config_right, configs::at::PastConfig, history::EVENTS_MAX, lock_right};
 use crate::{

@@ -1,4 +1,5 @@
-//! Leaves out of a list what its reader may not see. Each route with [`edge::Right::List`] needs this.
+//! Leaves out of a list what its reader may not see. Each route with [`edge::Right::List`] needs
+//! this.
 
 use super::{config_resource, service_resource};
 use crate::operation::Context;

@@ -9,8 +9,8 @@ use http::Method;
 #[cfg(test)]
 use schemars::{JsonSchema as HasSchema, Schema, SchemaGenerator};
 
-/// Stand-in for `JsonSchema` outside of tests. Only tests derive schemas, because deriving them doubles the compile
-/// time of this crate.
+/// Stand-in for `JsonSchema` outside of tests. Only tests derive schemas, because deriving them
+/// doubles the compile time of this crate.
 #[cfg(not(test))]
 pub(crate) trait HasSchema {}
 #[cfg(not(test))]
@@ -50,8 +50,8 @@ impl SchemaOf {
     }
 }
 
-/// Description of a route in the OpenAPI document. Parameters and permission are not in it, because they are taken from
-/// the parser.
+/// Description of a route in the OpenAPI document. Parameters and permission are not in it, because
+/// they are taken from the parser.
 #[derive(Clone, Copy, Debug)]
 #[cfg_attr(not(test), allow(dead_code, reason = "only a test writes the document"))]
 pub(crate) struct Description {
@@ -84,7 +84,8 @@ pub(crate) struct Body {
 pub(crate) enum TokenRule {
     /// Without a valid token, the request is refused, unless the listener requires no login.
     Required,
-    /// The token may be missing. An invalid token is refused, unless the listener requires no login.
+    /// The token may be missing. An invalid token is refused, unless the listener requires no
+    /// login.
     Optional,
     /// The token is not read.
     Ignored,
@@ -127,8 +128,8 @@ pub(super) const fn probe(
 }
 
 impl Route {
-    /// Whether the client can choose the node that answers, with `node=`. Not for streams, because nodes do not forward
-    /// them.
+    /// Whether the client can choose the node that answers, with `node=`. Not for streams, because
+    /// nodes do not forward them.
     pub(crate) fn can_ask_node(&self) -> bool {
         self.method == Method::GET
             && self.token == TokenRule::Required
@@ -144,7 +145,8 @@ impl Route {
         })
     }
 
-    /// Marks a write of configs that can become a change request. Its operation must send all changes in one request.
+    /// Marks a write of configs that can become a change request. Its operation must send all
+    /// changes in one request.
     pub(super) const fn reviewable(mut self) -> Self {
         self.review = ReviewOptions::RequestOrBypass;
         self
@@ -161,7 +163,8 @@ impl Route {
         self
     }
 
-    /// Marks a `GET` that changes something or takes a scarce resource, such as a snapshot. Foreign web pages cannot call it.
+    /// Marks a `GET` that changes something or takes a scarce resource, such as a snapshot. Foreign
+    /// web pages cannot call it.
     pub(super) const fn side_effect(mut self) -> Self {
         self.has_side_effect = true;
         self

@@ -4,8 +4,8 @@ use super::{ROUTES, Route};
 use crate::problem::Problem;
 use http::Method;
 
-/// Finds the route of a request, and the path segments at its `{}`. HEAD is accepted wherever GET is, because load
-/// balancers probe with it.
+/// Finds the route of a request, and the path segments at its `{}`. HEAD is accepted wherever GET
+/// is, because load balancers probe with it.
 pub(crate) fn find(method: &Method, path: &str) -> Result<(&'static Route, Vec<String>), Problem> {
     let method = if method == Method::HEAD { &Method::GET } else { method };
     let mut allowed = Vec::new();

@@ -38,7 +38,8 @@ fn cut(line: &str, skipped: usize) -> String {
     text
 }
 
-/// Tracks which lines enclose the current one. It goes by the layout, so it also works for invalid contents.
+/// Tracks which lines enclose the current one. It goes by the layout, so it also works for invalid
+/// contents.
 #[derive(Default)]
 struct Outline<'a> {
     open: Vec<Parent<'a>>,
@@ -49,7 +50,8 @@ struct Outline<'a> {
 }
 
 struct Parent<'a> {
-    /// The indentation, and whether the line is a list item. YAML allows an item in the column of its key.
+    /// The indentation, and whether the line is a list item. YAML allows an item in the column of
+    /// its key.
     rank: (usize, bool),
     text: &'a str,
 }

@@ -57,8 +57,8 @@ impl Session {
         }
     }
 
-    /// Carries out a write that another node has forwarded. Only cache keys are accepted, because all other writes need
-    /// the client's token, so that the log can check its permissions again.
+    /// Carries out a write that another node has forwarded. Only cache keys are accepted, because
+    /// all other writes need the client's token, so that the log can check its permissions again.
     pub(super) fn node_write(
         &mut self,
         now: Now,

@@ -108,8 +108,8 @@ impl Session {
         for call in changed_calls {
             self.flush(now, views, call);
         }
-        // Acknowledges even if nothing was sent now, because the client may have received this view at the start of its
-        // stream.
+        // Acknowledges even if nothing was sent now, because the client may have received this view
+        // at the start of its stream.
         self.acknowledge(&view.key);
     }
 
@@ -123,7 +123,8 @@ impl Session {
         }
     }
 
-    /// Sends the list of namespaces again if it has changed. Called after any change of the access tables.
+    /// Sends the list of namespaces again if it has changed. Called after any change of the access
+    /// tables.
     pub(crate) fn access_changed(&mut self, now: Now, views: &dyn Views) {
         let mut changed_calls = Vec::new();
         for (call, stream) in &mut self.streams {
@@ -176,8 +177,8 @@ impl Session {
         }
     }
 
-    /// Sends the next event, unless a chunk is in flight. An event that finds no room in the output budget follows the next
-    /// keep-alive comment.
+    /// Sends the next event, unless a chunk is in flight. An event that finds no room in the output
+    /// budget follows the next keep-alive comment.
     pub(super) fn flush(&mut self, now: Now, views: &dyn Views, call: CallId) {
         if self.streams.get(&call).is_none_or(|stream| stream.sending)
             || !self.is_still_authorized(now, views, call)
@@ -204,7 +205,8 @@ impl Session {
         let Err(problem) = result else { return true };
         let chunk = ServerEvent::new("end", &problem.describe(&stream.location)).encode();
         let stream = self.streams.remove(&call).expect("it was found above");
-        // A download gets no problem report. Its client notices the failure because the file is incomplete.
+        // A download gets no problem report. Its client notices the failure because the file is
+        // incomplete.
         if !stream.is_download() {
             self.outputs.push_back(Output::StreamChunk { call, chunk });
         }

@@ -43,7 +43,8 @@ pub(super) fn key() -> ConfigKey {
 }
 
 impl Fake {
-    /// Users: `nacos` is administrator, `dev` may read and write in group `dev`, `guest` has no rights.
+    /// Users: `nacos` is administrator, `dev` may read and write in group `dev`, `guest` has no
+    /// rights.
     pub(super) fn new() -> Self {
         let user = || User::new("$2b$10$hash".into());
         let permission = Permission { resource: "public:dev:*".into(), action: "rw".into() };
@@ -144,7 +145,8 @@ impl Fake {
     }
 }
 
-/// The service `web` with instances at these addresses. `!` marks an unhealthy one, `-` a disabled one.
+/// The service `web` with instances at these addresses. `!` marks an unhealthy one, `-` a disabled
+/// one.
 pub(super) fn service(version: u64, addresses: &[&str]) -> Arc<ServiceView> {
     let instance = |text: &&str| {
         let (host, port) = text.trim_start_matches(['!', '-']).split_once(':').expect("an address");
@@ -173,7 +175,8 @@ pub(super) fn service(version: u64, addresses: &[&str]) -> Arc<ServiceView> {
     })
 }
 
-/// Three listeners: an application with an old content, one with the gray version `blue`, and a watch of this API.
+/// Three listeners: an application with an old content, one with the gray version `blue`, and a
+/// watch of this API.
 pub(super) fn listeners() -> Vec<config::KeyListener> {
     let listener = |address: &str, tag: Option<&str>, content: &str, is_current| {
         let audience = config::Audience {
@@ -193,8 +196,8 @@ pub(super) fn listeners() -> Vec<config::KeyListener> {
     ]
 }
 
-/// Cluster of three nodes with a valid join token. This node is the leader, the second is suspect, and the third is
-/// down and unknown to gossip.
+/// Cluster of three nodes with a valid join token. This node is the leader, the second is suspect,
+/// and the third is down and unknown to gossip.
 pub(super) fn three_nodes() -> membership::View {
     use membership::{
         Address, Cluster, ClusterId, Formation, Identity, Member, Role, Secret, Settings, State,

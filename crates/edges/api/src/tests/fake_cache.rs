@@ -158,7 +158,8 @@ fn single() -> Box<StoreOverview> {
     })
 }
 
-/// Members of a Redis Cluster. `new` has replaced `old`, which is cut off and still claims its slots.
+/// Members of a Redis Cluster. `new` has replaced `old`, which is cut off and still claims its
+/// slots.
 fn store(name: &str) -> StoreDescription {
     let (port, epoch, slots) = match name {
         "old" => (6379, 1, vec![(0, 9_999)]),

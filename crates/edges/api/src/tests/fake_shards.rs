@@ -7,8 +7,9 @@ use shards::{
 };
 use std::sync::Arc;
 
-/// Builds a view. A word such as `1/1,2/2,3/1?` is a shard: its primary, then its replicas, with `?` if they are not in
-/// sync. Each node that is named has two stores, and is a voter. Words with `=` then change the view.
+/// Builds a view. A word such as `1/1,2/2,3/1?` is a shard: its primary, then its replicas, with
+/// `?` if they are not in sync. Each node that is named has two stores, and is a voter. Words with
+/// `=` then change the view.
 pub(super) fn view(words: &[&str]) -> View {
     let (changes, groups): (Vec<&str>, Vec<&str>) = words.iter().partition(|it| it.contains('='));
     let mut map = Map { version: LogIndex(9), ..Map::default() };

@@ -195,8 +195,8 @@ fn example(method: &str, path: &str, operation: &Value) -> (http::request::Build
     (http::Request::builder().method(&*method).uri(uri), body.into())
 }
 
-/// Compares the table of all routes and clients with the golden file `permissions.txt`. Check each new line: it says
-/// who may use the route.
+/// Compares the table of all routes and clients with the golden file `permissions.txt`. Check each
+/// new line: it says who may use the route.
 #[test]
 fn every_route_permits_exactly_the_recorded_clients() {
     let document = crate::openapi::openapi();
@@ -247,7 +247,8 @@ fn variants(schema: &Value) -> impl Iterator<Item = &Value> {
     ["anyOf", "oneOf"].into_iter().filter_map(|key| schema[key].as_array()).flatten()
 }
 
-/// Finds the schema of a field: in the schema of the object, or in the alternative whose constants match the object.
+/// Finds the schema of a field: in the schema of the object, or in the alternative whose constants
+/// match the object.
 fn property<'a>(
     document: &'a Value,
     schema: &'a Value,
@@ -269,7 +270,8 @@ fn property<'a>(
     own.or_else(|| variants(schema).find_map(|variant| property(document, variant, fields, name)))
 }
 
-/// Checks a value against its schema. Supports only the schema keywords of this API. An undocumented field is an error.
+/// Checks a value against its schema. Supports only the schema keywords of this API. An
+/// undocumented field is an error.
 fn check_schema(document: &Value, schema: &Value, value: &Value, place: &str) {
     if let Some(reference) = schema["$ref"].as_str() {
         let target = document.pointer(reference.trim_start_matches('#')).expect("a known schema");

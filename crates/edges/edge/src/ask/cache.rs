@@ -8,7 +8,8 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// One element for each store that has received the request, in order; `None` if that store has not answered.
+/// One element for each store that has received the request, in order; `None` if that store has not
+/// answered.
 pub type Answer<T> = Vec<Option<T>>;
 
 requests! {

@@ -32,7 +32,8 @@ fn of_change(change: &Change, actor: &str) -> Option<Event> {
             let note = if *hash == *after.password_hash { "" } else { "password changed; " };
             event("user.set_acl", name).with(format_args!("{note}{}", after.rules))
         }
-        // Any user of the provider causes this one, so it must not evict the changes of administrators.
+        // Any user of the provider causes this one, so it must not evict the changes of
+        // administrators.
         C::SyncExternalUser(user) => Event::new(Category::Login, "user.sync", &user.name)
             .with(audit::list(user.roles.iter()))
             .with_identity(user.provider.label(), &user.subject),

@@ -131,8 +131,8 @@ fn new_limits(patch: &RetentionPatch) -> String {
 }
 
 impl Reply {
-    /// Adds the facts to an event that only the log knows: the id, the author and the configs of a change request. This is
-    /// part of `apply`, and so of the format.
+    /// Adds the facts to an event that only the log knows: the id, the author and the configs of a
+    /// change request. This is part of `apply`, and so of the format.
     pub fn complete_audit_event(&self, event: &mut Event) {
         let Self::Config(config::Reply::Outcome(Outcome::ChangeRequest(request))) = self else {
             return;

@@ -1,4 +1,5 @@
-//! The result of an audited request. For committed entries, this is part of `apply`, and so of the format.
+//! The result of an audited request. For committed entries, this is part of `apply`, and so of the
+//! format.
 
 use crate::{CacheReply, HostReply, Reply, Unavailable};
 use audit::Outcome;

@@ -5,8 +5,8 @@ use base::Duration;
 use naming::{ClientId, Edit, FieldEdit, Instance, InstanceAddress, ServiceKey};
 use std::fmt::Display;
 
-/// An ephemeral instance that stays listed for longer than this without a heartbeat is recorded like a persistent one.
-/// The copies of a migration from Nacos stay below it.
+/// An ephemeral instance that stays listed for longer than this without a heartbeat is recorded
+/// like a persistent one. The copies of a migration from Nacos stay below it.
 const UNRECORDED_TIMEOUT_MAX: Duration = Duration::from_secs(15 * 60);
 
 pub(super) fn of_registry(request: &naming::Request) -> Option<Event> {
@@ -29,7 +29,8 @@ pub(super) fn of_registry(request: &naming::Request) -> Option<Event> {
         R::RegisterPersistent { service, instance } => {
             of_registration(service, instance, "persistent")
         }
-        // The address may be that of another client, whose heartbeats would then keep it out of traffic.
+        // The address may be that of another client, whose heartbeats would then keep it out of
+        // traffic.
         R::Register { client: ClientId::Address { .. }, service, instance }
             if !instance.enabled || instance.weight <= 0.0 =>
         {
@@ -40,7 +41,8 @@ pub(super) fn of_registry(request: &naming::Request) -> Option<Event> {
             let timeout = instance.removal_timeout().filter(|it| *it > UNRECORDED_TIMEOUT_MAX)?;
             of_registration(service, instance, &format!("timeout={}s", timeout.as_secs()))
         }
-        // No heartbeat brings a persistent instance back, so its removal is as lasting as an override.
+        // No heartbeat brings a persistent instance back, so its removal is as lasting as an
+        // override.
         R::DeregisterPersistent { service, ip, port } => {
             event("instance.deregister", service).with(format_args!("{ip}:{port}"))
         }

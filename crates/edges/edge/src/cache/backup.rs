@@ -1,4 +1,5 @@
-//! Saves the keys of a store, and restores them. Both directions carry commands in the format of Redis.
+//! Saves the keys of a store, and restores them. Both directions carry commands in the format of
+//! Redis.
 
 use bytes::Bytes;
 

@@ -44,8 +44,8 @@ pub struct MovingKeys {
 pub struct StoreDescription {
     /// Id in a Redis Cluster. `None` outside of one.
     pub id: Option<String>,
-    /// Address for clients. The host part is empty while the store does not know its own IP address. If another store
-    /// has no known address, this field holds its id.
+    /// Address for clients. The host part is empty while the store does not know its own IP
+    /// address. If another store has no known address, this field holds its id.
     pub address: String,
     /// Whether the store is a replica in a Redis Cluster.
     pub is_replica: bool,

@@ -1,7 +1,8 @@
 //! Metadata file of an archive: `.metadata.yml`, or `.meta.yml` in older archives.
 //!
-//! Both files are parsed line by line, in the format that Nacos writes. For `.metadata.yml` this is a list of flat
-//! maps of strings. Anchors, aliases, tags and nesting are refused, so a small file cannot expand to a large one.
+//! Both files are parsed line by line, in the format that Nacos writes. For `.metadata.yml` this is
+//! a list of flat maps of strings. Anchors, aliases, tags and nesting are refused, so a small file
+//! cannot expand to a large one.
 
 use config::Entry;
 use std::{collections::BTreeMap, sync::Arc};
@@ -13,8 +14,8 @@ pub(crate) const OLD_METADATA: &str = ".meta.yml";
 /// Metadata of one config: values by Nacos's field names.
 pub(crate) type ConfigDescription = BTreeMap<String, String>;
 
-/// Encodes the metadata file. It contains the key of each encrypted config, without which the content would be lost.
-/// Nacos does not write this field and ignores it.
+/// Encodes the metadata file. It contains the key of each encrypted config, without which the
+/// content would be lost. Nacos does not write this field and ignores it.
 pub(crate) fn write(entries: &[Arc<Entry>]) -> String {
     let mut text = String::from("metadata:\n");
     for entry in entries {
@@ -37,7 +38,8 @@ pub(crate) fn write(entries: &[Arc<Entry>]) -> String {
     text
 }
 
-/// Encodes a string as JSON. This is also valid YAML, after escaping some control characters that JSON allows.
+/// Encodes a string as JSON. This is also valid YAML, after escaping some control characters that
+/// JSON allows.
 fn quoted(value: &str) -> String {
     let json = serde_json::Value::from(value).to_string();
     let escaped = |c: char| match c {
@@ -84,7 +86,8 @@ pub(crate) fn read(text: &str) -> Option<Vec<ConfigDescription>> {
     Some(all)
 }
 
-/// Parses the older format: lines such as `group.dataId.app=name`. Returns the values by the part before the `=`.
+/// Parses the older format: lines such as `group.dataId.app=name`. Returns the values by the part
+/// before the `=`.
 pub(crate) fn read_old(text: &str) -> Option<BTreeMap<String, String>> {
     let lines = text.split(['\r', '\n']).map(str::trim).filter(|line| !line.is_empty());
     lines
@@ -106,7 +109,8 @@ pub(crate) fn write_old(entries: &[Arc<Entry>]) -> String {
     with_app.map(line).collect()
 }
 
-/// Key for the application name of a config in the older format. The last dot of the data id becomes `~`.
+/// Key for the application name of a config in the older format. The last dot of the data id
+/// becomes `~`.
 pub(crate) fn old_name(group: &str, data_id: &str) -> String {
     let data_id = match data_id.rsplit_once('.') {
         Some((front, end)) => format!("{front}~{end}"),
@@ -167,8 +171,8 @@ fn scalar(text: &str, indent: usize, lines: &mut Lines<'_>) -> Option<String> {
     }
 }
 
-/// Parses a quoted string, starting after its opening quote. A single line break becomes a space. Of several successive
-/// line breaks, the first one is dropped.
+/// Parses a quoted string, starting after its opening quote. A single line break becomes a space.
+/// Of several successive line breaks, the first one is dropped.
 fn quoted_scalar(first: &str, quote: char, lines: &mut Lines<'_>) -> Option<String> {
     let (mut value, mut line) = (String::new(), first);
     loop {
@@ -255,7 +259,8 @@ mod tests {
         pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
     }
 
-    /// Output of the YAML library that Nacos uses: sorted names, no indent before the dash, long texts folded.
+    /// Output of the YAML library that Nacos uses: sorted names, no indent before the dash, long
+    /// texts folded.
     #[test]
     fn metadata_written_by_nacos_is_parsed() {
         let text = "metadata:\n- appName: app\n  configTags: a,b\n  dataId: fx.yaml\n  desc: 'it''s: a\n    long text'\n  \
@@ -285,7 +290,8 @@ mod tests {
         assert_eq!(read(indented).unwrap(), [description(&[("dataId", "a"), ("group", "G")])]);
     }
 
-    /// Nine levels with nine aliases each would expand to 9⁹ strings. The parser refuses all aliases.
+    /// Nine levels with nine aliases each would expand to 9⁹ strings. The parser refuses all
+    /// aliases.
     #[test]
     fn yaml_aliases_and_nesting_are_refused() {
         let mut bomb = "a: &a [lol,lol,lol,lol,lol,lol,lol,lol,lol]\n".to_owned();

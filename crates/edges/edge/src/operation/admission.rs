@@ -1,9 +1,11 @@
 //! Decides whether and when an operation may run.
 //!
-//! A call first waits for the freshness that it needs. Only then are its token and its right checked. So a linearizable read
-//! sees every change of users and permissions that was acknowledged before the read began, on whichever node.
+//! A call first waits for the freshness that it needs. Only then are its token and its right
+//! checked. So a linearizable read sees every change of users and permissions that was acknowledged
+//! before the read began, on whichever node.
 //!
-//! This is the only place that compares the freshness of a read with its floor ([`Demand::floor`]), for all edges.
+//! This is the only place that compares the freshness of a read with its floor ([`Demand::floor`]),
+//! for all edges.
 
 use crate::{CacheUse, Views};
 use access::{Action, Denied, Principal, Resource, TokenError};
@@ -20,7 +22,8 @@ pub enum Right {
     To(Action, Resource),
     /// One action on each of these resources.
     ToAll(Action, Vec<Resource>),
-    /// Reading at least a part of these services or configs. The operation must leave out the others.
+    /// Reading at least a part of these services or configs. The operation must leave out the
+    /// others.
     List(Resource),
     /// The right to the corresponding command of Redis.
     Cache(CacheUse),
@@ -75,7 +78,8 @@ impl Right {
 pub enum Source {
     /// The replicated log. Only its data can be proved fresh.
     Log,
-    /// The registry. Ephemeral instances arrive by Distro, so only a service with persistent instances can have a floor.
+    /// The registry. Ephemeral instances arrive by Distro, so only a service with persistent
+    /// instances can have a floor.
     Registry,
     /// The node itself, such as its clients or its view of the cluster.
     Node,
@@ -90,7 +94,8 @@ pub struct Requirement {
     pub consistency: Option<Demand>,
     /// Origin of the data.
     pub source: Source,
-    /// For a config read of an SDK: the namespace whose `access::ConfigConsistency` replaces the default.
+    /// For a config read of an SDK: the namespace whose `access::ConfigConsistency` replaces the
+    /// default.
     pub namespace: Option<Arc<str>>,
 }
 
@@ -160,14 +165,16 @@ impl fmt::Display for BelowFloor {
 }
 
 impl Requirement {
-    /// Requires only the right. The source is the registry for rights to services, and otherwise the log.
+    /// Requires only the right. The source is the registry for rights to services, and otherwise
+    /// the log.
     #[must_use]
     pub fn new(right: Right) -> Self {
         let source = if right.is_for_registry() { Source::Registry } else { Source::Log };
         Self { right, consistency: None, source, namespace: None }
     }
 
-    /// Decides about a call. `waited` is the answer to [`crate::ask::Fresh`], which may be less than required.
+    /// Decides about a call. `waited` is the answer to [`crate::ask::Fresh`], which may be less
+    /// than required.
     ///
     /// # Errors
     /// If the call must be refused.
@@ -189,7 +196,8 @@ impl Requirement {
             if let Some(token) = caller.token {
                 views.access().authenticate(token, now.unix_ms).map_err(NotAdmitted::Token)?;
             }
-            // The views may have advanced since the node's answer. The client's session gets their current index.
+            // The views may have advanced since the node's answer. The client's session gets their
+            // current index.
             let current = views.freshness(now, Consistency::Stale, caller.seen);
             freshness.applied = current.map_or(LogIndex(0), |it| it.applied).max(freshness.applied);
         }
@@ -228,7 +236,8 @@ impl Requirement {
         }
     }
 
-    /// Number of instances of the service that the operation reads. `None` if one is ephemeral, or if it reads many services.
+    /// Number of instances of the service that the operation reads. `None` if one is ephemeral, or
+    /// if it reads many services.
     fn persistent_instances(&self, views: &dyn Views) -> Option<usize> {
         let Some(Resource::Service { namespace, group, name }) =
             self.right.resources().first().cloned()
@@ -248,8 +257,8 @@ impl Requirement {
 /// Freshness of the views, if the read needs nothing from the node.
 fn local(now: Now, views: &dyn Views, demand: Demand, seen: LogIndex) -> Option<Freshness> {
     let level = match demand.goal() {
-        // After half of the bound, the node must learn of the read, so that it renews its proof before the bound is over.
-        // It answers at once as long as the bound holds.
+        // After half of the bound, the node must learn of the read, so that it renews its proof
+        // before the bound is over. It answers at once as long as the bound holds.
         Consistency::Bounded(bound) => Consistency::Bounded(bound / 2),
         level @ (Consistency::Stale | Consistency::Session | Consistency::Linearizable) => level,
     };

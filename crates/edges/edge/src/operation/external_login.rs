@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 type Checked = Result<VerifiedUser, PasswordRefusal>;
 
-/// The name to look up in the LDAP directory, or `None` if the password must be checked locally. The login of a local
-/// user never involves the directory.
+/// The name to look up in the LDAP directory, or `None` if the password must be checked locally.
+/// The login of a local user never involves the directory.
 pub(super) fn directory_name(views: &dyn Views, user: &str) -> Option<Arc<str>> {
     if !views.has_provider(Provider::Ldap) || views.access().is_local(user) {
         return None;
@@ -19,7 +19,8 @@ pub(super) fn directory_name(views: &dyn Views, user: &str) -> Option<Arc<str>> 
 }
 
 impl<E: Edge> Step<E> {
-    /// Stores the user and its roles if they have changed, and continues with the view that may issue its token.
+    /// Stores the user and its roles if they have changed, and continues with the view that may
+    /// issue its token.
     ///
     /// # Errors
     /// If the node is unavailable, or the next step fails.
@@ -47,7 +48,8 @@ impl<E: Edge> Step<E> {
         outcome: &Outcome,
         then: impl Then<E, Result<VerifiedUser, IdentityError>>,
     ) -> Next<E> {
-        // The view decides, not the outcome: the name may have passed to another user since the change.
+        // The view decides, not the outcome: the name may have passed to another user since the
+        // change.
         let access = E::views(cx).access();
         if access.has_external_user(&user) {
             return then(cx, Ok(VerifiedUser { name: user.name, access }));
@@ -88,7 +90,8 @@ impl<E: Edge> Step<E> {
         }))
     }
 
-    /// Accepts a password that the directory has just confirmed, unless the user was removed or replaced since.
+    /// Accepts a password that the directory has just confirmed, unless the user was removed or
+    /// replaced since.
     fn reuse_bind(
         cx: &mut E::Context<'_>,
         attempt: LoginAttempt,
@@ -105,7 +108,8 @@ impl<E: Edge> Step<E> {
         Self::bind(attempt, password, then)
     }
 
-    /// An attempt without an answer stays counted: a directory may delay only its answers to wrong passwords.
+    /// An attempt without an answer stays counted: a directory may delay only its answers to wrong
+    /// passwords.
     fn bind(attempt: LoginAttempt, password: Password, then: impl Then<E, Checked>) -> Next<E> {
         let client = ClientNetwork::of(&attempt.address);
         let request = ask::identity::Bind { client, user: Arc::clone(&attempt.user), password };
@@ -129,8 +133,8 @@ impl<E: Edge> Step<E> {
     }
 }
 
-/// The digest under which the directory's answer is remembered. It is valid only for the present owner of the name, and
-/// differs from the digest in a check of a local password.
+/// The digest under which the directory's answer is remembered. It is valid only for the present
+/// owner of the name, and differs from the digest in a check of a local password.
 fn directory_digest(
     views: &dyn Views,
     access: &access::View,

@@ -11,9 +11,10 @@ const USER_BYTES_MAX: usize = 64;
 
 /// Checks one password of one user.
 ///
-/// A check needs up to three requests: for permission to try the password, for the comparison with the hash, and to report
-/// the result. The first one is never skipped, and its reply may already contain the result of an earlier check. An
-/// unknown user takes the same steps and the same time. If the user's hash changes in between, the check begins again.
+/// A check needs up to three requests: for permission to try the password, for the comparison with
+/// the hash, and to report the result. The first one is never skipped, and its reply may already
+/// contain the result of an earlier check. An unknown user takes the same steps and the same time.
+/// If the user's hash changes in between, the check begins again.
 #[derive(Debug)]
 pub struct PasswordCheck {
     attempt: LoginAttempt,
@@ -41,8 +42,8 @@ pub enum PasswordStep {
 }
 
 impl PasswordCheck {
-    /// Creates a check, or returns `None` if the name or the password is longer than allowed. This does not reveal
-    /// which users exist.
+    /// Creates a check, or returns `None` if the name or the password is longer than allowed. This
+    /// does not reveal which users exist.
     #[must_use]
     pub fn new(views: &dyn Views, address: Arc<str>, user: &str, password: &str) -> Option<Self> {
         if user.len() > USER_BYTES_MAX || password.len() > PASSWORD_BYTES_MAX {
@@ -53,7 +54,8 @@ impl PasswordCheck {
         Some(Self { attempt, password: Password(password.to_owned()), matches: None })
     }
 
-    /// Identifies the user, the address and the password. It differs after the user's password has changed.
+    /// Identifies the user, the address and the password. It differs after the user's password has
+    /// changed.
     #[must_use]
     pub fn attempt(&self) -> &LoginAttempt {
         &self.attempt
@@ -68,7 +70,8 @@ impl PasswordCheck {
     /// Continues with the reply to the last request.
     pub fn resume(&mut self, views: &dyn Views, reply: Reply) -> PasswordStep {
         match (self.matches, reply) {
-            // The user was removed or got a new password during the check, so the result is about a former hash.
+            // The user was removed or got a new password during the check, so the result is about a
+            // former hash.
             (Some(_), _) | (None, Reply::Access(access::Reply::KnownRight))
                 if self.is_outdated(views) =>
             {
@@ -133,8 +136,8 @@ pub enum PasswordRefusal {
 }
 
 impl<E: Edge> Step<E> {
-    /// Runs a check from [`PasswordCheck::new`], and continues with its result. Unlike the check itself, this
-    /// also accepts the users of an LDAP directory.
+    /// Runs a check from [`PasswordCheck::new`], and continues with its result. Unlike the check
+    /// itself, this also accepts the users of an LDAP directory.
     ///
     /// # Errors
     /// If the node is unavailable, or the next step fails.

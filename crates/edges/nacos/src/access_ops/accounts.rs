@@ -1,5 +1,5 @@
-//! Users, roles and permissions: `/v1/auth/users`, `/v1/auth/roles`, `/v1/auth/permissions`, and the same under
-//! `/v3/auth`.
+//! Users, roles and permissions: `/v1/auth/users`, `/v1/auth/roles`, `/v1/auth/permissions`, and
+//! the same under `/v3/auth`.
 
 use super::{
     account_search,
@@ -136,8 +136,8 @@ enum Table {
 enum Row<'a> {
     User {
         username: &'a str,
-        /// Always empty. Nacos sends the password hash here. The field must be present, because otherwise Nacos's consoles
-        /// list no users.
+        /// Always empty. Nacos sends the password hash here. The field must be present, because
+        /// otherwise Nacos's consoles list no users.
         password: &'a str,
     },
     Role {
@@ -169,7 +169,8 @@ pub(crate) fn roles(form: &Form) -> Result<Operation, ApiError> {
 }
 
 pub(crate) fn permissions(form: &Form) -> Result<Operation, ApiError> {
-    // Before the 2.x console creates a permission, it checks on this path whether the permission exists.
+    // Before the 2.x console creates a permission, it checks on this path whether the permission
+    // exists.
     let is_check =
         !form.api.is_v3() && form.get("resource").is_some() && form.get("pageNo").is_none();
     if is_check { account_search::permission(form) } else { list(form, Table::Permissions) }

@@ -18,12 +18,14 @@ use access::{ADMINISTRATOR, Change};
 use edge::{Password, ask::host::Hash};
 use serde::Serialize;
 
-/// Reads a password from the request. `name` is the parameter that holds it. An absent parameter gives an empty password.
+/// Reads a password from the request. `name` is the parameter that holds it. An absent parameter
+/// gives an empty password.
 pub(super) fn password(form: &Form, name: &str) -> Password {
     Password(form.get(name).unwrap_or_default().to_owned())
 }
 
-/// Checks a new password, and returns the request for its hash. `current` is the user's stored hash, if the user exists.
+/// Checks a new password, and returns the request for its hash. `current` is the user's stored
+/// hash, if the user exists.
 pub(super) fn hash(
     context: &Context<'_>,
     password: Password,
@@ -46,7 +48,8 @@ fn create(context: &Context<'_>, password: Password) -> Next {
         password: &'a str,
     }
     let api = context.transport.api();
-    // Check this before hashing the password, because hashing is expensive and this path is open to everyone.
+    // Check this before hashing the password, because hashing is expensive and this path is open to
+    // everyone.
     if context.views.access().administrators().next().is_some() {
         return conflict(api);
     }
@@ -64,8 +67,8 @@ fn create(context: &Context<'_>, password: Password) -> Next {
     })
 }
 
-/// Response if an administrator already exists. The HTTP status is 200, because scripts that create the administrator at
-/// every start expect success.
+/// Response if an administrator already exists. The HTTP status is 200, because scripts that create
+/// the administrator at every start expect success.
 fn conflict(api: Api) -> Next {
     let message = Some(api.name("have admin user cannot use it", "have admin user cannot use it."));
     respond(Response::json(&RestResult { code: 409, message, data: None::<()> }))

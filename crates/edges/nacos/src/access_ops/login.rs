@@ -1,5 +1,5 @@
-//! Exchanges a password for a token: `POST /v1/auth/login`, `/v1/auth/users/login`, `/v3/auth/user/login`. A token
-//! sent with the request is ignored.
+//! Exchanges a password for a token: `POST /v1/auth/login`, `/v1/auth/users/login`,
+//! `/v3/auth/user/login`. A token sent with the request is ignored.
 
 use crate::{
     operation::{Attempt, Context, Guard, Next, Operation, Step, respond},
@@ -48,7 +48,8 @@ fn log_in(context: &mut Context<'_>, user: String, password: &str) -> Next {
                     None => ApiError::starting(),
                 }
             }
-            // If no login is required, everyone has all rights, so a wrong password is accepted as well.
+            // If no login is required, everyone has all rights, so a wrong password is accepted as
+            // well.
             (Err(_), Login::Open) => return token_response(&user, NO_TOKEN_NEEDED, ttl, true),
             // Returns a placeholder token although the login failed, because some SDKs do not start
             // without a token. A client that later uses this token is recorded as having no valid

@@ -1,5 +1,5 @@
-//! Namespaces: `GET`, `POST`, `PUT` and `DELETE /v1/console/namespaces`, and the same on `/v2/console/namespace`,
-//! `/v3/admin/core/namespace` and `/v3/console/core/namespace`.
+//! Namespaces: `GET`, `POST`, `PUT` and `DELETE /v1/console/namespaces`, and the same on
+//! `/v2/console/namespace`, `/v3/admin/core/namespace` and `/v3/console/core/namespace`.
 
 use super::outcome::{Applied, apply};
 use crate::{
@@ -143,8 +143,8 @@ pub(crate) fn create_v2(form: &Form) -> Result<Operation, ApiError> {
     create_with_id(form, form.non_blank("namespaceId"), name)
 }
 
-/// Parses a request of the admin API to create a namespace. The parameter `namespaceId` must be present. If it is blank,
-/// the server generates an id.
+/// Parses a request of the admin API to create a namespace. The parameter `namespaceId` must be
+/// present. If it is blank, the server generates an id.
 pub(crate) fn create_v3(form: &Form) -> Result<Operation, ApiError> {
     if form.get("namespaceId").is_none() {
         let error = ApiError::plain("required parameter 'namespaceId' is missing");

@@ -1,5 +1,5 @@
-//! Lists the resource types that the AI registry supports: `GET /v3/client/ai/capabilities`. If a type is not listed, SDKs
-//! refuse calls for that type locally, without sending a request.
+//! Lists the resource types that the AI registry supports: `GET /v3/client/ai/capabilities`. If a
+//! type is not listed, SDKs refuse calls for that type locally, without sending a request.
 
 use crate::{
     operation::{Guard, Operation, respond},

@@ -1,8 +1,9 @@
-//! Executes a change of the AI registry: first publishes the configs atomically, then sends the requests to the service
-//! registry.
+//! Executes a change of the AI registry: first publishes the configs atomically, then sends the
+//! requests to the service registry.
 //!
-//! Each MCP server and skill has an index config, which lists its versions. Each change is a compare-and-set on the md5 of that
-//! index. If a concurrent change wins, the operation reads the new state and computes a new `Plan`.
+//! Each MCP server and skill has an index config, which lists its versions. Each change is a
+//! compare-and-set on the md5 of that index. If a concurrent change wins, the operation reads the
+//! new state and computes a new `Plan`.
 
 use super::store;
 use crate::{
@@ -22,7 +23,8 @@ use edge::ask::{
 };
 use std::collections::VecDeque;
 
-/// Maximum number of attempts per request. Each attempt computes a new `Plan`. If the last one also conflicts, the status is 409.
+/// Maximum number of attempts per request. Each attempt computes a new `Plan`. If the last one also
+/// conflicts, the status is 409.
 const ATTEMPTS_MAX: usize = 8;
 
 #[derive(Debug)]
@@ -30,7 +32,8 @@ pub(super) struct Plan {
     /// Config changes, in the order in which they become visible to readers. New configs must come
     /// first, then the index, then removals, so that the index never refers to a missing config.
     pub(super) changes: Vec<Change>,
-    /// Requests to the service registry. They are sent after `changes` succeed, so that a conflicting change registers nothing.
+    /// Requests to the service registry. They are sent after `changes` succeed, so that a
+    /// conflicting change registers nothing.
     pub(super) instances: VecDeque<RegistryChange>,
     pub(super) response: Response,
 }

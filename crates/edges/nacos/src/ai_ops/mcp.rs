@@ -1,5 +1,5 @@
-//! MCP servers. Trine stores them in the same configs and services as Nacos, because gateways such as Higress read these
-//! configs and services directly.
+//! MCP servers. Trine stores them in the same configs and services as Nacos, because gateways such
+//! as Higress read these configs and services directly.
 //!
 //! | group | data id or service | content |
 //! |---|---|---|

@@ -20,8 +20,9 @@ pub(super) struct Search {
 }
 
 impl Search {
-    /// Parses a search request. `name` is the HTTP parameter that holds the search text. The HTTP parameter `search` chooses
-    /// between exact and substring matching. If it is absent, the function `default` builds the filter.
+    /// Parses a search request. `name` is the HTTP parameter that holds the search text. The HTTP
+    /// parameter `search` chooses between exact and substring matching. If it is absent, the
+    /// function `default` builds the filter.
     pub(super) fn from_http(
         form: &Form,
         name: &str,

@@ -1,4 +1,5 @@
-//! Reads the configs of the AI registry with the permissions of the caller, and builds changes to these configs.
+//! Reads the configs of the AI registry with the permissions of the caller, and builds changes to
+//! these configs.
 
 use crate::{
     config_ops::fields::resource,
@@ -15,7 +16,8 @@ use http::StatusCode;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
 
-/// Maximum number of versions of an MCP server or a skill. It is low enough that one atomic change can remove all versions.
+/// Maximum number of versions of an MCP server or a skill. It is low enough that one atomic change
+/// can remove all versions.
 pub(super) const VERSIONS_MAX: usize = 80;
 /// Alias for the latest version. No version may have this name.
 pub(super) const LATEST: &str = "latest";
@@ -61,8 +63,8 @@ pub(super) fn parse<T: DeserializeOwned>(entry: &Entry) -> Result<T, ApiError> {
     json::read(entry.content.as_bytes()).map_err(|error| damaged(&entry.key, &error.to_string()))
 }
 
-/// Error for a config of the AI registry that is invalid or missing. This happens if someone edits or removes the config
-/// through the config API.
+/// Error for a config of the AI registry that is invalid or missing. This happens if someone edits
+/// or removes the config through the config API.
 pub(super) fn damaged(key: &ConfigKey, problem: &str) -> ApiError {
     let text = format!("the config {key} is invalid: {problem}; restore it from its history");
     ApiError::new(ErrorFormat::Plain, StatusCode::INTERNAL_SERVER_ERROR, 500, text)

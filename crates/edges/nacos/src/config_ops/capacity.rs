@@ -1,8 +1,9 @@
-//! Number of configs in a group or namespace, in the format of Nacos's quotas: `GET /v1/cs/capacity`,
-//! `/v3/admin/cs/capacity`.
+//! Number of configs in a group or namespace, in the format of Nacos's quotas:
+//! `GET /v1/cs/capacity`, `/v3/admin/cs/capacity`.
 //!
-//! The response contains Nacos's default limits. Trine does not enforce them, and by default neither does Nacos. Requests to
-//! change them are refused, because the change would have no effect.
+//! The response contains Nacos's default limits. Trine does not enforce them, and by default
+//! neither does Nacos. Requests to change them are refused, because the change would have no
+//! effect.
 
 use super::fields::tenant_of_form;
 use crate::{
@@ -65,8 +66,8 @@ pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
 }
 
 impl ShowCapacity {
-    /// Requires the permission to read all counted configs. The configs of a group are counted in all namespaces, so the caller
-    /// needs the permission for this group in every namespace.
+    /// Requires the permission to read all counted configs. The configs of a group are counted in
+    /// all namespaces, so the caller needs the permission for this group in every namespace.
     fn into_operation(self) -> Operation {
         let all = || "*".into();
         let (namespace, group) = match &self {

@@ -1,5 +1,5 @@
-//! Copies configs to another namespace: `POST /v1/cs/configs?clone=true` with a JSON list of the selected configs,
-//! and `cs/config/clone` of v3.
+//! Copies configs to another namespace: `POST /v1/cs/configs?clone=true` with a JSON list of the
+//! selected configs, and `cs/config/clone` of v3.
 
 use super::{
     fields::{author, namespace_of_ids, resource, source_user, tenant_of_form},
@@ -46,7 +46,8 @@ struct NewNames {
     data_id: Option<Arc<str>>,
 }
 
-/// One entry of the JSON list in the request. The aliases are the field names in the admin API of v3.
+/// One entry of the JSON list in the request. The aliases are the field names in the admin API of
+/// v3.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct SelectedConfig {
@@ -94,7 +95,8 @@ pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
 }
 
 impl CloneConfigs {
-    /// Requires only a login, because the configs are not known yet. `run` checks the permission for each config.
+    /// Requires only a login, because the configs are not known yet. `run` checks the permission
+    /// for each config.
     fn into_operation(self) -> Operation {
         let guard = Guard::all(Action::Write, Vec::new(), Consistency::Linearizable);
         Operation::new(guard, move |context| self.run(context))

@@ -1,5 +1,5 @@
-//! Exports configs as an archive: `GET /v1/cs/configs?exportV2=true`, or `export=true` for the older format;
-//! `/v3/admin/cs/config/export`, `/v3/console/cs/config/export2`.
+//! Exports configs as an archive: `GET /v1/cs/configs?exportV2=true`, or `export=true` for the
+//! older format; `/v3/admin/cs/config/export`, `/v3/console/cs/config/export2`.
 
 use super::fields::{namespace_of_ids, resource, tenant_of_form};
 use crate::{
@@ -63,8 +63,8 @@ pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
 }
 
 impl ExportConfigs {
-    /// If configs are selected by id, this requires only a login, because their keys are not known yet. `run` then checks the
-    /// permission for each config.
+    /// If configs are selected by id, this requires only a login, because their keys are not known
+    /// yet. `run` then checks the permission for each config.
     fn into_operation(self) -> Operation {
         let resources = if self.ids.is_empty() { vec![self.scope.clone()] } else { Vec::new() };
         let guard = Guard::all(Action::Read, resources, Consistency::Linearizable);

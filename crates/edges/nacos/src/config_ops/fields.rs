@@ -15,7 +15,8 @@ use std::sync::Arc;
 /// Nacos's text for a config that does not exist.
 pub(crate) const NOT_FOUND: &str = "config data not exist";
 pub(crate) const NOT_FOUND_V3: &str = "Config not exist, please publish Config first.";
-/// Nacos's text for a compare-and-set that failed because the stored md5 differs from the expected md5.
+/// Nacos's text for a compare-and-set that failed because the stored md5 differs from the expected
+/// md5.
 pub(crate) const CAS_CONFLICT: &str = "Cas publish fail, server md5 may have changed.";
 
 /// Fields that identify a config in a gRPC request.
@@ -26,8 +27,8 @@ pub(crate) struct ConfigFields {
     pub(crate) tenant: Option<String>,
 }
 
-/// Defines the struct of a gRPC request: the fields that identify a config, plus the given fields. The macro is used instead of
-/// serde's `flatten`, which would first buffer the whole request.
+/// Defines the struct of a gRPC request: the fields that identify a config, plus the given fields.
+/// The macro is used instead of serde's `flatten`, which would first buffer the whole request.
 macro_rules! request_of_config {
     ($(#[$about:meta])* struct $name:ident { $($(#[$how:meta])* $field:ident: $kind:ty,)* }) => {
         $(#[$about])*
@@ -104,8 +105,8 @@ pub(crate) fn key_of_form(form: &Form) -> Result<ConfigKey, ApiError> {
     key(data_id.trim(), group.trim(), tenant_of_form(form))
 }
 
-/// Returns the namespace parameter: `tenant` in v1, `namespaceId` from v2 on. If both are present, a non-blank `tenant` takes
-/// precedence. Some clients send both and leave one blank.
+/// Returns the namespace parameter: `tenant` in v1, `namespaceId` from v2 on. If both are present,
+/// a non-blank `tenant` takes precedence. Some clients send both and leave one blank.
 pub(crate) fn tenant_of_form(form: &Form) -> Option<&str> {
     let [tenant, namespace] = ["tenant", "namespaceId"].map(|name| form.get(name));
     tenant.filter(|text| !text.trim().is_empty()).or(namespace).or(tenant)
@@ -118,7 +119,8 @@ pub(crate) fn namespace_of_ids(name: Option<&str>) -> Option<Arc<str>> {
     name.filter(|name| !name.trim().is_empty()).map(|name| form::canonical(Some(name)))
 }
 
-/// Author name that the client sends as `src_user`. The console API of v3 spells the parameter `srcUser`.
+/// Author name that the client sends as `src_user`. The console API of v3 spells the parameter
+/// `srcUser`.
 pub(crate) fn source_user(form: &Form) -> String {
     form.non_blank("src_user").or_else(|| form.non_blank("srcUser")).unwrap_or_default().to_owned()
 }
@@ -131,7 +133,8 @@ pub(crate) fn resource(key: &ConfigKey) -> Resource {
     }
 }
 
-/// Author of a change: the authenticated user, or else `source_user`, the name that the client sent.
+/// Author of a change: the authenticated user, or else `source_user`, the name that the client
+/// sent.
 pub(crate) fn author(context: &Context<'_>, source_user: &str) -> Author {
     let user: Arc<str> = match &context.call.principal {
         Principal::User(user) => user.clone(),

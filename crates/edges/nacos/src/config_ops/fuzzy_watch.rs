@@ -1,7 +1,9 @@
-//! Starts or stops watching the configs whose names match a pattern: gRPC `ConfigFuzzyWatchRequest`.
+//! Starts or stops watching the configs whose names match a pattern: gRPC
+//! `ConfigFuzzyWatchRequest`.
 //!
-//! The config plane first registers the watch. Only then are the matching names read from the views, so a config that is
-//! created between the two steps is not missed. `crate::session::fuzzy_watch` sends the names to the client.
+//! The config plane first registers the watch. Only then are the matching names read from the
+//! views, so a config that is created between the two steps is not missed.
+//! `crate::session::fuzzy_watch` sends the names to the client.
 
 use crate::{
     operation::{Context, Guard, Next, Operation, Step, check, respond},
@@ -19,7 +21,8 @@ use std::{collections::BTreeSet, sync::Arc};
 const TOO_MANY_PATTERNS: (u16, &str) = (50_310, "fuzzy watch pattern over limit");
 const TOO_MANY_NAMES: (u16, &str) = (50_311, "fuzzy watch pattern matched count over limit");
 
-/// State of a watching client: the config keys that it already knows, and whether it still waits for the first list of keys.
+/// State of a watching client: the config keys that it already knows, and whether it still waits
+/// for the first list of keys.
 #[derive(Debug)]
 struct ClientState {
     names: BTreeSet<ConfigKey>,
@@ -59,11 +62,13 @@ pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiErro
             return Err(ApiError::caused(format!("invalid watchType : {other}")));
         }
     };
-    // Requires a read permission for the pattern as a whole. That permission covers all matching names.
+    // Requires a read permission for the pattern as a whole. That permission covers all matching
+    // names.
     let Pattern { namespace, group, data_id } = pattern.clone();
     let names = Resource::Config { namespace, group, data_id };
     Ok(Operation::new(Guard::read(names, Consistency::Linearizable), move |context| match watch {
-        // A node that may be behind would report newer configs as removed. The client keeps its names, and tries again.
+        // A node that may be behind would report newer configs as removed. The client keeps its
+        // names, and tries again.
         Some(known) if !known.names.is_empty() && !context.is_current() => {
             Err(ApiError::starting())
         }

@@ -1,5 +1,5 @@
-//! History of a config: `GET /v1/cs/history` with `search=accurate` or with `nid=`, and `/v1/cs/history/previous`.
-//! In v2 and v3 the list has a path of its own.
+//! History of a config: `GET /v1/cs/history` with `search=accurate` or with `nid=`, and
+//! `/v1/cs/history/previous`. In v2 and v3 the list has a path of its own.
 //!
 //! In Nacos, the history row of an update shows the content before the update, so publishing that
 //! content reverts the update. Trine's rows store the content after the change. To respond like
@@ -87,7 +87,8 @@ struct ShowHistoryRow {
 enum RowSelector {
     /// The change with this revision, which Nacos calls `nid`.
     Change(Revision),
-    /// The newest change of a config. The value is the config's numeric id, which is the revision that created the config.
+    /// The newest change of a config. The value is the config's numeric id, which is the revision
+    /// that created the config.
     NewestOf(Revision),
 }
 
@@ -135,7 +136,8 @@ impl ShowHistoryRow {
         Step::ask(request, |context, rows| self.search(&rows, selected, context.transport.api()))
     }
 
-    /// Parses the request. `parameter` is the HTTP parameter that holds a revision. `selector` turns it into a `RowSelector`.
+    /// Parses the request. `parameter` is the HTTP parameter that holds a revision. `selector`
+    /// turns it into a `RowSelector`.
     fn read(
         form: &Form,
         parameter: &str,
@@ -166,8 +168,8 @@ impl ShowHistoryRow {
         Err(ApiError::not_found(text))
     }
 
-    /// Encodes a change. `before` is the row with the previous content; for an insert or a removal it is `row`
-    /// itself.
+    /// Encodes a change. `before` is the row with the previous content; for an insert or a removal
+    /// it is `row` itself.
     fn response(&self, row: &HistoryRow, before: &HistoryRow, api: Api) -> Response {
         if api.is_v3() {
             Response::json(&V3ChangeDetail::of(row, before))

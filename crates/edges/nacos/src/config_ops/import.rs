@@ -1,8 +1,8 @@
-//! Imports configs from an archive: `POST /v1/cs/configs?import=true` with a form that contains the archive as
-//! `file`, and `cs/config/import` of v3.
+//! Imports configs from an archive: `POST /v1/cs/configs?import=true` with a form that contains the
+//! archive as `file`, and `cs/config/import` of v3.
 //!
-//! The archive is never unpacked to disk. A worker thread inspects all of it (`Archive`) before the first config is
-//! published.
+//! The archive is never unpacked to disk. A worker thread inspects all of it (`Archive`) before the
+//! first config is published.
 
 use super::{
     fields::{author, resource, source_user},
@@ -52,8 +52,8 @@ pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
 }
 
 impl ImportConfigs {
-    /// Requires only a login, because the configs are not known before the archive is read. `import` checks the permission for
-    /// each config.
+    /// Requires only a login, because the configs are not known before the archive is read.
+    /// `import` checks the permission for each config.
     fn into_operation(self) -> Operation {
         let guard = Guard::all(Action::Write, Vec::new(), Consistency::Linearizable);
         Operation::new(guard, move |context| self.run(context))

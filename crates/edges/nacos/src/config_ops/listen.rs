@@ -1,7 +1,7 @@
 //! Starts or stops listening to configs: gRPC `ConfigBatchListenRequest`.
 //!
-//! The config plane registers the listener before it compares the client's md5s with the current md5s. So a change between the
-//! two steps is not missed.
+//! The config plane registers the listener before it compares the client's md5s with the current
+//! md5s. So a change between the two steps is not missed.
 
 use super::fields::{config_error, request_of_config, resource};
 use crate::{
@@ -16,7 +16,8 @@ use edge::ask;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, sync::Arc};
 
-/// Number that identifies a connection's gRPC stream as a listener in the config plane. Long polls use other numbers.
+/// Number that identifies a connection's gRPC stream as a listener in the config plane. Long polls
+/// use other numbers.
 pub(crate) const STREAM_LISTENER: u64 = 0;
 const MD5_CHARS: usize = 32;
 
@@ -67,8 +68,8 @@ pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiErro
     Ok(Operation::new(guard, move |context| run(context, items)))
 }
 
-/// The md5 that a listener has sent, in the form in which it is kept. A text that is too long for an md5 is replaced by a short
-/// one, which also differs from every md5.
+/// The md5 that a listener has sent, in the form in which it is kept. A text that is too long for
+/// an md5 is replaced by a short one, which also differs from every md5.
 pub(super) fn held_md5(text: &str) -> Arc<str> {
     if text.len() <= MD5_CHARS { text } else { "invalid" }.into()
 }
@@ -77,7 +78,8 @@ pub(super) fn too_many(limit: usize) -> ApiError {
     config_error(&Refusal::TooManyListeners { limit }).at_limit(config::limits::LISTENERS)
 }
 
-/// Tenant as it appears in notifications to the client. Both a blank and an absent tenant become the empty string.
+/// Tenant as it appears in notifications to the client. Both a blank and an absent tenant become
+/// the empty string.
 fn tenant_spelling(tenant: &Option<String>) -> Arc<str> {
     tenant.as_deref().unwrap_or_default().trim().into()
 }
@@ -105,8 +107,8 @@ fn listen(context: &mut Context<'_>, items: Vec<Item>) -> Next {
         audience: context.audience(),
     };
     Step::try_ask(request, move |context, changed| {
-        // Removes the new keys of a refused request from the connection. An accepted request adds its keys again, because a
-        // concurrent request with the same keys may have been refused.
+        // Removes the new keys of a refused request from the connection. An accepted request adds
+        // its keys again, because a concurrent request with the same keys may have been refused.
         for item in &items {
             let tenant = tenant_spelling(&item.tenant);
             if changed.is_ok() {
@@ -131,8 +133,8 @@ fn unlisten(context: &mut Context<'_>, mut items: Vec<Item>) -> Next {
     })
 }
 
-/// Response with the changed configs. Each tenant is spelled as in the request, because the client uses that
-/// spelling to identify its configs.
+/// Response with the changed configs. Each tenant is spelled as in the request, because the client
+/// uses that spelling to identify its configs.
 fn listen_response(context: &Context<'_>, items: &[Item], changed: &[ConfigKey]) -> Response {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]

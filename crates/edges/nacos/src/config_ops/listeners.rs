@@ -1,6 +1,6 @@
-//! Lists the listeners of a config, each with the md5 that it holds: `GET /v1/cs/configs/listener`, and `cs/config/listener` of
-//! v3. Also lists the configs that the clients at one address listen to: `GET /v1/cs/listener?ip=`, `/v3/admin/cs/listener`,
-//! `/v3/console/cs/config/listener/ip`.
+//! Lists the listeners of a config, each with the md5 that it holds: `GET /v1/cs/configs/listener`,
+//! and `cs/config/listener` of v3. Also lists the configs that the clients at one address listen
+//! to: `GET /v1/cs/listener?ip=`, `/v3/admin/cs/listener`, `/v3/console/cs/config/listener/ip`.
 //!
 //! With `aggregation=false`, both lists cover only the clients of this node.
 
@@ -111,7 +111,8 @@ fn response(query_type: &'static str, md5s: BTreeMap<String, Arc<str>>, api: Api
     Response::json(&V3 { query_type, listeners_status: md5s })
 }
 
-/// Response of one node, in the v3 format. Lists the configs that the clients at one address listen to.
+/// Response of one node, in the v3 format. Lists the configs that the clients at one address listen
+/// to.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct NodeKeys {
@@ -127,7 +128,8 @@ impl IntoIterator for NodeKeys {
     }
 }
 
-/// Maps each key (`dataId+group+namespace`) to its md5. Before v3, Nacos omits the public namespace from the key.
+/// Maps each key (`dataId+group+namespace`) to its md5. Before v3, Nacos omits the public namespace
+/// from the key.
 fn by_key(
     md5s: impl IntoIterator<Item = (String, Arc<str>)>,
     api: Api,
@@ -145,7 +147,8 @@ fn by_key(
 struct Listener {
     address: Arc<str>,
     md5: Arc<str>,
-    /// Connection id for a listener on this node; otherwise the name of the node that reported the listener.
+    /// Connection id for a listener on this node; otherwise the name of the node that reported the
+    /// listener.
     #[serde(rename = "node")]
     origin: String,
 }
@@ -160,8 +163,8 @@ impl From<KeyListener> for Listener {
     }
 }
 
-/// Maps each client address to the md5 that the client holds, as in Nacos. If clients at the same address hold different
-/// md5s, `origin` is appended to the address to distinguish them.
+/// Maps each client address to the md5 that the client holds, as in Nacos. If clients at the same
+/// address hold different md5s, `origin` is appended to the address to distinguish them.
 fn by_address(listeners: impl IntoIterator<Item = Listener>) -> BTreeMap<String, Arc<str>> {
     let mut all: BTreeMap<String, Arc<str>> = BTreeMap::new();
     for Listener { address, md5, origin } in listeners {

@@ -1,7 +1,8 @@
 //! Long poll of v1: `POST /v1/cs/configs/listener`.
 //!
-//! The client sends config keys, each with the md5 of its copy. The server delays the response until the current md5 of a key
-//! differs from the client's md5, or until the hold time (the maximum delay) expires.
+//! The client sends config keys, each with the md5 of its copy. The server delays the response
+//! until the current md5 of a key differs from the client's md5, or until the hold time (the
+//! maximum delay) expires.
 
 use super::{
     fields::resource,
@@ -30,7 +31,8 @@ const FIELD_SEPARATOR: char = '\u{2}';
 const LINE_SEPARATOR: char = '\u{1}';
 /// The response is sent this long before the client's timeout expires.
 pub(crate) const RESPONSE_MARGIN: Duration = Duration::from_millis(500);
-/// Minimum hold time, even if the client requests less. If `Limits::poll_hold_max` is smaller, that limit applies.
+/// Minimum hold time, even if the client requests less. If `Limits::poll_hold_max` is smaller, that
+/// limit applies.
 pub(crate) const HOLD_MIN: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
@@ -40,10 +42,11 @@ pub(crate) struct LongPoll {
     agent: Arc<str>,
     /// Name of the application; empty if the client did not send it.
     application: Arc<str>,
-    /// Time to hold the response while nothing changes; `None` means that the response is sent at once.
+    /// Time to hold the response while nothing changes; `None` means that the response is sent at
+    /// once.
     hold: Option<Duration>,
-    /// Whether the changed keys are returned in headers instead of the body. The oldest clients expect this; they are
-    /// recognized by the missing `Long-Pulling-Timeout` header.
+    /// Whether the changed keys are returned in headers instead of the body. The oldest clients
+    /// expect this; they are recognized by the missing `Long-Pulling-Timeout` header.
     in_headers: bool,
 }
 

@@ -1,5 +1,5 @@
-//! Reads a config: gRPC `ConfigQueryRequest`, `GET /v1/cs/configs` (also with `show=all` or `beta=true`),
-//! `/v1/cs/configs/catalog`, `/v2/cs/config`, `/v3/client/cs/config`.
+//! Reads a config: gRPC `ConfigQueryRequest`, `GET /v1/cs/configs` (also with `show=all` or
+//! `beta=true`), `/v1/cs/configs/catalog`, `/v2/cs/config`, `/v3/client/cs/config`.
 
 use super::{
     export,
@@ -30,7 +30,8 @@ struct QueryConfig {
     /// `None` if the data id or the group is blank. In that case the config cannot exist.
     key: Option<ConfigKey>,
     part: ConfigPart,
-    /// Requested tag. A request with a tag gets the content of a gray version or "not found", never the formal content.
+    /// Requested tag. A request with a tag gets the content of a gray version or "not found", never
+    /// the formal content.
     tag: Option<Arc<str>>,
     /// Namespace as the client wrote it.
     tenant: String,
@@ -71,8 +72,8 @@ pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiErro
         .into_operation())
 }
 
-/// Parses the request of a v3 client. As in Nacos, the group is checked first, and a missing parameter gets an error text
-/// that is specific to this API.
+/// Parses the request of a v3 client. As in Nacos, the group is checked first, and a missing
+/// parameter gets an error text that is specific to this API.
 pub(crate) fn from_http_v3(form: &Form) -> Result<Operation, ApiError> {
     let required = |name| {
         let text = format!("Required parameter '{name}' type String is not present");
@@ -130,8 +131,8 @@ impl QueryConfig {
     }
 
     fn run(&self, context: &mut Context<'_>) -> Next {
-        // If this node has not caught up, it does not answer "not found": the config may exist on other nodes, and clients
-        // interpret "not found" as "deleted".
+        // If this node has not caught up, it does not answer "not found": the config may exist on
+        // other nodes, and clients interpret "not found" as "deleted".
         if self.key.is_some() && !context.views.is_caught_up() && !self.exists(context) {
             return Err(ApiError::starting());
         }
@@ -182,7 +183,8 @@ impl QueryConfig {
                 if let (None, Some(key)) = (&self.tag, &self.key)
                     && context.client.listening.contains(key)
                 {
-                    // Reports to the config plane that the listening client has received this content.
+                    // Reports to the config plane that the listening client has received this
+                    // content.
                     let (listener, key, md5) = (STREAM_LISTENER, key.clone(), entry.md5.clone());
                     context.call.release = Some(config::Request::Received { listener, key, md5 });
                 }
@@ -361,8 +363,8 @@ fn content_type(entry: &Entry) -> &str {
     if entry.details.content_type.is_empty() { "text" } else { &entry.details.content_type }
 }
 
-/// Response with the content of the config. If the API wraps responses in a JSON envelope, the content is sent as a JSON
-/// string, whatever its content type.
+/// Response with the content of the config. If the API wraps responses in a JSON envelope, the
+/// content is sent as a JSON string, whatever its content type.
 fn content(version: &Version, has_envelope: bool) -> Response {
     let entry = version.entry();
     let media_type = match content_type(entry) {
@@ -385,8 +387,8 @@ fn content(version: &Version, has_envelope: bool) -> Response {
     response::add_header(&mut response, "encrypted-data-key", &entry.details.encrypted_data_key);
     version.add_headers(&mut response);
     response::add_header(&mut response, "cache-control", "no-cache,no-store");
-    // These headers stop browsers from running scripts in the content. Otherwise a user who may publish could run scripts in
-    // the browser of a user who reads the config.
+    // These headers stop browsers from running scripts in the content. Otherwise a user who may
+    // publish could run scripts in the browser of a user who reads the config.
     response::add_header(&mut response, "x-content-type-options", "nosniff");
     response::add_header(&mut response, "content-security-policy", "sandbox");
     Response::Http(response)
@@ -469,7 +471,8 @@ fn details(entry: &Entry, tenant: &str) -> Response {
     })
 }
 
-/// The 404 for a missing config. It is a `Response`, not an `ApiError`, so that it gets freshness headers like every other read.
+/// The 404 for a missing config. It is a `Response`, not an `ApiError`, so that it gets freshness
+/// headers like every other read.
 fn not_found() -> Response {
     let json = Some(response::JSON_UTF8);
     Response::Http(response::http(StatusCode::NOT_FOUND, json, fields::NOT_FOUND))

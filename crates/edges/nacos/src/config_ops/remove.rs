@@ -1,5 +1,6 @@
-//! Removes a config, or a gray version of it: gRPC `ConfigRemoveRequest`, `DELETE /v1/cs/configs` (also with
-//! `beta=true`), `/v2/cs/config`, and `cs/config`, `cs/config/beta` and `cs/config/gray` of v3.
+//! Removes a config, or a gray version of it: gRPC `ConfigRemoveRequest`, `DELETE /v1/cs/configs`
+//! (also with `beta=true`), `/v2/cs/config`, and `cs/config`, `cs/config/beta` and `cs/config/gray`
+//! of v3.
 
 use super::{
     fields::{author, key_of_form, request_of_config, resource},

@@ -1,8 +1,8 @@
-//! Removes configs by their numeric ids: `DELETE /v1/cs/configs?delType=ids&ids=1,2`, `/v3/admin/cs/config/batch`,
-//! `/v3/console/cs/config/batchDelete`.
+//! Removes configs by their numeric ids: `DELETE /v1/cs/configs?delType=ids&ids=1,2`,
+//! `/v3/admin/cs/config/batch`, `/v3/console/cs/config/batchDelete`.
 //!
-//! The configs are removed one after another, not atomically. If one removal fails, the response is an error, and the
-//! previous configs remain removed.
+//! The configs are removed one after another, not atomically. If one removal fails, the response is
+//! an error, and the previous configs remain removed.
 
 use super::fields::{author, namespace_of_ids, resource, tenant_of_form};
 use crate::{

@@ -1,8 +1,9 @@
-//! Searches configs: `GET /v1/cs/configs?search=accurate|blur`. Also lists all configs of a namespace: `GET
-//! /v1/cs/history/configs`. In v3 these are `cs/config/list`, `cs/config/searchDetail` and `cs/history/configs`.
+//! Searches configs: `GET /v1/cs/configs?search=accurate|blur`. Also lists all configs of a
+//! namespace: `GET /v1/cs/history/configs`. In v3 these are `cs/config/list`,
+//! `cs/config/searchDetail` and `cs/history/configs`.
 //!
-//! The search reads the views in several steps, so it never delays writers. Writes between the steps may be missing in
-//! the result.
+//! The search reads the views in several steps, so it never delays writers. Writes between the
+//! steps may be missing in the result.
 
 use super::{fields::tenant_of_form, v3_format::BasicInfo};
 use crate::{
@@ -21,8 +22,8 @@ use serde::Serialize;
 use std::sync::Arc;
 
 const PAGE_SIZE_DEFAULT: usize = 100;
-/// Maximum number of tags in a search. The same limit applies to content types. A limit is needed because each tag and type is
-/// compared with every config.
+/// Maximum number of tags in a search. The same limit applies to content types. A limit is needed
+/// because each tag and type is compared with every config.
 const CHOICES_MAX: usize = 100;
 
 #[derive(Debug)]

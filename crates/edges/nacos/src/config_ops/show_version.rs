@@ -1,5 +1,5 @@
-//! Shows the requested version of a config to operators, without applying gray rules: `GET cs/config`, `cs/config/beta` and
-//! `cs/config/gray` of the admin and console APIs of v3.
+//! Shows the requested version of a config to operators, without applying gray rules:
+//! `GET cs/config`, `cs/config/beta` and `cs/config/gray` of the admin and console APIs of v3.
 
 use super::{
     fields::{NOT_FOUND_V3, key_of_form, resource},
@@ -49,7 +49,8 @@ impl ShowVersion {
         };
         match found {
             Some(response) => respond(response),
-            // If this node has not caught up, it does not answer "not found", because the version may exist on other nodes.
+            // If this node has not caught up, it does not answer "not found", because the version
+            // may exist on other nodes.
             None if !views.is_caught_up() => Err(ApiError::starting()),
             None if context.transport.api() == Api::V3Console => respond(Response::json(&())),
             None => Err(self.not_found()),

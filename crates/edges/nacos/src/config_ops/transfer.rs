@@ -1,7 +1,7 @@
 //! Results of imports and clones, in the format of Nacos. `ConfigTransfer` publishes the configs.
 //!
-//! As in Nacos, the response counts the published configs, and lists the skipped and failed ones. Unlike Nacos, Trine never
-//! counts a config as published if it was not written.
+//! As in Nacos, the response counts the published configs, and lists the skipped and failed ones.
+//! Unlike Nacos, Trine never counts a config as published if it was not written.
 
 use crate::{
     operation::{Context, Nacos, Next, respond},
@@ -76,7 +76,8 @@ impl Failure {
     }
 }
 
-/// Returns Nacos's text for an unrecognized item of an archive, for example a file that the archive's metadata does not list.
+/// Returns Nacos's text for an unrecognized item of an archive, for example a file that the
+/// archive's metadata does not list.
 pub(crate) fn unrecognized_name(unrecognized: &Unrecognized) -> String {
     match unrecognized {
         Unrecognized::File(name) => name.clone(),
@@ -85,7 +86,8 @@ pub(crate) fn unrecognized_name(unrecognized: &Unrecognized) -> String {
     }
 }
 
-/// Publishes the configs, and responds with the result. `v1_message` is Nacos's text for a success before v3.
+/// Publishes the configs, and responds with the result. `v1_message` is Nacos's text for a success
+/// before v3.
 pub(super) fn transfer(
     context: &mut Context<'_>,
     configs: ConfigTransfer,

@@ -1,4 +1,5 @@
-//! JSON formats of configs in the admin and console APIs of v3. Ids are strings, because JavaScript rounds large numbers.
+//! JSON formats of configs in the admin and console APIs of v3. Ids are strings, because JavaScript
+//! rounds large numbers.
 
 use super::version::RuleInfo;
 use config::{Entry, Gray};

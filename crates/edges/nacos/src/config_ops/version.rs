@@ -1,4 +1,5 @@
-//! Version of a config that a client sees: a gray version that matches the client, or else the formal version.
+//! Version of a config that a client sees: a gray version that matches the client, or else the
+//! formal version.
 
 use crate::{
     operation::Context,
@@ -17,13 +18,15 @@ pub(crate) enum Version {
 }
 
 impl Version {
-    /// Returns the gray version whose rule matches the client, if any. `audience` contains the properties of the client.
+    /// Returns the gray version whose rule matches the client, if any. `audience` contains the
+    /// properties of the client.
     pub(crate) fn gray(views: &dyn Views, key: &ConfigKey, audience: &Audience) -> Option<Self> {
         views.grays(key).and_then(|grays| grays.of(audience).cloned()).map(Self::Gray)
     }
 
-    /// Returns the gray version for a request with an explicit tag. Such a request never gets the formal version. The version
-    /// of a rollout is also excluded, because it is the future formal version.
+    /// Returns the gray version for a request with an explicit tag. Such a request never gets the
+    /// formal version. The version of a rollout is also excluded, because it is the future formal
+    /// version.
     pub(crate) fn tagged(views: &dyn Views, key: &ConfigKey, audience: &Audience) -> Option<Self> {
         Self::gray(views, key, audience).filter(|version| match version {
             Self::Formal(_) => false,
@@ -73,7 +76,8 @@ impl Version {
     }
 }
 
-/// Returns the client's properties for matching gray rules. A tag in the request replaces the client's own tag.
+/// Returns the client's properties for matching gray rules. A tag in the request replaces the
+/// client's own tag.
 pub(crate) fn audience(context: &Context<'_>, requested_tag: Option<&Arc<str>>) -> Audience {
     let own = context.audience();
     Audience { tag: requested_tag.cloned().or(own.tag), ..own }

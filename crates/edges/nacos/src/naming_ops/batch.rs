@@ -1,4 +1,5 @@
-//! Replaces all instances that a connection has registered for a service: gRPC `BatchInstanceRequest`.
+//! Replaces all instances that a connection has registered for a service: gRPC
+//! `BatchInstanceRequest`.
 
 use super::fields::{InstanceFields, apply, request_of_service, write_guard};
 use crate::{
@@ -15,8 +16,8 @@ use naming::{ClientId, Instance};
 
 /// Maximum number of instances in one request.
 pub(crate) const BATCH_INSTANCES_MAX: usize = 10_000;
-/// Maximum number of instances that `Metric::Denied` reports for one denied batch. The limit is needed because clients retry a
-/// denied batch, and each retry is reported again.
+/// Maximum number of instances that `Metric::Denied` reports for one denied batch. The limit is
+/// needed because clients retry a denied batch, and each retry is reported again.
 const DENIED_PER_BATCH: usize = 10;
 
 request_of_service! {

@@ -1,7 +1,7 @@
 //! Beat of an instance that was registered over HTTP: `PUT /v1/ns/instance/beat`.
 //!
-//! A full beat contains the whole instance, and registers the instance if it is unknown. A light beat contains only the
-//! instance's address.
+//! A full beat contains the whole instance, and registers the instance if it is unknown. A light
+//! beat contains only the instance's address.
 
 use super::fields::{read_address, write_guard};
 use crate::{

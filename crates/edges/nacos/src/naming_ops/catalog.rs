@@ -1,9 +1,11 @@
-//! Service catalog for the old console and scripts: `GET /v1/ns/catalog/services`, `/v1/ns/catalog/instances`,
-//! `/v2/ns/catalog/instances`, and `ns/service/list` and `ns/instance/list` of the admin and console APIs of v3. Also serves
-//! the similar `/v1/ns/service/names` and `/v1/ns/instance/statuses`.
+//! Service catalog for the old console and scripts: `GET /v1/ns/catalog/services`,
+//! `/v1/ns/catalog/instances`, `/v2/ns/catalog/instances`, and `ns/service/list` and
+//! `ns/instance/list` of the admin and console APIs of v3. Also serves the similar
+//! `/v1/ns/service/names` and `/v1/ns/instance/statuses`.
 //!
-//! Unlike the instance lists for SDKs, the catalog includes disabled instances and shows the true health status. A name
-//! matches if it contains the search text, in which `*` stands for any characters.
+//! Unlike the instance lists for SDKs, the catalog includes disabled instances and shows the true
+//! health status. A name matches if it contains the search text, in which `*` stands for any
+//! characters.
 
 use super::{fields::read_guard, service_detail::not_found};
 use crate::{
@@ -84,7 +86,8 @@ struct ServiceSummary<'a> {
     cluster_count: usize,
     ip_count: usize,
     healthy_instance_count: usize,
-    /// Whether the protect threshold is reached. As in Nacos, this is a string instead of a boolean.
+    /// Whether the protect threshold is reached. As in Nacos, this is a string instead of a
+    /// boolean.
     trigger_flag: &'static str,
 }
 

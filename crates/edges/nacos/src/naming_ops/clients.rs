@@ -1,11 +1,12 @@
-//! Clients of the registry, for operators: `GET /v2/ns/client/list`, `/v2/ns/client`, `/v2/ns/client/publish/list`,
-//! `/v2/ns/client/subscribe/list`, and the same under `/v3/admin`.
+//! Clients of the registry, for operators: `GET /v2/ns/client/list`, `/v2/ns/client`,
+//! `/v2/ns/client/publish/list`, `/v2/ns/client/subscribe/list`, and the same under `/v3/admin`.
 //!
-//! A client id has one of three forms: a connection id, `ip:port#true` (ephemeral, kept alive by beats), or `ip:port#false`
-//! (persistent). Only administrators have access, because a client can have instances in any namespace.
+//! A client id has one of three forms: a connection id, `ip:port#true` (ephemeral, kept alive by
+//! beats), or `ip:port#false` (persistent). Only administrators have access, because a client can
+//! have instances in any namespace.
 //!
-//! Every node knows the clients with an `ip:port` id. A client with a connection id is known only to the node that holds the
-//! connection.
+//! Every node knows the clients with an `ip:port` id. A client with a connection id is known only
+//! to the node that holds the connection.
 
 use crate::{
     operation::{Context, Guard, Next, Operation, Step, all_nodes, respond},
@@ -299,7 +300,8 @@ impl ShowClient {
         }
     }
 
-    /// Passes on the response of the node that holds the connection. `response` is `None` if that node did not respond.
+    /// Passes on the response of the node that holds the connection. `response` is `None` if that
+    /// node did not respond.
     fn relay(&self, response: Option<&NodeResponse>) -> Next {
         if response.is_some_and(|response| response.status == StatusCode::NOT_FOUND) {
             return Err(self.not_found());
@@ -318,8 +320,9 @@ impl ShowClient {
         ApiError::not_found(format!("clientId [ {} ] not exist", self.client_id))
     }
 
-    /// Response with the details of the client. `subscriber` comes from one of the client's subscriptions. It provides the
-    /// application and the SDK version. If the client is a connection, it also provides the address.
+    /// Response with the details of the client. `subscriber` comes from one of the client's
+    /// subscriptions. It provides the application and the SDK version. If the client is a
+    /// connection, it also provides the address.
     fn details_response(&self, subscriber: Option<&Subscriber>) -> Response {
         #[derive(Serialize)]
         #[serde(rename_all = "camelCase")]
@@ -356,7 +359,8 @@ impl ShowClient {
     }
 }
 
-/// Returns the member that holds the client's connection, if that member is another node and must be queried.
+/// Returns the member that holds the client's connection, if that member is another node and must
+/// be queried.
 fn other_node(context: &Context<'_>, client: &ClientName) -> Option<NodeId> {
     let ClientName::Connection(id) = client else { return None };
     let cluster = context.views.cluster().filter(|_| all_nodes::is_needed(context))?;

@@ -1,8 +1,9 @@
 //! Updates the settings of a Nacos cluster, that is, of the instances of a service that share a
 //! cluster name: `PUT /v1/ns/cluster`.
 //!
-//! The health checker applies to persistent instances. Each instance is checked by one node (see the `naming` crate). The
-//! health status can be set through the API only if the checker is `NONE` (see module `health`).
+//! The health checker applies to persistent instances. Each instance is checked by one node (see
+//! the `naming` crate). The health status can be set through the API only if the checker is `NONE`
+//! (see module `health`).
 
 use super::fields::{success_response, write_guard};
 use crate::{
@@ -33,7 +34,8 @@ pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
     }))
 }
 
-/// Responds when the list of the service shows the change. A refusal to wait is ignored, because the change is stored.
+/// Responds when the list of the service shows the change. A refusal to wait is ignored, because
+/// the change is stored.
 fn confirm_when_listed(service: ServiceKey) -> Next {
     Step::try_ask(ask::naming::Clusters { service }, |context, _| {
         respond(success_response(context.transport, ""))

@@ -1,5 +1,5 @@
-//! Deregisters an instance: gRPC `InstanceRequest` and `PersistentInstanceRequest` (`deregisterInstance`), `DELETE
-//! /v1/ns/instance`.
+//! Deregisters an instance: gRPC `InstanceRequest` and `PersistentInstanceRequest`
+//! (`deregisterInstance`), `DELETE /v1/ns/instance`.
 
 use super::fields::{apply, client_id, read_address, write_guard};
 use crate::{

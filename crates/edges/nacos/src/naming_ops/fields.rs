@@ -28,8 +28,9 @@ pub(crate) struct ServiceFields {
     pub(crate) group_name: Option<String>,
 }
 
-/// Defines the struct of a gRPC request: the fields that identify a service, plus the given fields. The macro is used instead
-/// of serde's `flatten`, because `flatten` buffers the whole request. A request can have ten thousand instances.
+/// Defines the struct of a gRPC request: the fields that identify a service, plus the given fields.
+/// The macro is used instead of serde's `flatten`, because `flatten` buffers the whole request. A
+/// request can have ten thousand instances.
 macro_rules! request_of_service {
     ($(#[$about:meta])* struct $name:ident { $($(#[$how:meta])* $field:ident: $kind:ty,)* }) => {
         $(#[$about])*
@@ -119,7 +120,8 @@ pub(crate) struct InstanceFields {
 }
 
 impl InstanceFields {
-    /// Validates the fields with the parameter filter (module `check`), and converts them to an `Instance`.
+    /// Validates the fields with the parameter filter (module `check`), and converts them to an
+    /// `Instance`.
     pub(crate) fn read(self) -> Result<Instance, ApiError> {
         let ip = self.ip.as_deref().unwrap_or_default().trim();
         let cluster_name = cluster_or_default(self.cluster_name.as_deref());
@@ -154,8 +156,8 @@ request_of_service! {
     }
 }
 
-/// Parses `InstanceRequest`, which registers or deregisters an ephemeral instance. As in Nacos, the field `ephemeral` is
-/// ignored, because clients omit it when they deregister.
+/// Parses `InstanceRequest`, which registers or deregisters an ephemeral instance. As in Nacos, the
+/// field `ephemeral` is ignored, because clients omit it when they deregister.
 pub(crate) fn instance_request(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
     instance_operation(json, ServiceKind::Ephemeral)
 }
@@ -229,7 +231,8 @@ pub(crate) fn resource(service: &ServiceKey) -> Resource {
     }
 }
 
-/// Response to a successful change. Over HTTP, it is the text `ok`. Over gRPC, its field `type` is set to `kind`.
+/// Response to a successful change. Over HTTP, it is the text `ok`. Over gRPC, its field `type` is
+/// set to `kind`.
 pub(crate) fn success_response(transport: &Transport, kind: &'static str) -> Response {
     #[derive(serde::Serialize)]
     struct TypeField {
@@ -294,8 +297,8 @@ pub(crate) fn registry_error(refusal: &Refusal) -> ApiError {
             ));
         }
         Refusal::TooLong { what: LimitedText::Metadata, limit } => {
-            // Returns the same error as the parameter filter (module `check`). The error's `limit` field is cleared, because
-            // the plane has already counted this refusal in the metrics.
+            // Returns the same error as the parameter filter (module `check`). The error's `limit`
+            // field is cleared, because the plane has already counted this refusal in the metrics.
             return ApiError { limit: None, ..check::metadata_too_long(*limit) };
         }
         Refusal::Full { .. } => (StatusCode::INSUFFICIENT_STORAGE, 500),

@@ -1,7 +1,9 @@
-//! Starts or stops watching the services whose names match a pattern: gRPC `NamingFuzzyWatchRequest`.
+//! Starts or stops watching the services whose names match a pattern: gRPC
+//! `NamingFuzzyWatchRequest`.
 //!
-//! The naming plane first registers the watch. Only then are the matching names read from the views, so a service that is
-//! created between the two steps is not missed. `crate::session::fuzzy_watch` sends the names to the client.
+//! The naming plane first registers the watch. Only then are the matching names read from the
+//! views, so a service that is created between the two steps is not missed.
+//! `crate::session::fuzzy_watch` sends the names to the client.
 
 use super::refusal_text::refusal_text;
 use crate::{
@@ -29,7 +31,8 @@ const TOO_MANY_PATTERNS: u16 = 50_310;
 /// Error code for a pattern that matches too many names.
 const TOO_MANY_MATCHES: u16 = 50_311;
 
-/// State of a watching client: the service names that it already knows, and whether it still waits for the initial list.
+/// State of a watching client: the service names that it already knows, and whether it still waits
+/// for the initial list.
 #[derive(Debug)]
 struct ClientState {
     names: BTreeSet<ServiceKey>,
@@ -54,7 +57,8 @@ pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiErro
     let pattern = read(&text)?;
     let watch = match body.watch_type.as_deref() {
         None | Some("WATCH") => {
-            // In an initial request, `receivedGroupKeys` is ignored, so the client is sent all names.
+            // In an initial request, `receivedGroupKeys` is ignored, so the client is sent all
+            // names.
             let is_initial = body.initializing.unwrap_or(true);
             let received = body.received_group_keys.filter(|_| !is_initial).unwrap_or_default();
             let received = received.iter().take(HELD_NAMES_MAX);

@@ -1,5 +1,5 @@
-//! Health status, for operators: `PUT /v1/ns/health`, `/v1/ns/health/instance`, `GET /v1/ns/health/server` and
-//! `/v1/ns/health/checkers`.
+//! Health status, for operators: `PUT /v1/ns/health`, `/v1/ns/health/instance`,
+//! `GET /v1/ns/health/server` and `/v1/ns/health/checkers`.
 //!
 //! As in Nacos, the health status of a persistent instance can be set only if its Nacos cluster has
 //! health checks turned off (checker `NONE`). For an unknown instance, Trine returns 404, whereas
@@ -29,7 +29,8 @@ pub(crate) fn set(form: &Form) -> Result<Operation, ApiError> {
     }))
 }
 
-/// Short text with the number of services. As in Nacos, this needs no login, because scripts use it as a health check.
+/// Short text with the number of services. As in Nacos, this needs no login, because scripts use it
+/// as a health check.
 pub(crate) fn server(_: &Form) -> Result<Operation, ApiError> {
     #[derive(Serialize)]
     struct Greeting {

@@ -1,8 +1,9 @@
 //! Overrides properties of an instance, for operators: `PUT` and `PATCH /v1/ns/instance`.
 //!
-//! `PUT` sets weight, metadata and the enabled state, with defaults for missing parameters. It works even if the instance does
-//! not exist. `PATCH` sets only the given parameters. In official Nacos 2.5.1, the first `PATCH` without a weight resets the
-//! weight to 1.0. Trine keeps the weight.
+//! `PUT` sets weight, metadata and the enabled state, with defaults for missing parameters. It
+//! works even if the instance does not exist. `PATCH` sets only the given parameters. In official
+//! Nacos 2.5.1, the first `PATCH` without a weight resets the weight to 1.0. Trine keeps the
+//! weight.
 
 use super::{
     fields::{apply, enabled, read_address, read_instance, write_guard},

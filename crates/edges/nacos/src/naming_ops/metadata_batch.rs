@@ -1,9 +1,10 @@
 //! Adds or removes metadata of many instances of a service, for operators: `PUT` and `DELETE
 //! /v1/ns/instance/metadata/batch`.
 //!
-//! The parameter `instances` selects the instances. If it is absent or `[]`, all instances are changed. If it is invalid,
-//! Trine refuses the request, whereas official Nacos 2.5.1 changes all instances. As in Nacos, `consistencyType` is ignored,
-//! because the service already determines whether its instances are ephemeral.
+//! The parameter `instances` selects the instances. If it is absent or `[]`, all instances are
+//! changed. If it is invalid, Trine refuses the request, whereas official Nacos 2.5.1 changes all
+//! instances. As in Nacos, `consistencyType` is ignored, because the service already determines
+//! whether its instances are ephemeral.
 
 use super::fields::{InstanceFields, write_guard};
 use crate::{

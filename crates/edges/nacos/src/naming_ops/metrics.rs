@@ -52,7 +52,8 @@ pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
     }))
 }
 
-/// Server status: the status that an operator has set, or else the status that follows from the node's state.
+/// Server status: the status that an operator has set, or else the status that follows from the
+/// node's state.
 fn status(views: &dyn Views) -> &'static str {
     if let Some(status) = views.switches().status {
         return status_text(status);

@@ -1,5 +1,6 @@
-//! Information for operators: the node that is responsible for a client (`GET /v1/ns/operator/distro/client`), and the
-//! types of selectors that a service can have (`GET /v1/ns/service/selector/types`).
+//! Information for operators: the node that is responsible for a client
+//! (`GET /v1/ns/operator/distro/client`), and the types of selectors that a service can have
+//! (`GET /v1/ns/service/selector/types`).
 
 use crate::{
     operation::{Context, Guard, Next, Operation, Step, all_nodes, respond},

@@ -1,5 +1,5 @@
-//! Targets for Prometheus's HTTP service discovery: `GET /prometheus`, `/prometheus/namespaceId/{id}` and
-//! `/prometheus/namespaceId/{id}/service/{name}`.
+//! Targets for Prometheus's HTTP service discovery: `GET /prometheus`,
+//! `/prometheus/namespaceId/{id}` and `/prometheus/namespaceId/{id}/service/{name}`.
 
 use super::fields::resource;
 use crate::{
@@ -18,8 +18,8 @@ use std::{collections::BTreeMap, sync::Arc};
 /// Label for the cluster name, as in Nacos.
 const CLUSTER_LABEL: &str = "__meta_clusterName";
 
-/// Lists all instances of the selected services that the caller may read. Unhealthy ones are included, because
-/// Prometheus must monitor them too.
+/// Lists all instances of the selected services that the caller may read. Unhealthy ones are
+/// included, because Prometheus must monitor them too.
 #[derive(Debug)]
 struct ListTargets {
     /// `None` means all namespaces.
@@ -46,7 +46,8 @@ impl<'a> Target<'a> {
     }
 }
 
-/// Converts a metadata key to a valid label name. One invalid name would make Prometheus refuse the whole list.
+/// Converts a metadata key to a valid label name. One invalid name would make Prometheus refuse the
+/// whole list.
 fn label(name: &str) -> String {
     let allowed = |c: char| if c.is_ascii_alphanumeric() { c } else { '_' };
     let label: String = name.chars().map(allowed).collect();
@@ -58,7 +59,8 @@ pub(crate) fn all(_: &Form) -> Result<Operation, ApiError> {
     Ok(ListTargets { namespace: None, service: None }.into_operation())
 }
 
-/// Parses the end of the path: the id of the namespace, optionally followed by `/service/` and a name.
+/// Parses the end of the path: the id of the namespace, optionally followed by `/service/` and a
+/// name.
 pub(crate) fn within(below: &str) -> Result<Operation, ApiError> {
     let (namespace, service) = match below.split_once("/service/") {
         Some((namespace, service)) => (namespace, Some(service.to_owned())),
@@ -68,7 +70,8 @@ pub(crate) fn within(below: &str) -> Result<Operation, ApiError> {
 }
 
 impl ListTargets {
-    /// Requires only a login, because the services are not known yet. `run` returns only services that the caller may read.
+    /// Requires only a login, because the services are not known yet. `run` returns only services
+    /// that the caller may read.
     fn into_operation(self) -> Operation {
         let guard = Guard::read_permitted_services();
         Operation::new(guard, move |context| self.run(context))

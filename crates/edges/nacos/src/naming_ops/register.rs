@@ -1,5 +1,5 @@
-//! Registers an instance: gRPC `InstanceRequest` and `PersistentInstanceRequest` (`registerInstance`), `POST
-//! /v1/ns/instance`.
+//! Registers an instance: gRPC `InstanceRequest` and `PersistentInstanceRequest`
+//! (`registerInstance`), `POST /v1/ns/instance`.
 
 use super::{
     beat,

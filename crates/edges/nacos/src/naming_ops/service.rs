@@ -27,8 +27,9 @@ pub(crate) fn create(form: &Form) -> Result<Operation, ApiError> {
 pub(crate) fn create_v2(form: &Form) -> Result<Operation, ApiError> {
     let service = form.service()?;
     let mut metadata = read_metadata(form, form.non_blank("protectThreshold").unwrap_or("0"))?;
-    // The parameter `ephemeral` decides the kind of the service; if it is absent, the first registration decides.
-    // Official Nacos 2.5.1 instead always creates a persistent service, and then refuses ephemeral instances.
+    // The parameter `ephemeral` decides the kind of the service; if it is absent, the first
+    // registration decides. Official Nacos 2.5.1 instead always creates a persistent service, and
+    // then refuses ephemeral instances.
     metadata.kind = form.boolean("ephemeral")?.map(|ephemeral| match ephemeral {
         true => ServiceKind::Ephemeral,
         false => ServiceKind::Persistent,

@@ -1,5 +1,6 @@
-//! Clients that registered instances of a service, or subscribe to it: `GET /v2/ns/client/service/publisher/list` and
-//! `/v2/ns/client/service/subscriber/list`, and the same under `/v3/admin`.
+//! Clients that registered instances of a service, or subscribe to it:
+//! `GET /v2/ns/client/service/publisher/list` and `/v2/ns/client/service/subscriber/list`, and the
+//! same under `/v3/admin`.
 //!
 //! Every node knows all registrations, but only its own subscribers.
 

@@ -1,5 +1,5 @@
-//! Shows the properties of a service: `GET /v1/ns/service`, `/v2/ns/service`, `/v1/ns/catalog/service`, and
-//! `ns/service` of v3.
+//! Shows the properties of a service: `GET /v1/ns/service`, `/v2/ns/service`,
+//! `/v1/ns/catalog/service`, and `ns/service` of v3.
 
 use super::{cluster::CheckerInfo, fields::read_guard, service::SelectorInfo};
 use crate::{

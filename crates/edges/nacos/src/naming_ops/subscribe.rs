@@ -58,7 +58,8 @@ fn subscribe(context: &mut Context<'_>, service: ServiceKey, selection: Selectio
 }
 
 fn unsubscribe(context: &mut Context<'_>, service: ServiceKey, selection: Selection) -> Next {
-    // Removes the subscription before the plane replies, so that no push is sent after the response.
+    // Removes the subscription before the plane replies, so that no push is sent after the
+    // response.
     context.client.subscriptions.remove(&service);
     Step::ask(ask::naming::Unsubscribe { service: service.clone() }, move |context, ()| {
         let info = service_info::encode_empty(context.views, &service, Format::Grpc, &selection);

@@ -1,5 +1,5 @@
-//! Lists the subscribers of a service: `GET /v1/ns/service/subscribers`, and `ns/service/subscribers` of v3. With
-//! `aggregation=false`, only those of this node.
+//! Lists the subscribers of a service: `GET /v1/ns/service/subscribers`, and
+//! `ns/service/subscribers` of v3. With `aggregation=false`, only those of this node.
 
 use super::fields::read_clients_guard;
 use crate::{
@@ -38,8 +38,9 @@ impl From<RemoteSubscriber> for Subscriber {
     }
 }
 
-/// One entry in the subscriber list: an application on one machine. As in Nacos, several connections of that application
-/// count as one subscriber. 1.x clients are distinguished by their UDP port.
+/// One entry in the subscriber list: an application on one machine. As in Nacos, several
+/// connections of that application count as one subscriber. 1.x clients are distinguished by their
+/// UDP port.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Application<'a> {
     ip: IpAddr,

@@ -1,8 +1,8 @@
 //! Switches of the registry: `GET` and `PUT /v1/ns/operator/switches`, `/v2/ns/operator/switches`,
 //! `/v2/ns/ops/switches`, `/v3/admin/ns/ops/switches`.
 //!
-//! The response contains all switches of Nacos. A switch that Trine does not support is shown with Nacos's default value, and a
-//! request to change it is refused.
+//! The response contains all switches of Nacos. A switch that Trine does not support is shown with
+//! Nacos's default value, and a request to change it is refused.
 
 use super::fields::apply;
 use crate::{

@@ -1,4 +1,5 @@
-//! Collects lists of clients from all nodes, because each node only knows its own connections, subscribers and listeners.
+//! Collects lists of clients from all nodes, because each node only knows its own connections,
+//! subscribers and listeners.
 //!
 //! Where possible, the nodes are queried through Trine's own API, because every Trine release
 //! supports these queries. Lists that only the Nacos API offers are requested through that API. In
@@ -16,11 +17,13 @@ use edge::{
 use form_urlencoded::{Serializer, byte_serialize};
 use serde::{Deserialize, de::DeserializeOwned};
 
-/// Response header for incomplete results. It names the nodes that sent no valid list. Their clients are missing from the
-/// response. This is a header because Nacos's response formats have no field for it.
+/// Response header for incomplete results. It names the nodes that sent no valid list. Their
+/// clients are missing from the response. This is a header because Nacos's response formats have no
+/// field for it.
 const SILENT_HEADER: &str = "x-trine-silent";
 
-/// Response body of one node. The content is in the field `data` (Nacos API) or `items` (Trine's own API).
+/// Response body of one node. The content is in the field `data` (Nacos API) or `items` (Trine's
+/// own API).
 #[derive(Deserialize)]
 struct Part<T> {
     #[serde(alias = "items")]
@@ -65,8 +68,8 @@ pub(crate) fn data<T: DeserializeOwned>(response: &NodeResponse) -> Option<T> {
     (response.status == 200).then_some(part.data)
 }
 
-/// Sends the request, and merges the items of all nodes into one response. Nodes that sent no valid list are reported in
-/// `SILENT_HEADER`.
+/// Sends the request, and merges the items of all nodes into one response. Nodes that sent no valid
+/// list are reported in `SILENT_HEADER`.
 pub(crate) fn merge<List: DeserializeOwned + IntoIterator>(
     request: ask::Read,
     encode: impl FnOnce(Vec<List::Item>) -> Response + Send + 'static,

@@ -1,14 +1,16 @@
-//! The parameter filter. It checks the length and characters of names, and returns the same error texts as Nacos.
+//! The parameter filter. It checks the length and characters of names, and returns the same error
+//! texts as Nacos.
 //!
-//! The filter runs before authentication and before the operation. It only checks parameters that are present in the request.
+//! The filter runs before authentication and before the operation. It only checks parameters that
+//! are present in the request.
 
 use crate::wire::error::{ApiError, ErrorCode};
 use edge::NameRule;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Upper bound for the total length of the metadata keys and values of one instance. The registry also enforces the configured
-/// limit, which is lower.
+/// Upper bound for the total length of the metadata keys and values of one instance. The registry
+/// also enforces the configured limit, which is lower.
 pub(crate) const METADATA_CHARS_MAX: usize = naming::METADATA_CHARS_MAX;
 
 fn check_param(name: &str, value: &str, rule: &NameRule) -> Result<(), ApiError> {
@@ -73,7 +75,8 @@ pub(crate) fn metadata_too_long(chars_max: usize) -> ApiError {
     ApiError::filter(text).at_limit(naming::limits::INSTANCE_METADATA)
 }
 
-/// Checks that a weight is between 0 and 10 000. This excludes NaN and infinity, so weights can be compared and summed.
+/// Checks that a weight is between 0 and 10 000. This excludes NaN and infinity, so weights can be
+/// compared and summed.
 pub(crate) fn weight(value: f64) -> Result<f64, ApiError> {
     if (0.0..=10_000.0).contains(&value) {
         // `abs` turns minus zero into zero, because minus zero would be encoded as `-0.0`.

@@ -1,4 +1,5 @@
-//! Text filter for searches. Nacos calls a search with the wildcard `*` "blur", and an exact search "accurate".
+//! Text filter for searches. Nacos calls a search with the wildcard `*` "blur", and an exact search
+//! "accurate".
 
 /// Search pattern with the rules of Nacos. An empty pattern matches every text.
 #[derive(Clone, Debug, Default)]
@@ -10,7 +11,8 @@ pub(crate) struct Filter {
 
 impl Filter {
     pub(crate) fn blurred(pattern: &str) -> Self {
-        // Collapses consecutive `*` into one. The meaning stays the same, and each extra `*` would slow down every match.
+        // Collapses consecutive `*` into one. The meaning stays the same, and each extra `*` would
+        // slow down every match.
         let (mut pattern, mut previous) = (pattern.to_owned(), ' ');
         pattern.retain(|next| std::mem::replace(&mut previous, next) != '*' || next != '*');
         Self { pattern, blurred: true }
@@ -20,13 +22,15 @@ impl Filter {
         Self { pattern: pattern.to_owned(), blurred: false }
     }
 
-    /// Creates a filter that matches every text that contains `pattern`. In the pattern, `*` matches any characters.
+    /// Creates a filter that matches every text that contains `pattern`. In the pattern, `*`
+    /// matches any characters.
     pub(crate) fn containing(pattern: &str) -> Self {
         Self::blurred(&format!("*{pattern}*"))
     }
 
-    /// Whether a text matches. If the pattern contains `*`, the text must start with the part before the first `*`, end
-    /// with the part after the last one, and contain the other parts in between, in order.
+    /// Whether a text matches. If the pattern contains `*`, the text must start with the part
+    /// before the first `*`, end with the part after the last one, and contain the other parts in
+    /// between, in order.
     pub(crate) fn matches(&self, text: &str) -> bool {
         let Self { pattern, blurred } = self;
         if pattern.is_empty() {

@@ -1,4 +1,5 @@
-//! Request types of Nacos's gRPC API. Maps each request type to its operation and its response type.
+//! Request types of Nacos's gRPC API. Maps each request type to its operation and its response
+//! type.
 
 use crate::{
     Payload,
@@ -23,8 +24,8 @@ use http::StatusCode;
 enum Handler {
     /// Supported: the response type, and the function that parses the request.
     Served(&'static str, fn(&mut RequestJson<'_>) -> Result<Operation, ApiError>),
-    /// Request for an AI resource type that Trine does not support. The refusal uses the given response type, because SDKs
-    /// treat an `ErrorResponse` as a connection error.
+    /// Request for an AI resource type that Trine does not support. The refusal uses the given
+    /// response type, because SDKs treat an `ErrorResponse` as a connection error.
     UnsupportedAi(&'static str),
     /// Only sent between Nacos servers. SDKs must not use it.
     ServersOnly,
@@ -71,7 +72,8 @@ const TYPES: &[(&str, Handler)] = &[
     ("ServerReloadRequest", ServersOnly),
 ];
 
-/// All gRPC request types that this edge serves. Tests compare this list with `apis.txt`, and the request metrics use it.
+/// All gRPC request types that this edge serves. Tests compare this list with `apis.txt`, and the
+/// request metrics use it.
 pub fn grpc_api() -> impl Iterator<Item = &'static str> {
     let served = TYPES.iter().filter(|(_, handler)| matches!(handler, Served(..)));
     served.map(|(name, _)| *name).chain(["ServerCheckRequest", "ConnectionSetupRequest"])
@@ -101,8 +103,8 @@ pub(crate) struct Route {
 /// Finds the operation of a request.
 ///
 /// # Errors
-/// If the type is unknown, if only servers may send the type, or if the client has not completed its connection setup. These
-/// conditions are checked in this order, as in Nacos.
+/// If the type is unknown, if only servers may send the type, or if the client has not completed
+/// its connection setup. These conditions are checked in this order, as in Nacos.
 pub(crate) fn route(
     kind: &str,
     json: &mut RequestJson<'_>,
@@ -133,8 +135,8 @@ pub(crate) fn route(
     }
 }
 
-/// Returns `errorCode` for a failed response, `resultCode` for a successful response, and 0 for any other payload. Only the
-/// start of the JSON is read, because these two fields come first.
+/// Returns `errorCode` for a failed response, `resultCode` for a successful response, and 0 for any
+/// other payload. Only the start of the JSON is read, because these two fields come first.
 #[must_use]
 pub fn result_code(payload: &Payload) -> u16 {
     let number = |text: &[u8]| {

@@ -1,5 +1,5 @@
-//! Error texts for the calls of the Nacos API that Trine refuses. Each text gives the client the reason and, if there is one,
-//! the alternative in Trine.
+//! Error texts for the calls of the Nacos API that Trine refuses. Each text gives the client the
+//! reason and, if there is one, the alternative in Trine.
 
 pub(super) const AI_IMPORT: &str = "the server does not connect to addresses that a request names; send the tools as `toolSpecification`";
 pub(crate) const AI_KINDS: &str = "the AI registry of Trine has MCP servers and skills, but no prompts, agents, A2A cards, agent specs, pipelines or imports; store such data as configs";

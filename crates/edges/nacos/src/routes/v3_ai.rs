@@ -1,4 +1,5 @@
-//! Routes of the AI registry. The first matching route is used, so routes that refuse a whole path prefix come last.
+//! Routes of the AI registry. The first matching route is used, so routes that refuse a whole path
+//! prefix come last.
 
 use super::{Handler::*, Route, reason};
 use crate::ai_ops::*;

@@ -1,6 +1,7 @@
-//! Nodes of the cluster, as seen by this node: `GET /v1/core/cluster/nodes`, `/self`, `/health`, `/simple/nodes`,
-//! `/v1/ns/operator/servers`, `/v2/core/cluster/node/list`, `/v2/core/cluster/node/self` and its `health`, the same under
-//! `/v3/admin/core/cluster`, and `/v3/console/core/cluster/nodes`.
+//! Nodes of the cluster, as seen by this node: `GET /v1/core/cluster/nodes`, `/self`, `/health`,
+//! `/simple/nodes`, `/v1/ns/operator/servers`, `/v2/core/cluster/node/list`,
+//! `/v2/core/cluster/node/self` and its `health`, the same under `/v3/admin/core/cluster`, and
+//! `/v3/console/core/cluster/nodes`.
 
 use super::{
     members::{self, Member},
@@ -41,7 +42,8 @@ enum ClusterNodes {
 
 #[derive(Debug)]
 pub(crate) struct NodeFilter {
-    /// Only nodes whose address starts with this prefix are listed. An empty prefix selects all nodes.
+    /// Only nodes whose address starts with this prefix are listed. An empty prefix selects all
+    /// nodes.
     prefix: String,
     state: Option<&'static str>,
 }
@@ -148,7 +150,8 @@ impl ClusterNodes {
             // As in Nacos, these requests need no login. Scripts use `Health` as a health check,
             // and `Addresses` reveals no more than `/serverlist`, which needs no login either.
             Self::Health | Self::Addresses => Guard::Ready,
-            // These require a login, unlike in Nacos, because the response reveals the leader and the nodes' internal addresses.
+            // These require a login, unlike in Nacos, because the response reveals the leader and
+            // the nodes' internal addresses.
             Self::List(_) | Self::ThisNode | Self::Servers { .. } => {
                 Guard::read_node(Resource::Server)
             }

@@ -1,5 +1,6 @@
-//! Notices that the official consoles load before the login: `GET /v1/console/server/announcement` and `guide`, and the same
-//! under `/v3/console`. Trine always returns an empty notice, which the consoles hide.
+//! Notices that the official consoles load before the login: `GET /v1/console/server/announcement`
+//! and `guide`, and the same under `/v3/console`. Trine always returns an empty notice, which the
+//! consoles hide.
 
 use crate::{
     operation::{Guard, Operation, respond},

@@ -1,13 +1,14 @@
-//! Distribution of the clients over the nodes, and requests to move them: `GET /v2/core/loader/current`, `cluster`,
-//! `reloadCurrent`, `reloadClient`, `smartReloadCluster`. The same paths exist under `/v3/admin`, where requests that
-//! move clients are `POST`.
+//! Distribution of the clients over the nodes, and requests to move them:
+//! `GET /v2/core/loader/current`, `cluster`, `reloadCurrent`, `reloadClient`, `smartReloadCluster`.
+//! The same paths exist under `/v3/admin`, where requests that move clients are `POST`.
 //!
-//! A client that is asked to move gets the address of another node. SDKs connect there and restore their registrations and
-//! subscriptions.
+//! A client that is asked to move gets the address of another node. SDKs connect there and restore
+//! their registrations and subscriptions.
 //!
 //! Each node counts its own clients, and reports the count on request. If a node does not reply:
 //! - `cluster` omits that node and sets `completed` to false.
-//! - `smartReloadCluster` balances the other nodes, and returns a failure that lists the missing node.
+//! - `smartReloadCluster` balances the other nodes, and returns a failure that lists the missing
+//!   node.
 
 use super::members;
 use crate::{
@@ -67,8 +68,8 @@ pub(crate) fn balance(form: &Form) -> Result<Operation, ApiError> {
     Ok(Operation::new(guard(), move |context| rebalance(context, tolerance)))
 }
 
-/// Parses a factor from 0 to 1 and returns it in thousandths. Accepts Java's suffixes `f` and `d`, because Nacos's own default
-/// is written `0.1f`.
+/// Parses a factor from 0 to 1 and returns it in thousandths. Accepts Java's suffixes `f` and `d`,
+/// because Nacos's own default is written `0.1f`.
 fn parse_factor(text: &str) -> Result<u32, ApiError> {
     let number = text.trim_end_matches(['f', 'F', 'd', 'D']).parse::<f64>().ok();
     let number = number.filter(|number| (0.0..=1.0).contains(number)).ok_or_else(|| {

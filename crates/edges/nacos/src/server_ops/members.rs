@@ -22,7 +22,8 @@ pub(crate) struct Member {
 }
 
 impl Member {
-    /// Host of the `api` address, or else of the `peer` address. If neither is known, returns the name of the node.
+    /// Host of the `api` address, or else of the `peer` address. If neither is known, returns the
+    /// name of the node.
     pub(crate) fn host(&self) -> &str {
         let address = self.api.as_ref().or(self.peer.as_ref());
         address.map_or(&self.name, |address| &address.host)
@@ -61,7 +62,8 @@ pub(crate) fn this_node_state(state: NodePhase) -> &'static str {
     }
 }
 
-/// Returns all members that have not left the cluster, ordered by id. The list always contains this node.
+/// Returns all members that have not left the cluster, ordered by id. The list always contains this
+/// node.
 pub(crate) fn list(context: &Context<'_>) -> Vec<Member> {
     let local = context.facts.local;
     let local_address =
@@ -104,7 +106,8 @@ pub(crate) fn list(context: &Context<'_>) -> Vec<Member> {
     list
 }
 
-/// Address at which clients reach `node`. If `node` is not in `members`, returns the node's name instead.
+/// Address at which clients reach `node`. If `node` is not in `members`, returns the node's name
+/// instead.
 pub(crate) fn address_of(members: &[Member], node: NodeId) -> String {
     let name = node.to_string();
     members.iter().find(|member| member.name == name).map_or(name, Member::address)
@@ -118,8 +121,9 @@ fn state(state: State) -> &'static str {
     }
 }
 
-/// Returns the address of another alive member, to which a client can be redirected. Successive values of `turn` select the
-/// members in rotation. Members that start, lag or stop are chosen only if none is serving.
+/// Returns the address of another alive member, to which a client can be redirected. Successive
+/// values of `turn` select the members in rotation. Members that start, lag or stop are chosen only
+/// if none is serving.
 pub(crate) fn next_alive_member(views: &impl Views, turn: u64) -> Option<HostPort> {
     let view = views.cluster()?;
     let health = views.health();

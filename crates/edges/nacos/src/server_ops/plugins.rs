@@ -1,5 +1,5 @@
-//! Plugins of the server: `GET /v3/admin/core/plugin/list` and `detail`, and the same under `/v3/console/plugin`.
-//! Trine has none, so the list is empty and every name is unknown.
+//! Plugins of the server: `GET /v3/admin/core/plugin/list` and `detail`, and the same under
+//! `/v3/console/plugin`. Trine has none, so the list is empty and every name is unknown.
 
 use crate::{
     operation::{Guard, Operation, respond},

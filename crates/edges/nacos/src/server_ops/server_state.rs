@@ -1,5 +1,5 @@
-//! Server properties for consoles and Spring: `GET /v1/console/server/state`, `/v3/console/server/state` and
-//! `/v3/admin/core/state`.
+//! Server properties for consoles and Spring: `GET /v1/console/server/state`,
+//! `/v3/console/server/state` and `/v3/admin/core/state`.
 
 use crate::{
     operation::{Context, Guard, Next, Operation, respond},
@@ -10,12 +10,14 @@ use serde::Serialize;
 
 /// Nacos version that this edge emulates. Clients use the version to decide which requests to send.
 pub(crate) const NACOS_VERSION: &str = "2.5.1";
-/// Nacos version that the v3 API reports. It differs from `NACOS_VERSION`, because Nacos 2 has no v3 API.
+/// Nacos version that the v3 API reports. It differs from `NACOS_VERSION`, because Nacos 2 has no
+/// v3 API.
 const NACOS_V3_VERSION: &str = "3.3.0";
 
 const DAY_MS: u64 = 24 * 3_600_000;
 
-/// As in Nacos, this needs no login, because consoles read it first, and scripts use it as a health check.
+/// As in Nacos, this needs no login, because consoles read it first, and scripts use it as a health
+/// check.
 pub(crate) fn from_http(_: &Form) -> Result<Operation, ApiError> {
     Ok(Operation::new(Guard::Ready, show))
 }

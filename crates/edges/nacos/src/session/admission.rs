@@ -46,8 +46,9 @@ fn authenticate(context: &mut Context<'_>, start: Start) -> Next {
     continue_as(context, principal, start)
 }
 
-/// Checks a password that came with a request. An open gRPC connection may repeat its password without a new attempt, so that
-/// the guesses of others cannot interrupt it. Any other password ends this privilege.
+/// Checks a password that came with a request. An open gRPC connection may repeat its password
+/// without a new attempt, so that the guesses of others cannot interrupt it. Any other password
+/// ends this privilege.
 fn check_password(context: &mut Context<'_>, user: &str, password: &str, start: Start) -> Next {
     let access = context.views.access();
     let check = PasswordCheck::new(context.views, context.address().into(), user, password);
@@ -72,7 +73,8 @@ fn check_password(context: &mut Context<'_>, user: &str, password: &str, start: 
     }
 }
 
-/// Returns the principal of an authenticated user, and keeps the authorization if the call depends on it.
+/// Returns the principal of an authenticated user, and keeps the authorization if the call depends
+/// on it.
 fn log_in(
     context: &mut Context<'_>,
     access: &Arc<access::View>,
@@ -113,7 +115,8 @@ fn admit(context: &mut Context<'_>, waited: Option<Freshness>, start: Start) -> 
             })
         }
         Ok(Admission::Run(freshness)) => {
-            // Some reads need the right to write. They report their level if the client has named one.
+            // Some reads need the right to write. They report their level if the client has named
+            // one.
             call.freshness = freshness.filter(|_| !call.is_write() || call.named.is_some());
             start(context)
         }
@@ -134,7 +137,8 @@ fn not_in_log(source: Source) -> ApiError {
     ))
 }
 
-/// Lets a denied call continue as [`Principal::Guest`] if the login mode is `Login::Warn` and guests may make the call.
+/// Lets a denied call continue as [`Principal::Guest`] if the login mode is `Login::Warn` and
+/// guests may make the call.
 fn guest(context: &mut Context<'_>, error: ApiError) -> Result<Principal, ApiError> {
     let (Some(why), Some(purpose)) = (error.denial, guest_purpose(context)) else {
         return Err(error);
@@ -154,7 +158,8 @@ fn guest_purpose(context: &Context<'_>) -> Option<&'static str> {
     purpose(right).filter(|_| is_admitted)
 }
 
-/// Short description of a call, for the warning about a missing or invalid login. `None` if its resources are not known yet.
+/// Short description of a call, for the warning about a missing or invalid login. `None` if its
+/// resources are not known yet.
 fn purpose(right: &Right) -> Option<&'static str> {
     Some(match (right.resources().first()?, right.action()?) {
         (Resource::Service { .. }, Action::Read) => "read services",

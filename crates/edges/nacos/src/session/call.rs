@@ -48,21 +48,25 @@ pub(crate) struct CallState {
     pub(crate) forwarded: Option<IpAddr>,
     /// Value of the request's `Vipserver-Tag` header. It selects gray versions of configs.
     pub(crate) tag: Option<Arc<str>>,
-    /// User agent of an HTTP client. It is only recorded under `Login::Warn`; otherwise it is empty.
+    /// User agent of an HTTP client. It is only recorded under `Login::Warn`; otherwise it is
+    /// empty.
     pub(super) agent: Arc<str>,
     /// Set if the call would have been denied, but the login mode `Login::Warn` let it pass. The
     /// session reports the value as `Metric::Admitted`.
     pub(super) admitted: Option<AdmittedRequest>,
-    /// Result of a password check, unless it fails the call. The session reports it for the audit log.
+    /// Result of a password check, unless it fails the call. The session reports it for the audit
+    /// log.
     pub(crate) login: Option<Result<Arc<str>, Denial>>,
     /// The login of its user, for what outlasts the request.
     pub(crate) verified: Option<access::VerifiedLogin>,
-    /// For a read, the freshness of the views that it used. The response reports this freshness in its headers.
+    /// For a read, the freshness of the views that it used. The response reports this freshness in
+    /// its headers.
     pub(super) freshness: Option<Freshness>,
-    /// The long poll that a config change ends. It is set before the config plane has replied to the listen request,
-    /// because a change can arrive before that reply.
+    /// The long poll that a config change ends. It is set before the config plane has replied to
+    /// the listen request, because a change can arrive before that reply.
     pub(crate) poll: Option<Arc<LongPoll>>,
-    /// Request that the session sends when the call ends, even if the call got no response. Its reply is ignored.
+    /// Request that the session sends when the call ends, even if the call got no response. Its
+    /// reply is ignored.
     pub(crate) release: Option<config::Request>,
 }
 
@@ -71,8 +75,8 @@ pub(crate) struct CallState {
 pub(crate) struct ReadOptions {
     /// Requested consistency level; `None` means the default of the operation.
     pub(crate) consistency: Option<Demand>,
-    /// Highest log index that the client has seen. It comes from earlier responses on this connection, or from the request
-    /// header `x-trine-index`.
+    /// Highest log index that the client has seen. It comes from earlier responses on this
+    /// connection, or from the request header `x-trine-index`.
     pub(crate) seen: LogIndex,
 }
 
@@ -128,8 +132,9 @@ impl Call {
         })
     }
 
-    /// Adds the JSON envelope of v2 and v3 to a response, if the route has one. If the response is for another node and
-    /// exceeds `NODE_RESPONSE_BYTES_MAX`, an error response is returned instead.
+    /// Adds the JSON envelope of v2 and v3 to a response, if the route has one. If the response is
+    /// for another node and exceeds `NODE_RESPONSE_BYTES_MAX`, an error response is returned
+    /// instead.
     pub(crate) fn wrap(&self, response: Response, now: Now) -> Response {
         match self.transport.wrap(response) {
             Response::Http(response)
@@ -146,12 +151,14 @@ impl Call {
 }
 
 impl CallState {
-    /// Address of the client: the address that a proxy reported, or else the remote end of the connection.
+    /// Address of the client: the address that a proxy reported, or else the remote end of the
+    /// connection.
     pub(crate) fn client_ip(&self, facts: &NacosFacts) -> IpAddr {
         self.forwarded.unwrap_or(facts.remote.ip()).to_canonical()
     }
 
-    /// Whether the request comes from another node that queries this node on behalf of its client (see `all_nodes`).
+    /// Whether the request comes from another node that queries this node on behalf of its client
+    /// (see `all_nodes`).
     pub(crate) fn is_node_read(&self) -> bool {
         matches!(self.credential, Credential::OfNode(_))
     }
@@ -185,8 +192,8 @@ impl CallState {
         self.freshness.is_some_and(|fresh| Some(fresh.level) < self.default_consistency)
     }
 
-    /// Counts the body of the response against the output budget. Returns `false` if the call is a read, and the body does
-    /// not fit.
+    /// Counts the body of the response against the output budget. Returns `false` if the call is a
+    /// read, and the body does not fit.
     pub(super) fn count_output(&self, views: &dyn Views, body: &mut Bytes) -> bool {
         let (output, rendered) = (views.output(), std::mem::take(body));
         let counted =

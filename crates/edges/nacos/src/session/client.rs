@@ -1,4 +1,5 @@
-//! State of a client connection after its setup: properties of the client, subscriptions and listeners.
+//! State of a client connection after its setup: properties of the client, subscriptions and
+//! listeners.
 
 use crate::{
     Payload, UdpSubscription,
@@ -18,7 +19,8 @@ use std::sync::Arc;
 pub(crate) struct Client {
     /// Whether the client completed its setup on the stream.
     pub(crate) registered: bool,
-    /// Number of open gRPC streams. SDKs open only one; if there are several, only the newest stream is used.
+    /// Number of open gRPC streams. SDKs open only one; if there are several, only the newest
+    /// stream is used.
     pub(crate) streams: u32,
     /// Name and version of the SDK from the setup, e.g. `Nacos-Rust-Client:0.8.0`.
     pub(crate) agent: Arc<str>,
@@ -37,7 +39,8 @@ pub(crate) struct Client {
     pub(crate) lock_waits: LockWaits,
     /// Whether the client's locks are released when the connection closes.
     pub(crate) ends_locks: bool,
-    /// UDP subscription that the running operation requested. The session passes it on to the node's `UdpSession`.
+    /// UDP subscription that the running operation requested. The session passes it on to the
+    /// node's `UdpSession`.
     pub(crate) udp: Option<UdpSubscription>,
     pub(crate) logins: Logins,
     pub(crate) instances: Instances,

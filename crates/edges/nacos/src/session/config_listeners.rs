@@ -1,9 +1,9 @@
-//! Config change notifications over gRPC. A client can spell the tenant (namespace) of a key in several ways, such as empty
-//! or `public`. Each spelling has its own listener.
+//! Config change notifications over gRPC. A client can spell the tenant (namespace) of a key in
+//! several ways, such as empty or `public`. Each spelling has its own listener.
 //!
-//! A notification does not contain the config's content; the client queries the config after it receives the notification. So
-//! a lost notification can simply be repeated. If a config changes several times while a notification is unconfirmed, only
-//! one further notification is sent.
+//! A notification does not contain the config's content; the client queries the config after it
+//! receives the notification. So a lost notification can simply be repeated. If a config changes
+//! several times while a notification is unconfirmed, only one further notification is sent.
 
 use crate::{Payload, wire::response};
 use base::{Duration, Instant, Now};
@@ -16,10 +16,12 @@ use std::{
 
 /// Time after which an unconfirmed notification counts as lost.
 pub(crate) const NOTIFY_ACK_TIMEOUT: Duration = Duration::from_secs(3);
-/// Base delay before the next attempt. The actual delay is this value times the number of attempts made.
+/// Base delay before the next attempt. The actual delay is this value times the number of attempts
+/// made.
 pub(crate) const NOTIFY_RETRY_DELAY: Duration = Duration::from_secs(2);
-/// Maximum number of attempts per notification. The limit is needed because the Go SDK never confirms notifications for keys that
-/// it has forgotten. A client that misses all attempts still finds the change, because SDKs compare md5s every few minutes.
+/// Maximum number of attempts per notification. The limit is needed because the Go SDK never
+/// confirms notifications for keys that it has forgotten. A client that misses all attempts still
+/// finds the change, because SDKs compare md5s every few minutes.
 pub(crate) const NOTIFY_ATTEMPTS_MAX: u32 = 5;
 
 /// Config key, and its tenant as the client wrote it. The tenant is empty if the client sent none.
@@ -28,7 +30,8 @@ type ClientKey = (ConfigKey, Arc<str>);
 /// All configs that a connection listens to. Three indexes over the listeners avoid a full scan at
 /// each step:
 ///
-/// * `ready`: listeners to notify now. They are `pending`, have no notification in flight, and have no retry delay.
+/// * `ready`: listeners to notify now. They are `pending`, have no notification in flight, and have
+///   no retry delay.
 /// * `in_flight`: listeners with an unconfirmed notification, by request id.
 /// * `timers`: listeners by the time at which their confirmation timeout or retry delay ends.
 #[derive(Debug, Default)]
@@ -36,14 +39,17 @@ pub(crate) struct ConfigListeners {
     keys: BTreeSet<ClientKey>,
     /// Number of different configs in `keys`.
     len: usize,
-    /// The configs in `keys` that were unknown to the cluster when the client arrived with their content.
+    /// The configs in `keys` that were unknown to the cluster when the client arrived with their
+    /// content.
     kept: BTreeSet<ConfigKey>,
-    /// The listeners that have a notification to deliver. All others are in the default state, which takes no memory.
+    /// The listeners that have a notification to deliver. All others are in the default state,
+    /// which takes no memory.
     busy: BTreeMap<ClientKey, Listener>,
     ready: BTreeSet<ClientKey>,
     in_flight: BTreeMap<u64, ClientKey>,
     timers: BTreeSet<(Instant, ClientKey)>,
-    /// Number of notifications that were not confirmed in time. The session resets the count when it reads it.
+    /// Number of notifications that were not confirmed in time. The session resets the count when
+    /// it reads it.
     pub(crate) lost_count: u32,
 }
 
@@ -140,7 +146,8 @@ impl ConfigListeners {
         }
     }
 
-    /// Processes a confirmation. Returns the time since the notification was sent, or `None` if `request` is not in flight.
+    /// Processes a confirmation. Returns the time since the notification was sent, or `None` if
+    /// `request` is not in flight.
     pub(crate) fn acknowledge(&mut self, now: Instant, request: u64) -> Option<Duration> {
         let key = self.in_flight.get(&request)?.clone();
         let mut due = now;
@@ -155,7 +162,8 @@ impl ConfigListeners {
         self.in_flight.len()
     }
 
-    /// Prepares for a new gRPC stream. Notifications that were in flight on the old stream will be sent again.
+    /// Prepares for a new gRPC stream. Notifications that were in flight on the old stream will be
+    /// sent again.
     pub(crate) fn restart(&mut self) {
         let sent: Vec<ClientKey> = self.in_flight.values().cloned().collect();
         let delayed = self.timers.iter().map(|(_, key)| key.clone());
@@ -236,7 +244,8 @@ impl ConfigListeners {
 }
 
 impl Listener {
-    /// Handles an expired timer: schedules a lost notification for another attempt, or ends a delay.
+    /// Handles an expired timer: schedules a lost notification for another attempt, or ends a
+    /// delay.
     fn expire(&mut self, now: Instant) {
         self.not_before = None;
         if self.sent.take().is_some() && self.attempts < NOTIFY_ATTEMPTS_MAX {

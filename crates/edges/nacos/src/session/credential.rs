@@ -1,5 +1,5 @@
-//! Reads the credential of a request, which is a token or a password. Looks in every header and parameter that Nacos clients
-//! use for credentials.
+//! Reads the credential of a request, which is a token or a password. Looks in every header and
+//! parameter that Nacos clients use for credentials.
 
 use crate::{Payload, wire::form::Form};
 use access::Principal;
@@ -16,7 +16,8 @@ pub(crate) enum Credential {
         user: String,
         password: String,
     },
-    /// Identity of a client whose read request was forwarded by another node. That node has already authenticated the client.
+    /// Identity of a client whose read request was forwarded by another node. That node has already
+    /// authenticated the client.
     OfNode(Principal),
 }
 
@@ -41,7 +42,8 @@ impl Credential {
         };
         let tokens =
             [with_scheme("bearer"), form.header("accessToken"), form.non_blank("accessToken")];
-        // Headers come first, because the parameters of the same names can describe a user to create.
+        // Headers come first, because the parameters of the same names can describe a user to
+        // create.
         let header = |name: &str| std::str::from_utf8(form.headers.get(name)?.as_bytes()).ok();
         let in_headers =
             header("username").is_some_and(|user| !user.is_empty()) && header("password").is_some();

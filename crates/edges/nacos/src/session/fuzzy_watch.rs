@@ -8,8 +8,8 @@
 //! * A name that exists only briefly may never be sent.
 //! * A client that reconnects receives only the changes since its last connection.
 //!
-//! New names are sent in batches, as in Nacos. Each removed name has its own message, because the official client
-//! does not accept removals in a batch.
+//! New names are sent in batches, as in Nacos. Each removed name has its own message, because the
+//! official client does not accept removals in a batch.
 
 mod configs;
 mod services;
@@ -25,17 +25,19 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum number of names per pattern, as in Nacos. Further names are not sent, and the response to the watch request
-/// reports that the limit was exceeded.
+/// Maximum number of names per pattern, as in Nacos. Further names are not sent, and the response
+/// to the watch request reports that the limit was exceeded.
 pub(crate) const WATCHED_NAMES_MAX: usize = 500;
-/// Maximum number of already known names that a client can list in a watch request. It is twice `WATCHED_NAMES_MAX`.
+/// Maximum number of already known names that a client can list in a watch request. It is twice
+/// `WATCHED_NAMES_MAX`.
 pub(crate) const HELD_NAMES_MAX: usize = 2 * WATCHED_NAMES_MAX;
 /// Maximum number of unconfirmed messages per pattern.
 pub(crate) const MESSAGES_MAX: usize = 20;
-/// Time within which a client must confirm a message. After each attempt that times out, the timeout grows by this duration.
+/// Time within which a client must confirm a message. After each attempt that times out, the
+/// timeout grows by this duration.
 pub(crate) const WATCH_ACK_TIMEOUT: Duration = Duration::from_secs(3);
-/// Maximum number of unconfirmed attempts. After the last attempt, the client gets the missing changes with its next watch
-/// request, which SDKs repeat every few minutes.
+/// Maximum number of unconfirmed attempts. After the last attempt, the client gets the missing
+/// changes with its next watch request, which SDKs repeat every few minutes.
 pub(crate) const WATCH_ATTEMPTS_MAX: u32 = 5;
 
 /// Key of a config or a service, which a fuzzy watch matches against its pattern.
@@ -47,20 +49,23 @@ pub(crate) trait Watchable: Clone + Debug + Ord {
     fn matches(&self, pattern: &Self::Pattern) -> bool;
     /// Creates the message that reports this name as added (if `exists`) or removed.
     fn change(&self, exists: bool, request: u64) -> Payload;
-    /// Creates a message that carries a batch of names, or that reports that all initial names were sent.
+    /// Creates a message that carries a batch of names, or that reports that all initial names were
+    /// sent.
     fn sync(pattern: &str, batch: &Batch<'_, Self>, request: u64) -> Payload;
 }
 
 pub(crate) struct Batch<'a, N> {
     sync_type: &'static str,
-    /// Names in the batch. `None` in the final message, which reports that all initial names were sent.
+    /// Names in the batch. `None` in the final message, which reports that all initial names were
+    /// sent.
     names: Option<&'a [N]>,
     total: usize,
     /// Number of the batch, starting at 1.
     number: usize,
 }
 
-/// All config watches, or all service watches, of a connection. The key is the pattern as the client wrote it.
+/// All config watches, or all service watches, of a connection. The key is the pattern as the
+/// client wrote it.
 #[derive(Debug)]
 pub(crate) struct Watches<N: Watchable> {
     watches: BTreeMap<Arc<str>, Watch<N>>,
@@ -78,16 +83,19 @@ struct Watch<N: Watchable> {
     /// Existing names that match the pattern, up to `WATCHED_NAMES_MAX`. Names that the client
     /// already holds may exceed this limit.
     existing: BTreeSet<N>,
-    /// Names that the client knows: it listed them in its watch request, or confirmed a message that added them.
+    /// Names that the client knows: it listed them in its watch request, or confirmed a message
+    /// that added them.
     held: BTreeSet<N>,
-    /// Names whose addition or removal must still be sent. An added name is in `existing` but not in `held`. A removed name
-    /// is in `held` but not in `existing`. Names in unconfirmed messages are excluded.
+    /// Names whose addition or removal must still be sent. An added name is in `existing` but not
+    /// in `held`. A removed name is in `held` but not in `existing`. Names in unconfirmed messages
+    /// are excluded.
     pending: BTreeSet<N>,
-    /// Whether the client is still receiving the initial names. This phase ends when the client confirms the final message,
-    /// `FINISH_FUZZY_WATCH_INIT_NOTIFY`.
+    /// Whether the client is still receiving the initial names. This phase ends when the client
+    /// confirms the final message, `FINISH_FUZZY_WATCH_INIT_NOTIFY`.
     is_initial: bool,
     sent: BTreeMap<u64, InFlightMessage<N>>,
-    /// Number of batches sent since the watch began. Clients use the batch number only in their logs.
+    /// Number of batches sent since the watch began. Clients use the batch number only in their
+    /// logs.
     batches: usize,
     /// Number of attempts that timed out since the last change or confirmation.
     attempts: u32,
@@ -96,14 +104,14 @@ struct Watch<N: Watchable> {
 #[derive(Debug)]
 struct InFlightMessage<N> {
     due: Instant,
-    /// Names in the message, each with `true` if it exists and `false` if it was removed. Empty in the message that
-    /// reports that all initial names were sent.
+    /// Names in the message, each with `true` if it exists and `false` if it was removed. Empty in
+    /// the message that reports that all initial names were sent.
     names: Vec<(N, bool)>,
 }
 
 impl<N: Watchable> Watches<N> {
-    /// Starts or restarts a watch. `found` contains the existing names, and `held` the names that the client listed in its
-    /// request. Returns whether more than `WATCHED_NAMES_MAX` names exist.
+    /// Starts or restarts a watch. `found` contains the existing names, and `held` the names that
+    /// the client listed in its request. Returns whether more than `WATCHED_NAMES_MAX` names exist.
     pub(crate) fn watch(
         &mut self,
         text: Arc<str>,
@@ -138,8 +146,8 @@ impl<N: Watchable> Watches<N> {
         texts.iter().filter_map(|text| self.cancel(text)).collect()
     }
 
-    /// Whether any watch has this pattern. Several watches can have the same pattern, because a client can spell it in
-    /// different ways, such as with an empty namespace or with `public`.
+    /// Whether any watch has this pattern. Several watches can have the same pattern, because a
+    /// client can spell it in different ways, such as with an empty namespace or with `public`.
     pub(crate) fn watches(&self, pattern: &N::Pattern) -> bool {
         self.watches.values().any(|watch| watch.pattern == *pattern)
     }
@@ -169,7 +177,8 @@ impl<N: Watchable> Watches<N> {
         }
     }
 
-    /// Prepares for a new gRPC stream. Messages that were in flight on the old stream will be sent again.
+    /// Prepares for a new gRPC stream. Messages that were in flight on the old stream will be sent
+    /// again.
     pub(crate) fn restart(&mut self) {
         for watch in self.watches.values_mut() {
             watch.attempts = 0;
@@ -224,8 +233,8 @@ impl<N: Watchable> Watch<N> {
         }
     }
 
-    /// Discards the messages in flight for which `lost` is true, so that their names are sent again. Returns whether any
-    /// message was discarded.
+    /// Discards the messages in flight for which `lost` is true, so that their names are sent
+    /// again. Returns whether any message was discarded.
     fn requeue_lost(&mut self, lost: impl Fn(&InFlightMessage<N>) -> bool) -> bool {
         let requests = self.sent.iter().filter(|(_, sent)| lost(sent)).map(|(request, _)| *request);
         let requests: Vec<u64> = requests.collect();

@@ -12,7 +12,8 @@ enum Change {
 
 #[derive(Debug, Default)]
 pub(crate) struct Instances {
-    /// Sorted by service. Most connections have one, for which a map would take ten times the memory.
+    /// Sorted by service. Most connections have one, for which a map would take ten times the
+    /// memory.
     confirmed: Arc<Vec<(ServiceKey, InstanceAddress)>>,
     /// These take effect even if the client has cancelled its call.
     pending: Vec<(RequestId, ServiceKey, Change)>,

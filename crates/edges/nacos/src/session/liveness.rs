@@ -1,4 +1,5 @@
-//! Detects clients that disappeared without closing their connection, for example after a power failure.
+//! Detects clients that disappeared without closing their connection, for example after a power
+//! failure.
 
 use base::{Duration, Instant};
 
@@ -8,10 +9,12 @@ pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(20);
 pub(crate) const DETECTION_TIMEOUT: Duration = Duration::from_secs(5);
 /// Minimum interval between two reports of activity to the node.
 pub(crate) const REPORT_INTERVAL: Duration = Duration::from_secs(1);
-/// Further time for calls that are still running at the drain deadline. Closing at once would leave their outcome unknown.
+/// Further time for calls that are still running at the drain deadline. Closing at once would leave
+/// their outcome unknown.
 const DRAIN_GRACE: Duration = Duration::from_secs(1);
 
-/// Tracks when a client was last active, when it was sent a detection request, and by when it must use another node.
+/// Tracks when a client was last active, when it was sent a detection request, and by when it must
+/// use another node.
 #[derive(Debug)]
 pub(crate) struct Liveness {
     opened: Instant,
@@ -42,8 +45,8 @@ impl Liveness {
         }
     }
 
-    /// Records activity of the client. Returns `true` if the activity should be reported to the node; this happens at most
-    /// once per `REPORT_INTERVAL`.
+    /// Records activity of the client. Returns `true` if the activity should be reported to the
+    /// node; this happens at most once per `REPORT_INTERVAL`.
     pub(crate) fn record_activity(&mut self, now: Instant) -> bool {
         self.last_seen = now;
         self.detection_sent = None;

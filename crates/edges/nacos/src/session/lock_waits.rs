@@ -1,9 +1,10 @@
 //! Tracks the pending waits for locks on one connection. Each wait belongs to one owner name.
 //!
-//! If a lock is held, the `ACQUIRE` of a Nacos 3.3 client is refused at once. The client waits for a
-//! `LockNotificationRequest`, and then repeats `ACQUIRE`. Meanwhile, the session waits in the queue of the lock plane on the
-//! client's behalf. The plane grants the lock to the first waiter before that waiter's client is notified. So no other client
-//! can take the lock between the notification and the repeated `ACQUIRE`.
+//! If a lock is held, the `ACQUIRE` of a Nacos 3.3 client is refused at once. The client waits for
+//! a `LockNotificationRequest`, and then repeats `ACQUIRE`. Meanwhile, the session waits in the
+//! queue of the lock plane on the client's behalf. The plane grants the lock to the first waiter
+//! before that waiter's client is notified. So no other client can take the lock between the
+//! notification and the repeated `ACQUIRE`.
 
 use crate::{Payload, lock_ops::LockType, session::setup};
 use base::{Duration, Instant, RequestId};
@@ -13,9 +14,9 @@ use std::{collections::BTreeMap, sync::Arc};
 
 /// Maximum number of waiting lock owners per connection. Further requests to wait are refused.
 pub const LOCK_WAITS_MAX: usize = 1_024;
-/// Interval at which a notification is repeated until the client reacts. Repeating is needed because a notification can
-/// arrive before the thread in the Java SDK has started to wait. The SDK then confirms the notification but ignores it, and
-/// the thread would block for a minute.
+/// Interval at which a notification is repeated until the client reacts. Repeating is needed
+/// because a notification can arrive before the thread in the Java SDK has started to wait. The SDK
+/// then confirms the notification but ignores it, and the thread would block for a minute.
 const REPEAT_INTERVAL: Duration = Duration::from_millis(500);
 /// Maximum number of times that a notification is sent.
 const ATTEMPTS: u32 = 20;
@@ -43,7 +44,8 @@ struct Wait {
     lock_type: LockType,
     /// Number of waiters that were ahead in the queue when this wait began.
     position: usize,
-    /// Id of the `Acquire` request that waits in the lock plane's queue. `None` until the request is sent.
+    /// Id of the `Acquire` request that waits in the lock plane's queue. `None` until the request
+    /// is sent.
     id: Option<RequestId>,
     /// Notification to send to the client; `None` until the lock plane has replied.
     notification: Option<Notification>,
@@ -57,8 +59,8 @@ pub(crate) struct LockWaits {
 }
 
 impl LockWaits {
-    /// Queues an owner unless it is already queued, and returns its position. Returns `None` if the connection already has
-    /// [`LOCK_WAITS_MAX`] waiters.
+    /// Queues an owner unless it is already queued, and returns its position. Returns `None` if the
+    /// connection already has [`LOCK_WAITS_MAX`] waiters.
     pub(crate) fn queue(
         &mut self,
         wait_key: &WaitKey,
@@ -77,8 +79,8 @@ impl LockWaits {
         Some(position)
     }
 
-    /// Ends the wait of an owner. If the plane has granted the lock, but the owner has not repeated `ACQUIRE`, the lock is
-    /// released.
+    /// Ends the wait of an owner. If the plane has granted the lock, but the owner has not repeated
+    /// `ACQUIRE`, the lock is released.
     pub(crate) fn cancel(&mut self, wait_key: &WaitKey) {
         if let Some(Wait { id: Some(id), .. }) = self.waits.remove(wait_key) {
             self.unsent.push(Request::Cancel { key: Arc::clone(&wait_key.0), id });
@@ -105,7 +107,8 @@ impl LockWaits {
         Some(request)
     }
 
-    /// Schedules the notification for the owner whose queued request has this `id`. Ignores replies to other requests.
+    /// Schedules the notification for the owner whose queued request has this `id`. Ignores replies
+    /// to other requests.
     pub(crate) fn record_reply(&mut self, now: Instant, id: RequestId, reply: &edge::Reply) {
         let Some(wait) = self.waits.values_mut().find(|wait| wait.id == Some(id)) else { return };
         let (kind, due) = match reply {
@@ -126,8 +129,8 @@ impl LockWaits {
         self.waits.values().filter_map(|wait| Some(wait.notification.as_ref()?.due)).min()
     }
 
-    /// Returns the notifications that are due. After the last attempt the wait is cancelled, which releases the lock if it
-    /// was granted to the waiter.
+    /// Returns the notifications that are due. After the last attempt the wait is cancelled, which
+    /// releases the lock if it was granted to the waiter.
     pub(crate) fn send(&mut self, now: Instant, next_id: &mut dyn FnMut() -> u64) -> Vec<Payload> {
         #[derive(Serialize)]
         #[serde(rename_all = "camelCase")]

@@ -1,5 +1,5 @@
-//! The logins on which a gRPC connection rests. Its pushes and instances need no further request, so they are checked again
-//! whenever the accounts change.
+//! The logins on which a gRPC connection rests. Its pushes and instances need no further request,
+//! so they are checked again whenever the accounts change.
 
 use access::{Action, LoginStatus, Resource, VerifiedLogin, View};
 use std::sync::Arc;
@@ -30,7 +30,8 @@ impl Logins {
         self.users.iter().map(|(login, _)| &login.authorization.user)
     }
 
-    /// Returns the worst status. It improves only with a new login, although the tables forget an ended session.
+    /// Returns the worst status. It improves only with a new login, although the tables forget an
+    /// ended session.
     pub(crate) fn review(&mut self, view: &Arc<View>, now_unix_ms: u64) -> LoginStatus {
         if let Some(earlier) = self.reviewed.replace(Arc::clone(view))
             && !Arc::ptr_eq(&earlier, view)
@@ -46,7 +47,8 @@ impl Logins {
         worst
     }
 
-    /// Whether a review has found a lost permission. That stays so while `has_calls`, because those may have been admitted before.
+    /// Whether a review has found a lost permission. That stays so while `has_calls`, because those
+    /// may have been admitted before.
     pub(crate) fn take_loss(&mut self, has_calls: bool) -> bool {
         let has_lost = self.has_lost_permission;
         self.has_lost_permission &= has_calls;

@@ -8,8 +8,9 @@ use std::net::IpAddr;
 
 /// Time within which a client must disconnect after it was asked to use another node.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
-/// The same for a Java SDK that must find a node by itself. It waits 3 s for each dead one, and reconnects twice if its old
-/// connection closes meanwhile. The Go and Python SDKs begin to search only when their connection closes.
+/// The same for a Java SDK that must find a node by itself. It waits 3 s for each dead one, and
+/// reconnects twice if its old connection closes meanwhile. The Go and Python SDKs begin to search
+/// only when their connection closes.
 const JAVA_SEARCH_TIMEOUT: Duration = Duration::from_secs(12);
 
 /// The machine or pod of a client, as far as a node can tell.
@@ -30,14 +31,16 @@ pub struct MovableClient {
 }
 
 impl Session {
-    /// `None` if the client has no stream, is already moving, or could lose its instances by moving now.
+    /// `None` if the client has no stream, is already moving, or could lose its instances by moving
+    /// now.
     #[must_use]
     pub fn movable(&self, now: Instant) -> Option<MovableClient> {
         if !self.client.registered || !self.client.is_streaming() || self.liveness.is_draining() {
             return None;
         }
         let connected_for = self.liveness.connected_for(now);
-        // The instances of its previous connection would expire if it were disconnected when its timer fires.
+        // The instances of its previous connection would expire if it were disconnected when its
+        // timer fires.
         let may_register_late = is_slow_to_register_again(&self.client.agent)
             && self.client.instances.all().is_empty()
             && connected_for < naming::SLOW_ORPHAN_LISTED_TIME;
@@ -63,10 +66,12 @@ impl Session {
         self.liveness.drain_by(now.after(timeout));
     }
 
-    /// Asks the client to reconnect to `to`. If `to` is `None`, another member is chosen round-robin.
+    /// Asks the client to reconnect to `to`. If `to` is `None`, another member is chosen
+    /// round-robin.
     pub(super) fn reset(&mut self, views: &impl Views, to: Option<HostPort>) {
         let to = to.or_else(|| members::next_alive_member(views, self.facts.connection.counter));
-        // Keeps the client's locks when this connection closes, because the client will renew them through the next node.
+        // Keeps the client's locks when this connection closes, because the client will renew them
+        // through the next node.
         self.set_ends_locks(false);
         let request = self.client.next_request();
         self.outputs.push_back(Output::Stream(setup::reset(request, to.as_ref())));

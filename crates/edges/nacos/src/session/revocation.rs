@@ -1,7 +1,9 @@
-//! Takes from a gRPC connection what its users may no longer have. [`access::LoginStatus`] has the rule.
+//! Takes from a gRPC connection what its users may no longer have. [`access::LoginStatus`] has the
+//! rule.
 //!
-//! The protocol cannot tell a client that a subscription or an instance has ended. An SDK repeats them, and reports errors, only
-//! on a new connection. So it is sent to one, wherever that costs no instance that may stay.
+//! The protocol cannot tell a client that a subscription or an instance has ended. An SDK repeats
+//! them, and reports errors, only on a new connection. So it is sent to one, wherever that costs no
+//! instance that may stay.
 
 use super::{Session, client::Client};
 use crate::{
@@ -55,7 +57,8 @@ impl Session {
         status == LoginStatus::Valid
     }
 
-    /// Closes the connection. Its instances end at once, even if the client delays the end, or was asked to move.
+    /// Closes the connection. Its instances end at once, even if the client delays the end, or was
+    /// asked to move.
     pub(super) fn expel(&mut self, why: &'static str) {
         for service in self.client.instances.take_services(|_| true) {
             self.ask(None, deregister_all(ClientId::Connection(self.facts.connection), service));
@@ -66,7 +69,8 @@ impl Session {
 }
 
 impl Client {
-    /// Forgets everything that needs a permission which the users lack. Returns the requests that end it in the planes.
+    /// Forgets everything that needs a permission which the users lack. Returns the requests that
+    /// end it in the planes.
     fn give_up_forbidden(&mut self, access: &View, client: &ClientId) -> Vec<Request> {
         let forbids = |action, resource| !self.logins.allow(access, action, &resource);
         self.lock_waits.cancel_all(|key| forbids(Action::Write, Resource::Lock(key.clone())));

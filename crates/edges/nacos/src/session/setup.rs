@@ -1,5 +1,5 @@
-//! Start of a gRPC connection: server check, connection setup and abilities. Also builds the server requests that check
-//! whether a client is alive, or ask it to move to another node.
+//! Start of a gRPC connection: server check, connection setup and abilities. Also builds the server
+//! requests that check whether a client is alive, or ask it to move to another node.
 
 use crate::{
     Payload,
@@ -14,7 +14,8 @@ use edge::HostPort;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Maximum size of a setup. It needs no login, and its labels stay in memory for as long as the connection.
+/// Maximum size of a setup. It needs no login, and its labels stay in memory for as long as the
+/// connection.
 pub(crate) const SETUP_BYTES_MAX: usize = 8 * 1024;
 /// Name of the request header, and of the setup label, in which a client sends its tag.
 pub(crate) const TAG_LABEL: &str = "Vipserver-Tag";
@@ -30,13 +31,13 @@ pub(crate) struct Setup {
     pub(crate) address: Arc<str>,
     /// Tag for gray versions of configs.
     pub(crate) tag: Option<Arc<str>>,
-    /// Labels that the rules of gray versions can match: `AppName`, `ClientVersion` and the application's own labels. The prefix
-    /// `app_` is removed from the label names.
+    /// Labels that the rules of gray versions can match: `AppName`, `ClientVersion` and the
+    /// application's own labels. The prefix `app_` is removed from the label names.
     pub(crate) labels: config::Labels,
     /// Whether the client has opened this connection for locks.
     pub(crate) is_for_locks: bool,
-    /// Whether the client sent its ability table and waits for the server's table. The server sends its table only to these
-    /// clients, because other clients do not understand that message.
+    /// Whether the client sent its ability table and waits for the server's table. The server sends
+    /// its table only to these clients, because other clients do not understand that message.
     pub(crate) wants_abilities: bool,
 }
 
@@ -111,8 +112,8 @@ pub(crate) fn server_request(
     )
 }
 
-/// Creates the message with the server's abilities. Unsupported abilities are listed as `false`, because SDKs treat a missing
-/// ability as unknown and send the request anyway.
+/// Creates the message with the server's abilities. Unsupported abilities are listed as `false`,
+/// because SDKs treat a missing ability as unknown and send the request anyway.
 pub(crate) fn abilities(request: u64) -> Payload {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
@@ -146,12 +147,14 @@ pub(crate) fn abilities(request: u64) -> Payload {
     internal_request("SetupAckRequest", request, Abilities { ability_table })
 }
 
-/// Creates the request that checks whether a client is still alive. Every working client answers it.
+/// Creates the request that checks whether a client is still alive. Every working client answers
+/// it.
 pub(crate) fn detection(request: u64) -> Payload {
     internal_request("ClientDetectionRequest", request, Empty {})
 }
 
-/// Creates the request that asks the client to reconnect to `to`. If `to` is `None`, the client chooses a node.
+/// Creates the request that asks the client to reconnect to `to`. If `to` is `None`, the client
+/// chooses a node.
 pub(crate) fn reset(request: u64, to: Option<&HostPort>) -> Payload {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]

@@ -1,8 +1,9 @@
-//! Pushes of service lists. Each subscription keeps the newest unsent view and has at most one push in flight.
+//! Pushes of service lists. Each subscription keeps the newest unsent view and has at most one push
+//! in flight.
 //!
-//! If a push is not confirmed within `ACK_TIMEOUT`, the newest view is sent after a further `RESEND_DELAY`. This covers both
-//! a lost push and a lost confirmation. For a slow subscriber, the session keeps at most two views per subscription, however
-//! often the service changes.
+//! If a push is not confirmed within `ACK_TIMEOUT`, the newest view is sent after a further
+//! `RESEND_DELAY`. This covers both a lost push and a lost confirmation. For a slow subscriber, the
+//! session keeps at most two views per subscription, however often the service changes.
 
 use crate::{
     Output, Payload,
@@ -24,8 +25,8 @@ pub(crate) const ACK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Delay between a lost push and the next attempt.
 pub(crate) const RESEND_DELAY: Duration = Duration::from_secs(1);
 
-/// All subscriptions of a connection. With three indexes, a step visits only the subscriptions that need work. In the definitions
-/// of the indexes, `s` is a subscription:
+/// All subscriptions of a connection. With three indexes, a step visits only the subscriptions that
+/// need work. In the definitions of the indexes, `s` is a subscription:
 ///
 /// * `ready` = { s | s has an unsent view ∧ nothing in flight ∧ no delay }
 /// * `in_flight` = { request → s | s.sent has this request id }
@@ -36,7 +37,8 @@ pub(crate) struct Subscriptions {
     ready: BTreeSet<ServiceKey>,
     in_flight: BTreeMap<u64, ServiceKey>,
     timers: BTreeSet<(Instant, ServiceKey)>,
-    /// Number of pushes that were not confirmed in time. The session resets the count when it reads it.
+    /// Number of pushes that were not confirmed in time. The session resets the count when it reads
+    /// it.
     pub(crate) lost_count: u32,
 }
 
@@ -93,7 +95,8 @@ impl Subscriptions {
         }
     }
 
-    /// Stores the newest view of a service until it is sent. Ignores services without a subscription.
+    /// Stores the newest view of a service until it is sent. Ignores services without a
+    /// subscription.
     pub(crate) fn set_unsent(&mut self, clusters: ClusterNames, view: Arc<ServiceView>) {
         if let Some(subscription) = self.all.get_mut(&view.key) {
             let service = view.key.clone();
@@ -108,8 +111,8 @@ impl Subscriptions {
         self.in_flight.len()
     }
 
-    /// Processes a confirmation. Returns the `Output::Acknowledged` for the node, and the time since the push was sent.
-    /// Returns `None` if `request` is not in flight.
+    /// Processes a confirmation. Returns the `Output::Acknowledged` for the node, and the time
+    /// since the push was sent. Returns `None` if `request` is not in flight.
     pub(crate) fn acknowledge(&mut self, now: Instant, request: u64) -> Option<(Output, Duration)> {
         let service = self.in_flight.get(&request)?.clone();
         let mut subscription =
@@ -123,7 +126,8 @@ impl Subscriptions {
         Some((Output::Acknowledged { service, version: sent.view.version }, waited))
     }
 
-    /// Prepares for a new gRPC stream. Pushes that were in flight on the old stream will be sent again.
+    /// Prepares for a new gRPC stream. Pushes that were in flight on the old stream will be sent
+    /// again.
     pub(crate) fn restart(&mut self) {
         self.in_flight.clear();
         self.timers.clear();
@@ -138,7 +142,8 @@ impl Subscriptions {
         }
     }
 
-    /// Returns the pushes to send now. A push waits if its list is withheld, or does not fit into the output budget.
+    /// Returns the pushes to send now. A push waits if its list is withheld, or does not fit into
+    /// the output budget.
     pub(crate) fn send(
         &mut self,
         now: Now,

@@ -1,4 +1,5 @@
-//! MCP servers and skills. The test driver applies each write to the views, because operations read what earlier ones wrote.
+//! MCP servers and skills. The test driver applies each write to the views, because operations read
+//! what earlier ones wrote.
 
 use super::*;
 use crate::routes::grpc;
@@ -218,7 +219,8 @@ fn mcp_versions_are_created_updated_and_removed() {
     }
 }
 
-/// Two concurrent requests change the same MCP server. Both read the old state before the first write is applied.
+/// Two concurrent requests change the same MCP server. Both read the old state before the first
+/// write is applied.
 #[test]
 fn concurrent_mcp_changes_are_serialized() {
     let mut driver = Driver::new(Login::Open);
@@ -254,7 +256,8 @@ fn mcp_server_migrated_from_nacos_is_found_by_name() {
     assert_eq!(driver.codes(&format!("POST {MCP} | {}", server("m", "2"))), (409, json!(50_002)));
 }
 
-/// The MCP API refuses an oversized MCP server, but the config API can still store one. Other servers must still be listed.
+/// The MCP API refuses an oversized MCP server, but the config API can still store one. Other
+/// servers must still be listed.
 #[test]
 fn oversized_mcp_server_is_refused_and_hides_no_other() {
     let mut driver = Driver::new(Login::Open);
@@ -442,7 +445,8 @@ fn skill_versions_are_downloaded_by_label() {
     assert_eq!(driver.configs(), [""; 0]);
 }
 
-// Each skill needs its own folder, because the official command-line tool unpacks all downloads into the same directory.
+// Each skill needs its own folder, because the official command-line tool unpacks all downloads
+// into the same directory.
 #[test]
 fn downloaded_skill_is_in_folder_of_its_name() {
     let mut driver = Driver::new(Login::Open);

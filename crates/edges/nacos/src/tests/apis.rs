@@ -1,4 +1,5 @@
-//! Compares the list of all Nacos APIs (`apis.txt`) with the router, the tests and the documentation.
+//! Compares the list of all Nacos APIs (`apis.txt`) with the router, the tests and the
+//! documentation.
 
 use super::*;
 use crate::{Metric, operation::Guard, routes::route, wire::form::Form};
@@ -83,7 +84,8 @@ fn permitted_users(guard: &Guard) -> String {
     }
 }
 
-/// Returns the columns "status" and "permitted users" of an `apis.txt` line, as the router determines them.
+/// Returns the columns "status" and "permitted users" of an `apis.txt` line, as the router
+/// determines them.
 fn routed(line: &Line) -> (String, String) {
     if line.verb == "gRPC" {
         return routed_grpc(&line.target);
@@ -170,7 +172,8 @@ fn api_list_matches_router() {
     assert!(wrong.is_empty(), "apis.txt should say:\n{wrong}");
 }
 
-/// A `GET` with side effects must be marked in the routing table, because any web page can make a browser send a `GET`.
+/// A `GET` with side effects must be marked in the routing table, because any web page can make a
+/// browser send a `GET`.
 #[test]
 fn get_with_write_permission_is_marked_as_side_effect() {
     // These `GET` routes need the write permission but have no side effects. Some are restricted to
@@ -215,7 +218,8 @@ fn get_with_write_permission_is_marked_as_side_effect() {
     }
 }
 
-/// Corrects `apis.txt` so that it matches the router. Missing APIs are added at the end, without a test.
+/// Corrects `apis.txt` so that it matches the router. Missing APIs are added at the end, without a
+/// test.
 fn rewrite(corrections: &str) {
     let mut text = std::fs::read_to_string(list()).unwrap();
     for line in corrections.lines() {
@@ -244,7 +248,8 @@ fn tests_of(directory: &Path, names: &mut BTreeSet<String>) {
                 Some(named.split('(').next()?.to_owned())
             }));
         } else if directory.ends_with("tests/scripts") {
-            // A script counts as a test. The name of the test is the file name without its extension.
+            // A script counts as a test. The name of the test is the file name without its
+            // extension.
             names.insert(path.file_stem().unwrap().display().to_string());
         }
     }
@@ -264,8 +269,8 @@ fn api_list_names_existing_tests() {
     }
 }
 
-/// Sends a request to each route as each kind of user. A user without the required permission gets 403, and the refused request
-/// reaches no plane.
+/// Sends a request to each route as each kind of user. A user without the required permission gets
+/// 403, and the refused request reaches no plane.
 #[test]
 fn each_route_refuses_users_outside_the_api_list() {
     let rights = [("nobody", ""), ("plain", ""), ("reader", "r"), ("writer", "rw"), ("root", "")];
@@ -312,8 +317,8 @@ fn each_route_refuses_users_outside_the_api_list() {
     assert!(request_count > 300, "{request_count}");
 }
 
-/// With `--auth warn`, a client without a login can read and write services and configs, and use locks. Each such request is
-/// recorded as `Metric::Admitted`.
+/// With `--auth warn`, a client without a login can read and write services and configs, and use
+/// locks. Each such request is recorded as `Metric::Admitted`.
 #[test]
 fn warned_client_can_only_do_what_sdks_do() {
     for line in lines().iter().filter(|line| line.status == "served") {
@@ -336,8 +341,8 @@ fn warned_client_can_only_do_what_sdks_do() {
     }
 }
 
-/// Sends the request of `line` as `user`, and returns the transcript. For a login route, the steps of the password check are
-/// not run, because every user may try to log in.
+/// Sends the request of `line` as `user`, and returns the transcript. For a login route, the steps
+/// of the password check are not run, because every user may try to log in.
 fn request_as(test: &mut TestSession, line: &Line, user: &str) -> String {
     let login = line.target.ends_with("login");
     let token = test.views.access.issue(user, test.now.unix_ms, Duration::from_secs(60), "");
@@ -365,7 +370,8 @@ fn request_as(test: &mut TestSession, line: &Line, user: &str) -> String {
     if login || !answer.starts_with("ask q1 Access(Attempt") {
         return answer;
     }
-    // The request has no token, so the session checks the user name and password from `SAMPLE`. This check fails.
+    // The request has no token, so the session checks the user name and password from `SAMPLE`.
+    // This check fails.
     let answer =
         run_script(test, "answer q1 proceed\nanswer q2 verified no\nanswer q3 attempt-recorded");
     answer.lines().last().unwrap().to_owned()
@@ -374,7 +380,8 @@ fn request_as(test: &mut TestSession, line: &Line, user: &str) -> String {
 const BEGIN: &str = "<!-- api-table -->";
 const END: &str = "<!-- /api-table -->";
 
-/// Builds a table with the number of APIs per protocol version that are served, explicitly refused, or planned.
+/// Builds a table with the number of APIs per protocol version that are served, explicitly refused,
+/// or planned.
 fn table() -> String {
     let generations = [
         ("gRPC", "gRPC"),
@@ -405,7 +412,8 @@ fn compatibility_page_shows_counts_of_api_list() {
     testkit::golden(&path, &expected);
 }
 
-/// An unsupported API gets 501, never a success or "not found", so the client can see that the server lacks the feature.
+/// An unsupported API gets 501, never a success or "not found", so the client can see that the
+/// server lacks the feature.
 #[test]
 fn unsupported_api_is_refused_by_name() {
     for line in lines().iter().filter(|line| line.verb != "gRPC" && line.status != "served") {

@@ -120,7 +120,8 @@ fn user_without_permission_is_refused() {
     assert!(!transcript.contains("ask"), "{transcript}");
 }
 
-/// If no login is required, a wrong password gets the placeholder token `AUTH_DISABLED`. The correct password gets a real token.
+/// If no login is required, a wrong password gets the placeholder token `AUTH_DISABLED`. The
+/// correct password gets a real token.
 #[test]
 fn login_without_auth_accepts_any_password() {
     let transcript = run(r"

@@ -1,5 +1,6 @@
-//! Registry APIs for operators (catalog, clusters, clients and others), and the v3 registry API for clients. The expected
-//! responses were recorded from official Nacos: 3.0.3 for v3, and 2.5.1 for the rest.
+//! Registry APIs for operators (catalog, clusters, clients and others), and the v3 registry API for
+//! clients. The expected responses were recorded from official Nacos: 3.0.3 for v3, and 2.5.1 for
+//! the rest.
 
 use super::{registry::Registry, *};
 
@@ -18,7 +19,8 @@ fn v2_metadata_batch_updates_instances() {
     }
 }
 
-/// Compares only the length, because the recording kept just the first 900 of the body's 1000 bytes.
+/// Compares only the length, because the recording kept just the first 900 of the body's 1000
+/// bytes.
 #[test]
 fn switches_response_has_recorded_length() {
     let transcript = run("http GET /nacos/v1/ns/operator/switches");

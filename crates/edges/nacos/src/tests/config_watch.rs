@@ -3,7 +3,8 @@
 use super::*;
 use crate::routes::grpc;
 
-/// Client with a fuzzy watch. Tracks the config names that it has received, and can confirm or ignore messages.
+/// Client with a fuzzy watch. Tracks the config names that it has received, and can confirm or
+/// ignore messages.
 struct Watcher {
     test: TestSession,
     held: std::collections::BTreeSet<String>,
@@ -25,8 +26,8 @@ impl Watcher {
         watcher
     }
 
-    /// Processes all messages that the session has ready. If `confirms` is true, confirms each message, and also processes the
-    /// messages that the session sends in response.
+    /// Processes all messages that the session has ready. If `confirms` is true, confirms each
+    /// message, and also processes the messages that the session sends in response.
     fn process_messages(&mut self, confirms: bool) -> String {
         let mut answers = String::new();
         while let Some(output) = self.test.poll() {
@@ -86,7 +87,8 @@ fn config_watch_over_pattern_limit_is_refused() {
     assert!(!transcript.contains("stream"), "{transcript}");
 }
 
-/// After five attempts nothing more is sent, until something changes or the client repeats its request.
+/// After five attempts nothing more is sent, until something changes or the client repeats its
+/// request.
 #[test]
 fn unconfirmed_watch_message_is_sent_five_times() {
     let mut watcher = Watcher::start(1);

@@ -2,8 +2,8 @@
 
 use super::*;
 
-/// Over gRPC, the tag comes from a label of the connection or a header of the request. Beta rules also match the address that
-/// the client reports for itself.
+/// Over gRPC, the tag comes from a label of the connection or a header of the request. Beta rules
+/// also match the address that the client reports for itself.
 #[test]
 fn grpc_gray_version_is_selected_by_tag_and_address() {
     let mut test = TestSession::new(Login::Open);
@@ -71,9 +71,9 @@ fn config_response_has_nacos_headers() {
     }
 }
 
-/// A long poll ends when the md5 of a config differs from the client's md5, or when the client disconnects. At the latest, it
-/// ends half a second before the client's timeout. In each case the listener is removed from the plane, and later events have no
-/// effect.
+/// A long poll ends when the md5 of a config differs from the client's md5, or when the client
+/// disconnects. At the latest, it ends half a second before the client's timeout. In each case the
+/// listener is removed from the plane, and later events have no effect.
 #[test]
 fn long_poll_is_held_until_change_or_timeout() {
     let poll =
@@ -142,8 +142,8 @@ fn long_poll_without_hold_responds_immediately() {
     );
 }
 
-/// A notification is sent at most five times, because some clients never confirm notifications for keys that they no longer
-/// track. The next change of the config starts a new series of attempts.
+/// A notification is sent at most five times, because some clients never confirm notifications for
+/// keys that they no longer track. The next change of the config starts a new series of attempts.
 #[test]
 fn unconfirmed_notification_is_sent_five_times() {
     let mut test = TestSession::new(Login::Open);

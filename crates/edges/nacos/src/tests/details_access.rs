@@ -1,5 +1,6 @@
-//! Details of users, roles and permissions that real clients and scripts depend on. Each test covers one behavior that was
-//! recorded from official Nacos. Behaviors in which Trine deviates also have a test.
+//! Details of users, roles and permissions that real clients and scripts depend on. Each test
+//! covers one behavior that was recorded from official Nacos. Behaviors in which Trine deviates
+//! also have a test.
 
 use super::*;
 
@@ -185,8 +186,8 @@ fn listener_without_read_permission_gets_no_content() {
     }
 }
 
-/// If a login request contains the token of another user, official Nacos returns this token, even if the password is wrong.
-/// Trine ignores the token.
+/// If a login request contains the token of another user, official Nacos returns this token, even
+/// if the password is wrong. Trine ignores the token.
 #[test]
 fn login_ignores_token_of_another_user() {
     let mut test = TestSession::new(Login::Required);

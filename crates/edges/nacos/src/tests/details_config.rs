@@ -1,5 +1,5 @@
-//! Details of configs that real clients and scripts depend on. Each test covers one behavior that was recorded from official
-//! Nacos.
+//! Details of configs that real clients and scripts depend on. Each test covers one behavior that
+//! was recorded from official Nacos.
 
 use super::*;
 
@@ -159,7 +159,8 @@ fn search_with_empty_name_matches_all_configs() {
     }
 }
 
-/// The test uses a namespace that was never created. Its configs are not visible in other namespaces.
+/// The test uses a namespace that was never created. Its configs are not visible in other
+/// namespaces.
 #[test]
 fn unknown_namespace_accepts_configs() {
     let transcript = run(r#"
@@ -173,11 +174,12 @@ fn unknown_namespace_accepts_configs() {
     assert!(transcript.contains("http 2 200") && transcript.contains("http 3 404"), "{transcript}");
 }
 
-/// Official Nacos reports configs as published even if the import did not write them. Trine counts only the written configs.
+/// Official Nacos reports configs as published even if the import did not write them. Trine counts
+/// only the written configs.
 #[test]
 fn import_counts_only_published_configs() {
-    // `transfer::import_counts_match_policy` tests all policies with their counts. This test covers only the
-    // recorded case.
+    // `transfer::import_counts_match_policy` tests all policies with their counts. This test covers
+    // only the recorded case.
     let archive = pack(&[("G/a".into(), "1".into())]);
     for policy in ["ABORT", "SKIP"] {
         let mut test = TestSession::new(Login::Open);
@@ -213,7 +215,8 @@ fn import_counts_only_published_configs() {
     }
 }
 
-/// A client that gets the beta version is notified when that version changes, but not when the formal version changes.
+/// A client that gets the beta version is notified when that version changes, but not when the
+/// formal version changes.
 #[test]
 fn long_poll_of_beta_client_compares_beta_md5() {
     let poll = |md5: &str| {

@@ -1,4 +1,5 @@
-//! Details that Nacos clients and scripts depend on, with one test per detail. The sessions use a real registry.
+//! Details that Nacos clients and scripts depend on, with one test per detail. The sessions use a
+//! real registry.
 
 use super::registry::Registry;
 
@@ -21,7 +22,8 @@ fn list_addresses(registry: &mut Registry, service: &str) -> Vec<String> {
     hosts.map(|host| format!("{}:{}", host["ip"].as_str().unwrap(), host["port"])).collect()
 }
 
-/// Some clients put all parameters in the query string and leave the body empty, even for `POST` and `PUT`.
+/// Some clients put all parameters in the query string and leave the body empty, even for `POST`
+/// and `PUT`.
 #[test]
 fn naming_parameters_can_all_be_in_the_query() {
     let mut registry = Registry::new();
@@ -194,7 +196,8 @@ fn v1_service_accepts_persistent_instances() {
         let mut registry = Registry::new();
         assert_eq!(registry.http(&create), OK);
         assert_eq!(registry.http(instance.trim_end_matches("&ephemeral=false")), OK);
-        // Unlike v1, v2 honors the service's parameter `ephemeral`: an ephemeral service refuses persistent instances.
+        // Unlike v1, v2 honors the service's parameter `ephemeral`: an ephemeral service refuses
+        // persistent instances.
         let mut registry = Registry::new();
         registry.http(&create.replace("v1", "v2"));
         let accepted = registry.http(instance) == OK;
@@ -246,7 +249,8 @@ fn service_response_contains_label_selector() {
         response.ends_with(r#"{"namespaceId":"public","groupName":"DEFAULT_GROUP","name":"s","protectThreshold":0.5,"metadata":{"m":"1"},"selector":{"type":"label","expression":"CONSUMER.label.A = PROVIDER.label.A","contextType":"CMDB"},"clusters":[]}"#),
         "{response}"
     );
-    // The selector is stored and shown. As in Nacos without a CMDB, it does not affect which instances are returned.
+    // The selector is stored and shown. As in Nacos without a CMDB, it does not affect which
+    // instances are returned.
     registry.http("POST /nacos/v1/ns/instance?serviceName=s&ip=10.0.0.1&port=80");
     assert_eq!(list_addresses(&mut registry, "s"), ["10.0.0.1:80"]);
     assert_eq!(registry.http("PUT /nacos/v1/ns/service?serviceName=s&protectThreshold=0.1"), OK);
@@ -380,7 +384,8 @@ fn unsupported_switch_is_refused() {
     assert!(refused.starts_with("400 ") && refused.contains("between 1000 and 7500"), "{refused}");
 }
 
-/// The test uses a namespace that was never created. Its instances are not visible in other namespaces.
+/// The test uses a namespace that was never created. Its instances are not visible in other
+/// namespaces.
 #[test]
 fn unknown_namespace_accepts_instances() {
     let mut registry = Registry::new();
@@ -428,7 +433,8 @@ fn last_deregister_pushes_empty_list() {
     assert!(!registry.run("wait 5000").contains("NotifySubscriberRequest"));
 }
 
-/// Two clients register instances with the same address. The address stays listed while either client is alive.
+/// Two clients register instances with the same address. The address stays listed while either
+/// client is alive.
 #[test]
 fn instance_stays_while_one_of_two_clients_lives() {
     let mut registry = Registry::new();

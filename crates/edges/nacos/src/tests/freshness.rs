@@ -67,7 +67,8 @@ fn config_read_satisfies_requested_consistency() {
     );
 }
 
-/// No route ignores a floor: it waits for the node, or refuses the level because its data is not in the log.
+/// No route ignores a floor: it waits for the node, or refuses the level because its data is not in
+/// the log.
 #[test]
 fn floor_is_refused_for_data_outside_of_log() {
     let status = |path: &str| {
@@ -90,8 +91,8 @@ fn floor_is_refused_for_data_outside_of_log() {
     }
 }
 
-/// The response to a write contains a log index. A later read that sends this index in a header sees the write. A read on the
-/// same connection sees the write even without the header.
+/// The response to a write contains a log index. A later read that sends this index in a header
+/// sees the write. A read on the same connection sees the write even without the header.
 #[test]
 fn config_write_returns_its_log_index() {
     check(

@@ -1,4 +1,5 @@
-//! HTTP v2: the operations of v1, with responses in an envelope and with error codes, as recorded from official Nacos.
+//! HTTP v2: the operations of v1, with responses in an envelope and with error codes, as recorded
+//! from official Nacos.
 
 use super::*;
 
@@ -16,8 +17,8 @@ fn v2_instance_list_is_v1_list_in_envelope() {
     assert_eq!(lists[1], format!(r#"{{"code":0,"message":"success","data":{}}}"#, lists[0]));
 }
 
-/// If a request to create a namespace has no id, the server generates the id. Users who may not create namespaces are refused
-/// before an id is generated.
+/// If a request to create a namespace has no id, the server generates the id. Users who may not
+/// create namespaces are refused before an id is generated.
 #[test]
 fn namespace_without_id_gets_generated_id() {
     check(

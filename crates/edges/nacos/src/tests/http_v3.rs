@@ -57,7 +57,8 @@ fn v3_instance_lists_use_the_shared_cache() {
     assert_eq!(*test.views.cached_formats.borrow(), [Format::V3Client, Format::V3Admin]);
 }
 
-// The node that serves a forwarded read checks the user's permissions, because the forwarding node only authenticates the user.
+// The node that serves a forwarded read checks the user's permissions, because the forwarding node
+// only authenticates the user.
 #[test]
 fn read_of_another_node_needs_the_rights_of_its_user() {
     let read = "node-read ann /nacos/v3/admin/ns/client/list";

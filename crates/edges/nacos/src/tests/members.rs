@@ -1,9 +1,10 @@
-//! Members of the cluster as Nacos's clients and consoles see them, and requests to connect to another node.
+//! Members of the cluster as Nacos's clients and consoles see them, and requests to connect to
+//! another node.
 
 use super::*;
 
-/// Shortens a transcript by removing `raftMetaData` and `abilities`, which are the same for all members. The test
-/// `own_node_response_matches_recording` covers these fields.
+/// Shortens a transcript by removing `raftMetaData` and `abilities`, which are the same for all
+/// members. The test `own_node_response_matches_recording` covers these fields.
 fn brief(transcript: &str) -> String {
     let cut = |text: &str, from: &str, to: &str| {
         let mut rest = text.split(from);
@@ -76,7 +77,8 @@ fn member_list_is_served_in_every_format() {
     );
 }
 
-/// SDKs that use an address server try the listed servers in turn. The list omits members that are down or have no known address.
+/// SDKs that use an address server try the listed servers in turn. The list omits members that are
+/// down or have no known address.
 #[test]
 fn server_list_omits_unreachable_members() {
     check(

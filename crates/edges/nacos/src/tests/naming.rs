@@ -21,8 +21,9 @@ fn only_clients_with_abilities_get_server_abilities() {
     );
 }
 
-/// A service changes three times while a push is unconfirmed. Only one further push follows, with the newest view. A confirmation
-/// with the wrong message type is accepted. A push that is never confirmed is repeated with the newest view.
+/// A service changes three times while a push is unconfirmed. Only one further push follows, with
+/// the newest view. A confirmation with the wrong message type is accepted. A push that is never
+/// confirmed is repeated with the newest view.
 #[test]
 fn pushes_are_conflated_and_repeated_until_confirmed() {
     let info = |version: u64, hosts: &str| {
@@ -76,8 +77,8 @@ fn pushes_are_conflated_and_repeated_until_confirmed() {
     );
 }
 
-/// While a push waits for the confirmation of the previous push, the client reads a newer list. The waiting push must then
-/// carry that newer list.
+/// While a push waits for the confirmation of the previous push, the client reads a newer list. The
+/// waiting push must then carry that newer list.
 #[test]
 fn waiting_push_is_never_older_than_response() {
     let transcript = run(r#"
@@ -157,8 +158,8 @@ fn http_instance_responses_match_recording() {
             "http 2 200 text/plain;charset=UTF-8 | ok",
             r#"ask q3 Naming(RegisterPersistent { service: ServiceKey { namespace: "public", group: "DEFAULT_GROUP", name: "fxp" }, instance: Instance { ip: "10.1.1.3", port: 8080, cluster_name: "DEFAULT", weight: 1.0, healthy: true, enabled: true, ephemeral: false, metadata: {}, instance_id: None } })"#,
             "http 3 200 text/plain;charset=UTF-8 | ok",
-            // Half of the instances in C2 are healthy. With a threshold of 0.5, protection reports the unhealthy one
-            // as healthy.
+            // Half of the instances in C2 are healthy. With a threshold of 0.5, protection reports
+            // the unhealthy one as healthy.
             &format!("http 4 {}", list("C2", &format!("{},{}", host("10.1.1.2", "C2"), host("10.1.1.3", "C2")), true)),
             &format!("http 5 {}", list("", &format!("{},{}", host("10.1.1.1", "DEFAULT"), host("10.1.1.2", "C2")), false)),
             r#"http 6 200 application/json stale@7 | {"name":"DEFAULT_GROUP@@does-not-exist","groupName":"DEFAULT_GROUP","clusters":"","cacheMillis":10000,"hosts":[],"lastRefTime":50,"checksum":"","allIPs":false,"reachProtectionThreshold":false,"valid":true}"#,
@@ -173,7 +174,8 @@ fn http_instance_responses_match_recording() {
     );
 }
 
-/// A draining node asks clients to leave, and disconnects those that stay. A closed session ignores further input.
+/// A draining node asks clients to leave, and disconnects those that stay. A closed session ignores
+/// further input.
 #[test]
 fn drained_client_is_asked_to_leave_then_disconnected() {
     check(
@@ -192,12 +194,13 @@ fn drained_client_is_asked_to_leave_then_disconnected() {
     );
     check(&run("setup\nclosed"), "close the client ended its stream");
     check(&run("open\nclosed"), "");
-    // If a client has opened a second stream, the end of the first stream does not close the connection.
+    // If a client has opened a second stream, the end of the first stream does not close the
+    // connection.
     check(&run("setup\nopen\nclosed\nclosed"), "close the client ended its stream");
 }
 
-/// The `ConnectionSetupRequest` is expected soon after the stream was opened. A request that arrives before the setup waits for
-/// it, but only for a limited time.
+/// The `ConnectionSetupRequest` is expected soon after the stream was opened. A request that
+/// arrives before the setup waits for it, but only for a limited time.
 #[test]
 fn request_before_setup_waits_for_setup() {
     check(
@@ -226,8 +229,8 @@ fn request_before_setup_waits_for_setup() {
     );
 }
 
-/// Ten thousand subscriptions each change twice. Each subscription has one push in flight, and confirming that push triggers
-/// its next push.
+/// Ten thousand subscriptions each change twice. Each subscription has one push in flight, and
+/// confirming that push triggers its next push.
 #[test]
 fn ten_thousand_subscriptions_are_pushed_independently() {
     let mut test = TestSession::new(Login::Open);
@@ -259,7 +262,8 @@ fn ten_thousand_subscriptions_are_pushed_independently() {
     assert_eq!(sent(&mut test), many, "what is not confirmed is sent again");
 }
 
-/// A failed subscribe request creates no subscription. It also does not remove an existing subscription to the same service.
+/// A failed subscribe request creates no subscription. It also does not remove an existing
+/// subscription to the same service.
 #[test]
 fn failed_subscribe_request_leaves_no_subscription() {
     let subscribe = r#"unary SubscribeServiceRequest {"serviceName":"s","subscribe":true}"#;

@@ -1,4 +1,5 @@
-//! Random input in random order never causes a panic or a second answer to a call, and JSON responses are valid.
+//! Random input in random order never causes a panic or a second answer to a call, and JSON
+//! responses are valid.
 
 use super::*;
 use proptest::{collection::vec, prelude::*, sample::select};

@@ -1,4 +1,5 @@
-//! Sessions with a real registry. Its Raft group has a single node, so every write is visible at once.
+//! Sessions with a real registry. Its Raft group has a single node, so every write is visible at
+//! once.
 
 use super::*;
 use ::naming::Naming;
@@ -48,7 +49,8 @@ impl Registry {
         transcript
     }
 
-    /// Sends an HTTP request on a separate connection. Returns the status, content type and body of the response.
+    /// Sends an HTTP request on a separate connection. Returns the status, content type and body of
+    /// the response.
     pub(super) fn http(&mut self, request: &str) -> String {
         let transcript = self.run(&format!("c99 http {request}"));
         let (_, answer) = transcript.trim_end().split_once(" http ").expect("one answer");

@@ -10,7 +10,8 @@ impl Subject for TestSession {
         self.command(&words.join(" "));
         let outputs = std::iter::from_fn(|| self.poll());
         let text: String = outputs.map(|output| format_output(&output) + "\n").collect();
-        // Replaces a space at the end of a line by `~`, because editors would remove the space from the script.
+        // Replaces a space at the end of a line by `~`, because editors would remove the space from
+        // the script.
         text.replace(" \n", "~\n")
     }
 

@@ -63,8 +63,8 @@ fn service_watch_sends_each_change_once() {
     let create_g1 = "c99 http POST /nacos/v1/ns/instance?ip=a&port=1&serviceName=g1";
     let remove_g1 = "c99 http DELETE /nacos/v1/ns/instance?ip=a&port=1&serviceName=g1";
     assert_eq!(messages_after(&mut registry, create_g1), [change_message(2, "g1", "ADD")]);
-    // While this message is unconfirmed, the service is removed, created and removed again. Only its final state is
-    // sent.
+    // While this message is unconfirmed, the service is removed, created and removed again. Only
+    // its final state is sent.
     assert!(
         messages_after(&mut registry, &format!("{remove_g1}\n{create_g1}\n{remove_g1}")).is_empty()
     );
@@ -196,7 +196,8 @@ fn service_watch_over_name_limit_sends_first_500_names() {
         transcript.contains(r#""totalBatch":5,"currentBatch":5"#) && transcript.contains(FINISHED)
     );
     assert!(!transcript.contains("g500"));
-    // At the limit of 500 names, a new service is not reported. A removal is reported, and makes room for another name.
+    // At the limit of 500 names, a new service is not reported. A removal is reported, and makes
+    // room for another name.
     let transcript =
         registry.run("c99 http POST /nacos/v1/ns/instance?ip=a&port=1&serviceName=g501");
     assert!(!transcript.contains("g501"), "{transcript}");

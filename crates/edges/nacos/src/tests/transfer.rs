@@ -217,7 +217,8 @@ fn import_restores_exported_configs() {
         driver.published,
         ["ns1/G/fx.yaml = a: 值 [yaml,shop,it's\n#1,a,b,k: \"1\"] by ann"]
     );
-    // The older export format keeps only the application name; the other details of a config are lost.
+    // The older export format keeps only the application name; the other details of a config are
+    // lost.
     driver.published.clear();
     let refused = driver.get("/nacos/v1/cs/configs?export=true");
     assert!(!refused.status().is_success(), "it would lose the key of the encrypted content");
@@ -377,7 +378,8 @@ fn import_ignores_files_of_tools() {
     assert_eq!(driver.published, published);
 }
 
-/// A user has unpacked an export into a folder, and then zipped the folder itself. So the paths have an extra top-level folder.
+/// A user has unpacked an export into a folder, and then zipped the folder itself. So the paths
+/// have an extra top-level folder.
 #[test]
 fn import_ignores_outer_folder() {
     let described = "metadata:\n- dataId: a.yml\n  group: G\n  type: json\n";

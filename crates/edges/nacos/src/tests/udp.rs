@@ -134,7 +134,8 @@ fn format_push(bytes: &Bytes) -> String {
     format!("+{stamp} {name}/{clusters}@{version} {}", ports.join(","))
 }
 
-/// The list request gets its normal response. In addition, the UDP session of the node gets the subscription.
+/// The list request gets its normal response. In addition, the UDP session of the node gets the
+/// subscription.
 #[test]
 fn list_request_with_udp_port_subscribes_client() {
     let target = "/nacos/v1/ns/instance/list?serviceName=s&clusters=b,a&udpPort=700";
@@ -166,8 +167,8 @@ fn list_request_with_udp_port_subscribes_client() {
     }
 }
 
-/// Pushes of 1,024 bytes or more are compressed. Those that do not fit into a datagram are not sent, and the client
-/// finds the change at its next poll.
+/// Pushes of 1,024 bytes or more are compressed. Those that do not fit into a datagram are not
+/// sent, and the client finds the change at its next poll.
 #[test]
 fn large_push_is_compressed_and_oversized_push_dropped() {
     let mut test = TestUdpSession::new();
@@ -249,8 +250,8 @@ fn subscription(address: &str, name: &str) -> UdpSubscription {
 }
 
 proptest::proptest! {
-    /// After any sequence of commands, the indexes match the subscriptions, each opened connection is closed once, and only
-    /// subscribers with an open connection get pushes.
+    /// After any sequence of commands, the indexes match the subscriptions, each opened connection
+    /// is closed once, and only subscribers with an open connection get pushes.
     #[test]
     fn random_udp_events_keep_indexes_consistent(
         commands in proptest::collection::vec((0_u8..6, 0_u8..4, 1_u64..9, 0_u32..12_000), 1..60),

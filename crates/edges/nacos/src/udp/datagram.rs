@@ -11,8 +11,8 @@ use naming::{ClusterNames, ServiceView};
 use serde::Deserialize;
 use std::{io::Write, sync::Arc};
 
-/// Maximum payload of a UDP datagram over IPv4. If an instance list does not fit even when compressed, it is not pushed.
-/// Subscribers then find the change at their next poll.
+/// Maximum payload of a UDP datagram over IPv4. If an instance list does not fit even when
+/// compressed, it is not pushed. Subscribers then find the change at their next poll.
 pub const DATAGRAM_BYTES_MAX: usize = 65_507;
 /// A push of at least this size is compressed with gzip. Clients detect the compression themselves.
 const GZIP_BYTES_MIN: usize = 1_024;
@@ -39,8 +39,8 @@ pub(super) fn push(
     (compressed.len() <= DATAGRAM_BYTES_MAX).then(|| compressed.into())
 }
 
-/// Returns the timestamp (`lastRefTime`) of the push that a datagram confirms. Returns `None` if the datagram is not a
-/// confirmation.
+/// Returns the timestamp (`lastRefTime`) of the push that a datagram confirms. Returns `None` if
+/// the datagram is not a confirmation.
 pub(super) fn confirmed_stamp(bytes: &[u8]) -> Option<u64> {
     #[derive(Deserialize)]
     #[serde(rename_all = "camelCase")]

@@ -1,4 +1,5 @@
-//! Destinations of UDP pushes. A push only goes to a client that requested it over HTTP, and only to that client's address.
+//! Destinations of UDP pushes. A push only goes to a client that requested it over HTTP, and only
+//! to that client's address.
 
 use crate::wire::form::Form;
 use std::{
@@ -15,7 +16,8 @@ const SUPPORTED_CLIENTS: [(&str, [u32; 3]); 5] = [
     ("Nacos-DNS", [0, 4, 3]),
 ];
 
-/// UDP port and other details of a client that wants pushes, read from its HTTP request for an instance list.
+/// UDP port and other details of a client that wants pushes, read from its HTTP request for an
+/// instance list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Receiver {
     port: u16,
@@ -26,7 +28,8 @@ pub(crate) struct Receiver {
 }
 
 impl Receiver {
-    /// Reads the receiver from a list request. `None` if the request has no valid `udpPort`, or the SDK does not support pushes.
+    /// Reads the receiver from a list request. `None` if the request has no valid `udpPort`, or the
+    /// SDK does not support pushes.
     pub(crate) fn from_form(form: &Form) -> Option<Self> {
         let port = form.non_blank("udpPort")?.parse().ok().filter(|port| *port > 0)?;
         let agent = form.header("user-agent").or_else(|| form.header("client-version"))?;
@@ -41,11 +44,13 @@ impl Receiver {
         })
     }
 
-    /// Returns the destination of pushes, or `None` if the client must rely on polling. The destination is always `client`, the
-    /// source address of the request, so that nobody can direct datagrams at other hosts.
+    /// Returns the destination of pushes, or `None` if the client must rely on polling. The
+    /// destination is always `client`, the source address of the request, so that nobody can direct
+    /// datagrams at other hosts.
     ///
-    /// Returns `None` if the reported `clientIP` differs from `client`. Such a client is behind a proxy, and datagrams cannot
-    /// reach it. This check is skipped if the request came from a loopback address and was not forwarded by a proxy.
+    /// Returns `None` if the reported `clientIP` differs from `client`. Such a client is behind a
+    /// proxy, and datagrams cannot reach it. This check is skipped if the request came from a
+    /// loopback address and was not forwarded by a proxy.
     pub(crate) fn address(&self, client: IpAddr, is_forwarded: bool) -> Option<SocketAddr> {
         let is_own_address = self.reported.is_none_or(|reported| reported.to_canonical() == client);
         let is_local = client.is_loopback() && !is_forwarded;

@@ -1,4 +1,5 @@
-//! Generations of the HTTP API. They share their operations, but differ in parameter names and response formats.
+//! Generations of the HTTP API. They share their operations, but differ in parameter names and
+//! response formats.
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Api {

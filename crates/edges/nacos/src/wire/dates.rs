@@ -1,7 +1,7 @@
 //! Wall time as text, in the formats that Nacos uses.
 
-/// Converts a Unix time in milliseconds to year, month, day, weekday (0 = Sunday), hour, minute, second,
-/// milliseconds.
+/// Converts a Unix time in milliseconds to year, month, day, weekday (0 = Sunday), hour, minute,
+/// second, milliseconds.
 fn civil(unix_ms: u64) -> (u64, usize, u64, usize, u64, u64, u64, u64) {
     let (days, in_day) = (unix_ms / 86_400_000, unix_ms % 86_400_000);
     // Days are counted from 0000-03-01, so that the leap day is the last day of its year.

@@ -1,5 +1,5 @@
-//! Errors of requests, independent of the protocol. In Nacos, the text of an error depends on the protocol and on the layer
-//! that reports it.
+//! Errors of requests, independent of the protocol. In Nacos, the text of an error depends on the
+//! protocol and on the layer that reports it.
 
 use access::Denial;
 use base::Limit;
@@ -17,7 +17,8 @@ pub(crate) struct ApiError {
     pub(crate) grpc_code: u16,
     /// Human-readable message.
     pub(crate) text: Cow<'static, str>,
-    /// Error code for responses in the JSON envelope of v2 and v3. If it is `None`, `status` determines the code.
+    /// Error code for responses in the JSON envelope of v2 and v3. If it is `None`, `status`
+    /// determines the code.
     pub(crate) code: Option<ErrorCode>,
     /// Name and Java type of a missing parameter.
     pub(crate) missing: Option<(String, String)>,
@@ -93,13 +94,14 @@ impl ErrorCode {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorFormat {
-    /// Error from the parameter filter (module `check`). It is plain text in v1 and v2, and has the envelope in v3. Over gRPC
-    /// the text gets the prefix `Param check invalid:`.
+    /// Error from the parameter filter (module `check`). It is plain text in v1 and v2, and has the
+    /// envelope in v3. Over gRPC the text gets the prefix `Param check invalid:`.
     Filter,
     Plain,
     /// `caused: …;`, the format of the config center.
     Caused,
-    /// JSON with `timestamp, status, error, message, path`, the format of Spring, Nacos's web framework.
+    /// JSON with `timestamp, status, error, message, path`, the format of Spring, Nacos's web
+    /// framework.
     Framework,
     /// Over gRPC, the response has the type `ErrorResponse` instead of the request's usual response
     /// type. SDKs treat this as a connection error.
@@ -137,7 +139,8 @@ impl ApiError {
         Self { limit: Some(limit), ..self }
     }
 
-    /// Error for a parameter that the parameter filter (module `check`) rejects, for example because it is too long.
+    /// Error for a parameter that the parameter filter (module `check`) rejects, for example
+    /// because it is too long.
     pub(crate) fn filter(text: String) -> Self {
         Self::new(ErrorFormat::Filter, StatusCode::BAD_REQUEST, 400, text)
     }
@@ -162,8 +165,9 @@ impl ApiError {
         Self { missing, ..Self::plain(format!("Param '{name}' is required.")) }
     }
 
-    /// Error for a missing parameter, with the text that Nacos's config center uses over HTTP. The status is 500, as in
-    /// official Nacos 2.5.1, because clients depend on this status. In the envelope of v2 and v3, the status is 400.
+    /// Error for a missing parameter, with the text that Nacos's config center uses over HTTP. The
+    /// status is 500, as in official Nacos 2.5.1, because clients depend on this status. In the
+    /// envelope of v2 and v3, the status is 400.
     pub(crate) fn missing(name: &str) -> Self {
         Self::missing_of(name, "String")
     }
@@ -210,7 +214,8 @@ impl ApiError {
         )
     }
 
-    /// Error for a node that is still starting. It is sent instead of "not found", which clients interpret as "deleted".
+    /// Error for a node that is still starting. It is sent instead of "not found", which clients
+    /// interpret as "deleted".
     pub(crate) fn starting() -> Self {
         let text = "server is starting, please try again later!";
         Self::new(
@@ -252,8 +257,8 @@ impl From<Unavailable> for ApiError {
 }
 
 impl ApiError {
-    /// The node cannot prove the consistency that the read requires. The code is not 300 as for a starting node, because in
-    /// the response to a config query, 300 means "not found".
+    /// The node cannot prove the consistency that the read requires. The code is not 300 as for a
+    /// starting node, because in the response to a config query, 300 means "not found".
     pub(crate) fn below_floor(below: &BelowFloor) -> Self {
         let text = format!(
             "the node cannot answer with the consistency {}: {below}; try again, or another node",
@@ -262,13 +267,15 @@ impl ApiError {
         Self::new(ErrorFormat::Plain, StatusCode::SERVICE_UNAVAILABLE, 503, text)
     }
 
-    /// Replaces an empty service list after a restore. Unlike [`Self::starting`], it does not make SDKs reconnect.
+    /// Replaces an empty service list after a restore. Unlike [`Self::starting`], it does not make
+    /// SDKs reconnect.
     pub(crate) fn awaiting_providers() -> Self {
         let text = "the cluster was just restored, and providers are still registering: keep your list, and try again";
         Self::new(ErrorFormat::Plain, StatusCode::SERVICE_UNAVAILABLE, 503, text)
     }
 
-    /// Replaces "not found" for a client that has the config, so that its SDK uses the local copy instead of deleting it.
+    /// Replaces "not found" for a client that has the config, so that its SDK uses the local copy
+    /// instead of deleting it.
     pub(crate) fn unknown_config() -> Self {
         let text = "this cluster has never seen the config: keep your copy until an operator publishes or deletes it";
         Self::new(ErrorFormat::Plain, StatusCode::SERVICE_UNAVAILABLE, 503, text)

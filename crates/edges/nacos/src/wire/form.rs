@@ -1,4 +1,5 @@
-//! Parameters of an HTTP request. Parameters from the query and from the form body are merged, for every HTTP method.
+//! Parameters of an HTTP request. Parameters from the query and from the form body are merged, for
+//! every HTTP method.
 
 use crate::{
     limits,
@@ -52,7 +53,8 @@ impl Form {
         let content_type = request.headers().get(CONTENT_TYPE).map(http::HeaderValue::as_bytes);
         let content_type = content_type.unwrap_or(b"application/x-www-form-urlencoded");
         let content_type = String::from_utf8_lossy(content_type);
-        // Bodies of other types contain no parameters. Some SDKs send `application/octet-stream` with an empty body.
+        // Bodies of other types contain no parameters. Some SDKs send `application/octet-stream`
+        // with an empty body.
         if starts_with_ignoring_case(&content_type, "application/x-www-form") {
             read_pairs(&mut parameters, request.body())?;
         } else if starts_with_ignoring_case(&content_type, "multipart/form-data")
@@ -101,7 +103,8 @@ impl Form {
         Ok(self.boolean(name)?.unwrap_or(default))
     }
 
-    /// Parameter `metadata`; `None` if it is absent or blank. Java clients send absent metadata as `null`.
+    /// Parameter `metadata`; `None` if it is absent or blank. Java clients send absent metadata as
+    /// `null`.
     pub(crate) fn metadata(&self) -> Result<Option<Metadata>, ApiError> {
         self.non_blank("metadata").filter(|text| *text != "null").map(metadata).transpose()
     }
@@ -139,9 +142,9 @@ impl Form {
         if let Some(port) = self.non_blank("port") {
             check::port(port.parse().ok())?;
         }
-        // Each value is checked as a comma-separated list, because some operations accept several cluster names, even in
-        // `clusterName`. Operations that accept only one name call `cluster_name`, which checks the value again without
-        // splitting it.
+        // Each value is checked as a comma-separated list, because some operations accept several
+        // cluster names, even in `clusterName`. Operations that accept only one name call
+        // `cluster_name`, which checks the value again without splitting it.
         for name in ["clusterName", "cluster", "clusters"] {
             let mut names = self.all(name).flat_map(|list| list.split(',')).map(str::trim);
             names.try_for_each(check::cluster)?;
@@ -164,8 +167,8 @@ impl Form {
         })
     }
 
-    /// Returns `group_of_name` (the group part of a service name) if it is not empty, else the parameter `groupName`, else
-    /// the default group.
+    /// Returns `group_of_name` (the group part of a service name) if it is not empty, else the
+    /// parameter `groupName`, else the default group.
     pub(crate) fn group(&self, group_of_name: Option<&str>) -> Arc<str> {
         group_of_name
             .filter(|group| !group.is_empty())
@@ -189,8 +192,8 @@ impl Form {
         Ok(name.into())
     }
 
-    /// Reads the paging parameters `pageNo` and `pageSize`. The default page size is `size_default` in v1 and v2, and
-    /// `V3_PAGE_SIZE_DEFAULT` in v3.
+    /// Reads the paging parameters `pageNo` and `pageSize`. The default page size is `size_default`
+    /// in v1 and v2, and `V3_PAGE_SIZE_DEFAULT` in v3.
     pub(crate) fn paging(&self, size_default: usize) -> Result<Paging, ApiError> {
         let size_default = if self.api.is_v3() { V3_PAGE_SIZE_DEFAULT } else { size_default };
         let number = |name, default| match self.non_blank(name).map(str::parse::<i64>) {
@@ -212,7 +215,8 @@ fn starts_with_ignoring_case(text: &str, prefix: &str) -> bool {
     text.get(..prefix.len()).is_some_and(|text| text.eq_ignore_ascii_case(prefix))
 }
 
-/// Parses a boolean. Accepts `true`, `yes`, `on`, `y`, `t`, `1` and their opposites in any letter case.
+/// Parses a boolean. Accepts `true`, `yes`, `on`, `y`, `t`, `1` and their opposites in any letter
+/// case.
 pub(crate) fn boolean(text: &str) -> Option<bool> {
     match text.to_ascii_lowercase().as_str() {
         "true" | "yes" | "on" | "y" | "t" | "1" => Some(true),
@@ -229,7 +233,8 @@ fn add(
     if parameters.len() >= PARAMETERS_MAX {
         return Err(too_many_parameters());
     }
-    // Names are checked without the spaces around them. Responses can repeat a name for each item, so the spaces must go.
+    // Names are checked without the spaces around them. Responses can repeat a name for each item,
+    // so the spaces must go.
     let value =
         if NAMESPACE_PARAMETERS.contains(&&*name) { value.trim().to_owned() } else { value };
     parameters.push((name, value));
@@ -254,8 +259,8 @@ fn read_pairs(parameters: &mut Vec<(String, String)>, bytes: &[u8]) -> Result<()
     Ok(())
 }
 
-/// Adds the parts of a multipart form as parameters, including files. Skips `ARCHIVE_PART`, because an archive is binary; the
-/// operation reads the archive from the body.
+/// Adds the parts of a multipart form as parameters, including files. Skips `ARCHIVE_PART`, because
+/// an archive is binary; the operation reads the archive from the body.
 fn read_parts(
     parameters: &mut Vec<(String, String)>,
     content_type: &str,
@@ -272,7 +277,8 @@ fn read_parts(
 
 /// Splits `group@@name`. The group is `None` if there is no `@@`.
 pub(crate) fn split_grouped(text: &str) -> (Option<&str>, &str) {
-    // Scans the bytes directly, because the setup of `split_once("@@")` costs more than scanning a short name.
+    // Scans the bytes directly, because the setup of `split_once("@@")` costs more than scanning a
+    // short name.
     match text.as_bytes().windows(2).position(|pair| pair == b"@@") {
         Some(at) => (Some(&text[..at]), &text[at + 2..]),
         None => (None, text),
@@ -302,8 +308,8 @@ pub(crate) fn metadata(text: &str) -> Result<Metadata, ApiError> {
     #[serde(transparent)]
     struct Texts(#[serde(deserialize_with = "json::texts")] Metadata);
     if text.chars().count() > check::METADATA_CHARS_MAX * 8 {
-        // Rejects a very long text without parsing it. The factor 8 leaves room for JSON syntax: an escape such as
-        // `\u0041` takes six characters of text for one character of metadata.
+        // Rejects a very long text without parsing it. The factor 8 leaves room for JSON syntax: an
+        // escape such as `\u0041` takes six characters of text for one character of metadata.
         return Err(check::metadata_too_long(check::METADATA_CHARS_MAX));
     }
     let map = if text.trim_start().starts_with('{') {

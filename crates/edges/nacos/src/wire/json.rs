@@ -1,4 +1,5 @@
-//! Parser for untrusted JSON. Limits its structure, and is as lenient about types as Jackson, the JSON library of Nacos.
+//! Parser for untrusted JSON. Limits its structure, and is as lenient about types as Jackson, the
+//! JSON library of Nacos.
 
 use edge::JsonExcess;
 use serde::{Deserialize, Deserializer, de::DeserializeOwned, de::Error};
@@ -22,7 +23,8 @@ pub(crate) fn read<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, JsonError> {
 
 /// Reads an object whose keys may repeat. As in Jackson, the last value of a key counts.
 ///
-/// Java clients can write the key `type` twice: once as a normal field, and once to name the subclass of the object.
+/// Java clients can write the key `type` twice: once as a normal field, and once to name the
+/// subclass of the object.
 pub(crate) fn read_polymorphic<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, JsonError> {
     let fields: BTreeMap<String, Box<RawValue>> = read(bytes)?;
     read(&serde_json::to_vec(&fields).expect("the keys are strings"))
@@ -40,8 +42,8 @@ fn shallow<'de, D: Deserializer<'de>>(source: D) -> Result<serde_json::Value, D:
         .map_err(D::Error::custom)
 }
 
-/// Reads a boolean field. It can be absent, null, an integer (only 0 is false), or one of the strings that Jackson
-/// accepts.
+/// Reads a boolean field. It can be absent, null, an integer (only 0 is false), or one of the
+/// strings that Jackson accepts.
 pub(crate) fn boolean<'de, D: Deserializer<'de>>(source: D) -> Result<Option<bool>, D::Error> {
     match shallow(source)? {
         serde_json::Value::Null => return Ok(None),
@@ -85,8 +87,8 @@ pub(crate) fn texts<'de, D: Deserializer<'de>>(
     Ok(texts)
 }
 
-/// Converts a value to a string; `None` for null. A number keeps its original text, so that a version number such as `1.10`
-/// does not become `1.1`.
+/// Converts a value to a string; `None` for null. A number keeps its original text, so that a
+/// version number such as `1.10` does not become `1.1`.
 fn scalar(value: &RawValue) -> Result<Option<String>, JsonError> {
     let json = value.get();
     match json.as_bytes().first() {

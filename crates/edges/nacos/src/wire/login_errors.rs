@@ -5,8 +5,8 @@ use access::{Denial, TokenError};
 use edge::{IdentityError, PasswordRefusal};
 use http::StatusCode;
 
-/// Error text for an unknown user, a wrong password and a missing credential. All three use the same text, so that the error
-/// does not reveal which users exist.
+/// Error text for an unknown user, a wrong password and a missing credential. All three use the
+/// same text, so that the error does not reveal which users exist.
 const WRONG_CREDENTIAL: &str = "user not found!";
 
 pub(crate) fn password_error(refusal: PasswordRefusal) -> ApiError {

@@ -1,4 +1,5 @@
-//! Parser for forms with files (`multipart/form-data`, RFC 7578), as sent by browsers and `curl -F`.
+//! Parser for forms with files (`multipart/form-data`, RFC 7578), as sent by browsers and
+//! `curl -F`.
 
 use crate::wire::{
     error::ApiError,
@@ -42,7 +43,8 @@ pub(crate) fn read(content_type: &str, body: &Bytes) -> Result<Vec<Part>, ApiErr
         let head = rest.strip_prefix(b"\r\n").ok_or_else(|| malformed("a boundary goes on"))?;
         let head_position = position + 2;
         let cut = head.len().min(PART_HEAD_BYTES_MAX);
-        // Finds the blank line after the headers. A part without headers is invalid, because it has no field name.
+        // Finds the blank line after the headers. A part without headers is invalid, because it has
+        // no field name.
         let blank =
             find(&head[..cut], b"\r\n\r\n").ok_or_else(|| malformed("a part has no head"))?;
         let content_position = head_position + blank + 4;

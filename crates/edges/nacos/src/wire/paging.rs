@@ -1,7 +1,7 @@
 //! Paging of lists, and their limits.
 //!
-//! A response has all entries that the client asked for, or is an error. Scripts ask for one large page, and would take a
-//! shortened page for the whole list.
+//! A response has all entries that the client asked for, or is an error. Scripts ask for one large
+//! page, and would take a shortened page for the whole list.
 
 use super::{
     error::ApiError,

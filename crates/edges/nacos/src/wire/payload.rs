@@ -1,7 +1,8 @@
 //! The only message of Nacos's gRPC API: a type name, headers, and JSON.
 //!
-//! The services are `Request.request` (unary) and `BiRequestStream.requestBiStream`. Both receive and send a
-//! `Payload`. The field numbers come from `nacos_grpc_service.proto` of the official clients.
+//! The services are `Request.request` (unary) and `BiRequestStream.requestBiStream`. Both receive
+//! and send a `Payload`. The field numbers come from `nacos_grpc_service.proto` of the official
+//! clients.
 
 use prost::Message;
 use std::collections::BTreeMap;
@@ -30,7 +31,8 @@ impl Payload {
 
 #[derive(Clone, PartialEq, Message)]
 pub struct Metadata {
-    /// Java class name of the message, without the package. No other field identifies the message type.
+    /// Java class name of the message, without the package. No other field identifies the message
+    /// type.
     #[prost(string, tag = "3")]
     pub r#type: String,
     /// Headers, such as access token, application name and tracing data.

@@ -24,7 +24,8 @@ pub(crate) const JSON_UTF8: &str = "application/json;charset=UTF-8";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Transport {
     Http {
-        /// Request path, for error bodies in the format of Spring. The query is left out, because it can contain a token.
+        /// Request path, for error bodies in the format of Spring. The query is left out, because
+        /// it can contain a token.
         path: String,
         /// Whether the request is for the config center, which formats some errors differently.
         config: bool,
@@ -50,18 +51,20 @@ pub(crate) enum Envelope {
     Bare,
     /// `{"code":0,"message":"success","data":…}`: v2 and v3.
     Result {
-        /// Whether official Nacos reads the parameters of this route into a Java form object. Such routes use a different
-        /// error text for a missing parameter.
+        /// Whether official Nacos reads the parameters of this route into a Java form object. Such
+        /// routes use a different error text for a missing parameter.
         form: bool,
     },
-    /// Only errors get the envelope. The operation builds the whole body of a successful response itself.
+    /// Only errors get the envelope. The operation builds the whole body of a successful response
+    /// itself.
     Errors {
         /// Same meaning as in `Envelope::Result`.
         form: bool,
     },
 }
 
-/// Paths that use `Envelope::Errors`: the operation builds the whole body of a successful response itself.
+/// Paths that use `Envelope::Errors`: the operation builds the whole body of a successful response
+/// itself.
 const OWN_FORMAT_PATHS: [&str; 13] = [
     "/nacos/v2/ns/instance/beat",
     "/nacos/v2/cs/config/searchDetail",
@@ -183,7 +186,8 @@ pub(crate) fn add_header(response: &mut http::Response<Bytes>, name: &'static st
 }
 
 impl Response {
-    /// Adds the freshness headers. A gRPC response only gets the level and its reason. SDKs ignore these headers.
+    /// Adds the freshness headers. A gRPC response only gets the level and its reason. SDKs ignore
+    /// these headers.
     pub(crate) fn add_freshness(&mut self, freshness: &Freshness) {
         match self {
             Self::Http(response) => edge::add_freshness(response.headers_mut(), freshness),
@@ -239,8 +243,8 @@ impl Transport {
         }
     }
 
-    /// Response with `data`. For v1, this function puts `data` into a `RestResult`. For v2 and v3, it returns the plain JSON,
-    /// and `wrap` adds the envelope later.
+    /// Response with `data`. For v1, this function puts `data` into a `RestResult`. For v2 and v3,
+    /// it returns the plain JSON, and `wrap` adds the envelope later.
     pub(crate) fn data(&self, data: impl Serialize) -> Response {
         match self {
             _ if self.has_envelope() => Response::json(&data),
@@ -258,7 +262,8 @@ impl Transport {
         }
     }
 
-    /// Adds the envelope to a response of v2 or v3. A JSON body becomes the field `data`; a text body becomes a string in `data`.
+    /// Adds the envelope to a response of v2 or v3. A JSON body becomes the field `data`; a text
+    /// body becomes a string in `data`.
     pub(crate) fn wrap(&self, response: Response) -> Response {
         match response {
             Response::Http(mut response) if self.has_envelope() => {
@@ -365,7 +370,8 @@ impl Transport {
     }
 }
 
-/// Precomputed result of `envelope_head` for a successful response. It is a constant because most responses need it.
+/// Precomputed result of `envelope_head` for a successful response. It is a constant because most
+/// responses need it.
 const SUCCESS_HEAD: &str = r#"{"code":0,"message":"success","data":"#;
 
 /// Start of an envelope, up to its data.

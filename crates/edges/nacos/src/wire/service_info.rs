@@ -1,5 +1,5 @@
-//! Builds `serviceInfo`, the JSON format in which Nacos clients receive a service list. Also selects the instances that the
-//! list shows to a client.
+//! Builds `serviceInfo`, the JSON format in which Nacos clients receive a service list. Also
+//! selects the instances that the list shows to a client.
 
 use crate::wire::form;
 use bytes::Bytes;
@@ -11,7 +11,8 @@ use std::{borrow::Cow, collections::BTreeMap, sync::Arc};
 /// Time for which a client can use a list before it queries again, in milliseconds.
 pub(crate) const CACHE_MILLIS: u64 = 10_000;
 
-/// Estimates for the initial buffer size: `HEAD_BYTES` for a list without its hosts, and `HOST_BYTES` for each host.
+/// Estimates for the initial buffer size: `HEAD_BYTES` for a list without its hosts, and
+/// `HOST_BYTES` for each host.
 const HEAD_BYTES: usize = 256;
 const HOST_BYTES: usize = 384;
 
@@ -32,7 +33,8 @@ impl Selection {
         self.clusters.is_empty() || self.clusters.contains(&instance.cluster_name)
     }
 
-    /// Selects the instances that an operator sees. Disabled instances are included, and the protect threshold is ignored.
+    /// Selects the instances that an operator sees. Disabled instances are included, and the
+    /// protect threshold is ignored.
     pub(crate) fn for_operators<'a>(
         &self,
         view: &'a ServiceView,
@@ -53,8 +55,8 @@ struct ServiceInfo<'a> {
     hosts: Vec<Host<'a>>,
     last_ref_time: u64,
     checksum: &'static str,
-    /// Spelled as up to Nacos 2.x. Hyperf requires this name, and rejects a list with any further field, such as the
-    /// `allIps` of 3.x. The SDKs of 3.x also work with servers of 2.x.
+    /// Spelled as up to Nacos 2.x. Hyperf requires this name, and rejects a list with any further
+    /// field, such as the `allIps` of 3.x. The SDKs of 3.x also work with servers of 2.x.
     #[serde(rename = "allIPs")]
     all_ips: bool,
     reach_protection_threshold: bool,
@@ -101,7 +103,8 @@ impl<'a> Host<'a> {
             service_name: grouped_name,
             metadata,
             ip_delete_timeout: millis("preserved.ip.delete.timeout", 30_000),
-            // As in Nacos, the default generator `simple` is only reported if the instance has no metadata.
+            // As in Nacos, the default generator `simple` is only reported if the instance has no
+            // metadata.
             instance_id_generator: if metadata.is_empty() {
                 Some("simple")
             } else {
@@ -114,7 +117,8 @@ impl<'a> Host<'a> {
 }
 
 impl<'a> Host<'a> {
-    /// Creates a host in the format of v3, which has an `instanceId` only if the registering client set one.
+    /// Creates a host in the format of v3, which has an `instanceId` only if the registering client
+    /// set one.
     pub(crate) fn with_client_id(
         grouped_name: &'a str,
         instance: &'a Instance,
@@ -186,7 +190,8 @@ fn encode_view(view: &ServiceView, format: Format, selection: &Selection) -> Byt
     json.into_boxed_slice().into()
 }
 
-/// Encodes a view, using the cache that all subscribers share. Bypasses the cache if `selection.healthy_only` is set.
+/// Encodes a view, using the cache that all subscribers share. Bypasses the cache if
+/// `selection.healthy_only` is set.
 pub(crate) fn encode_cached(
     views: &dyn Views,
     view: &Arc<ServiceView>,
@@ -200,8 +205,9 @@ pub(crate) fn encode_cached(
     views.rendered(view, format, &selection.clusters, &mut encode)
 }
 
-/// Encodes the current instance list of a service. An unknown service gets an empty list with the highest view version used so
-/// far. With a lower version, an SDK could ignore the list as outdated.
+/// Encodes the current instance list of a service. An unknown service gets an empty list with the
+/// highest view version used so far. With a lower version, an SDK could ignore the list as
+/// outdated.
 pub(crate) fn encode_current(
     views: &dyn Views,
     service: &ServiceKey,

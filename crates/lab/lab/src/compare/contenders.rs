@@ -1,7 +1,7 @@
 //! The columns of the comparison.
 //!
-//! To add one, add an entry to [`CONTENDERS`] and record the results again, as `results.rs` describes. The page, the command
-//! and the manual's tables follow from this list.
+//! To add one, add an entry to [`CONTENDERS`] and record the results again, as `results.rs`
+//! describes. The page, the command and the manual's tables follow from this list.
 
 /// A protocol with its settings. Texts are in English and Chinese.
 pub(super) struct Contender {
@@ -11,7 +11,8 @@ pub(super) struct Contender {
     pub(super) detail: [&'static str; 2],
     /// The protocol in the step `cluster`.
     pub(super) cluster: &'static str,
-    /// Arguments of `set` steps. They name a key that `n1` is in charge of, in clusters of all sizes.
+    /// Arguments of `set` steps. They name a key that `n1` is in charge of, in clusters of all
+    /// sizes.
     pub(super) settings: &'static [&'static str],
     /// The consistency level that reads ask for.
     pub(super) read_level: Option<&'static str>,
@@ -58,7 +59,8 @@ pub(super) const CONTENDERS: &[Contender] = &[
         read_level: None,
         is_stale_fallback: false,
     },
-    // These two differ only in their consistency. Like the consensus engines, both have a copy on each node.
+    // These two differ only in their consistency. Like the consensus engines, both have a copy on
+    // each node.
     Contender {
         id: "auto",
         name: ["Auto cache", "Auto 缓存"],

@@ -34,7 +34,8 @@ pub(super) struct Scenario {
 }
 
 impl Scenario {
-    /// `texts` has name, detail and note. `sides` has the node of each client, and the name of its side.
+    /// `texts` has name, detail and note. `sides` has the node of each client, and the name of its
+    /// side.
     fn new(id: &'static str, texts: [[&str; 2]; 3], sides: &[(usize, Location)]) -> Self {
         let [name, detail, note] = texts.map(text);
         let (clients, locations): (Vec<usize>, Vec<Location>) = sides.iter().copied().unzip();
@@ -224,7 +225,8 @@ pub(super) fn scenarios(nodes: usize) -> Vec<Scenario> {
         Scenario::new("none", NONE, &[(1, OTHERS), (0, IN_CHARGE)]),
         killed,
         dead_host,
-        // A larger minority could hold both copies of a cache shard, which would leave no replica to promote.
+        // A larger minority could hold both copies of a cache shard, which would leave no replica
+        // to promote.
         Scenario::new("split", SPLIT, &[(last, MAJORITY), (0, MINORITY)])
             .cutting(nodes, |a, _| a == 0),
         Scenario::new("link", LINK, &[(last, OTHERS), (1, SECOND)])

@@ -1,4 +1,5 @@
-//! The figures of the comparison. They are the same for all protocols, except for what it means that a node has a value.
+//! The figures of the comparison. They are the same for all protocols, except for what it means
+//! that a node has a value.
 
 use super::{
     Costs, Effects, FROM, INTERVAL, LENGTH, Side, Span, Spread, Trouble, UNTIL,
@@ -12,7 +13,8 @@ use crate::{
 use base::Duration;
 use std::collections::BTreeSet;
 
-/// A success that is overdue by more than this ends a pause. Without any fault, a read can be one WAN round trip late.
+/// A success that is overdue by more than this ends a pause. Without any fault, a read can be one
+/// WAN round trip late.
 const PAUSE_MIN: Duration = Duration::from_millis(80);
 
 /// The end of a call and its answer, if it has succeeded.
@@ -119,8 +121,8 @@ fn pauses(calls: &[Call]) -> Vec<Span> {
 
 /// If a read is stale: the age of the oldest acknowledged write that it has missed.
 ///
-/// The age of the returned value would not be comparable. An isolated node that accepts writes always has a recent value,
-/// although it misses as much as one that rejects them.
+/// The age of the returned value would not be comparable. An isolated node that accepts writes
+/// always has a recent value, although it misses as much as one that rejects them.
 fn staleness(read: &Call, run: &Run) -> Option<Duration> {
     let mut oldest = replaced_at(read, &run.calls)?;
     let held = held_values(run, read.node, success(read)?.0);
@@ -135,8 +137,8 @@ fn staleness(read: &Call, run: &Run) -> Option<Duration> {
     Some(read.at.0 - oldest)
 }
 
-/// If a read has returned a value that was replaced before it began: the time of that acknowledgement. This uses the history,
-/// not the level that the node reports.
+/// If a read has returned a value that was replaced before it began: the time of that
+/// acknowledgement. This uses the history, not the level that the node reports.
 fn replaced_at(read: &Call, all: &[Call]) -> Option<Duration> {
     let writes = || all.iter().filter(|call| call.written.is_some());
     let written = match &success(read)?.1.found {
@@ -165,8 +167,8 @@ fn stale_spans(reads: &[Call], all: &[Call]) -> Vec<Span> {
     spans
 }
 
-/// Number of writes that were acknowledged until the end of the fault, and never reached the node whose data prevails. Later
-/// writes would hide such a loss from readers.
+/// Number of writes that were acknowledged until the end of the fault, and never reached the node
+/// whose data prevails. Later writes would hide such a loss from readers.
 fn lost_writes(run: &Run) -> usize {
     let Some(node) = prevailing(&run.trace) else { return 0 };
     let held = held_values(run, node, Duration::MAX);
@@ -195,7 +197,8 @@ fn prevailing(trace: &Trace) -> Option<Node> {
     claims.max().map(|(_, _, node)| node)
 }
 
-/// The values that a node has committed, stored as a record, received as a replica or acknowledged as a primary, up to a time.
+/// The values that a node has committed, stored as a record, received as a replica or acknowledged
+/// as a primary, up to a time.
 fn held_values(run: &Run, node: Node, until: Duration) -> BTreeSet<&str> {
     let is_received = |it: &Message| (it.name, it.to, it.fate) == ("SET", node, Fate::Arrived);
     let events = run.trace.events.iter().take_while(|event| event.at.0 <= until);

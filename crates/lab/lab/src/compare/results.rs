@@ -1,7 +1,8 @@
 //! The measured part of a comparison. Times are in seconds, unless a field says otherwise.
 //!
-//! A comparison takes minutes in a debug build, so the default one ships in `comparison.json`. This command records it and
-//! the manual's tables. Without the variable, it checks that they are current.
+//! A comparison takes minutes in a debug build, so the default one ships in `comparison.json`. This
+//! command records it and the manual's tables. Without the variable, it checks that they are
+//! current.
 //!
 //! ```sh
 //! UPDATE_GOLDENFILES=1 cargo xtask sim recorded_comparison_is_current
@@ -23,7 +24,8 @@ impl Results {
             .expect("a test checks the recording")
     }
 
-    /// The content of `comparison.json`. Each story has one line, so that a diff shows which ones have changed.
+    /// The content of `comparison.json`. Each story has one line, so that a diff shows which ones
+    /// have changed.
     #[must_use]
     pub fn to_json(&self) -> String {
         let costs = json_lines(&self.costs);
@@ -53,8 +55,8 @@ pub struct Costs {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Effects {
     pub sides: Vec<Side>,
-    /// Acknowledged writes that never reached the node whose data prevails after the fault. Always report the maximum,
-    /// because the median is zero if only some runs lose writes.
+    /// Acknowledged writes that never reached the node whose data prevails after the fault. Always
+    /// report the maximum, because the median is zero if only some runs lose writes.
     pub lost: Spread,
     /// Time from the end of the fault until all nodes agree; `None` if they did not in some run.
     pub agree: Option<Spread>,
@@ -66,13 +68,15 @@ pub struct Side {
     /// The timelines of the first seed.
     pub write: Vec<Span>,
     pub read: Vec<Span>,
-    /// Shares of the fault's duration: writes succeed, reads succeed, reads return a replaced value.
+    /// Shares of the fault's duration: writes succeed, reads succeed, reads return a replaced
+    /// value.
     pub writes: Spread,
     pub reads: Spread,
     pub stale: Spread,
     /// Longest wait for a successful write during the fault.
     pub pause: Spread,
-    /// Median time of the writes that succeed during the fault, in milliseconds; `None` if there are none in any run.
+    /// Median time of the writes that succeed during the fault, in milliseconds; `None` if there
+    /// are none in any run.
     pub latency: Option<Spread>,
     /// Age of the oldest acknowledged write that a stale read has missed.
     pub staleness: Spread,

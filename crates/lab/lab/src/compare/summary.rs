@@ -5,9 +5,11 @@ use crate::trace::Text;
 
 /// A side that writes for a smaller share of the fault counts as blocked.
 const BLOCKED_SHARE: f64 = 0.3;
-/// The share that the longest lease covers. A side that writes no more than that, and not at the end, is blocked too.
+/// The share that the longest lease covers. A side that writes no more than that, and not at the
+/// end, is blocked too.
 const LEASE_SHARE: f64 = shards::LEASE.as_secs_f64() / (UNTIL.as_secs_f64() - FROM.as_secs_f64());
-/// Stale reads are mentioned if they last for this share of the fault. A single one depends on the timing of the requests.
+/// Stale reads are mentioned if they last for this share of the fault. A single one depends on the
+/// timing of the requests.
 const STALE_SHARE: f64 = 0.1;
 
 pub(super) fn summary(locations: &[Location], effects: &Effects) -> Text {

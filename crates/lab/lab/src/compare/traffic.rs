@@ -1,8 +1,9 @@
-//! The traffic of idle clusters of different sizes: SWIM, the Redis Cluster bus, and the cache mode `auto`.
+//! The traffic of idle clusters of different sizes: SWIM, the Redis Cluster bus, and the cache mode
+//! `auto`.
 //!
-//! Whole nodes and stores run with the server's default intervals, and the tap counts their encoded messages. Large
-//! clusters take minutes, so the results ship in `traffic.json`. This command records them and the manual's table.
-//! Without the variable, it checks that they are current.
+//! Whole nodes and stores run with the server's default intervals, and the tap counts their encoded
+//! messages. Large clusters take minutes, so the results ship in `traffic.json`. This command
+//! records them and the manual's table. Without the variable, it checks that they are current.
 //!
 //! ```sh
 //! UPDATE_GOLDENFILES=1 cargo xtask sim recorded_traffic_is_current --ignored
@@ -77,7 +78,8 @@ impl Traffic {
             auto: Some(policy),
             ..idle
         };
-        // The bus treats all stores alike, wherever they run, and one machine is faster to simulate.
+        // The bus treats all stores alike, wherever they run, and one machine is faster to
+        // simulate.
         let manual =
             CacheLayout { machines: 1, stores_per_machine: nodes * STORES_PER_NODE, ..idle };
         let of_nodes = Sample::take(auto, NODE_PERIOD);
@@ -116,7 +118,8 @@ impl Sample {
     }
 }
 
-/// Starts a cluster, and runs it until each store belongs to a shard. Nodes beyond the voters join as learners.
+/// Starts a cluster, and runs it until each store belongs to a shard. Nodes beyond the voters join
+/// as learners.
 fn form(layout: CacheLayout) -> World {
     let mut world = World::with_learners(SEED, layout);
     loop {
@@ -133,7 +136,8 @@ fn form(layout: CacheLayout) -> World {
     }
 }
 
-/// Leaves out consensus, join requests, the registry and the replication of keys, which run in both cache modes.
+/// Leaves out consensus, join requests, the registry and the replication of keys, which run in both
+/// cache modes.
 fn sender_and_size(tapped: &Tapped) -> Option<(Sender, usize)> {
     let Tapped::Sent { message, .. } = tapped else { return None };
     match message {

@@ -81,7 +81,8 @@ impl Wanted<'_> {
     }
 }
 
-/// If a story waits for a message, its step is about that message, and about those of its kind that were sent with it.
+/// If a story waits for a message, its step is about that message, and about those of its kind that
+/// were sent with it.
 fn highlight(recorder: &mut Recorder, position: usize, setup: &Setup) {
     let now = recorder.time();
     let events = &mut recorder.events;

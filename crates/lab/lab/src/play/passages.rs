@@ -1,5 +1,5 @@
-//! Cuts a run into passages. A caption ends one. After the last caption, each new leader, answer or fault does, with a stock
-//! sentence.
+//! Cuts a run into passages. A caption ends one. After the last caption, each new leader, answer or
+//! fault does, with a stock sentence.
 
 use super::Played;
 use crate::{

@@ -47,7 +47,8 @@ impl Player<'_> {
         lines.into_iter().map(|(nodes, state)| format!("{nodes}: {state}")).collect()
     }
 
-    /// The answers that were not printed yet, once no request of this client, or of any, is pending.
+    /// The answers that were not printed yet, once no request of this client, or of any, is
+    /// pending.
     pub(super) fn answers(&mut self, client: Option<&str>) -> Option<Vec<String>> {
         let recorder = self.scene.recorder();
         let is_wanted = |(id, call): &(usize, &Call)| {
@@ -100,8 +101,8 @@ impl Player<'_> {
         format!("{costs}, {} fsyncs", now.syncs - before.syncs)
     }
 
-    /// The messages of gossip that have told nobody anything. A *repeat* goes to a node to which the sender has sent the news
-    /// before, or from which it has received it.
+    /// The messages of gossip that have told nobody anything. A *repeat* goes to a node to which
+    /// the sender has sent the news before, or from which it has received it.
     fn waste(&mut self, since: Time) -> String {
         let (mut lost, mut duplicates, mut repeats) = (0, 0, 0);
         let mut contacts: BTreeSet<(Node, Node)> = BTreeSet::new();

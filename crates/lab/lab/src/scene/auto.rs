@@ -18,7 +18,8 @@ use sim::World;
 use slots::SlotSet;
 use std::{collections::BTreeMap, sync::Arc};
 
-/// The step `load` sends one read for each percent in this time. Each read counts as a hundredth of it.
+/// The step `load` sends one read for each percent in this time. Each read counts as a hundredth of
+/// it.
 const LOAD_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of the calls of `load`, whose replies nobody awaits.
 const LOAD_CALL: u64 = u64::MAX;
@@ -27,7 +28,8 @@ const LOAD_CALL: u64 = u64::MAX;
 pub(super) struct Auto {
     /// The last view of each node that was recorded.
     views: BTreeMap<Node, Arc<View>>,
-    /// For each store, the version of the map and whether it paused slots, when its role was recorded.
+    /// For each store, the version of the map and whether it paused slots, when its role was
+    /// recorded.
     roles: BTreeMap<usize, (LogIndex, bool)>,
     /// The share of a core that the reads of each key take, in percent.
     loads: BTreeMap<String, u64>,
@@ -35,7 +37,8 @@ pub(super) struct Auto {
     acks: BTreeMap<Node, Ack>,
 }
 
-/// Offsets in the replication stream, as a replica reports them with `REPLCONF ACK OFFSET FACK OFFSET`.
+/// Offsets in the replication stream, as a replica reports them with
+/// `REPLCONF ACK OFFSET FACK OFFSET`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Ack {
     applied: u64,
@@ -52,8 +55,9 @@ impl Ack {
     }
 }
 
-/// Names the first primaries `n1`, `n2` and so on, in the order of their slots. In `cluster shard`, the replicas continue
-/// this row. Returns the machines in that order, and the name of each store of the world.
+/// Names the first primaries `n1`, `n2` and so on, in the order of their slots. In `cluster shard`,
+/// the replicas continue this row. Returns the machines in that order, and the name of each store
+/// of the world.
 pub(super) fn name_stores(world: &World, setup: &Setup) -> Result<(Vec<usize>, Vec<Node>), String> {
     let view = world.shards().expect("the cache has formed");
     let primary = |shard: &Arc<Shard>| world.store_named(shard.primary?.store);
@@ -127,7 +131,8 @@ impl Cluster {
         }
     }
 
-    /// Records role, slots and lease of a store. A primary does not claim the slots that it has paused for a move.
+    /// Records role, slots and lease of a store. A primary does not claim the slots that it has
+    /// paused for a move.
     pub(super) fn observe_shard(&mut self, store: usize) {
         let node = self.stores.nodes[store];
         let view = self.world.shards_at(self.world_machine(node));
@@ -180,8 +185,8 @@ impl Cluster {
         })
     }
 
-    /// Labels an acknowledgement in a linearizable shard, where it is part of a write. `None` for other bytes, and for
-    /// the periodic repetitions.
+    /// Labels an acknowledgement in a linearizable shard, where it is part of a write. `None` for
+    /// other bytes, and for the periodic repetitions.
     pub(super) fn label_ack(&mut self, from: Node, bytes: &[u8]) -> Option<Label> {
         let ack = Ack::last_in(bytes)?;
         let previous = self.auto.acks.insert(from, ack);
@@ -229,7 +234,8 @@ impl Cluster {
         self.auto.loads.insert(key.to_owned(), percent);
     }
 
-    /// Sends the reads of one interval to the owners of their keys. The stores sample them, and measure their CPU time.
+    /// Sends the reads of one interval to the owners of their keys. The stores sample them, and
+    /// measure their CPU time.
     pub(super) fn send_load(&mut self) {
         self.timers.push(self.world.now().after(LOAD_INTERVAL), Timer::Load);
         let (view, mut totals) = (self.world.shards(), vec![0; self.stores.nodes.len()]);

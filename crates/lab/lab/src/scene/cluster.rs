@@ -34,7 +34,8 @@ const SETTLE_TIME: Duration = Duration::from_millis(500);
 /// Maximum time for which a stopping node hands over its work.
 const LEAVE_TIME_MAX: Duration = Duration::from_secs(10);
 
-/// Continues the work of a client with the response of a node; `None` if the node's process has ended.
+/// Continues the work of a client with the response of a node; `None` if the node's process has
+/// ended.
 type Continuation = Box<dyn FnOnce(&mut Cluster, Option<http::Response<Bytes>>)>;
 
 pub(super) struct Cluster {
@@ -127,7 +128,8 @@ impl Cluster {
         self.recorder.time_of(instant.after(started))
     }
 
-    /// The node that a client uses: its own one, or else the next one that runs and that it reaches.
+    /// The node that a client uses: its own one, or else the next one that runs and that it
+    /// reaches.
     pub(super) fn server_of(&self, client: &Client) -> Option<Client> {
         let home = self.setup.machine(client.node);
         let others =
@@ -276,8 +278,8 @@ impl Cluster {
         }
     }
 
-    /// Whether the checker of `sim` that reports this violation is right under all that a story can do. The other checkers
-    /// assume the clients of `sim`, or a fast disk.
+    /// Whether the checker of `sim` that reports this violation is right under all that a story can
+    /// do. The other checkers assume the clients of `sim`, or a fast disk.
     fn applies(&self, violation: &str) -> bool {
         let mut values = BTreeSet::new();
         let mut written = self
@@ -453,7 +455,8 @@ impl Scene for Cluster {
     }
 }
 
-/// A request of a client. Its query has only values that need no escaping, or that [`escaped`] has made.
+/// A request of a client. Its query has only values that need no escaping, or that [`escaped`] has
+/// made.
 pub(super) fn http_request(method: http::Method, path: &str, body: String) -> http::Request<Bytes> {
     let request =
         http::Request::builder().method(method).uri(path).header("user-agent", "Trine-Lab");

@@ -13,7 +13,8 @@ use slots::{Body, NodeDescription, SlotSet};
 
 /// Value of a field that is not set.
 const NONE: &str = "–";
-/// Maximum number of entries that are listed for one message. A leader can repeat a long message many times.
+/// Maximum number of entries that are listed for one message. A leader can repeat a long message
+/// many times.
 const ENTRIES_LISTED_MAX: usize = 8;
 
 /// Messages.

@@ -1,4 +1,5 @@
-//! Consensus: clients that write and read configs, and the roles, timers, logs and messages of the nodes.
+//! Consensus: clients that write and read configs, and the roles, timers, logs and messages of the
+//! nodes.
 
 use super::cluster::{Cluster, LOOPBACK_TIME, escaped, http_request, json};
 use crate::{
@@ -15,9 +16,11 @@ use sim::{ClientEvent, ConfigOp};
 use std::collections::BTreeMap;
 
 pub(super) struct Logs {
-    /// Last index before the story. The entries up to it have formed the cluster, and are not shown.
+    /// Last index before the story. The entries up to it have formed the cluster, and are not
+    /// shown.
     before: u64,
-    /// By leader and follower: index of the last entry with a value that the follower has not acknowledged.
+    /// By leader and follower: index of the last entry with a value that the follower has not
+    /// acknowledged.
     unacknowledged: BTreeMap<(Node, Node), LogIndex>,
     /// The key whose name is not shown beside its values.
     key: String,
@@ -34,7 +37,8 @@ impl Logs {
         }
     }
 
-    /// `is_reading` is whether a client waits for a read. Otherwise, nodes confirm their freshness by a timer.
+    /// `is_reading` is whether a client waits for a read. Otherwise, nodes confirm their freshness
+    /// by a timer.
     pub(super) fn label(
         &mut self,
         (from, to): (Node, Node),
@@ -156,7 +160,8 @@ impl Cluster {
         }
     }
 
-    /// The entries that a node has received as a snapshot, taken from the nodes that have committed them.
+    /// The entries that a node has received as a snapshot, taken from the nodes that have committed
+    /// them.
     fn compacted_entries(&self, node: Node, state: &consensus::Inspection) -> Vec<LogEntry> {
         let first_held = state.entries.first().map_or(u64::MAX, |entry| entry.index.0);
         let end = first_held.min(state.commit.min(state.durable).0 + 1);
@@ -278,7 +283,7 @@ impl Cluster {
         self.call(server.node, request, move |this, response| {
             let answer = response
                 .as_ref()
-                .and_then(|response| sim::parse_level_answer(this.world.now(), response));
+                .and_then(|response| sim::parse_level_response(this.world.now(), response));
             if let Some(demand) = demand.filter(|_| answer.is_some()) {
                 let read = sim::LevelRead { key, demand, seen: 0, arrived, answer };
                 this.add_history(id, ClientEvent::LevelRead(Box::new(read)));
@@ -297,7 +302,8 @@ impl Cluster {
         });
     }
 
-    /// Tells the checkers of a call. Each call counts as a client of its own, because a client can have several pending.
+    /// Tells the checkers of a call. Each call counts as a client of its own, because a client can
+    /// have several pending.
     fn add_history(&mut self, call: usize, event: ClientEvent) {
         let machine = self.world_machine(self.recorder.calls[call].node);
         self.world.record(sim::Event::Client { client: call, machine, event });

@@ -1,4 +1,5 @@
-//! Distro: instances of one service that register and beat over HTTP, their callers, and the records of the nodes.
+//! Distro: instances of one service that register and beat over HTTP, their callers, and the
+//! records of the nodes.
 
 use super::cluster::{Cluster, Timer, escaped, http_request, json};
 use crate::{
@@ -154,8 +155,8 @@ impl Cluster {
         }
     }
 
-    /// The IP of an instance. The hash of the first instance names `n1` as its responsible node, that of the second `n2`, and so
-    /// on, whatever the seed.
+    /// The IP of an instance. The hash of the first instance names `n1` as its responsible node,
+    /// that of the second `n2`, and so on, whatever the seed.
     fn ip_of(&mut self, instance: &str) -> String {
         if let Some((ip, _)) = self.registry.instances.iter().find(|(_, name)| *name == instance) {
             return ip.clone();

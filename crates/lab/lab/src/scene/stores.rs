@@ -1,4 +1,5 @@
-//! Redis Cluster: clients that follow redirects, and the roles, leases, suspicions and messages of the stores.
+//! Redis Cluster: clients that follow redirects, and the roles, leases, suspicions and messages of
+//! the stores.
 
 use super::cluster::{Cluster, Timer};
 use crate::{
@@ -25,7 +26,8 @@ pub(super) struct Stores {
     /// By client and slot: the owner that a redirect has named.
     owners: BTreeMap<(String, u16), Node>,
     pending: BTreeMap<usize, Command>,
-    /// The number of keys and the replication stream of each store, when its keys were last recorded.
+    /// The number of keys and the replication stream of each store, when its keys were last
+    /// recorded.
     keys_seen: BTreeMap<Node, (u64, String)>,
     pub(super) violations: Vec<String>,
 }
@@ -83,7 +85,8 @@ impl Cluster {
         self.send_command_to(client.node, command);
     }
 
-    /// Sends a command to the owner of its slot, or to the client's own store if the client knows no owner.
+    /// Sends a command to the owner of its slot, or to the client's own store if the client knows
+    /// no owner.
     fn send_command(&mut self, command: Command) {
         let Command { client, slot, .. } = &command;
         let owner = self.stores.owners.get(&(client.id.clone(), *slot)).copied();
@@ -133,7 +136,8 @@ impl Cluster {
             [] if command.written.is_some() => CallResult::new(Outcome::Unknown, ""),
             [] => CallResult::new(Outcome::Refused, "no reply"),
         };
-        // After a failure, a client asks for the owner again. It must not forget a newer one than it has tried.
+        // After a failure, a client asks for the owner again. It must not forget a newer one than
+        // it has tried.
         if answer.outcome != Outcome::Ok
             && self.stores.owners.get(&route) == Some(&self.recorder.calls[id].node)
         {
@@ -195,7 +199,8 @@ impl Cluster {
     fn observe_keys(&mut self, store: usize) {
         const RUNS: &str = "its bus runs";
         let node = self.stores.nodes[store];
-        // A copy is expensive. Stories delete no keys, so within one stream, an equal number means equal names.
+        // A copy is expensive. Stories delete no keys, so within one stream, an equal number means
+        // equal names.
         let stream = self.world.probe_store(store).expect(RUNS).stream.to_owned();
         let seen = (self.world.count_keys(store).expect(RUNS), stream);
         if self.stores.keys_seen.get(&node) == Some(&seen) {
@@ -208,7 +213,8 @@ impl Cluster {
         self.recorder.update(node, EventKind::Keys { names }, false);
     }
 
-    /// The slots that a primary claims in a message, if the story shows slot maps and the receiver's map differs.
+    /// The slots that a primary claims in a message, if the story shows slot maps and the
+    /// receiver's map differs.
     fn new_claim(&self, (from, to): (Node, Node), header: &slots::Header) -> Option<String> {
         if self.setup.detail != Detail::Maps || header.primary.is_some() {
             return None;
@@ -245,7 +251,8 @@ impl Cluster {
         self.recorder.update(node, EventKind::Timer { until, full }, true);
     }
 
-    /// Whether a message is a write for a replica that has been promoted since, and has closed the connection.
+    /// Whether a message is a write for a replica that has been promoted since, and has closed the
+    /// connection.
     pub(super) fn is_too_late(&mut self, number: u64) -> bool {
         let receiver =
             self.recorder.in_flight(number).filter(|it| it.name == "SET").map(|it| it.to);

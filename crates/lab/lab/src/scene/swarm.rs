@@ -1,4 +1,5 @@
-//! Gossip: bare `gossip` cores that exchange datagrams. Whole nodes are not needed here, and a thousand would not fit.
+//! Gossip: bare `gossip` cores that exchange datagrams. Whole nodes are not needed here, and a
+//! thousand would not fit.
 
 mod fields;
 mod members;
@@ -62,7 +63,8 @@ impl News {
 
 /// Settings of a node that starts at this time.
 pub(crate) fn gossip_settings(setup: &Setup, index: usize, now: Instant) -> Settings {
-    // A generation that is exactly one above an earlier one would look like a duplicate of the node.
+    // A generation that is exactly one above an earlier one would look like a duplicate of the
+    // node.
     let generation = Generation(2 * now.as_nanos() + 2);
     let settings = Settings::new(NodeId(index as u64 + 1), generation, CLUSTER);
     Settings { gossip_fanout: setup.fanout.unwrap_or(settings.gossip_fanout), ..settings }

@@ -20,7 +20,8 @@ const STORE_MACHINES: RangeInclusive<u64> = 3..=7;
 const LONE_PRIMARIES: RangeInclusive<u64> = 3..=4;
 const GOSSIP_NODES: RangeInclusive<u64> = 2..=100;
 const CLIENTS_MAX: usize = 8;
-/// Maximum number of instances and keys. Each instance beats, and each step of a node reads all its records.
+/// Maximum number of instances and keys. Each instance beats, and each step of a node reads all its
+/// records.
 const NAMES_MAX: usize = 24;
 pub(super) const LATENCY: RangeInclusive<Duration> =
     Duration::from_micros(100)..=Duration::from_secs(2);
@@ -33,7 +34,8 @@ pub(crate) enum Detail {
     Normal,
     /// Adds Raft's previous entry, Distro's hashes, or SWIM's member lists.
     High,
-    /// A cache beside the registry of the same machines, with the keys and instances that each machine holds.
+    /// A cache beside the registry of the same machines, with the keys and instances that each
+    /// machine holds.
     Keys,
     /// The slot map of each store.
     Maps,
@@ -171,8 +173,8 @@ impl Setup {
         Ok(())
     }
 
-    /// Gives each machine a primary, and the replica of the next machine's primary. In the mode `auto`, the planner
-    /// decides whose replica the second store is.
+    /// Gives each machine a primary, and the replica of the next machine's primary. In the mode
+    /// `auto`, the planner decides whose replica the second store is.
     fn pair_stores(&mut self, machines: usize) {
         (self.founders, self.machines) = (machines, machines);
         let replica = |machine| match self.protocol {

@@ -15,7 +15,8 @@ use base::Duration;
 const INTERVAL_MIN: Duration = Duration::from_millis(20);
 /// Maximum number of configs in one `write`.
 const WRITES_MAX: usize = 4;
-/// Maximum number of nodes in all clusters of a `sweep` together. Memory and time grow with the square of a size.
+/// Maximum number of nodes in all clusters of a `sweep` together. Memory and time grow with the
+/// square of a size.
 const SWEEP_NODES_MAX: u64 = 1500;
 const SWEEP_SIZE_MAX: u64 = 1000;
 
@@ -85,7 +86,8 @@ pub(crate) enum Fault {
     Slow(Option<Node>, Duration),
     SlowDisk(Node, Duration),
     Process(Vec<Node>, ProcessChange),
-    /// Loses one message in flight. `ordinal` counts from 1, among those with these ends and this name, oldest first.
+    /// Loses one message in flight. `ordinal` counts from 1, among those with these ends and this
+    /// name, oldest first.
     Drop {
         from: Node,
         to: Node,
@@ -99,7 +101,8 @@ pub(crate) enum Fault {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ProcessChange {
     Stop,
-    /// The process dies. Its machine closes its connections and refuses new ones, so peers notice at once.
+    /// The process dies. Its machine closes its connections and refuses new ones, so peers notice
+    /// at once.
     Kill,
     /// The machine dies, and loses what it has not fsynced. Peers notice only its silence.
     PowerOff,
@@ -267,7 +270,8 @@ impl Step {
         Ok(Self::Sweep(sizes.into_iter().map(|size| size as usize).collect()))
     }
 
-    /// Whether a line without `>` begins like a step. No output does, unless a client has such a name.
+    /// Whether a line without `>` begins like a step. No output does, unless a client has such a
+    /// name.
     pub(super) fn is_forgotten(line: &str, setup: &Setup) -> bool {
         let word = line.split(' ').next().unwrap_or_default();
         (word.starts_with('+') || verbs(setup).contains(&word))

@@ -1,4 +1,5 @@
-//! The simulator against theory and against measurements with real processes. `docs/protocols/comparison.md` has the sources.
+//! The simulator against theory and against measurements with real processes.
+//! `docs/protocols/comparison.md` has the sources.
 
 use base::Engine;
 use lab::{
@@ -14,8 +15,9 @@ fn duration(text: &str, seed: u64) -> f64 {
     trace.steps.last().expect("a step").at.0.as_secs_f64()
 }
 
-/// With timeouts in [T, 2T] and s live nodes, an election takes T · (1 + 1/(s + 1)) minus half a heartbeat (Ongaro 2014, ch. 9).
-/// That leaves out split votes, which need another timeout. With three nodes, about one run in ten takes that long.
+/// With timeouts in [T, 2T] and s live nodes, an election takes T · (1 + 1/(s + 1)) minus half a
+/// heartbeat (Ongaro 2014, ch. 9). That leaves out split votes, which need another timeout. With
+/// three nodes, about one run in ten takes that long.
 #[test]
 fn raft_fails_over_as_fast_as_in_theory() {
     for (nodes, expected) in [(3, 1.28), (5, 1.15)] {
@@ -31,7 +33,8 @@ fn raft_fails_over_as_fast_as_in_theory() {
     }
 }
 
-/// Prints the figures that the manual sets beside those of real processes. A client writes every 50 ms.
+/// Prints the figures that the manual sets beside those of real processes. A client writes every
+/// 50 ms.
 #[test]
 fn pauses_are_as_long_as_with_real_processes() {
     for (cluster, fault, real) in [
@@ -86,7 +89,8 @@ fn each_engine_writes_with_three_of_five_nodes_but_not_with_two() {
     }
 }
 
-/// Prints the rows of the manual. Each engine notices a killed leader at once, and waits for its timeout after a split.
+/// Prints the rows of the manual. Each engine notices a killed leader at once, and waits for its
+/// timeout after a split.
 #[test]
 fn time_without_a_leader() {
     for (engine, fault) in Engine::ALL.into_iter().flat_map(|it| [(it, "kill"), (it, "split")]) {
@@ -189,7 +193,8 @@ fn linearizable_columns_have_no_lost_write_or_stale_read() {
             let is_fresh = sides.iter().all(|side| side.staleness.max == 0.0);
             assert!(is_fresh && lost.max == 0.0, "{engine}, {}", row.id);
         }
-        // Under its lease, the isolated cache serves reads until the first write that it cannot commit.
+        // Under its lease, the isolated cache serves reads until the first write that it cannot
+        // commit.
         let reads_max = if engine == "linearizable" { 0.1 } else { 0.01 };
         assert!(effects("split", engine).sides[1].reads.max < reads_max, "{engine}");
     }
@@ -299,7 +304,8 @@ fn comparison_of_five_nodes_has_the_known_outcomes() {
         let fits = writes.iter().zip(sides).all(|(share, range)| range.contains(share));
         assert!(fits && (lost > 0.0) == loses, "{fault}, {protocol}: {writes:?}, {lost} lost");
     }
-    // Each follower gets the entry and the notice of its commit, and acknowledges the entry; in Raft, also the notice.
+    // Each follower gets the entry and the notice of its commit, and acknowledges the entry; in
+    // Raft, also the notice.
     let columns = recorded().protocols;
     let messages =
         |id| columns.iter().find(|it| it.id == id).expect("a column").costs.messages.median;

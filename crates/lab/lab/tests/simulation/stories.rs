@@ -1,6 +1,6 @@
-//! Each story is a test: its outputs must equal the recorded ones. `UPDATE_GOLDENFILES=1` records them anew; then read the
-//! captions, which may have become false. If chance now takes a story another way, give it a new seed:
-//! `trine lab run stories/NAME.txt --find-seed --record`.
+//! Each story is a test: its outputs must equal the recorded ones. `UPDATE_GOLDENFILES=1` records
+//! them anew; then read the captions, which may have become false. If chance now takes a story
+//! another way, give it a new seed: `trine lab run stories/NAME.txt --find-seed --record`.
 
 use base::Engine;
 use lab::{STORIES, Trace, find_story, trace::EventKind};
@@ -30,8 +30,8 @@ fn check(test: &str) {
     );
 }
 
-/// Each message that a passage waits for travels within that passage, and has the mark that makes the page draw it.
-/// `web/test/lab_stories.test.ts` checks the drawing itself.
+/// Each message that a passage waits for travels within that passage, and has the mark that makes
+/// the page draw it. `web/test/lab_stories.test.ts` checks the drawing itself.
 fn check_awaited_messages(trace: &Trace) {
     let mut since = None;
     for (number, step) in (1..).zip(&trace.steps) {
@@ -70,7 +70,8 @@ fn caption_quotes_the_real_versions_of_a_conflict() {
     }
 }
 
-/// The steps of each story about consensus satisfy the checkers with another engine, and all their requests end.
+/// The steps of each story about consensus satisfy the checkers with another engine, and all their
+/// requests end.
 fn replay_all(engine: Engine) {
     let stories = STORIES.iter().map(|file| find_story(file.name).expect("a story"));
     for story in stories.filter(|story| story.engine().is_some_and(|own| own != engine)) {

@@ -1,7 +1,9 @@
-//! Checks the `data-loss` alarms of a linearizable cache against the keys that its stores really had.
+//! Checks the `data-loss` alarms of a linearizable cache against the keys that its stores really
+//! had.
 //!
-//! One kind of false alarm is documented. If a restarted store replaces a silent one, that one can return with unacknowledged
-//! writes, which the cluster cannot tell from acknowledged ones. Any other alarm without a lost write is a bug.
+//! One kind of false alarm is documented. If a restarted store replaces a silent one, that one can
+//! return with unacknowledged writes, which the cluster cannot tell from acknowledged ones. Any
+//! other alarm without a lost write is a bug.
 
 use super::laws::Content;
 use crate::world::World;

@@ -1,4 +1,5 @@
-//! The mode `auto`: the mail between a node and its stores, and the checks of leases and promotions.
+//! The mode `auto`: the mail between a node and its stores, and the checks of leases and
+//! promotions.
 
 use super::{
     CacheLayout, LogDamage, SimDirectory,
@@ -20,8 +21,8 @@ const LEAVE_TIME_MAX: Duration = Duration::from_secs(9);
 const FOUNDING_TIME: Duration = Duration::from_secs(4);
 
 impl World {
-    /// Like [`Self::with_cache`], but machines beyond [`membership::VOTERS_MAX`] join as learners. The cache is created
-    /// after they have joined, so no slots need to move.
+    /// Like [`Self::with_cache`], but machines beyond [`membership::VOTERS_MAX`] join as learners.
+    /// The cache is created after they have joined, so no slots need to move.
     #[must_use]
     pub fn with_learners(seed: u64, layout: CacheLayout) -> Self {
         let founders = layout.machines.min(membership::VOTERS_MAX);
@@ -71,7 +72,8 @@ impl World {
         self.cache.layout.persist = persist;
     }
 
-    /// Gives the stores of a cache in the mode `auto` new buses, from their next start on, as the setting `manual` does.
+    /// Gives the stores of a cache in the mode `auto` new buses, from their next start on, as the
+    /// setting `manual` does.
     pub fn add_buses(&mut self) {
         self.cache.layout.is_adoptable = true;
         self.cache.layout.auto.into_iter().for_each(|policy| self.set_cache_policy(policy));
@@ -105,7 +107,8 @@ impl World {
         self.cache.stores[store].name
     }
 
-    /// A real node starts only this many stores. The world starts all of its layout, so it must keep further ones from the node.
+    /// A real node starts only this many stores. The world starts all of its layout, so it must
+    /// keep further ones from the node.
     fn announced_stores(&mut self, machine: usize) -> usize {
         self.machines[machine].cluster_settings().shards.as_ref().map_or(0, |it| it.ports.len())
     }
@@ -210,7 +213,8 @@ impl World {
         self.store_named(self.shard_of(store)?.primary?.store)
     }
 
-    /// Whether all nodes run and have the same map, each primary has its lease, and each replica is in sync.
+    /// Whether all nodes run and have the same map, each primary has its lease, and each replica is
+    /// in sync.
     pub(super) fn are_shards_settled(&self) -> bool {
         let Some(newest) = self.shards().filter(|view| !view.map.shards.is_empty()) else {
             return false;
@@ -278,7 +282,8 @@ impl World {
         self.check_law(result);
     }
 
-    /// A former replica that founds a new shard is not promoted: it has dropped its keys, which stay with their primary.
+    /// A former replica that founds a new shard is not promoted: it has dropped its keys, which
+    /// stay with their primary.
     pub(super) fn note_new_shard(&mut self, store: usize) {
         if self.process(store).host.probe().replication.is_replica
             || !self.cache.laws.received.contains_key(&store)
@@ -321,7 +326,8 @@ impl World {
         self.hang(store, Thread::Store, duration);
     }
 
-    /// Adds to the CPU time that a running store measures. Commands themselves take none in the simulator.
+    /// Adds to the CPU time that a running store measures. Commands themselves take none in the
+    /// simulator.
     pub fn add_cpu_time(&mut self, store: usize, time: Duration) {
         let used = &self.process(store).cpu_time;
         used.set(used.get() + time);

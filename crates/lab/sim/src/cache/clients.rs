@@ -1,4 +1,5 @@
-//! Clients that append numbers to lists, and follow redirects. While their history is checked, they also read the lists.
+//! Clients that append numbers to lists, and follow redirects. While their history is checked, they
+//! also read the lists.
 
 use super::{
     CacheEvent,
@@ -17,7 +18,8 @@ const INTERVAL_MAX: Duration = Duration::from_millis(80);
 /// While the history is checked, one in this many operations is a script.
 const SCRIPT_ODDS: u64 = 8;
 
-/// Appends `number` to the list of `key`, or reads it. A write with an unknown outcome is never repeated.
+/// Appends `number` to the list of `key`, or reads it. A write with an unknown outcome is never
+/// repeated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Operation {
     pub key: usize,
@@ -80,7 +82,8 @@ impl CacheClient {
 }
 
 impl World {
-    /// Begins or ends the check that the clients' history is linearizable. A cache that is created so has it from the start.
+    /// Begins or ends the check that the clients' history is linearizable. A cache that is created
+    /// so has it from the start.
     pub fn check_cache_history(&mut self, is_checked: bool) {
         self.cache.history = is_checked.then(|| History::after(self.cache.last_operation));
     }
@@ -122,7 +125,8 @@ impl World {
         }
     }
 
-    /// Sends an operation to the owner of its key, or to a random store if the client does not know the owner.
+    /// Sends an operation to the owner of its key, or to a random store if the client does not know
+    /// the owner.
     fn send_operation(&mut self, client: usize, operation: Operation) {
         let any = self.rng.below(self.cache.stores.len() as u64) as usize;
         let store = self.cache.clients[client].owners.get(&operation.key).copied().unwrap_or(any);
@@ -179,7 +183,8 @@ impl World {
                     state.owners.remove(&operation.key);
                     state.errors += 1;
                 }
-                // The error may be that of the login, and then the write's own reply is still to come.
+                // The error may be that of the login, and then the write's own reply is still to
+                // come.
                 if reply.starts_with('-') && self.cache.layout.login {
                     state.close(link);
                     self.send_packet(link, 1, Packet::Close);

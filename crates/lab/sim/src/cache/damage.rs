@@ -7,7 +7,8 @@ const MANIFEST: &str = "appendonlydir/appendonly.aof.manifest";
 /// What has happened to the last log of a store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogDamage {
-    /// Its second half and the watermark are gone, as with a disk that ignores fsync. The store cannot notice that.
+    /// Its second half and the watermark are gone, as with a disk that ignores fsync. The store
+    /// cannot notice that.
     Truncated,
     /// One bit in its middle has flipped. The store refuses to start.
     Corrupt,

@@ -43,7 +43,8 @@ struct FileState {
 pub enum DirectoryFault {
     /// The power fails: this operation and all later ones fail.
     Crash,
-    /// This operation fails. The bytes of a failed sync are not durable, unless a later sync succeeds.
+    /// This operation fails. The bytes of a failed sync are not durable, unless a later sync
+    /// succeeds.
     Error,
 }
 
@@ -141,7 +142,8 @@ fn apply(names: &mut BTreeMap<String, usize>, (name, file): (String, Option<usiz
     }
 }
 
-/// Keeps a random prefix of the unsynced bytes. Some sectors of this prefix may also be lost; they then contain zeros.
+/// Keeps a random prefix of the unsynced bytes. Some sectors of this prefix may also be lost; they
+/// then contain zeros.
 fn lose_unsynced(file: &mut FileState, rng: &mut Rng) {
     let tail = file.bytes.len() - file.durable;
     let kept = rng.below(tail as u64 + 1) as usize;
@@ -157,7 +159,8 @@ fn lose_unsynced(file: &mut FileState, rng: &mut Rng) {
 }
 
 impl State {
-    /// Counts an operation that changes the disk. Fails if a fault is due, or if the power has failed.
+    /// Counts an operation that changes the disk. Fails if a fault is due, or if the power has
+    /// failed.
     fn change(&mut self, generation: u64) -> io::Result<()> {
         if self.has_crashed || generation != self.generation {
             return Err(io::Error::other("the power has failed"));

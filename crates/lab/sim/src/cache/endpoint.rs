@@ -1,7 +1,9 @@
-//! The primary endpoint: a `store::endpoint::Router` on each machine, and clients that use no other way.
+//! The primary endpoint: a `store::endpoint::Router` on each machine, and clients that use no other
+//! way.
 //!
-//! Probes and commands cross the network between the relaying machine and the store. The hop from a client to that
-//! machine is left out. These clients never time out, so only the endpoint can free them from a silent primary.
+//! Probes and commands cross the network between the relaying machine and the store. The hop from a
+//! client to that machine is left out. These clients never time out, so only the endpoint can free
+//! them from a silent primary.
 
 use super::{
     CacheEvent,
@@ -83,7 +85,8 @@ impl World {
         self.cache.endpoints.connections.values().filter(|it| it.machine == machine).count()
     }
 
-    /// Number of writes that a later write has shown to be executed, and whose reply no client has received.
+    /// Number of writes that a later write has shown to be executed, and whose reply no client has
+    /// received.
     #[must_use]
     pub fn unanswered_writes(&self) -> usize {
         let gaps =

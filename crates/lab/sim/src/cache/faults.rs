@@ -203,7 +203,8 @@ impl World {
         })
     }
 
-    /// Ends all writes, and checks that each replica equals its primary. Then read [`World::violations`].
+    /// Ends all writes, and checks that each replica equals its primary. Then read
+    /// [`World::violations`].
     pub fn finish_cache(&mut self) -> CacheTotals {
         self.cache.has_ended = true;
         self.run(Duration::from_secs(2));

@@ -1,4 +1,5 @@
-//! The guarantees of the cache. They are checked during the run, because they concern the keys of a store at one moment.
+//! The guarantees of the cache. They are checked during the run, because they concern the keys of a
+//! store at one moment.
 //!
 //! ```text
 //! one writer   once a promoted store has acknowledged a write of a key, the former primary acknowledges none
@@ -82,7 +83,8 @@ struct Acknowledgement {
     length: usize,
     store: usize,
     time: Instant,
-    /// A position in the replication stream at or after the write. Empty once the slot has moved to another shard.
+    /// A position in the replication stream at or after the write. Empty once the slot has moved to
+    /// another shard.
     stream: String,
     offset: u64,
 }
@@ -91,7 +93,8 @@ struct Acknowledgement {
 pub(super) struct Laws {
     /// Time of the latest promotion of each store. The first primaries have none.
     pub promotions: BTreeMap<usize, Instant>,
-    /// Whether an operator has promoted a replica without pausing its primary. Both may then acknowledge writes.
+    /// Whether an operator has promoted a replica without pausing its primary. Both may then
+    /// acknowledge writes.
     pub is_forced: bool,
     /// All acknowledgements, by the number of their write.
     acknowledged: BTreeMap<u64, Acknowledgement>,
@@ -216,8 +219,9 @@ impl Laws {
         self.owners = (map.version, owners);
     }
 
-    /// Checks the keys of a store that begins an epoch of a shard. It must have the writes that were acknowledged from the
-    /// time `since` on, and with `has_floor` those that have moved to it, unless an earlier failover has lost them.
+    /// Checks the keys of a store that begins an epoch of a shard. It must have the writes that
+    /// were acknowledged from the time `since` on, and with `has_floor` those that have moved to
+    /// it, unless an earlier failover has lost them.
     pub fn begin_epoch(
         &mut self,
         (store, lineage): (usize, Lineage),
@@ -235,7 +239,8 @@ impl Laws {
         Ok(())
     }
 
-    /// Checks the keys of a primary at the end: no write is missing, unless a failover has lost it, and none is repeated.
+    /// Checks the keys of a primary at the end: no write is missing, unless a failover has lost it,
+    /// and none is repeated.
     pub fn check_primary(
         &self,
         store: usize,

@@ -1,7 +1,9 @@
-//! Checks that the history of the cache's clients is linearizable. It sees only what they send and receive.
+//! Checks that the history of the cache's clients is linearizable. It sees only what they send and
+//! receive.
 //!
-//! Each key is a list to which clients append unique numbers. A reply therefore shows where its operation belongs in the
-//! order of that key, and no search is needed (Kingsbury and Alvaro, "Elle", 2020). These rules remain:
+//! Each key is a list to which clients append unique numbers. A reply therefore shows where its
+//! operation belongs in the order of that key, and no search is needed (Kingsbury and Alvaro,
+//! "Elle", 2020). These rules remain:
 //!
 //! 1. All replies agree about the number at each position, and no number has two positions.
 //! 2. A read has all that any reply showed before the read began. A write lands behind that.
@@ -97,7 +99,8 @@ impl History {
 mod tests {
     use super::*;
 
-    /// `w1` and `r2` begin an operation. `w1=3` and `r2=1,4` end it with a length or a list, and `w1=!` with an error.
+    /// `w1` and `r2` begin an operation. `w1=3` and `r2=1,4` end it with a length or a list, and
+    /// `w1=!` with an error.
     fn is_linearizable(script: &str) -> bool {
         let mut history = History::default();
         script.split(' ').all(|step| {

@@ -55,7 +55,8 @@ pub(super) struct Link {
 }
 
 impl Link {
-    /// A packet for an end, as the tap reports it. `None` unless it carries bytes between two stores.
+    /// A packet for an end, as the tap reports it. `None` unless it carries bytes between two
+    /// stores.
     fn tapped(&self, end: usize, packet: &Packet) -> Option<TappedMessage> {
         let (End::Store(from), End::Store(to), Packet::Bytes(bytes)) =
             (self.ends[1 - end], self.ends[end], packet)

@@ -62,7 +62,8 @@ pub(super) struct Process {
     pub clients: BTreeMap<u64, ClientId>,
     pub primary: Option<u64>,
     pub bus_links: BTreeMap<LinkId, u64>,
-    /// Output that the socket of a client has not accepted yet, with the longest delay of each packet.
+    /// Output that the socket of a client has not accepted yet, with the longest delay of each
+    /// packet.
     pub unsent: BTreeMap<ClientId, VecDeque<(Packet, Duration)>>,
     /// Connections to the node, each with whether it stays open after a message.
     accounts: Vec<(TransportId, bool)>,
@@ -70,7 +71,8 @@ pub(super) struct Process {
     pub due: BTreeMap<Thread, Instant>,
     /// Ends of the hangs of single threads.
     pub hangs: BTreeMap<Thread, Instant>,
-    /// While the commands of a turn have run and it is not confirmed: whether clients have sent something.
+    /// While the commands of a turn have run and it is not confirmed: whether clients have sent
+    /// something.
     pub turn: Option<bool>,
     pub suspension: Option<(Suspension, Duration)>,
     /// Time that the store's clock has missed.
@@ -213,7 +215,8 @@ impl World {
         process
     }
 
-    /// Ends the stores of a machine without a shutdown. After a power loss, writes without fsync may be gone.
+    /// Ends the stores of a machine without a shutdown. After a power loss, writes without fsync
+    /// may be gone.
     pub(crate) fn end_stores(&mut self, machine: usize, has_power: bool) {
         for store in self.stores_on(machine) {
             let state = &mut self.cache.stores[store];

@@ -1,4 +1,5 @@
-//! The thread of a store. A turn takes two events, so that the machine can be suspended between commands and replies.
+//! The thread of a store. A turn takes two events, so that the machine can be suspended between
+//! commands and replies.
 
 use super::{
     Suspension,

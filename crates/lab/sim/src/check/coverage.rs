@@ -1,4 +1,5 @@
-//! How much the checkers have required. A checker whose exemptions cover a whole run passes whatever the cluster does.
+//! How much the checkers have required. A checker whose exemptions cover a whole run passes
+//! whatever the cluster does.
 
 use std::{collections::BTreeMap, fmt};
 

@@ -1,5 +1,5 @@
-//! Checks that acknowledged writes exist at the end of the run. A single machine is also checked after each restart,
-//! before any client can write.
+//! Checks that acknowledged writes exist at the end of the run. A single machine is also checked
+//! after each restart, before any client can write.
 
 use super::{Findings, History, requests::epochs, seconds};
 use crate::history::Event;

@@ -1,5 +1,6 @@
-//! Checks that a pushed list is empty only if no instance is registered. This case has its own checker, because an
-//! empty push is worse than a lost push: callers stop sending requests to the service.
+//! Checks that a pushed list is empty only if no instance is registered. This case has its own
+//! checker, because an empty push is worse than a lost push: callers stop sending requests to the
+//! service.
 
 use super::{Findings, instances::InstanceHistory, seconds};
 

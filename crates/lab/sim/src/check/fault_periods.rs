@@ -1,13 +1,13 @@
-//! Periods in which machines may have different data, because a machine was down or paused, or the network between
-//! machines was cut.
+//! Periods in which machines may have different data, because a machine was down or paused, or the
+//! network between machines was cut.
 
 use super::{History, leaderships::Leaderships};
 use crate::{history::Event, world::Endpoint};
 use base::{Duration, Engine, Instant};
 use std::collections::BTreeMap;
 
-/// Maximum age of a pushed list on arrival, without network faults. It is the sum of the server's longest delay before
-/// a push, one network latency and a margin.
+/// Maximum age of a pushed list on arrival, without network faults. It is the sum of the server's
+/// longest delay before a push, one network latency and a margin.
 const PUSH_AGE: Duration = Duration::from_secs(2);
 /// Time from the end of a fault until two nodes have the same data again: reconnecting (at most 5 s
 /// between attempts), then two rounds of digests and their deltas.
@@ -16,17 +16,19 @@ pub(crate) const CONVERGE_TIME: Duration = Duration::from_secs(12);
 /// Time from the end of a fault until a follower that is linked to its leader has caught up.
 const CATCH_UP_TIME: Duration = Duration::from_secs(3);
 
-/// Time that a ZAB follower needs after its session has ended: reconnecting, an election, discovery and synchronization.
+/// Time that a ZAB follower needs after its session has ended: reconnecting, an election, discovery
+/// and synchronization.
 const RESYNCHRONIZATION_TIME: Duration = Duration::from_secs(3);
 
 /// Time for a phase of Multi-Paxos on slow disks and links.
 const PAXOS_PHASE_TIME: Duration = Duration::from_millis(500);
 
-/// One-way latency from which a link counts as slow. A linearizable read must be confirmed within 500 ms, and needs up
-/// to four messages in sequence: to the leader, to a quorum, and both replies.
+/// One-way latency from which a link counts as slow. A linearizable read must be confirmed within
+/// 500 ms, and needs up to four messages in sequence: to the leader, to a quorum, and both replies.
 const SLOW: Duration = Duration::from_millis(125);
 
-/// Messages in sequence until a reset link delivers again: those of the handshake, and the first one after it.
+/// Messages in sequence until a reset link delivers again: those of the handshake, and the first
+/// one after it.
 const RECONNECT_MESSAGES: u32 = 6;
 
 /// One-way latency from which reconnecting and then confirming a read can take more than 500 ms.
@@ -57,7 +59,8 @@ pub(crate) struct FaultPeriods {
     /// Times at which a machine lost its power, so that it closed no connection.
     power_losses: Vec<Instant>,
     cuts: BTreeMap<(usize, usize), Vec<Span>>,
-    /// Times after a reset of a machine's link, if that ends a ZAB session or the link is slow to reconnect.
+    /// Times after a reset of a machine's link, if that ends a ZAB session or the link is slow to
+    /// reconnect.
     resynchronizations: BTreeMap<usize, Vec<Span>>,
     /// Times with a latency of `SLOW` or more.
     slow: BTreeMap<(usize, usize), Vec<Span>>,
@@ -162,8 +165,8 @@ impl FaultPeriods {
         }
     }
 
-    /// Adds the faults whose duration is known in advance. They come last, because `read` expects an open span at the
-    /// end of its list.
+    /// Adds the faults whose duration is known in advance. They come last, because `read` expects
+    /// an open span at the end of its list.
     fn add_gray_failures(&mut self, history: &History) {
         for (at, event) in history {
             let span = |duration: &Duration| Span { from: *at, to: Some(at.after(*duration)) };
@@ -227,8 +230,9 @@ impl FaultPeriods {
         self.outages.get(&machine).into_iter().flatten().copied()
     }
 
-    /// Outages and pauses of `a` and `b`, and all cuts between either of them and any machine. Cuts to a third machine
-    /// count, because that machine may be responsible for HTTP clients of `a` or `b`.
+    /// Outages and pauses of `a` and `b`, and all cuts between either of them and any machine. Cuts
+    /// to a third machine count, because that machine may be responsible for HTTP clients of `a` or
+    /// `b`.
     pub(crate) fn near(&self, a: usize, b: usize) -> Vec<Span> {
         self.around(a).into_iter().chain(self.around(b)).collect()
     }
@@ -239,8 +243,8 @@ impl FaultPeriods {
         self.of(a).chain(self.of(b)).chain(cuts.copied()).collect()
     }
 
-    /// Whether this machine belonged to a working quorum from shortly before `from` until `to`. Faults elsewhere in the
-    /// cluster are then no excuse for it.
+    /// Whether this machine belonged to a working quorum from shortly before `from` until `to`.
+    /// Faults elsewhere in the cluster are then no excuse for it.
     pub(crate) fn has_quorum(&self, machine: usize, from: Instant, to: Instant) -> bool {
         let since = instant_before(from, CATCH_UP_TIME);
         self.leaderships.has_quorum(machine, (since, to), |follower, leader| {
@@ -255,7 +259,8 @@ impl FaultPeriods {
         })
     }
 
-    /// Faults that keep this machine out of date: its outages and pauses, and cuts between it and any other machine.
+    /// Faults that keep this machine out of date: its outages and pauses, and cuts between it and
+    /// any other machine.
     pub(crate) fn around(&self, machine: usize) -> Vec<Span> {
         if !self.is_cluster {
             return Vec::new();
@@ -274,8 +279,8 @@ impl FaultPeriods {
         spans.flatten().copied().collect()
     }
 
-    /// Times in which one machine may have been silent for another. The end of a process is no silence if all other machines
-    /// could see its connections close.
+    /// Times in which one machine may have been silent for another. The end of a process is no
+    /// silence if all other machines could see its connections close.
     pub(crate) fn silences(&self) -> Vec<Span> {
         if !self.is_cluster {
             return Vec::new();
@@ -304,8 +309,8 @@ impl FaultPeriods {
         self.outages.values().all(|spans| none_during(spans, from, to))
     }
 
-    /// Faults that may keep this machine from showing committed writes. Full disks of other machines do not count,
-    /// because a machine needs only its own disk to apply a committed entry.
+    /// Faults that may keep this machine from showing committed writes. Full disks of other
+    /// machines do not count, because a machine needs only its own disk to apply a committed entry.
     pub(crate) fn delaying_reads(&self, machine: usize) -> Vec<Span> {
         if !self.is_cluster {
             return Vec::new();
@@ -319,8 +324,8 @@ impl FaultPeriods {
         self.resynchronizations.get(&machine).map_or(&[], Vec::as_slice)
     }
 
-    /// Times in which a Multi-Paxos leader confirmed no read, because it had a change of the members accepted and then
-    /// repeated phase 1.
+    /// Times in which a Multi-Paxos leader confirmed no read, because it had a change of the
+    /// members accepted and then repeated phase 1.
     pub(crate) fn reconfigurations(&self) -> &[Span] {
         &self.reconfigurations
     }
@@ -330,8 +335,8 @@ impl FaultPeriods {
         self.unwritable.get(&machine).into_iter().flatten().copied()
     }
 
-    /// Times in which this machine knew no leader, soon after a disk was full. A leader with a full disk transfers its
-    /// leadership, and there is no leader until the transfer ends.
+    /// Times in which this machine knew no leader, soon after a disk was full. A leader with a full
+    /// disk transfers its leadership, and there is no leader until the transfer ends.
     pub(crate) fn handovers(&self, machine: usize) -> Vec<Span> {
         let after_full_disk = |leaderless: &&Span| {
             let since = instant_before(leaderless.from, CONVERGE_TIME);
@@ -346,8 +351,9 @@ impl FaultPeriods {
             .collect()
     }
 
-    /// Whether, at the time `until`, some machine still knew about a change and could send it to the others. A machine
-    /// with a recent fault does not count. `change` is the time span in which the change was made.
+    /// Whether, at the time `until`, some machine still knew about a change and could send it to
+    /// the others. A machine with a recent fault does not count. `change` is the time span in which
+    /// the change was made.
     pub(crate) fn any_node_remembers(&self, change: (Instant, Instant), until: Instant) -> bool {
         let lately = instant_before(until, CONVERGE_TIME);
         let is_connected = |machine: usize| none_during(&self.around(machine), lately, until);
@@ -374,9 +380,9 @@ impl FaultPeriods {
         ends.max()
     }
 
-    /// Whether `machine` still knew about a change at the time `until`. `change` is the time span in which the change
-    /// was made. A restart erases this knowledge. A machine that was paused during the change knows about it only if a
-    /// peer could send the change after the pause.
+    /// Whether `machine` still knew about a change at the time `until`. `change` is the time span
+    /// in which the change was made. A restart erases this knowledge. A machine that was paused
+    /// during the change knows about it only if a peer could send the change after the pause.
     fn remembers(&self, machine: usize, change: (Instant, Instant), until: Instant) -> bool {
         let informed =
             self.pause_end(machine, change).map_or(change.0, |end| end.after(CONVERGE_TIME));
@@ -404,8 +410,8 @@ impl FaultPeriods {
         links.flat_map(|(_, spans)| spans.iter().copied()).collect()
     }
 
-    /// Whether `a` and `b` could not complete any exchange between `from` and `to`, because one direction was cut or
-    /// `b` was off for all of this time.
+    /// Whether `a` and `b` could not complete any exchange between `from` and `to`, because one
+    /// direction was cut or `b` was off for all of this time.
     pub(crate) fn were_disconnected(&self, a: usize, b: usize, from: Instant, to: Instant) -> bool {
         self.was_unreachable(a, b, from, to) || one_covers(self.cuts.get(&(b, a)), from, to)
     }
@@ -419,8 +425,8 @@ impl FaultPeriods {
         self.client_cuts.iter().copied()
     }
 
-    /// Earliest time at which the server can have created a push that reaches a client at `at`. A cut delays a push
-    /// until the cut is mended.
+    /// Earliest time at which the server can have created a push that reaches a client at `at`. A
+    /// cut delays a push until the cut is mended.
     pub(crate) fn oldest_push(&self, at: Instant) -> Instant {
         self.client_cuts.iter().rev().fold(instant_before(at, PUSH_AGE), |oldest, cut| {
             if cut.overlaps(oldest, at) {

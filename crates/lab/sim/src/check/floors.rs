@@ -23,7 +23,8 @@ use crate::{
 };
 use base::{Consistency, Demand, Duration, Instant};
 
-/// A timer of a simulated machine fires up to 1 ms late, and as much again if it is set anew while it is overdue.
+/// A timer of a simulated machine fires up to 1 ms late, and as much again if it is set anew while
+/// it is overdue.
 const TIMER_LATE: Duration = Duration::from_millis(2);
 
 pub(crate) fn check(history: &History) -> Findings {

@@ -1,4 +1,5 @@
-//! Checks that exactly one cluster forms, and that no node acknowledges a write before it has joined the cluster.
+//! Checks that exactly one cluster forms, and that no node acknowledges a write before it has
+//! joined the cluster.
 
 use super::{Findings, History, seconds};
 use crate::history::{ClientEvent, Event, Outcome};

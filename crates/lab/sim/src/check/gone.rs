@@ -1,5 +1,5 @@
-//! Checks that no list or push contains an instance that ended too long ago or was never registered. The time limit
-//! depends on how the instance ended (`InstanceEnd`).
+//! Checks that no list or push contains an instance that ended too long ago or was never
+//! registered. The time limit depends on how the instance ended (`InstanceEnd`).
 
 use super::{Findings, instances::InstanceHistory, seconds};
 use crate::history::Instance;
@@ -120,7 +120,8 @@ mod tests {
         assert_eq!(shown(&[0], 64), 1, "the second one remembers");
     }
 
-    /// The client moves from machine 1, which is paused until 49 s, to machine 0, and deregisters there.
+    /// The client moves from machine 1, which is paused until 49 s, to machine 0, and deregisters
+    /// there.
     #[test]
     fn resumed_owner_excuses_no_push_from_before_it_resumed() {
         let on_paused = |event| (at(1), Event::Client { client: 0, machine: 1, event });

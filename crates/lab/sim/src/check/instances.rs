@@ -1,17 +1,19 @@
-//! [`InstanceHistory`] records the registrations of all clients and how they ended. For each list that a client
-//! received, it decides whether the list must, may or must not contain an instance. The relevant time is the span from
-//! the request of the list to its arrival.
+//! [`InstanceHistory`] records the registrations of all clients and how they ended. For each list
+//! that a client received, it decides whether the list must, may or must not contain an instance.
+//! The relevant time is the span from the request of the list to its arrival.
 //!
-//! * A list must contain an instance that was registered before the request, unless its client deregistered it or
-//!   disconnected before the list arrived. After `kill -9` of a single machine, this only applies if the registration
-//!   was early enough for the warm-start snapshot. After a power loss, or any crash in a cluster, the instance must
-//!   first be registered again.
-//! * A list must not contain an instance that was never registered, or that ended too long ago. The time limit depends
-//!   on how the instance ended, and on restarts and pauses of the host.
-//! * A restarted machine may list an ended instance again as an orphan, if its warm-start snapshot is older than the
-//!   end. If no running node knew about the end, all other machines may list the instance again, too.
-//! * While a machine is silent, a list must contain the live instances of the other side for the hold time. The module
-//!   `preserved` says which ended ones it may contain, and `fallbacks` which ones it may contain for lack of others.
+//! * A list must contain an instance that was registered before the request, unless its client
+//!   deregistered it or disconnected before the list arrived. After `kill -9` of a single machine,
+//!   this only applies if the registration was early enough for the warm-start snapshot. After a
+//!   power loss, or any crash in a cluster, the instance must first be registered again.
+//! * A list must not contain an instance that was never registered, or that ended too long ago. The
+//!   time limit depends on how the instance ended, and on restarts and pauses of the host.
+//! * A restarted machine may list an ended instance again as an orphan, if its warm-start snapshot
+//!   is older than the end. If no running node knew about the end, all other machines may list the
+//!   instance again, too.
+//! * While a machine is silent, a list must contain the live instances of the other side for the
+//!   hold time. The module `preserved` says which ended ones it may contain, and `fallbacks` which
+//!   ones it may contain for lack of others.
 
 mod fallbacks;
 mod preserved;
@@ -33,20 +35,21 @@ const WARM_START_TIME: Duration = Duration::from_secs(7);
 pub(crate) const ORPHAN_TIME: Duration = Duration::from_secs(18);
 /// Maximum time to detect a closed connection.
 const DISCONNECT_TIME: Duration = Duration::from_secs(3);
-/// Maximum time to detect a client that disappeared without closing its connection: idle timeout, an unanswered
-/// detection request, and a margin.
+/// Maximum time to detect a client that disappeared without closing its connection: idle timeout,
+/// an unanswered detection request, and a margin.
 const SILENCE_TIME: Duration = Duration::from_secs(28);
 /// Maximum time that an instance is listed after its last beat: removal timeout, a beat in transit,
 /// margin.
 const NO_BEATS_TIME: Duration = Duration::from_secs(34);
 /// Maximum time until a change reaches the lists of another node, if both are healthy.
 const SPREAD_TIME: Duration = Duration::from_secs(2);
-/// Minimum time that a node lists an instance of which it hears nothing while a peer is silent: the hold time, less one
-/// interval between heartbeats and a margin.
+/// Minimum time that a node lists an instance of which it hears nothing while a peer is silent: the
+/// hold time, less one interval between heartbeats and a margin.
 const HOLD_TIME_MIN: Duration = Duration::from_secs(170);
 /// Minimum time that a node lists the records of a node that has ended.
 const UNREACHABLE_OWNER_TIME_MIN: Duration = Duration::from_secs(9);
-/// Maximum time that a node lists the records of an unreachable node: the lifetime of an orphan and one digest round.
+/// Maximum time that a node lists the records of an unreachable node: the lifetime of an orphan and
+/// one digest round.
 const UNREACHABLE_OWNER_TIME_MAX: Duration = Duration::from_secs(18);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,7 +86,8 @@ pub(crate) struct InstanceHistory {
     faults: FaultPeriods,
     outages: BTreeMap<usize, Vec<Outage>>,
     pauses: BTreeMap<usize, Vec<(Instant, Duration)>>,
-    /// Machines with a damaged warm-start snapshot. After a restart, the host writes a new snapshot.
+    /// Machines with a damaged warm-start snapshot. After a restart, the host writes a new
+    /// snapshot.
     damaged_snapshots: BTreeSet<usize>,
     /// Services with persistent instances. Another checker covers them.
     persistent: BTreeSet<String>,
@@ -102,7 +106,8 @@ struct Outage {
 /// A service list that was received or scanned.
 #[derive(Clone)]
 pub(crate) struct ObservedList {
-    /// Client that received the list; `None` for a scan, in which the simulator reads the lists directly.
+    /// Client that received the list; `None` for a scan, in which the simulator reads the lists
+    /// directly.
     client: Option<usize>,
     machine: usize,
     pub(crate) is_push: bool,
@@ -289,7 +294,8 @@ impl InstanceHistory {
             .map(|(instance, _)| instance)
     }
 
-    /// The events of each instance of this list's service, with the last change before the list arrived.
+    /// The events of each instance of this list's service, with the last change before the list
+    /// arrived.
     fn last_changes<'a>(
         &'a self,
         observed: &'a ObservedList,
@@ -330,7 +336,8 @@ impl InstanceHistory {
                 Change::Leaving | Change::Ended(_) => registered.clear(),
             }
         }
-        // An HTTP client can move to the other side of a partition. Its instance then expires on this side.
+        // An HTTP client can move to the other side of a partition. Its instance then expires on
+        // this side.
         let has_moved_away = registered.last().is_some_and(|latest| {
             let since =
                 instant_before(observed.to, self.kept_time_min(latest.requested, observed.to));
@@ -352,8 +359,8 @@ impl InstanceHistory {
     fn may_be_lost(&self, registration: &Registration, until: Instant) -> bool {
         let Registration { machine, requested, confirmed } = *registration;
         let between = |outage: &&Outage| requested <= outage.from && outage.from <= until;
-        // In a cluster, a restarted node may list the instance only after it has asked its peers whether the client has
-        // moved.
+        // In a cluster, a restarted node may list the instance only after it has asked its peers
+        // whether the client has moved.
         let alone = !self.faults.is_cluster;
         self.outages.get(&machine).into_iter().flatten().filter(between).any(|outage| {
             let written =
@@ -363,9 +370,9 @@ impl InstanceHistory {
         })
     }
 
-    /// Whether a list from one machine must contain a registration that was made at another machine. Both machines must
-    /// have been healthy for long enough to replicate the registration. After a later fault, the registration is
-    /// required only for `kept_time_min`.
+    /// Whether a list from one machine must contain a registration that was made at another
+    /// machine. Both machines must have been healthy for long enough to replicate the registration.
+    /// After a later fault, the registration is required only for `kept_time_min`.
     fn is_surely_known(&self, registration: &Registration, observed: &ObservedList) -> bool {
         let Registration { machine, requested, confirmed } = *registration;
         let faults = self.faults.near(machine, observed.machine);
@@ -430,8 +437,8 @@ impl InstanceHistory {
         if pause_end.is_some_and(|end| observed.from < end.after(ORPHAN_TIME)) {
             return true;
         }
-        // The machine's own warm-start snapshot may list the instance again for some time. If no running node knew
-        // about the end, the snapshot of another machine may do the same.
+        // The machine's own warm-start snapshot may list the instance again for some time. If no
+        // running node knew about the end, the snapshot of another machine may do the same.
         let may_be_orphan = |of: Option<usize>| {
             observed.from < self.listed_again_until(of, ended.at, removed_at, observed)
         };
@@ -439,9 +446,9 @@ impl InstanceHistory {
             || (!self.faults.any_node_remembers(removal, observed.from) && may_be_orphan(None))
     }
 
-    /// Time until which an ended instance may reappear in lists, because a machine restarted with a warm-start snapshot
-    /// that still contains the instance. `of` selects that machine; `None` means any machine. Each restart can extend
-    /// the time by `ORPHAN_TIME`.
+    /// Time until which an ended instance may reappear in lists, because a machine restarted with a
+    /// warm-start snapshot that still contains the instance. `of` selects that machine; `None`
+    /// means any machine. Each restart can extend the time by `ORPHAN_TIME`.
     fn listed_again_until(
         &self,
         of: Option<usize>,
@@ -452,16 +459,16 @@ impl InstanceHistory {
         let mut outages: Vec<(usize, &Outage, Instant)> = Vec::new();
         let is_wanted = |machine: &usize| of.is_none_or(|only| only == *machine);
         for (machine, all) in self.outages.iter().filter(|(machine, _)| is_wanted(machine)) {
-            // A host that stops before it is ready leaves the snapshot unchanged. A host that is never ready again
-            // lists nothing.
+            // A host that stops before it is ready leaves the snapshot unchanged. A host that is
+            // never ready again lists nothing.
             let ready = |at: usize| all[at..].iter().find_map(|outage| outage.ready);
             let all = all.iter().enumerate();
             outages.extend(all.filter_map(|(at, outage)| Some((*machine, outage, ready(at)?))));
         }
         outages.sort_by_key(|(_, outage, _)| outage.from);
         let mut until = removed_at;
-        // A restart shortly before the end of the instance also counts. The instance stays listed as an orphan if it
-        // ends before its client has registered it again.
+        // A restart shortly before the end of the instance also counts. The instance stays listed
+        // as an orphan if it ends before its client has registered it again.
         let matters = |ready: Instant| ready.after(ORPHAN_TIME) >= ended;
         for (machine, outage, ready) in outages.into_iter().filter(|(.., ready)| matters(*ready)) {
             let shown = until.after(WARM_START_TIME + self.pause_time(machine, ended, outage.from));
@@ -475,8 +482,8 @@ impl InstanceHistory {
         until
     }
 
-    /// Latest time at which an unacknowledged registration may have taken effect. A pause or a cut delays the request
-    /// until the fault ends.
+    /// Latest time at which an unacknowledged registration may have taken effect. A pause or a cut
+    /// delays the request until the fault ends.
     fn late_registration(&self, events: &[InstanceEvent], until: Instant) -> Option<Instant> {
         let entries = events.iter().filter(|event| event.at <= until);
         let mut pending: BTreeMap<usize, Instant> = BTreeMap::new();
@@ -501,8 +508,8 @@ impl InstanceHistory {
         spans.map(|span| span.to.unwrap_or(until)).max()
     }
 
-    /// Whether the machine that returned the list may not have known yet that the instance had ended, although another
-    /// node knew.
+    /// Whether the machine that returned the list may not have known yet that the instance had
+    /// ended, although another node knew.
     fn may_not_know_end(
         &self,
         events: &[InstanceEvent],
@@ -518,8 +525,8 @@ impl InstanceHistory {
             let ended = instant_before(removed_at, bound);
             self.faults.near(other, observed.machine).iter().any(|span| {
                 let matters = span.to.is_none_or(|end| end.after(CONVERGE_TIME) >= ended);
-                // During the cut, the machine lists the records of the other node as orphans for some time. After the
-                // cut, the other node must first send the change.
+                // During the cut, the machine lists the records of the other node as orphans for
+                // some time. After the cut, the other node must first send the change.
                 let orphan = ended.max(span.from).after(UNREACHABLE_OWNER_TIME_MAX + bound);
                 let informed = span.to.map(|end| end.after(ORPHAN_TIME.max(CONVERGE_TIME) + bound));
                 // The list may have been built as late as `observed.to`.
@@ -541,7 +548,8 @@ impl InstanceHistory {
             .sum()
     }
 
-    /// Whether the disk could not store a new warm-start snapshot at some time between these moments.
+    /// Whether the disk could not store a new warm-start snapshot at some time between these
+    /// moments.
     fn was_unwritable(&self, machine: usize, from: Instant, to: Instant) -> bool {
         let from = instant_before(from, WARM_START_TIME);
         self.faults.unwritable_disk(machine).any(|span| span.overlaps(from, to))

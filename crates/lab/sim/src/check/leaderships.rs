@@ -1,4 +1,5 @@
-//! The leader that each machine followed, over time. It lets checkers require answers of the healthy side of a fault.
+//! The leader that each machine followed, over time. It lets checkers require answers of the
+//! healthy side of a fault.
 
 use super::History;
 use crate::{history::Event, world::NodeStatus};
@@ -20,8 +21,9 @@ impl Leaderships {
         Self(statuses)
     }
 
-    /// Whether `machine` and a majority of the voters followed one leader for the whole `period`. A follower counts only if
-    /// it had links to and from the leader, and `is_sound` holds for their two machines.
+    /// Whether `machine` and a majority of the voters followed one leader for the whole `period`. A
+    /// follower counts only if it had links to and from the leader, and `is_sound` holds for their
+    /// two machines.
     pub(crate) fn has_quorum(
         &self,
         machine: usize,
@@ -46,7 +48,8 @@ impl Leaderships {
         follows(machine, own) && votes * 2 > leader.voters.len()
     }
 
-    /// The status of a machine, with the links that lasted for the whole period. `None` if anything else changed.
+    /// The status of a machine, with the links that lasted for the whole period. `None` if anything
+    /// else changed.
     fn steady_status(&self, machine: usize, (from, to): (Instant, Instant)) -> Option<NodeStatus> {
         let statuses = &self.0[&machine];
         let first = statuses.iter().rposition(|(at, _)| *at <= from)?;

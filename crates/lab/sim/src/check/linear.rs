@@ -1,10 +1,10 @@
-//! Checks that the requests of each config key are linearizable. Uses the search algorithm of Wing and Gong, with
-//! Lowe's cache of visited states (2017).
+//! Checks that the requests of each config key are linearizable. Uses the search algorithm of Wing
+//! and Gong, with Lowe's cache of visited states (2017).
 //!
-//! Contents are usually unique in a run, so a read identifies the write that it returns. An acknowledged write takes effect
-//! between request and reply. A write without a reply takes effect at any later time, or never. These rules also hold
-//! across crashes. So lost writes, reads of uncommitted writes and reads of old content all have the same result: no
-//! valid order exists.
+//! Contents are usually unique in a run, so a read identifies the write that it returns. An
+//! acknowledged write takes effect between request and reply. A write without a reply takes effect
+//! at any later time, or never. These rules also hold across crashes. So lost writes, reads of
+//! uncommitted writes and reads of old content all have the same result: no valid order exists.
 
 use super::{
     Findings, History,
@@ -18,10 +18,12 @@ use crate::{
 use base::Instant;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Maximum number of states that one search visits. At the limit, the checker reports the key as undecided.
+/// Maximum number of states that one search visits. At the limit, the checker reports the key as
+/// undecided.
 const STATES_MAX: usize = 400_000;
 
-/// State of a key: the number that `Key` assigns to its content, or `None` if the config does not exist.
+/// State of a key: the number that `Key` assigns to its content, or `None` if the config does not
+/// exist.
 type State = Option<usize>;
 
 /// Number of all contents that nobody has read. Nothing tells them apart.
@@ -29,8 +31,8 @@ const UNREAD: usize = usize::MAX;
 
 #[derive(Clone, Debug)]
 enum Effect {
-    /// `only_over` is the content that the CAS condition requires; `None` without a condition. `Some(None)` means that
-    /// the required md5 matches no published content.
+    /// `only_over` is the content that the CAS condition requires; `None` without a condition.
+    /// `Some(None)` means that the required md5 matches no published content.
     Publish {
         content: usize,
         only_over: Option<State>,
@@ -133,8 +135,8 @@ impl<'a> Key<'a> {
         };
         let known = |md5: &str| self.md5s.get(md5).copied();
         let effect = match (request.op, outcome) {
-            // A read that is marked as stale may return old content. The checker `stale` verifies that the mark is
-            // justified.
+            // A read that is marked as stale may return old content. The checker `stale` verifies
+            // that the mark is justified.
             (ConfigOp::Query, Outcome::Unknown | Outcome::FoundStale(_)) => return Ok(None),
             (ConfigOp::Query, Outcome::Found(None)) => Effect::Read(None),
             (ConfigOp::Query, Outcome::Found(Some(content))) => {
@@ -165,8 +167,9 @@ impl<'a> Key<'a> {
     }
 }
 
-/// Removes publishes without a reply whose content was never read, because they may never have taken effect. The
-/// other unread contents become [`UNREAD`]. Changes nothing if there is a CAS conflict, because such a publish may have caused the conflict.
+/// Removes publishes without a reply whose content was never read, because they may never have
+/// taken effect. The other unread contents become [`UNREAD`]. Changes nothing if there is a CAS
+/// conflict, because such a publish may have caused the conflict.
 fn drop_unread(ops: &mut Vec<Op>) {
     let mut read: BTreeSet<usize> = BTreeSet::new();
     let mut conflicts = false;
@@ -225,7 +228,8 @@ struct Search<'a> {
 impl Search<'_> {
     /// Whether the operations that have a reply have a valid order that begins in this state.
     fn linearize(&mut self, start: State) -> bool {
-        // Depth first, without recursion: the history of a real cluster has more writes than the stack has room for.
+        // Depth first, without recursion: the history of a real cluster has more writes than the
+        // stack has room for.
         let mut pending = vec![(OpSet::default(), start)];
         while let Some((done, state)) = pending.pop() {
             let done = self.with_matching_reads(done, state);
@@ -246,7 +250,8 @@ impl Search<'_> {
         false
     }
 
-    /// Adds the reads and conflicts that match the state. They can always be ordered first, because they do not change it.
+    /// Adds the reads and conflicts that match the state. They can always be ordered first, because
+    /// they do not change it.
     fn with_matching_reads(&self, mut done: OpSet, state: State) -> OpSet {
         while let Some(n) = self.enabled(&done).into_iter().find(|n| match &self.ops[*n].effect {
             Effect::Read(read) => *read == state,
@@ -275,8 +280,9 @@ impl Search<'_> {
         self.enabled(done).into_iter().filter_map(write).collect()
     }
 
-    /// Adds the publishes of unread contents that can be next. They can always be ordered right before a write without a
-    /// condition, which hides them. Otherwise the search would try all subsets of concurrent writes.
+    /// Adds the publishes of unread contents that can be next. They can always be ordered right
+    /// before a write without a condition, which hides them. Otherwise the search would try all
+    /// subsets of concurrent writes.
     fn with_unread(&self, done: OpSet) -> OpSet {
         let is_unread = |n: &usize| {
             matches!(self.ops[*n].effect, Effect::Publish { content: UNREAD, only_over: None })
@@ -288,8 +294,8 @@ impl Search<'_> {
         self.ops.iter().enumerate().filter(|(_, op)| op.replied_at.is_some()).map(|(n, _)| n)
     }
 
-    /// Operations that can be next in the order. Such an operation is not in `done`, and was requested before any
-    /// remaining operation received its reply.
+    /// Operations that can be next in the order. Such an operation is not in `done`, and was
+    /// requested before any remaining operation received its reply.
     fn enabled(&self, done: &OpSet) -> Vec<usize> {
         let left = |(n, _): &(usize, &Op)| !done.has(*n);
         let first_reply =

@@ -29,7 +29,8 @@ use std::collections::BTreeMap;
 /// a margin.
 const NOTIFY_TIME: Duration = Duration::from_secs(2);
 
-/// A period in which a client listens to a key. It ends, for example, with a notification or a lost connection.
+/// A period in which a client listens to a key. It ends, for example, with a notification or a lost
+/// connection.
 struct Listener {
     client: usize,
     /// Machine that the client is connected to.
@@ -40,8 +41,8 @@ struct Listener {
     until: Instant,
     /// md5 of the client's copy; empty if it has none.
     md5: String,
-    /// md5 of its first copy since the last notification. A client can fetch a change by itself and listen again, while the
-    /// notification about that first copy is still queued.
+    /// md5 of its first copy since the last notification. A client can fetch a change by itself and
+    /// listen again, while the notification about that first copy is still queued.
     first_md5: String,
 }
 
@@ -57,7 +58,8 @@ struct UnchangedRead {
 }
 
 impl UnchangedRead {
-    /// Whether the client may have fetched the newest write while the notification of that write was still queued.
+    /// Whether the client may have fetched the newest write while the notification of that write
+    /// was still queued.
     fn was_fetched_early(&self, epochs: &[Epoch<'_>]) -> bool {
         let requests = epochs.iter().flat_map(|epoch| &epoch.requests);
         let writes = requests.filter(|it| it.effect().is_some() && it.requested <= self.notified);
@@ -90,7 +92,8 @@ struct Listeners {
     /// Clients that were notified and have not read the key since: time of the notification, and
     /// md5 of the copy at that time.
     notified: BTreeMap<(usize, String), (Instant, String)>,
-    /// The md5 of a copy that a listen reply has reported as changed. The node keeps that listener, and may notify it later.
+    /// The md5 of a copy that a listen reply has reported as changed. The node keeps that listener,
+    /// and may notify it later.
     differing: BTreeMap<(usize, String), String>,
     pauses: Vec<(Instant, Duration)>,
     /// Times of all notifications.
@@ -136,7 +139,8 @@ impl Listeners {
                             listeners.record_read(*at, (*client, key), requested, &md5);
                         }
                     }
-                    // It is exempt, but it answers the notification. A later read has nothing to do with that one.
+                    // It is exempt, but it answers the notification. A later read has nothing to do
+                    // with that one.
                     ClientEvent::ConfigReplied { number, outcome: Outcome::FoundStale(_) } => {
                         if let Some((requested, key)) = reads.remove(&(*client, *number)) {
                             listeners.record_read(*at, (*client, key), requested, "");
@@ -287,7 +291,8 @@ impl Listeners {
             && !self.is_undisturbed(listener, change)
     }
 
-    /// Whether nothing was in the way of the change, from its request until the notification is due.
+    /// Whether nothing was in the way of the change, from its request until the notification is
+    /// due.
     fn is_undisturbed(&self, listener: &Listener, change: &Request<'_>) -> bool {
         change.acknowledged().is_some_and(|done| {
             let due = done.after(NOTIFY_TIME);
@@ -296,7 +301,8 @@ impl Listeners {
         })
     }
 
-    /// Describes a change for which this listener received no notification in time, if there is such a change.
+    /// Describes a change for which this listener received no notification in time, if there is
+    /// such a change.
     fn missed_change(&self, listener: &Listener, epochs: &[Epoch<'_>]) -> Option<String> {
         let requests = epochs.iter().flat_map(|epoch| &epoch.requests);
         let missed =
@@ -315,8 +321,8 @@ impl Listeners {
                 let since = instant_before(request.requested, CONVERGE_TIME);
                 let is_healthy = none_during(&all, since, done.after(NOTIFY_TIME))
                     || self.is_undisturbed(listener, request);
-                // After a fault, the change may reach the listener's node later than the node that acknowledged the
-                // write.
+                // After a fault, the change may reach the listener's node later than the node that
+                // acknowledged the write.
                 let spread_time = if is_healthy { Duration::ZERO } else { CONVERGE_TIME };
                 md5 != listener.md5
                     && !self.is_excused(listener, request)

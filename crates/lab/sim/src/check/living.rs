@@ -41,8 +41,8 @@ mod tests {
         assert_eq!(found(&[registered(1), vec![listed(2, &["a:1"])]]), 0);
         assert_eq!(found(&[registered(1), empty(2)]), 1);
         assert_eq!(found(&[registered(1), restart(20, true), empty(22)]), 1);
-        // The instance may be missing if its registration was too recent for the warm-start snapshot, or if a power
-        // loss destroyed the snapshot.
+        // The instance may be missing if its registration was too recent for the warm-start
+        // snapshot, or if a power loss destroyed the snapshot.
         assert_eq!(found(&[registered(15), restart(20, true), empty(22)]), 0);
         assert_eq!(found(&[registered(1), restart(20, false), empty(22)]), 0);
         assert_eq!(found(&[registered(1), restart(20, false), registered(23), empty(24)]), 1);

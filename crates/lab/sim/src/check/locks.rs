@@ -1,9 +1,10 @@
-//! Checks the guarantees of locks. A later grant has a greater token. A lock is not granted while its holder relies on
-//! it. A lease that was renewed in time is not lost. The holder's writes to a fenced register are never rejected. Such
-//! a register rejects every token that is smaller than the greatest token it has received.
+//! Checks the guarantees of locks. A later grant has a greater token. A lock is not granted while
+//! its holder relies on it. A lease that was renewed in time is not lost. The holder's writes to a
+//! fenced register are never rejected. Such a register rejects every token that is smaller than the
+//! greatest token it has received.
 //!
-//! A lease always ends earlier for its holder than for the servers. The holder counts from the time it sends the
-//! request, and the servers count from the time they apply the request.
+//! A lease always ends earlier for its holder than for the servers. The holder counts from the time
+//! it sends the request, and the servers count from the time they apply the request.
 
 use super::{Findings, History, seconds};
 use crate::history::{ClientEvent, Event, LockEvent};
@@ -97,8 +98,9 @@ impl Lock {
         }
     }
 
-    /// Describes an overlap between the lease of this token and another lease, if there is an overlap. Two leases
-    /// overlap if the greater token was received before the lease of the smaller token ended.
+    /// Describes an overlap between the lease of this token and another lease, if there is an
+    /// overlap. Two leases overlap if the greater token was received before the lease of the
+    /// smaller token ended.
     fn shared_lease(&self, token: u64) -> Option<String> {
         let grant = self.grants[&token];
         let describe = |older: (u64, Grant), newer: (u64, Grant)| {

@@ -1,4 +1,5 @@
-//! Checks that a machine acknowledges no write if it is cut off from the majority from the request until the reply.
+//! Checks that a machine acknowledges no write if it is cut off from the majority from the request
+//! until the reply.
 
 use super::{Findings, History, fault_periods::FaultPeriods, requests::epochs, seconds};
 use crate::history::{ConfigOp, Event};
@@ -36,8 +37,8 @@ pub(crate) fn check(history: &History) -> Findings {
     findings
 }
 
-/// Number of machines with a path from `machine` and a path back, including itself. The two can differ: a new leader can
-/// find the write at a follower, commit it, and tell the former leader.
+/// Number of machines with a path from `machine` and a path back, including itself. The two can
+/// differ: a new leader can find the write at a follower, commit it, and tell the former leader.
 fn reachable_count(machine: usize, count: usize, is_cut: impl Fn(usize, usize) -> bool) -> usize {
     let back = reachable(machine, count, |a, b| is_cut(b, a));
     reachable(machine, count, is_cut).intersection(&back).count()
@@ -68,8 +69,9 @@ mod tests {
         world::Endpoint,
     };
 
-    /// Number of violations in a cluster of three machines, for a write that m0 receives at 10 s and acknowledges at 12
-    /// s. From second `from` on, m0 receives nothing from the machines in `cut_from`.
+    /// Number of violations in a cluster of three machines, for a write that m0 receives at 10 s
+    /// and acknowledges at 12 s. From second `from` on, m0 receives nothing from the machines in
+    /// `cut_from`.
     fn found(cut_from: &[usize], from: u64) -> usize {
         let mut history: Vec<_> = (0..3).map(|machine| (at(0), Event::Up { machine })).collect();
         for other in cut_from {

@@ -1,5 +1,5 @@
-//! Checks that a persistent instance is listed from its acknowledged registration until its deregistration, and no
-//! longer. This must hold across all crashes.
+//! Checks that a persistent instance is listed from its acknowledged registration until its
+//! deregistration, and no longer. This must hold across all crashes.
 
 use super::{
     Findings, History,
@@ -79,10 +79,11 @@ pub(crate) fn check(history: &History) -> Findings {
     findings
 }
 
-/// The instances whose state depends on an unanswered request. A node executes such a request when a pause or a cut ends,
-/// even if another node has acknowledged the opposite one meanwhile.
+/// The instances whose state depends on an unanswered request. A node executes such a request when
+/// a pause or a cut ends, even if another node has acknowledged the opposite one meanwhile.
 ///
-/// Clients may repeat their requests only for these. Any other repetition could repair a lost write before the last scan.
+/// Clients may repeat their requests only for these. Any other repetition could repair a lost write
+/// before the last scan.
 pub(crate) fn uncertain_instances(history: &History, now: Instant) -> Vec<Instance> {
     PersistentHistory::read(history, &FaultPeriods::read(history))
         .instances
@@ -103,7 +104,8 @@ impl<'a> PersistentHistory<'a> {
             } = event
             {
                 instances.services.insert(&instance.service);
-                // A request runs when a cut or a pause ends, even if the client has given up and gone on elsewhere.
+                // A request runs when a cut or a pause ends, even if the client has given up and
+                // gone on elsewhere.
                 let is_request =
                     matches!(step, PersistentStep::RegisterSent | PersistentStep::DeregisterSent);
                 let arrived = end_of_cut(history, *client, *machine, *at).unwrap_or(*at);
@@ -162,8 +164,8 @@ fn end_of_cut(history: &History, client: usize, machine: usize, at: Instant) -> 
     (!cut).then_some(time)
 }
 
-/// Expected state of an instance in a list that was read between `from` and `to`. `Either` if the state is uncertain at
-/// any moment of this span.
+/// Expected state of an instance in a list that was read between `from` and `to`. `Either` if the
+/// state is uncertain at any moment of this span.
 fn expected(events: &[(Instant, Change)], from: Instant, to: Instant) -> Expected {
     let mut expected = Expected::Absent(Instant::START);
     for (at, change) in events.iter().filter(|(at, _)| *at <= to) {

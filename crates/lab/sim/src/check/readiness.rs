@@ -1,10 +1,12 @@
 //! `/readyz` tells the truth, and fails open:
 //!
 //! 1. A node does not stay ready while it makes no progress and can reach a serving peer.
-//! 2. Some node is ready whenever a node with data has been running for a while. The exception is a node that has never been
-//!    ready and has authenticated no peer, for as long as a majority of the members keep rejecting its secret.
+//! 2. Some node is ready whenever a node with data has been running for a while. The exception is a
+//!    node that has never been ready and has authenticated no peer, for as long as a majority of
+//!    the members keep rejecting its secret.
 //!
-//! Unlike the other checkers, this one watches every world while it runs, so it also covers hand-written scenarios.
+//! Unlike the other checkers, this one watches every world while it runs, so it also covers
+//! hand-written scenarios.
 
 use super::seconds;
 use base::{Duration, Instant};
@@ -13,11 +15,14 @@ use std::collections::{BTreeMap, BTreeSet};
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
 /// Longest time for which a node may be ready without progress.
 const STUCK_MAX: Duration = Duration::from_secs(15);
-/// Longest time without any ready node, if a running node was ready before. It has to notice that its peers are gone.
+/// Longest time without any ready node, if a running node was ready before. It has to notice that
+/// its peers are gone.
 const FAIL_OPEN_MAX: Duration = Duration::from_secs(10);
-/// The same for a node that has not been ready since its start. It waits a minute for the rest of its cluster.
+/// The same for a node that has not been ready since its start. It waits a minute for the rest of
+/// its cluster.
 const FIRST_READY_MAX: Duration = Duration::from_secs(70);
-/// Longest time for which a rejection excuses a node: 15 s, and a margin until the node has reviewed its health.
+/// Longest time for which a rejection excuses a node: 15 s, and a margin until the node has
+/// reviewed its health.
 const REJECTION_AGE_MAX: Duration = Duration::from_secs(17);
 
 /// A running node at one moment.
@@ -176,7 +181,8 @@ mod tests {
         assert_eq!(first_violation(|s| vec![node(0, s < 15, 1), node(1, true, 2)]), None);
     }
 
-    /// The second of the first violation by a lone unready node, which these machines reject until the second 80.
+    /// The second of the first violation by a lone unready node, which these machines reject until
+    /// the second 80.
     fn first_violation_if_rejected(mut checker: ReadinessChecker, by: &[usize]) -> Option<u64> {
         for second in 0..100 {
             for machine in by {

@@ -1,5 +1,5 @@
-//! Checks that nodes with equal log index have equal state, and that all nodes list the same instances at
-//! the end of the run.
+//! Checks that nodes with equal log index have equal state, and that all nodes list the same
+//! instances at the end of the run.
 
 use super::{Findings, History, seconds};
 use crate::history::Event;

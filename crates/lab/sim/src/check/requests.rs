@@ -1,7 +1,8 @@
 //! The config requests of a history, by key and epoch.
 //!
-//! An *epoch* ends when the disk returns to an earlier state: the operator restored a copy, or the power failed after a
-//! lost fsync. The next epoch may start from any state that the disk may have returned to.
+//! An *epoch* ends when the disk returns to an earlier state: the operator restored a copy, or the
+//! power failed after a lost fsync. The next epoch may start from any state that the disk may have
+//! returned to.
 
 use super::History;
 use crate::history::{ClientEvent, ConfigOp, Event, Outcome};
@@ -58,8 +59,8 @@ pub(crate) struct Epoch<'a> {
 }
 
 impl<'a> Epoch<'a> {
-    /// Possible contents of the key at the time `at`, if no acknowledged write was lost. A write A is ruled out if an
-    /// acknowledged write B was requested after the acknowledgement of A.
+    /// Possible contents of the key at the time `at`, if no acknowledged write was lost. A write A
+    /// is ruled out if an acknowledged write B was requested after the acknowledgement of A.
     pub(crate) fn possible(&self, at: Instant) -> BTreeSet<Content<'a>> {
         let acknowledged: Vec<(Instant, Instant)> = self
             .requests

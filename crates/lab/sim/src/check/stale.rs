@@ -1,7 +1,8 @@
-//! Checks that a read is marked as stale only with a reason: a recent fault in the cluster, a full disk of the machine
-//! that replies, a transfer of the leadership because of a full disk, or a network too slow to confirm a read in time.
-//! With ZAB or a high latency, a reset of one of the machine's own links is a reason, too.
-//! A member of a working quorum has no reason, except while Multi-Paxos changes its members.
+//! Checks that a read is marked as stale only with a reason: a recent fault in the cluster, a full
+//! disk of the machine that replies, a transfer of the leadership because of a full disk, or a
+//! network too slow to confirm a read in time. With ZAB or a high latency, a reset of one of the
+//! machine's own links is a reason, too. A member of a working quorum has no reason, except while
+//! Multi-Paxos changes its members.
 
 use super::{
     Findings, History,
@@ -79,8 +80,8 @@ mod tests {
     };
     use base::Engine;
 
-    /// Number of violations for a stale read of `content` at 30 s. `down` is the span, in seconds, in which another
-    /// machine was down.
+    /// Number of violations for a stale read of `content` at 30 s. `down` is the span, in seconds,
+    /// in which another machine was down.
     fn found(content: &str, down: Option<(u64, u64)>) -> usize {
         let down = down.into_iter().flat_map(|(from, to)| {
             [

@@ -17,8 +17,9 @@ pub(crate) fn client_event(seconds: u64, event: ClientEvent) -> TimedEvent {
     (at(seconds), Event::Client { client: 0, machine: 0, event })
 }
 
-/// Builds a history of requests for the key `k` from a script, such as `1-2 set a; 3-- remove`. Each request begins
-/// with the times of request and reply, in seconds. A `-` in place of the second time means no reply.
+/// Builds a history of requests for the key `k` from a script, such as `1-2 set a; 3-- remove`.
+/// Each request begins with the times of request and reply, in seconds. A `-` in place of the
+/// second time means no reply.
 pub(crate) fn configs(script: &str) -> Vec<TimedEvent> {
     let mut history = Vec::new();
     for (number, line) in script.split(';').map(str::trim).enumerate() {

@@ -1,10 +1,12 @@
-//! Checks that the version of a list (`lastRefTime`) never decreases from one push to the next. A list with instances
-//! must also not be older than any list that the client received before. Both rules hold across restarts. They matter
-//! because SDKs drop older lists, and would keep outdated instances forever.
+//! Checks that the version of a list (`lastRefTime`) never decreases from one push to the next. A
+//! list with instances must also not be older than any list that the client received before. Both
+//! rules hold across restarts. They matter because SDKs drop older lists, and would keep outdated
+//! instances forever.
 //!
-//! There are two exceptions after a client has moved to another node. An older list is harmless if it has the same
-//! content. An older reply is harmless if a newer list follows soon. This happens over HTTP, where the server first
-//! replies to a list request, and then adds the client as a subscriber.
+//! There are two exceptions after a client has moved to another node. An older list is harmless if
+//! it has the same content. An older reply is harmless if a newer list follows soon. This happens
+//! over HTTP, where the server first replies to a list request, and then adds the client as a
+//! subscriber.
 
 use super::{
     Findings, History,
@@ -15,8 +17,8 @@ use crate::history::{ClientEvent, Event, ServiceList};
 use base::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Maximum time until a new HTTP subscriber receives a newer list. The list arrives in a push or, if the push is lost,
-/// in the reply to the next request.
+/// Maximum time until a new HTTP subscriber receives a newer list. The list arrives in a push or,
+/// if the push is lost, in the reply to the next request.
 const SUBSCRIBE_TIME: Duration = Duration::from_secs(10);
 
 /// Lists of one service that a client has received.
@@ -44,8 +46,8 @@ pub(crate) fn check(history: &History) -> Findings {
         }
         clocks_differ |= match event {
             Event::ClockChanged { .. } => true,
-            // The versions of a restarted node begin above all versions that it may have issued before. They can be up
-            // to a minute ahead of the clock.
+            // The versions of a restarted node begin above all versions that it may have issued
+            // before. They can be up to a minute ahead of the clock.
             Event::Up { machine } => !started.insert(*machine),
             _ => false,
         };
@@ -72,7 +74,8 @@ pub(crate) fn check(history: &History) -> Findings {
             continue; // The client ignores the older list.
         }
         if older && moved && clocks_differ && disconnected() {
-            // A known limit, not a violation: see "Clocks during a partition" in `docs/contributing/faults.md`.
+            // A known limit, not a violation: see "Clocks during a partition" in
+            // `docs/contributing/faults.md`.
             *received = ReceivedLists::default();
             findings.counts.excused += 1;
         } else if older && !(same && moved) {

@@ -136,7 +136,8 @@ impl BeatClient {
         self.next_action = now;
     }
 
-    /// Ends the client. The server notices this only by missing beats, not by the closed connection.
+    /// Ends the client. The server notices this only by missing beats, not by the closed
+    /// connection.
     pub(crate) fn die(&mut self, silent: bool) {
         for instance in std::mem::take(&mut self.instances).into_keys() {
             self.events.push_back(ClientEvent::Leaving(instance.clone()));
@@ -291,7 +292,8 @@ impl BeatClient {
         );
     }
 
-    /// Sends a beat with all data of the instance, so the server can register the instance again if it is missing.
+    /// Sends a beat with all data of the instance, so the server can register the instance again if
+    /// it is missing.
     fn beat(&mut self, now: Instant, instance: Instance) {
         self.instances.get_mut(&instance).expect("only registered instances have beats").1 =
             now.after(BEAT_INTERVAL);

@@ -322,8 +322,8 @@ fn is_stale(payload: &Payload) -> bool {
         .is_some_and(|level| level == "stale")
 }
 
-/// Derives the outcome of a request from its reply. An error counts as a rejection only if its message guarantees that
-/// nothing changed.
+/// Derives the outcome of a request from its reply. An error counts as a rejection only if its
+/// message guarantees that nothing changed.
 fn outcome(op: &ConfigOp, body: &Value, stale: bool) -> Outcome {
     let found =
         |content| if stale { Outcome::FoundStale(content) } else { Outcome::Found(content) };

@@ -42,7 +42,8 @@ pub(crate) enum ClientInput {
 /// Event of the connection, for the client that owns it.
 #[derive(Debug)]
 pub(crate) enum ConnectionEvent {
-    /// The client can send requests. The server does not remember what the client registered on earlier connections.
+    /// The client can send requests. The server does not remember what the client registered on
+    /// earlier connections.
     Up,
     /// The connection is lost. The outcome of all calls in flight is unknown.
     Lost,

@@ -1,5 +1,6 @@
-//! A lock client over Trine's own API. It acquires and renews a lock, and writes with the fencing token to a register
-//! that remembers the greatest token. Then it releases the lock, or stops renewing it like a process that hangs.
+//! A lock client over Trine's own API. It acquires and renews a lock, and writes with the fencing
+//! token to a register that remembers the greatest token. Then it releases the lock, or stops
+//! renewing it like a process that hangs.
 
 use crate::{
     clients::{
@@ -16,8 +17,8 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, VecDeque};
 
 const RECONNECT_DELAY: Duration = Duration::from_millis(300);
-/// Maximum time that an acquire request waits for the lock. It is shorter than `CALL_TIMEOUT`, so that the reply
-/// arrives in time.
+/// Maximum time that an acquire request waits for the lock. It is shorter than `CALL_TIMEOUT`, so
+/// that the reply arrives in time.
 const WAIT: Duration = Duration::from_millis(1_500);
 const WRITE_INTERVAL: Duration = Duration::from_millis(400);
 
@@ -52,7 +53,8 @@ struct Grant {
     /// End of the lease, as the client counts it: from the time of its request.
     until: Instant,
     next_write: Instant,
-    /// Time of the next renewal; `None` if the client simulates a hang. It then stops renewing, but continues to write.
+    /// Time of the next renewal; `None` if the client simulates a hang. It then stops renewing, but
+    /// continues to write.
     next_renewal: Option<Instant>,
     /// Time at which the client releases the lock.
     release_at: Instant,
@@ -70,7 +72,8 @@ pub(crate) struct LockClient {
     /// Lock of the current action.
     key: String,
     grant: Option<Grant>,
-    /// Number of releases. It is part of the owner's name, so that a late release cannot end a later grant.
+    /// Number of releases. It is part of the owner's name, so that a late release cannot end a
+    /// later grant.
     releases: u64,
     next_action: Instant,
     faults_ended: bool,
@@ -143,8 +146,8 @@ impl LockClient {
             .expect("a write")
     }
 
-    /// Makes the client acquire its lock at least once more, to verify that locks still work. From now on the client
-    /// releases each grant at once.
+    /// Makes the client acquire its lock at least once more, to verify that locks still work. From
+    /// now on the client releases each grant at once.
     pub(crate) fn faults_ended(&mut self, now: Instant) {
         self.faults_ended = true;
         self.must_acquire = true;

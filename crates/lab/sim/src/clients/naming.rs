@@ -45,8 +45,8 @@ pub(crate) struct NamingClient {
     connection: GrpcConnection,
     workload: NamingWorkload,
     next_port: u16,
-    /// The client's instances, and whether the server has acknowledged them on this connection. At most one per
-    /// service, because a second registration would replace the first.
+    /// The client's instances, and whether the server has acknowledged them on this connection. At
+    /// most one per service, because a second registration would replace the first.
     instances: BTreeMap<Instance, bool>,
     subscriptions: BTreeSet<String>,
     in_flight: BTreeMap<CallId, Op>,
@@ -81,8 +81,9 @@ impl NamingClient {
         }
     }
 
-    /// Drops all lists, as if the client had restarted. New lists can look older than the dropped lists, because the
-    /// restored disk has lost the latest time of the server's hybrid clock. See "Known limits" in `docs/contributing/faults.md`.
+    /// Drops all lists, as if the client had restarted. New lists can look older than the dropped
+    /// lists, because the restored disk has lost the latest time of the server's hybrid clock. See
+    /// "Known limits" in `docs/contributing/faults.md`.
     pub(crate) fn disk_restored(&mut self) {
         self.lists.clear();
     }
@@ -140,7 +141,8 @@ impl NamingClient {
         }
     }
 
-    /// Description of what has not recovered: an instance that the server has not acknowledged, or a lost connection.
+    /// Description of what has not recovered: an instance that the server has not acknowledged, or
+    /// a lost connection.
     pub(crate) fn unrecovered(&self) -> Option<String> {
         if let Some((instance, _)) = self.instances.iter().find(|(_, acknowledged)| !**acknowledged)
         {
@@ -287,7 +289,8 @@ impl NamingClient {
                     }
                     for op in std::mem::take(&mut self.in_flight).into_values() {
                         if let Op::Deregister(instance) = op {
-                            // The client does not register this instance again on the next connection.
+                            // The client does not register this instance again on the next
+                            // connection.
                             self.events
                                 .push_back(ClientEvent::Ended(instance, InstanceEnd::Silent));
                         }

@@ -1,5 +1,5 @@
-//! Builds and reads Nacos messages like an SDK. Repeats the field names of the protocol on purpose, so that the
-//! server's protocol code is not tested against itself.
+//! Builds and reads Nacos messages like an SDK. Repeats the field names of the protocol on purpose,
+//! so that the server's protocol code is not tested against itself.
 
 use nacos::{Any, Metadata, Payload};
 use serde_json::Value;

@@ -49,7 +49,8 @@ impl BeatClient {
             .iter_mut()
             .filter(|(_, desired)| due(desired))
             .map(|(instance, desired)| {
-                // If no reply arrives by then, the connection counts as lost, and the request is repeated.
+                // If no reply arrives by then, the connection counts as lost, and the request is
+                // repeated.
                 desired.next_request = Some(now.after(CALL_TIMEOUT + RETRY_DELAY));
                 (instance.clone(), desired.registered)
             })
@@ -88,8 +89,8 @@ impl BeatClient {
         self.events.push_back(ClientEvent::Persistent(instance, step));
     }
 
-    /// Repeats all requests, because the server's disk returned to an earlier state. Replies in transit are ignored,
-    /// because they refer to the lost state.
+    /// Repeats all requests, because the server's disk returned to an earlier state. Replies in
+    /// transit are ignored, because they refer to the lost state.
     pub(crate) fn disk_restored(&mut self, now: Instant) {
         self.in_flight.retain(|_, (_, op)| !matches!(op, Op::Persistent { .. }));
         for desired in self.persistent_states.values_mut() {

@@ -1,5 +1,6 @@
-//! A client that reads configs over Trine's own API, each time with a named consistency level. It changes its machine at
-//! random, whatever the answers are, and takes the log index of its session along.
+//! A client that reads configs over Trine's own API, each time with a named consistency level. It
+//! changes its machine at random, whatever the answers are, and takes the log index of its session
+//! along.
 
 use crate::{
     clients::{
@@ -233,8 +234,9 @@ impl Reader {
     }
 }
 
-/// `None` if the response lacks a header, or is an error that no read should get.
-/// Reads the response to a read of `/v1/configs/…`. `None` if it is neither data nor a refusal for lack of freshness.
+/// `None` if the response lacks a header, or is an error that no read should get. Reads the
+/// response to a read of `/v1/configs/…`. `None` if it is neither data nor a refusal for lack of
+/// freshness.
 #[must_use]
 pub fn parse_level_response(
     at: Instant,

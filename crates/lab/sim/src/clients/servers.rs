@@ -1,5 +1,6 @@
-//! The machines that a client knows, and the machine that it currently uses. Like an SDK, the client switches to the
-//! next machine when the current machine is down, does not reply, or requests a reconnect.
+//! The machines that a client knows, and the machine that it currently uses. Like an SDK, the
+//! client switches to the next machine when the current machine is down, does not reply, or
+//! requests a reconnect.
 
 #[derive(Clone, Debug)]
 pub(crate) struct Servers {
@@ -9,7 +10,8 @@ pub(crate) struct Servers {
 }
 
 impl Servers {
-    /// Creates a list of all machines. Clients with successive numbers start with different machines.
+    /// Creates a list of all machines. Clients with successive numbers start with different
+    /// machines.
     pub(crate) fn new(machines: usize, client: usize) -> Self {
         Self { known: (0..machines).collect(), index: client % machines }
     }

@@ -15,8 +15,9 @@ pub(crate) struct Backup {
 }
 
 impl World {
-    /// Copies the disk of a single machine before it is damaged. An existing copy is kept, because the disk may still
-    /// have undetected earlier damage. In a cluster, only marks the disk as suspect.
+    /// Copies the disk of a single machine before it is damaged. An existing copy is kept, because
+    /// the disk may still have undetected earlier damage. In a cluster, only marks the disk as
+    /// suspect.
     pub(crate) fn back_up_disk(&mut self, machine: usize) {
         let as_of = self.now;
         let alone = self.machines.len() == 1;

@@ -1,6 +1,6 @@
-//! Plan of a run with a cluster. Adds faults of the network between machines: partitions, one-way cuts, stalls, high
-//! latency in one direction, and bridges. In a *bridge*, two machines are cut off from each other, but both still reach
-//! the others.
+//! Plan of a run with a cluster. Adds faults of the network between machines: partitions, one-way
+//! cuts, stalls, high latency in one direction, and bridges. In a *bridge*, two machines are cut
+//! off from each other, but both still reach the others.
 
 use crate::{
     faults::{
@@ -54,7 +54,8 @@ impl Drill {
     /// The network is cut and mended.
     pub const PARTITIONS: Self =
         Self::of("partitions", &["partition", "bridge", "one-way-cut", "reset"], 6);
-    /// The disk of one machine confirms fsyncs without making the writes durable, so a power cut loses these writes.
+    /// The disk of one machine confirms fsyncs without making the writes durable, so a power cut
+    /// loses these writes.
     pub const LOST_FSYNCS: Self = Self::of("lost-fsyncs", &["lost-fsync"], 1);
     /// A bit flips on the disk of one machine.
     pub const BIT_FLIPS: Self = Self::of("bit-flips", &["bit-flip"], 1);
@@ -83,7 +84,8 @@ impl Drill {
     pub const READS: Self =
         Self { readers: 8, ..Self::of("reads", &["slow", "stall", "partition", "one-way-cut"], 8) };
 
-    /// One partition between the machines outlasts the registry's hold time, while clients come, go and die.
+    /// One partition between the machines outlasts the registry's hold time, while clients come, go
+    /// and die.
     pub const SILENCE: Self = Self {
         from_secs: 20,
         phase_secs: 270,
@@ -184,13 +186,15 @@ impl ClusterProfile {
         profile
     }
 
-    /// Plans a drill: the clients send many requests, and all faults of the drill occur within a short time.
+    /// Plans a drill: the clients send many requests, and all faults of the drill occur within a
+    /// short time.
     pub(crate) fn drill(rng: &mut Rng, machines: usize, drill: &Drill) -> Self {
         let mut base = Profile::with_busy_clients();
         base.lock = Profile::lock_clients(drill.lock_clients);
         let starts = vec![Instant::START; machines];
         let kinds = drill.kinds.to_vec();
-        // The bad disk is fixed, because drawing another random number would change the runs of all other drills.
+        // The bad disk is fixed, because drawing another random number would change the runs of all
+        // other drills.
         let bad_disk = 0;
         let (faults, readers) = (Vec::new(), drill.readers);
         let mut profile = Self { machines, base, starts, faults, kinds, bad_disk, readers };
@@ -202,7 +206,8 @@ impl ClusterProfile {
         profile
     }
 
-    /// Adds a partition that lasts until the faults end, and clients whose instances live long enough to be missed.
+    /// Adds a partition that lasts until the faults end, and clients whose instances live long
+    /// enough to be missed.
     fn add_lasting_partition(&mut self, at: Instant, rng: &mut Rng) {
         self.faults.push((at, PlannedFault::Network(NetworkFault::Split(self.sides(rng)))));
         for workload in &mut self.base.naming {
@@ -211,8 +216,8 @@ impl ClusterProfile {
         self.base.naming.extend_from_within(..);
     }
 
-    /// Adds one kind of disk damage. Lost fsyncs may lose acknowledged data. The cluster tolerates this on one node, as
-    /// long as no other node fails.
+    /// Adds one kind of disk damage. Lost fsyncs may lose acknowledged data. The cluster tolerates
+    /// this on one node, as long as no other node fails.
     fn add_disk_damage(&mut self, rng: &mut Rng) {
         let loses_fsyncs = rng.below(2) == 0;
         let kinds = self.kinds.iter().copied();
@@ -337,15 +342,16 @@ impl ClusterProfile {
                 PlannedFault::Network(NetworkFault::Bandwidth(machine, other, bytes_per_s))
             }
             "blocked-port" => PlannedFault::Network(NetworkFault::BlockPeerPort(machine, duration)),
-            // Always the same machine, so that the checkers need no excuse: two with stale names cannot find each other.
+            // Always the same machine, so that the checkers need no excuse: two with stale names
+            // cannot find each other.
             "stale-dns" => PlannedFault::Network(NetworkFault::StaleDns(0, duration)),
             _ => unreachable!("not in `GRAY_KINDS`"),
         };
         self.faults.push((at, planned));
     }
 
-    /// Creates the two sides of a partition. With a probability of one half, the clients are also divided between the
-    /// sides.
+    /// Creates the two sides of a partition. With a probability of one half, the clients are also
+    /// divided between the sides.
     fn sides(&self, rng: &mut Rng) -> Vec<Vec<Endpoint>> {
         let mut sides = vec![Vec::new(), Vec::new()];
         let minority = rng.below(self.machines as u64) as usize;

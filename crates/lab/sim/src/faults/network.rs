@@ -12,15 +12,15 @@ pub enum NetworkFault {
     Cut(Endpoint, Endpoint),
     /// Mends the direction from the first endpoint to the second.
     Mend(Endpoint, Endpoint),
-    /// Cuts all connections between different groups. A client that is in a group can reach only the machines of that
-    /// group.
+    /// Cuts all connections between different groups. A client that is in a group can reach only
+    /// the machines of that group.
     Split(Vec<Vec<Endpoint>>),
     /// Cuts both directions between two endpoints for this time.
     Stall(Endpoint, Endpoint, Duration),
     /// Changes the latency from the first endpoint to the second: minimum and maximum.
     Slow(Endpoint, Endpoint, (Duration, Duration)),
-    /// Blocks messages longer than this many bytes, and everything behind them on the same connection. TCP behaves like
-    /// this if a router silently drops large packets.
+    /// Blocks messages longer than this many bytes, and everything behind them on the same
+    /// connection. TCP behaves like this if a router silently drops large packets.
     BlockLong(Endpoint, Endpoint, usize),
     /// Resets all connections that the first machine opened to the second.
     Reset(usize, usize),
@@ -28,9 +28,11 @@ pub enum NetworkFault {
     ResetClients,
     /// Limits the bytes per second on each lane from the first node to the second.
     Bandwidth(usize, usize, u64),
-    /// For this time, the node can dial but cannot be dialed. The links that others have dialed to it break.
+    /// For this time, the node can dial but cannot be dialed. The links that others have dialed to
+    /// it break.
     BlockPeerPort(usize, Duration),
-    /// The machine gets a new IP address, like a restarted pod. For this time, its name still resolves to the old one.
+    /// The machine gets a new IP address, like a restarted pod. For this time, its name still
+    /// resolves to the old one.
     StaleDns(usize, Duration),
     /// The machine reaches no persistent instance, so all its health checks fail.
     BlockChecks(usize, CheckFailure),

@@ -1,5 +1,6 @@
-//! Bugs planted on purpose, to test the checkers. Each bug changes the settings of a host, or the data that passes
-//! between the host and its disk or node. The production crates contain no code for these bugs.
+//! Bugs planted on purpose, to test the checkers. Each bug changes the settings of a host, or the
+//! data that passes between the host and its disk or node. The production crates contain no code
+//! for these bugs.
 
 mod disk_bug;
 mod node_bug;
@@ -28,7 +29,8 @@ pub enum PlantedBug {
     TableWritesLost,
     /// `host`: rows become durable in the state tables before the log entries they come from.
     TablesAheadOfLog,
-    /// `host`: a checkpoint is reported when it begins, so the compaction of the log can overtake it.
+    /// `host`: a checkpoint is reported when it begins, so the compaction of the log can overtake
+    /// it.
     CheckpointAckedEarly,
     /// `host`: every third config of an installed snapshot is not read.
     SnapshotRowsLost,
@@ -44,7 +46,8 @@ pub enum PlantedBug {
     RejectedVotesCounted,
     /// `consensus`: a write is acknowledged before a majority has persisted it.
     WriteAckedWithoutQuorum,
-    /// `consensus`: a current or former leader answers linearizable reads without contacting a quorum.
+    /// `consensus`: a current or former leader answers linearizable reads without contacting a
+    /// quorum.
     LeaderReadsWithoutQuorum,
     /// `consensus`: a follower answers linearizable reads without contacting the leader.
     FollowerReadsWithoutLeader,
@@ -60,19 +63,23 @@ pub enum PlantedBug {
     ReadBudgetIgnored,
     /// `node`: the published log index is ahead of the views.
     IndexAheadOfViews,
-    /// `node`: the node serves clients before it has received the registrations that its peers know.
+    /// `node`: the node serves clients before it has received the registrations that its peers
+    /// know.
     ReadyBeforeSync,
     /// `naming`: a silent node counts as dead.
     SilenceTakenForDeath,
     /// `naming`: the instances of a silent node stay in all lists after the hold time.
     HoldNeverEnds,
-    /// `node`: the view of a config is replaced after the reply and the notifications that depend on it.
+    /// `node`: the view of a config is replaced after the reply and the notifications that depend
+    /// on it.
     ConfigViewLate,
-    /// `config`: the condition of a publish (CAS) is checked when it is requested, not when it is applied.
+    /// `config`: the condition of a publish (CAS) is checked when it is requested, not when it is
+    /// applied.
     CasCheckedEarly,
     /// `config`: every third notification is lost.
     NotificationsLost,
-    /// `config`: on a follower, every third config change does not reach the views that serve reads.
+    /// `config`: on a follower, every third config change does not reach the views that serve
+    /// reads.
     FollowerViewsLost,
     /// `config`: a follower drops every third notification to a listener.
     FollowerNotificationsLost,

@@ -211,8 +211,8 @@ pub(crate) fn random_lost_fsyncs(rng: &mut Rng) -> Fault {
     Fault::LoseSyncs(Duration::from_millis(50 + rng.below(4_000)), random_survivors(rng))
 }
 
-/// Plans a bit flip and a later restart. Only a restart reveals the damage, because a running host does not read cached
-/// pages from the disk again.
+/// Plans a bit flip and a later restart. Only a restart reveals the damage, because a running host
+/// does not read cached pages from the disk again.
 pub(crate) fn random_bit_flip(at: Instant, rng: &mut Rng) -> ((Instant, Fault), Fault) {
     let restart = at.after(Duration::from_millis(1 + rng.below(5_000)));
     let restart = (restart, if rng.below(2) == 0 { Fault::Kill } else { Fault::Stop });
@@ -242,8 +242,8 @@ fn add(
         "pause" => Fault::Pause(Duration::from_millis(100 + rng.below(20_000))),
         "clock-jump" => {
             if rng.below(2) == 0 {
-                // Half of the clock jumps are followed by a power loss. The node's hybrid clock must not go backwards
-                // after the restart, even if all non-durable data is lost.
+                // Half of the clock jumps are followed by a power loss. The node's hybrid clock
+                // must not go backwards after the restart, even if all non-durable data is lost.
                 let crash = at.after(Duration::from_millis(500 + rng.below(10_000)));
                 faults.push((crash, Fault::PowerLoss(Survivors::None)));
             }

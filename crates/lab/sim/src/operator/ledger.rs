@@ -17,13 +17,16 @@ use std::collections::BTreeSet;
 const SERVICE: &str = "orders";
 const WORK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Everything that the cluster has acknowledged, except for cache writes, which the cache's laws record.
+/// Everything that the cluster has acknowledged, except for cache writes, which the cache's laws
+/// record.
 pub(super) struct Ledger {
     /// Names of the configs, oldest first. Each has its name as its content.
     pub configs: Vec<String>,
-    /// Whether lists must be complete at all times. After a fault, clients may need time to register again.
+    /// Whether lists must be complete at all times. After a fault, clients may need time to
+    /// register again.
     pub expects_complete_lists: bool,
-    /// Whether a possible loss may be reported although nothing is lost, because the cluster cannot know.
+    /// Whether a possible loss may be reported although nothing is lost, because the cluster cannot
+    /// know.
     pub allows_warning: bool,
     instances: usize,
     last_token: u64,

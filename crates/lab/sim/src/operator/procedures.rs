@@ -1,4 +1,5 @@
-//! The procedures of `docs/operate` and of the runbooks. Each fails if it does not finish, or breaks a guarantee.
+//! The procedures of `docs/operate` and of the runbooks. Each fails if it does not finish, or
+//! breaks a guarantee.
 
 use super::{Operator, ProcedureResult, REPLY_TIMEOUT, node_name};
 use crate::Fault;
@@ -45,7 +46,8 @@ impl Operator {
         Ok(())
     }
 
-    /// Stops a node if `trine cluster ok-to-stop` agrees now, and returns whether it did. All keys must then stay writable.
+    /// Stops a node if `trine cluster ok-to-stop` agrees now, and returns whether it did. All keys
+    /// must then stay writable.
     pub fn stop_if_ok(&mut self, machine: usize) -> ProcedureResult<bool> {
         if !self.is_ok_to_stop(&[machine]) {
             return Ok(false);
@@ -77,7 +79,8 @@ impl Operator {
         self.await_ready(machine)
     }
 
-    /// `trine cluster remove`, which drains the node first. Then the machine is switched off for good.
+    /// `trine cluster remove`, which drains the node first. Then the machine is switched off for
+    /// good.
     pub fn scale_in(&mut self, machine: usize) -> ProcedureResult {
         let name = node_name(machine);
         self.members.remove(&machine);
@@ -152,9 +155,11 @@ impl Operator {
         })
     }
 
-    /// Creates a backup, loses all disks after `delay`, restores the first node, and lets the others join it.
+    /// Creates a backup, loses all disks after `delay`, restores the first node, and lets the
+    /// others join it.
     ///
-    /// The backup has no cache keys, because the command line copies those, and it is not simulated.
+    /// The backup has no cache keys, because the command line copies those, and it is not
+    /// simulated.
     pub fn back_up_and_restore(&mut self, delay: Duration) -> ProcedureResult {
         let members = self.members.clone();
         let first = *members.first().expect("a cluster has members");

@@ -1,4 +1,5 @@
-//! Gray failures during and between procedures: something works badly for a while, but nothing crashes.
+//! Gray failures during and between procedures: something works badly for a while, but nothing
+//! crashes.
 
 use super::Operator;
 use crate::{Endpoint, Fault, NetworkFault};

@@ -1,5 +1,5 @@
-//! HTTP requests of callers outside the world. Unlike [`World::request`], they do not wait for the response, so several can
-//! be pending. The tap reports the responses.
+//! HTTP requests of callers outside the world. Unlike [`World::request`], they do not wait for the
+//! response, so several can be pending. The tap reports the responses.
 
 use crate::world::{
     MachineEvent, QueuedEvent, World,
@@ -22,7 +22,8 @@ pub(crate) struct PendingCall {
 }
 
 impl World {
-    /// Sends a request to the node of a machine. [`Tapped::NodeReplied`] follows, with the number `call`.
+    /// Sends a request to the node of a machine. [`Tapped::NodeReplied`] follows, with the number
+    /// `call`.
     pub fn call_node(&mut self, machine: usize, call: u64, request: http::Request<Bytes>) {
         let event = MachineEvent::Call { number: call, request: Box::new(request) };
         self.queue.push(self.now.after(LOOPBACK_TIME), QueuedEvent::Machine(machine, event));

@@ -47,7 +47,8 @@ impl World {
         self.add(Client::Lock(Box::new(client)))
     }
 
-    /// Server list of a client, with all machines. Clients with successive numbers start with different machines.
+    /// Server list of a client, with all machines. Clients with successive numbers start with
+    /// different machines.
     fn servers(&self, client: usize) -> Servers {
         Servers::new(self.machines.len(), client)
     }
@@ -188,8 +189,9 @@ impl World {
         }
     }
 
-    /// Records the loss of a connection on which instances were registered, because these instances may now disappear.
-    /// Does nothing if the host that accepted the connection is no longer running.
+    /// Records the loss of a connection on which instances were registered, because these instances
+    /// may now disappear. Does nothing if the host that accepted the connection is no longer
+    /// running.
     pub(crate) fn record_lost_connection(&mut self, id: LinkId) {
         let Some(link) = self.client_links.get(&id) else { return };
         let (client, machine) = (link.client, link.machine);

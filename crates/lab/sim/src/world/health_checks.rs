@@ -1,4 +1,5 @@
-//! Health checks of persistent instances: whether the instance listens, and whether the node's packets get there.
+//! Health checks of persistent instances: whether the instance listens, and whether the node's
+//! packets get there.
 
 use crate::world::{MachineEvent, QueuedEvent, World};
 use base::Duration;

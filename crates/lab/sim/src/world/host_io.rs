@@ -1,5 +1,5 @@
-//! Events at a machine: starts, incoming messages, jobs of the disk and of worker threads, deadlines, and the outputs
-//! of the host.
+//! Events at a machine: starts, incoming messages, jobs of the disk and of worker threads,
+//! deadlines, and the outputs of the host.
 
 use crate::{
     clients::{ClientInput, payload},
@@ -73,7 +73,8 @@ impl World {
         }
     }
 
-    /// Host that runs on the machine; `None` if it has stopped or restarted since the start numbered `generation`.
+    /// Host that runs on the machine; `None` if it has stopped or restarted since the start
+    /// numbered `generation`.
     pub(crate) fn running_host(&self, machine: usize, generation: u64) -> Option<Arc<Host>> {
         self.machines[machine]
             .host()
@@ -257,8 +258,8 @@ impl World {
     }
 
     fn handle_halt(&mut self, machine: usize, reason: String) {
-        // The host may stop by itself only after a failed fsync, on a damaged disk, or if another node has lost its
-        // disk during the bootstrap.
+        // The host may stop by itself only after a failed fsync, on a damaged disk, or if another
+        // node has lost its disk during the bootstrap.
         let failed =
             self.machines[machine].halt_expected && reason.contains("could not be made durable");
         let damage_found =
@@ -283,8 +284,9 @@ impl World {
         }
     }
 
-    /// Whether another machine got an empty disk while this machine has never been ready. A bootstrap that included the
-    /// lost node id cannot complete, so the other nodes of that bootstrap take new ids and restart.
+    /// Whether another machine got an empty disk while this machine has never been ready. A
+    /// bootstrap that included the lost node id cannot complete, so the other nodes of that
+    /// bootstrap take new ids and restart.
     fn has_lost_founder(&self, machine: usize) -> bool {
         let events = || self.history.iter().map(|(_, event)| event);
         let was_ready = events()
@@ -358,8 +360,8 @@ impl World {
             let done = MachineEvent::DiskDone { generation, lane, done: early, last: false };
             self.queue.push(self.now, QueuedEvent::Machine(machine, done));
         }
-        // The disk time has two parts, so that a crash can occur before the jobs run, or between the jobs and the
-        // delivery of their results.
+        // The disk time has two parts, so that a crash can occur before the jobs run, or between
+        // the jobs and the delivery of their results.
         let mut wait = self.disk_time(machine) / 2;
         if jobs.iter().any(|job| matches!(job, QueuedJob::Node(node::DiskJob::Checkpoint))) {
             wait += self.random_duration(self.settings.checkpoint);

@@ -21,8 +21,8 @@ pub(crate) struct Machine {
     pub(crate) refusal_expected: bool,
     /// Copy of the disk from before the damage.
     pub(crate) backup: Option<Backup>,
-    /// Whether the disk of this cluster member lost fsyncs or was damaged. Such a disk has no backup, because the other
-    /// nodes have the data.
+    /// Whether the disk of this cluster member lost fsyncs or was damaged. Such a disk has no
+    /// backup, because the other nodes have the data.
     pub(crate) disk_suspect: bool,
     pub(crate) syncs_lost_since: Option<Instant>,
     /// Whether the host may halt or fail to start, because a test has damaged the disk.
@@ -106,8 +106,8 @@ impl Machine {
         }
     }
 
-    /// Clocks of the machine at the virtual time `world`. `instant` counts from the last start of the host. The wall
-    /// clock includes all injected jumps.
+    /// Clocks of the machine at the virtual time `world`. `instant` counts from the last start of
+    /// the host. The wall clock includes all injected jumps.
     pub(crate) fn now(&self, world: Instant) -> Now {
         let wall = WALL_START_MS + world.as_nanos() / 1_000_000;
         Now {
@@ -121,7 +121,8 @@ impl Machine {
         self.started_at.after(Duration::from_nanos(instant.as_nanos()))
     }
 
-    /// Removes the addresses of other nodes and all secrets from the settings. Takes effect at the next start.
+    /// Removes the addresses of other nodes and all secrets from the settings. Takes effect at the
+    /// next start.
     pub(crate) fn clear_cluster_settings(&mut self) {
         let advertise = self.settings.cluster.advertise.clone();
         self.settings.cluster =
@@ -204,9 +205,11 @@ impl Machine {
         self.crash(Survivors::All);
     }
 
-    /// Ends the host without a shutdown. `survivors` selects the non-durable data that remains on the disk.
+    /// Ends the host without a shutdown. `survivors` selects the non-durable data that remains on
+    /// the disk.
     pub(crate) fn crash(&mut self, survivors: Survivors) {
-        // The disk crashes first. Otherwise the database would close normally, and save data that the crash must lose.
+        // The disk crashes first. Otherwise the database would close normally, and save data that
+        // the crash must lose.
         self.disk.crash(survivors);
         self.running = None;
         self.power_loss_at = None;

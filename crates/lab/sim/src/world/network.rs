@@ -28,8 +28,8 @@ pub enum Endpoint {
 pub(crate) enum Channel {
     ToMachine(LinkId),
     ToClient(LinkId),
-    /// Id of a link between machines, and a channel number. Channels 0 and 1 are the lanes, 2 carries the handshake,
-    /// and 3 carries the replies to the dialer.
+    /// Id of a link between machines, and a channel number. Channels 0 and 1 are the lanes, 2
+    /// carries the handshake, and 3 carries the replies to the dialer.
     Peer(u64, u8),
     /// Id of a connection of a store, and the receiving end.
     Cache(u64, usize),
@@ -81,7 +81,8 @@ impl Network {
         IpAddr::from([10, 1, changes, machine as u8 + 1])
     }
 
-    /// Whether a new connection to `ip`, or else to the name of a machine, finds the peer port of that machine.
+    /// Whether a new connection to `ip`, or else to the name of a machine, finds the peer port of
+    /// that machine.
     pub(crate) fn finds_peer_port(&self, now: Instant, machine: usize, ip: Option<IpAddr>) -> bool {
         let is_over = |until: &Instant| *until <= now;
         let is_right = match ip {
@@ -113,8 +114,8 @@ impl World {
         self.network.latencies.get(&(from, to)).copied().unwrap_or(self.settings.latency)
     }
 
-    /// Loses a message in flight, by its number in [`Tapped::Sent`]. Its connection stays open, so it must not be a part of
-    /// a replication stream.
+    /// Loses a message in flight, by its number in [`Tapped::Sent`]. Its connection stays open, so
+    /// it must not be a part of a replication stream.
     pub fn drop_tapped(&mut self, number: u64) {
         self.network.dropped.insert(number);
     }

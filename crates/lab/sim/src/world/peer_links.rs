@@ -1,8 +1,8 @@
-//! Links between machines, with the behavior of TCP. The *dialer* opens a link, and the *receiver* accepts it. A link
-//! has two *lanes*: one connection for urgent frames and one for bulk frames.
+//! Links between machines, with the behavior of TCP. The *dialer* opens a link, and the *receiver*
+//! accepts it. A link has two *lanes*: one connection for urgent frames and one for bulk frames.
 //!
-//! A link is up after a few round trips for connection, authentication and introduction. Then frames travel in order on
-//! each lane, until a crash, a reset or a long stall ends the link.
+//! A link is up after a few round trips for connection, authentication and introduction. Then
+//! frames travel in order on each lane, until a crash, a reset or a long stall ends the link.
 
 use crate::world::{
     MachineEvent, QueuedEvent, TappedMessage, World,
@@ -444,7 +444,8 @@ impl World {
         self.send_peer(at, from, PeerLinkEvent::FrameTaken);
     }
 
-    /// Delivers unread frames once the receiver reads again. If the receiver has closed a lane, notifies the dialer.
+    /// Delivers unread frames once the receiver reads again. If the receiver has closed a lane,
+    /// notifies the dialer.
     fn resume_reading(&mut self, link: u64, host: &Arc<Host>) {
         for lane in LANES {
             let Some(peer) = self.peer_links.get_mut(&link) else { return };
@@ -489,7 +490,8 @@ impl World {
         }
     }
 
-    /// Closes a link at its dialer. The dialer's kernel still delivers the frames that were sent before.
+    /// Closes a link at its dialer. The dialer's kernel still delivers the frames that were sent
+    /// before.
     fn close_link(&mut self, link: u64) {
         let Some(peer) = self.peer_links.get_mut(&link) else { return };
         if !std::mem::take(&mut peer.up) {
@@ -539,7 +541,8 @@ impl World {
         }
     }
 
-    /// Removes the links of a dead process. The machine's kernel notifies the peers, unless the power has failed.
+    /// Removes the links of a dead process. The machine's kernel notifies the peers, unless the
+    /// power has failed.
     pub(crate) fn remove_links_of(&mut self, machine: usize, kernel_runs: bool) {
         for link in self.links_where(|peer| peer.from == machine) {
             self.remove_link(link, kernel_runs);

@@ -1,4 +1,5 @@
-//! An operator who purges configs and changes the retention while faults happen, and the check of the resulting histories.
+//! An operator who purges configs and changes the retention while faults happen, and the check of
+//! the resulting histories.
 
 use crate::{clients::md5_of, world::World};
 use base::{Duration, Rng};
@@ -11,7 +12,8 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 const ACTION_TIME: Duration = Duration::from_secs(6);
 
 impl World {
-    /// Like [`World::run`], with the operator. Returns the revisions that acknowledged purges have removed.
+    /// Like [`World::run`], with the operator. Returns the revisions that acknowledged purges have
+    /// removed.
     pub(crate) fn run_with_purges(&mut self, duration: Duration, mut rng: Rng) -> BTreeSet<u64> {
         let end = self.now.after(duration);
         let keys = Vec::from_iter(self.keys.clone());
@@ -36,8 +38,8 @@ impl World {
         purged
     }
 
-    /// Checks that all machines of a recovered cluster can read the same histories, within the limits and without the purged
-    /// revisions.
+    /// Checks that all machines of a recovered cluster can read the same histories, within the
+    /// limits and without the purged revisions.
     pub(crate) fn check_histories(&mut self, purged: &BTreeSet<u64>) {
         let retention = self.operate(0, Method::GET, "/v1/config-retention", "");
         let Some(versions_max) = retention.and_then(|it| it["max_versions"].as_u64()) else {

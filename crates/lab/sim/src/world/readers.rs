@@ -1,5 +1,5 @@
-//! Readers with named consistency levels. The world shows them both ends of a request at the host, because the time in the
-//! network counts for neither budget nor staleness.
+//! Readers with named consistency levels. The world shows them both ends of a request at the host,
+//! because the time in the network counts for neither budget nor staleness.
 
 use crate::{
     clients::{Client, Reader, Servers},
@@ -8,7 +8,8 @@ use crate::{
 use base::{Duration, Instant};
 
 impl World {
-    /// Adds a reader of the keys of all config clients so far. `pause` is the mean time between two reads.
+    /// Adds a reader of the keys of all config clients so far. `pause` is the mean time between two
+    /// reads.
     pub(crate) fn add_reader(&mut self, pause: Duration) {
         let (index, machines) = (self.clients.len(), self.machines.len());
         let (servers, keys) = (Servers::new(machines, index), self.keys.iter().cloned().collect());

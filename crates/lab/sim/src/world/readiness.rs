@@ -1,4 +1,5 @@
-//! Probes all nodes as a load balancer does, and passes the answers to [`crate::check::ReadinessChecker`].
+//! Probes all nodes as a load balancer does, and passes the answers to
+//! [`crate::check::ReadinessChecker`].
 
 use crate::{
     check::NodeSample,

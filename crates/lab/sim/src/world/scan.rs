@@ -1,5 +1,5 @@
-//! Requests that an operator sends to a host: single HTTP requests, and scans. A *scan* reads all configs and service
-//! lists that a host serves at one moment.
+//! Requests that an operator sends to a host: single HTTP requests, and scans. A *scan* reads all
+//! configs and service lists that a host serves at one moment.
 
 use crate::{
     clients::parse_list,
@@ -30,15 +30,16 @@ pub struct HttpReply {
     pub index: Option<u64>,
 }
 
-/// The next output for a connection with a pending request. It skips `Sending::Close`, because `server` completes such
-/// requests before it closes the connection.
+/// The next output for a connection with a pending request. It skips `Sending::Close`, because
+/// `server` completes such requests before it closes the connection.
 pub(super) fn take_response(host: &Host, connection: TransportId) -> Option<Sending> {
     std::iter::from_fn(|| host.connections.take_sending(connection))
         .find(|it| !matches!(it, Sending::Close))
 }
 
 impl World {
-    /// Reads all configs and service lists of the run in one step, so that no request comes in between.
+    /// Reads all configs and service lists of the run in one step, so that no request comes in
+    /// between.
     pub(crate) fn scan(&mut self, machine: usize, host: &Arc<Host>) {
         let now = self.machines[machine].now(self.now);
         let connection =
@@ -59,8 +60,8 @@ impl World {
             }
         };
         let mut configs = BTreeMap::new();
-        // In a cluster, configs are skipped here, because a read must wait for the leader's confirmation. `scan_all`
-        // reads them.
+        // In a cluster, configs are skipped here, because a read must wait for the leader's
+        // confirmation. `scan_all` reads them.
         let keys = if self.machines.len() == 1 { self.keys.clone() } else { BTreeSet::new() };
         for key in &keys {
             // Without a reply, or after an error, the content is unknown, so the key is left out.
@@ -192,7 +193,8 @@ impl World {
         }
     }
 
-    /// Receives a response that comes in parts, such as a backup. Returns `None` if it has not ended within `limit`.
+    /// Receives a response that comes in parts, such as a backup. Returns `None` if it has not
+    /// ended within `limit`.
     pub fn download(&mut self, machine: usize, path: &str, limit: Duration) -> Option<Vec<u8>> {
         let host = self.machines[machine].host().cloned()?;
         let now = self.machines[machine].now(self.now);

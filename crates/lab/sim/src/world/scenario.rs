@@ -1,4 +1,5 @@
-//! Tools for hand-written scenarios: clients that act on command, and functions that inspect machines and clients.
+//! Tools for hand-written scenarios: clients that act on command, and functions that inspect
+//! machines and clients.
 
 use crate::{
     clients::{
@@ -181,7 +182,8 @@ impl World {
         self.inject_network(NetworkFault::Heal);
     }
 
-    /// Removes the machine's cluster settings. At its next start, it must rejoin with only the data on its disk.
+    /// Removes the machine's cluster settings. At its next start, it must rejoin with only the data
+    /// on its disk.
     pub fn clear_cluster_settings(&mut self, machine: usize) {
         self.machines[machine].clear_cluster_settings();
     }

@@ -7,7 +7,8 @@ use crate::{
 use base::{Duration, Engine, Rng};
 use host::Settings;
 
-/// Settings of a simulated world: its engine, its delays, the planted bug, and whether requests need a login.
+/// Settings of a simulated world: its engine, its delays, the planted bug, and whether requests
+/// need a login.
 #[derive(Clone, Debug)]
 pub struct WorldSettings {
     /// Consensus engine of all machines.
@@ -16,16 +17,19 @@ pub struct WorldSettings {
     pub latency: (Duration, Duration),
     /// Time for one batch of disk jobs, minimum and maximum.
     pub disk: (Duration, Duration),
-    /// Additional time for a batch with a checkpoint, during which the log gets ahead of the tables.
+    /// Additional time for a batch with a checkpoint, during which the log gets ahead of the
+    /// tables.
     pub checkpoint: (Duration, Duration),
     /// Time for one job of a worker thread, such as hashing a password, minimum and maximum.
     pub work: (Duration, Duration),
     /// Time from a crash to the next start, minimum and maximum.
     pub restart: (Duration, Duration),
-    /// Number of items of background work, such as notifications, that a plane processes for each wake-up.
+    /// Number of items of background work, such as notifications, that a plane processes for each
+    /// wake-up.
     pub work_per_wake: usize,
     pub planted: Option<PlantedBug>,
-    /// Whether `World::request` and its variants need a login. Simulated clients and `World::scan` never need a login.
+    /// Whether `World::request` and its variants need a login. Simulated clients and `World::scan`
+    /// never need a login.
     pub login: bool,
     /// Webhooks of all machines. A test plays their receivers, with `Host::deliveries`.
     pub webhooks: webhook::Subscriptions,

@@ -10,7 +10,8 @@ use std::{
     sync::Arc,
 };
 
-/// Minimum time between two comparisons of a node's views. Comparing after every event would slow down all runs.
+/// Minimum time between two comparisons of a node's views. Comparing after every event would slow
+/// down all runs.
 const AUDIT_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,9 +39,11 @@ pub(crate) struct LastStatus {
 }
 
 impl World {
-    /// Runs assertions on the state of a machine. A failure becomes a violation, so that the report names the seed.
+    /// Runs assertions on the state of a machine. A failure becomes a violation, so that the report
+    /// names the seed.
     pub(crate) fn audit_invariants(&mut self, machine: usize, check: impl FnOnce(&mut Self)) {
-        // A planted bug must be found by its checker. A broken invariant would be found again after every event.
+        // A planted bug must be found by its checker. A broken invariant would be found again after
+        // every event.
         if self.settings.planted.is_some() || !self.violations.is_empty() {
             return;
         }
@@ -51,7 +54,8 @@ impl World {
             .push(format!("invariant: {}: broken on m{machine}: {text}", seconds(self.now)));
     }
 
-    /// Compares the published views of a host that has processed all its inputs with views built from scratch.
+    /// Compares the published views of a host that has processed all its inputs with views built
+    /// from scratch.
     pub(crate) fn audit_views(&mut self, machine: usize, host: &Arc<Host>) {
         let last = &mut self.machines[machine].last_status;
         if self.now < last.audit_at {

@@ -13,7 +13,8 @@ pub enum Tapped {
     Sent { number: u64, message: TappedMessage, arrives: Instant },
     /// The message with this number waits at a cut.
     Held(u64),
-    /// The message with this number has reached the machine of its receiver, whose process may be gone.
+    /// The message with this number has reached the machine of its receiver, whose process may be
+    /// gone.
     Arrived(u64),
     /// The node of this machine has processed an event.
     NodeRan(usize),

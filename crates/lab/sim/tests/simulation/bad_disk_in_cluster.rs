@@ -1,5 +1,5 @@
-//! One disk of a cluster loses fsyncs or is damaged. No acknowledged write is lost. The host with the bad disk stops,
-//! and starts again with an empty disk.
+//! One disk of a cluster loses fsyncs or is damaged. No acknowledged write is lost. The host with
+//! the bad disk stops, and starts again with an empty disk.
 
 use crate::{
     common::{assert_sound, assert_sweep_passes, drill, publisher},
@@ -44,8 +44,8 @@ fn halted(world: &World, machine: usize) -> Option<&str> {
     })
 }
 
-/// Lets a follower lose an entry that only it and the leader have. The third machine does not hear the leader for `cut`.
-/// Returns the follower.
+/// Lets a follower lose an entry that only it and the leader have. The third machine does not hear
+/// the leader for `cut`. Returns the follower.
 fn lose_entry_of_follower(world: &mut World, cut: Duration) -> usize {
     let [leader, bad, third] = leader_first(world);
     lose_fsyncs(world, bad, 200);

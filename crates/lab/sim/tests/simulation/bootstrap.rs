@@ -10,7 +10,8 @@ fn at(millis: u64) -> Instant {
     Instant::START.after(Duration::from_millis(millis))
 }
 
-/// Checks that all machines become ready in one cluster, and that no write was acknowledged before the cluster formed.
+/// Checks that all machines become ready in one cluster, and that no write was acknowledged before
+/// the cluster formed.
 fn assert_forms(mut world: World, after: Instant, what: &str) {
     let ready = world.run_until(LIMIT, |world| world.now() > after && world.is_ready());
     assert!(ready, "{what}: {:?}", world.unrecovered());

@@ -1,5 +1,5 @@
-//! In a cluster of three, the link between two nodes is broken, and both still reach the third node. Every node accepts
-//! writes, all lists are complete, and the leadership is stable.
+//! In a cluster of three, the link between two nodes is broken, and both still reach the third
+//! node. Every node accepts writes, all lists are complete, and the leadership is stable.
 
 use base::Duration;
 use sim::{World, WorldSettings, seeded};
@@ -7,7 +7,8 @@ use sim::{World, WorldSettings, seeded};
 const FIVE: Duration = Duration::from_secs(5);
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Starts a cluster and waits until it is ready. Also returns the numbers of its machines, the leader first.
+/// Starts a cluster and waits until it is ready. Also returns the numbers of its machines, the
+/// leader first.
 fn three(seed: u64) -> (World, [usize; 3]) {
     let mut world = World::cluster(seeded(seed), 3, WorldSettings::default(), false);
     assert!(world.run_until(Duration::from_secs(20), World::is_ready), "{:?}", world.unrecovered());
@@ -87,8 +88,8 @@ fn flapping_link_keeps_leader_and_lists() {
     assert_no_violations(&world);
 }
 
-/// The link blocks only long messages, so heartbeats and probes still arrive. Only the missing replies to long messages
-/// reveal the fault.
+/// The link blocks only long messages, so heartbeats and probes still arrive. Only the missing
+/// replies to long messages reveal the fault.
 #[test]
 fn link_without_long_messages_moves_leadership() {
     let (mut world, [leader, cut_off, _]) = three(4);

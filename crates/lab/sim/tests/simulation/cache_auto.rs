@@ -1,6 +1,8 @@
-//! The cache in the mode `auto` under faults: nodes and stores in one world. `sim::cache` has the laws that every run checks.
+//! The cache in the mode `auto` under faults: nodes and stores in one world. `sim::cache` has the
+//! laws that every run checks.
 //!
-//! Unless a test says otherwise, three machines run two stores each, which form three shards. Store `n` is on machine `n % 3`.
+//! Unless a test says otherwise, three machines run two stores each, which form three shards. Store
+//! `n` is on machine `n % 3`.
 
 use crate::auto::{POWER_LOSS, finish, layout, seconds, start};
 use base::Duration;
@@ -226,7 +228,8 @@ fn each_of_two_nodes_keeps_its_shard() {
     finish(world);
 }
 
-/// Otherwise a rolling restart would go on during an election, and stop the only store that has the keys.
+/// Otherwise a rolling restart would go on during an election, and stop the only store that has the
+/// keys.
 #[test]
 fn short_lack_of_a_leader_makes_no_node_ready() {
     let mut world = start(16, layout(Acks::Replica));

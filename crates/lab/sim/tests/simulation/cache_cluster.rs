@@ -1,7 +1,8 @@
-//! A Redis Cluster of stores beside their nodes, under faults. `sim::cache` has the laws that every run checks, and
-//! `xtask/src/mutate/list.rs` the bugs that these tests must find.
+//! A Redis Cluster of stores beside their nodes, under faults. `sim::cache` has the laws that every
+//! run checks, and `xtask/src/mutate/list.rs` the bugs that these tests must find.
 //!
-//! Unless a test says otherwise, six machines run one store each, and the stores 3, 4 and 5 begin as replicas of 0, 1 and 2.
+//! Unless a test says otherwise, six machines run one store each, and the stores 3, 4 and 5 begin
+//! as replicas of 0, 1 and 2.
 
 use base::{Duration, Instant};
 use sim::{CacheLayout, CacheTotals, Endpoint, Fault, NODE_TIMEOUT, Suspension, World};
@@ -15,7 +16,8 @@ fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
 }
 
-/// Starts a cache, and lets its clients write for a while. With `TRACE=1`, a failed run prints all its events.
+/// Starts a cache, and lets its clients write for a while. With `TRACE=1`, a failed run prints all
+/// its events.
 #[allow(clippy::disallowed_methods)]
 fn start(seed: u64, layout: CacheLayout) -> World {
     let mut world = World::with_cache(seed, layout, std::env::var("TRACE").is_ok());
@@ -73,7 +75,8 @@ fn cache_keeps_its_laws_under_random_faults() {
     }
 }
 
-/// Suspends each primary for longer than its lease, so that its replica takes over in the middle of a turn.
+/// Suspends each primary for longer than its lease, so that its replica takes over in the middle of
+/// a turn.
 fn suspend_primaries(layout: CacheLayout) -> World {
     let mut world = start(2, layout);
     for (store, moment) in [(0, Suspension::BeforeConfirmation), (1, Suspension::AfterConfirmation)]
@@ -130,7 +133,8 @@ fn replica_restarts_with_the_keys_of_its_full_sync() {
     assert_eq!(finish(world).lost, 0);
 }
 
-/// The primary fails during the full sync of its restarted replica, so the replica has only a part of the keys.
+/// The primary fails during the full sync of its restarted replica, so the replica has only a part
+/// of the keys.
 #[test]
 fn replica_with_partial_keys_is_not_promoted() {
     let mut world = start(5, CacheLayout::default());
@@ -155,7 +159,8 @@ fn planned_failover_loses_nothing() {
     assert_eq!(finish(world).lost, 0);
 }
 
-/// `FORCE` and `TAKEOVER` promote a replica while its primary still runs, so both may acknowledge writes for a while.
+/// `FORCE` and `TAKEOVER` promote a replica while its primary still runs, so both may acknowledge
+/// writes for a while.
 #[test]
 fn forced_failover_ends_with_equal_stores() {
     for command in ["CLUSTER FAILOVER FORCE", "CLUSTER FAILOVER TAKEOVER"] {
@@ -178,7 +183,8 @@ fn same_seed_gives_same_trace() {
     assert_eq!(trace(), trace());
 }
 
-/// Stores 3 and 4 replicate store 0. Store 4 misses the latest writes, because it is cut off from store 0 when that restarts.
+/// Stores 3 and 4 replicate store 0. Store 4 misses the latest writes, because it is cut off from
+/// store 0 when that restarts.
 #[test]
 fn newest_replica_wins_after_restart_of_primary() {
     let mut world = start(8, CacheLayout::default());
@@ -196,10 +202,12 @@ fn newest_replica_wins_after_restart_of_primary() {
     assert_eq!(finish(world).lost, 0);
 }
 
-/// Separates some machines and half of the clients from the others for a while. Returns the stores that were promoted during
-/// the cut, and those that acknowledge writes after all timeouts have passed.
+/// Separates some machines and half of the clients from the others for a while. Returns the stores
+/// that were promoted during the cut, and those that acknowledge writes after all timeouts have
+/// passed.
 ///
-/// Only primaries vote. So the side with a majority of the primaries keeps working, however many stores the other side has.
+/// Only primaries vote. So the side with a majority of the primaries keeps working, however many
+/// stores the other side has.
 fn cut_off(world: &mut World, side: &[usize]) -> (BTreeSet<usize>, BTreeSet<usize>) {
     let begin = world.now();
     world.split_cache(|endpoint| match endpoint {
@@ -214,8 +222,8 @@ fn cut_off(world: &mut World, side: &[usize]) -> (BTreeSet<usize>, BTreeSet<usiz
     outcome
 }
 
-/// Each side has three stores, so only the primaries decide which side keeps working. The same cut is made twice.
-/// Between the cuts, planned failovers move all primaries to the other side.
+/// Each side has three stores, so only the primaries decide which side keeps working. The same cut
+/// is made twice. Between the cuts, planned failovers move all primaries to the other side.
 #[test]
 fn slots_3_plus_3() {
     let mut world = start(9, CacheLayout::default());
@@ -230,8 +238,9 @@ fn slots_3_plus_3() {
     assert_eq!(finish(world).lost, 0);
 }
 
-/// Stores 0 and 1 stand for one node with two primaries, which is cut off. The other side has a majority of the stores,
-/// but not of the primaries, so it must not replace the two primaries. Both sides stop, because neither has all slots.
+/// Stores 0 and 1 stand for one node with two primaries, which is cut off. The other side has a
+/// majority of the stores, but not of the primaries, so it must not replace the two primaries. Both
+/// sides stop, because neither has all slots.
 #[test]
 fn cut_off_node_with_two_primaries_is_not_replaced() {
     let mut world = start(10, CacheLayout::default());
@@ -239,8 +248,8 @@ fn cut_off_node_with_two_primaries_is_not_replaced() {
     assert_eq!(finish(world).lost, 0);
 }
 
-/// The cut-off node runs two primaries, and also the replica of the third primary. The write lease of the third primary
-/// must end before its replica takes over.
+/// The cut-off node runs two primaries, and also the replica of the third primary. The write lease
+/// of the third primary must end before its replica takes over.
 #[test]
 fn cut_off_node_with_two_primaries_replaces_third() {
     let mut world = start(11, CacheLayout::default());

@@ -1,6 +1,7 @@
 //! Power failures and disk errors at every write to the files of a store.
 //!
-//! Invariant: a restart restores all keys as they were at one single moment, no earlier than the last acknowledged write.
+//! Invariant: a restart restores all keys as they were at one single moment, no earlier than the
+//! last acknowledged write.
 
 #[path = "../../../../cache/keyspace/tests/integration/common.rs"]
 mod common;
@@ -57,7 +58,8 @@ fn alive(content: &Content, now: Now) -> Content {
     content.iter().filter(|(expiry, _)| *expiry > now.unix_ms).cloned().collect()
 }
 
-/// A store with `persist = always`. One step runs a turn, or a part of the work of the disk threads.
+/// A store with `persist = always`. One step runs a turn, or a part of the work of the disk
+/// threads.
 struct Machine {
     directory: SimDirectory,
     rng: Rng,
@@ -66,7 +68,8 @@ struct Machine {
     worker: Option<Box<DiskWorker>>,
     jobs: Vec<DiskJob>,
     saves: VecDeque<Box<Save>>,
-    /// Keys after each turn, with the connection of that turn. The first entry is the newest one that must be durable.
+    /// Keys after each turn, with the connection of that turn. The first entry is the newest one
+    /// that must be durable.
     contents: VecDeque<(ClientId, Content)>,
 }
 
@@ -184,12 +187,13 @@ impl Machine {
 }
 
 const STEPS: usize = 80;
-/// Number of seeds. Seed 0 runs once for each of its writes, with a fault at that write. Every other seed runs once, with one
-/// fault.
+/// Number of seeds. Seed 0 runs once for each of its writes, with a fault at that write. Every
+/// other seed runs once, with one fault.
 const RUNS: u64 = 100;
 
-/// Runs `STEPS` steps with a fault at the disk operation `operation`, then restarts the machine twice. A power failure
-/// ends the steps early. Returns the number of disk operations before the restarts.
+/// Runs `STEPS` steps with a fault at the disk operation `operation`, then restarts the machine
+/// twice. A power failure ends the steps early. Returns the number of disk operations before the
+/// restarts.
 fn run_with_fault(seed: u64, operation: u64, fault: DirectoryFault) -> u64 {
     let mut machine = Machine::new(seed);
     machine.directory.fail_at(operation, fault);
@@ -251,8 +255,8 @@ fn damage_is_refused_with_its_position() {
     let mut machine = machine_with_log();
     machine.worker.take().expect("a worker").close().expect("a disk without faults");
     let intact = machine.directory.read(LOG);
-    // The last line of the log is not damaged here. A clean stop writes this line only to make earlier damage
-    // detectable.
+    // The last line of the log is not damaged here. A clean stop writes this line only to make
+    // earlier damage detectable.
     for position in (0..intact.len() - 50).step_by(7) {
         machine.directory.write(LOG, &intact);
         machine.directory.damage(LOG, position);
@@ -263,8 +267,8 @@ fn damage_is_refused_with_its_position() {
     }
 }
 
-/// Redis removes an incomplete command at the end of a log, and appends its own commands. Recovery must keep the
-/// commands that Redis appended.
+/// Redis removes an incomplete command at the end of a log, and appends its own commands. Recovery
+/// must keep the commands that Redis appended.
 #[test]
 fn log_that_redis_has_continued_is_not_cut() {
     let log = machine_with_log().directory.read(LOG);
@@ -447,7 +451,8 @@ fn dump_without_log_is_loaded() {
     }
 }
 
-/// The log of a Redis server before version 7 may end within a command. That server may still need the file.
+/// The log of a Redis server before version 7 may end within a command. That server may still need
+/// the file.
 #[test]
 fn import_of_incomplete_log_leaves_the_original() {
     let log = b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n*3\r\n$3\r\nSET\r\n$1\r\nb";
@@ -460,7 +465,8 @@ fn import_of_incomplete_log_leaves_the_original() {
     }
 }
 
-/// A killed process leaves the end of its log in the page cache. The next one appends a new log after it.
+/// A killed process leaves the end of its log in the page cache. The next one appends a new log
+/// after it.
 #[test]
 fn power_loss_after_a_kill_leaves_no_hole() {
     for seed in testkit::seeds(0..20) {

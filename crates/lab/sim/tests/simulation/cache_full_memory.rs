@@ -1,4 +1,5 @@
-//! Transactions and scripts take effect completely or not at all, while the memory fills up and primaries fail.
+//! Transactions and scripts take effect completely or not at all, while the memory fills up and
+//! primaries fail.
 
 use crate::{
     auto::{POWER_LOSS, finish, layout, seconds, start},

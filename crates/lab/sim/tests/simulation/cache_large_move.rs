@@ -6,7 +6,8 @@ use shards::{Acks, Request};
 use sim::{CacheLayout, Tapped, TappedMessage, World, key_slot};
 use std::collections::BTreeMap;
 
-/// A store sends at most this much at once. A piece of a snapshot has 16 parts, and a part at most two commands of about 64 KiB.
+/// A store sends at most this much at once. A piece of a snapshot has 16 parts, and a part at most
+/// two commands of about 64 KiB.
 const TURN_BYTES_MAX: usize = 16 * (140 << 10);
 const MEMBER_BYTES: usize = 1000;
 const FILLER_BYTES: usize = 100_000;

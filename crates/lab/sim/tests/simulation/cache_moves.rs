@@ -1,4 +1,5 @@
-//! Moves of slots. Clients append numbers to the list in the moving slot, and the laws compare each copy of it.
+//! Moves of slots. Clients append numbers to the list in the moving slot, and the laws compare each
+//! copy of it.
 
 use crate::auto::{POWER_LOSS, finish, layout, seconds, start};
 use base::Duration;
@@ -155,7 +156,8 @@ fn flush_of_either_side_cancels_the_move() {
         world.command_store([stores(&world, from)[0], target][side], "FLUSHALL");
         await_end(&mut world);
         let ended = map(&world).moves.ended[0].clone();
-        // The flushed side closes the connection, and the other side's entry about that can come first.
+        // The flushed side closes the connection, and the other side's entry about that can come
+        // first.
         assert!(matches!(
             ended.obstacle,
             Some(shards::Obstacle::Flush | shards::Obstacle::Connection)
@@ -222,7 +224,8 @@ fn second_attempt_starts_without_the_keys_of_the_first() {
     finish(world);
 }
 
-/// The source keeps its lease for a while, and never hears of the new owner. One of the three is not beside the leader.
+/// The source keeps its lease for a while, and never hears of the new owner. One of the three is
+/// not beside the leader.
 #[test]
 fn source_stays_paused_while_it_is_cut_off() {
     let mut world = busy_world(25);
@@ -268,7 +271,8 @@ fn handover_during_the_pause_cancels_the_move() {
     finish(world);
 }
 
-/// After a restart, a node first shows its stores the map from its disk, which may not know the move.
+/// After a restart, a node first shows its stores the map from its disk, which may not know the
+/// move.
 #[test]
 fn moved_keys_survive_a_power_loss_of_all_nodes() {
     let mut world = start(28, CacheLayout { persist: Persist::Always, ..layout(Acks::Primary) });
@@ -311,8 +315,8 @@ fn await_message(world: &mut World, ends: [usize; 2], text: &str) {
     }
 }
 
-/// Begins a move, and causes trouble for one of: the source, its replica, the target, its replica, the leader.
-/// Then moves the slot again, so that the leftovers of the first attempt matter.
+/// Begins a move, and causes trouble for one of: the source, its replica, the target, its replica,
+/// the leader. Then moves the slot again, so that the leftovers of the first attempt matter.
 fn disturb(seed: u64, moment: Moment, victim: usize, trouble: Trouble) {
     println!("seed {seed}: {trouble:?} of party {victim} at {moment:?}");
     let persist = [Persist::Everysec, Persist::Always][seed as usize % 2];

@@ -1,4 +1,5 @@
-//! A fault at every disk operation of a primary that sets its files aside, because a recovered map lacks a slot move.
+//! A fault at every disk operation of a primary that sets its files aside, because a recovered map
+//! lacks a slot move.
 //!
 //! The shard has no replica. It keeps the slot of the key `b`, and loses that of `c`.
 
@@ -134,7 +135,8 @@ impl Machine {
         }
     }
 
-    /// Sends commands, and runs the worker long enough for a retry after an error. Returns the replies.
+    /// Sends commands, and runs the worker long enough for a retry after an error. Returns the
+    /// replies.
     fn ask(&mut self, commands: &str) -> String {
         let client = self.store.connect(self.now, "10.0.0.9:1", "10.0.0.1:6379");
         self.turn(Input::Received(client, format!("{commands}\r\n").as_bytes()));
@@ -169,7 +171,8 @@ fn rescue(directory: &SimDirectory, copy: &str) -> Machine {
     Machine::start(&rescue, None)
 }
 
-/// Injects the fault at this disk operation of the sequence, counted from 1. Returns whether the sequence was that long.
+/// Injects the fault at this disk operation of the sequence, counted from 1. Returns whether the
+/// sequence was that long.
 fn run_with_fault(operation: u64, fault: DirectoryFault) -> bool {
     println!("{fault:?} at operation {operation}");
     let directory = SimDirectory::new(seeded(operation));

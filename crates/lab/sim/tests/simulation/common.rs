@@ -70,7 +70,8 @@ pub fn assert_sweep_passes(settings: RunSettings, seeds: impl Iterator<Item = u6
 /// A planted bug must be found by one of the seeds from 1 to this one.
 pub const PLANTED_SEEDS_MAX: u64 = 100;
 
-/// Runs the seeds from 1 on until `checker` finds the planted bug. That seed must pass without the bug.
+/// Runs the seeds from 1 on until `checker` finds the planted bug. That seed must pass without the
+/// bug.
 pub fn assert_found(name: &str, checker: &str, settings: RunSettings) {
     let bug = Some(PlantedBug::named(name).expect("a known bug"));
     for seed in 1..=PLANTED_SEEDS_MAX {

@@ -9,7 +9,8 @@ use http::Method;
 use sim::{Fault, PlantedBug, World, WorldSettings, seeded};
 use storage::{LOG_FILES, SimDisk, Survivors};
 
-/// The planted bug that the crash sweep must find. It would be harmless if one worker ran all jobs in order.
+/// The planted bug that the crash sweep must find. It would be harmless if one worker ran all jobs
+/// in order.
 pub const BUG: &str = "checkpoint-acked-early";
 const PUBLISHES: u64 = 100;
 const CHECKPOINT_TIME: Duration = Duration::from_secs(1);

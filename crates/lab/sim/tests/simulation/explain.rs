@@ -1,5 +1,5 @@
-//! Tests the `explain` API. Each case makes an instance missing or unused in a simulated cluster, and compares the
-//! reported cause with the expected cause.
+//! Tests the `explain` API. Each case makes an instance missing or unused in a simulated cluster,
+//! and compares the reported cause with the expected cause.
 
 use base::Duration;
 use http::{Method, StatusCode};
@@ -12,7 +12,8 @@ const INSTANCE: &str = "/v1/services/orders/instances/10.9.0.1:80";
 const REGISTRATION: &str = "/nacos/v1/ns/instance?serviceName=orders&ip=10.9.0.1&port=80";
 const PATIENCE: Duration = Duration::from_secs(6);
 
-/// A test case: `plant` creates the cause, and the other fields are the explanation expected from the first machine.
+/// A test case: `plant` creates the cause, and the other fields are the explanation expected from
+/// the first machine.
 struct Case {
     plant: fn(&mut Cluster),
     /// Ids of the causes, the main one first.
@@ -68,8 +69,8 @@ impl Cluster {
         self.world.run(Duration::from_secs(seconds));
     }
 
-    /// Registers an instance over the gRPC connection of a client that only knows this machine. `explain` then
-    /// refers to this instance. Returns the client.
+    /// Registers an instance over the gRPC connection of a client that only knows this machine.
+    /// `explain` then refers to this instance. Returns the client.
     fn connect(&mut self, machine: usize) -> usize {
         let client = self.world.add_manual_client(vec![machine], &["orders"]);
         self.world.register(client, "orders");
@@ -120,7 +121,8 @@ impl Cluster {
     }
 }
 
-/// Removes the instance name from the start of a sentence, and replaces node names, times and ids with placeholders.
+/// Removes the instance name from the start of a sentence, and replaces node names, times and ids
+/// with placeholders.
 fn plain(sentence: &str, names: &[String]) -> String {
     let mut text = sentence.to_owned();
     for (machine, name) in names.iter().enumerate() {
@@ -333,7 +335,8 @@ fn planted_causes_are_explained() {
         (case.plant)(&mut cluster);
         cluster.run(1);
         let (ids, sentence) = cluster.explain(&names);
-        // The latencies of a run decide which of the two other nodes is the last to remove an instance.
+        // The latencies of a run decide which of the two other nodes is the last to remove an
+        // instance.
         let sentence = sentence.replace("The list of m2", "The list of m0");
         if (ids.as_str(), sentence.as_str()) != (case.ids, case.sentence) {
             wrong.push(format!("{ids}{sentence}\n  expected {}{}", case.ids, case.sentence));

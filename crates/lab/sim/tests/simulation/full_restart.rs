@@ -76,7 +76,8 @@ fn clean_stop_right_after_write_keeps_it() {
     });
 }
 
-/// A cluster in which one node has `old`, and was down while the others committed `between` and `new`.
+/// A cluster in which one node has `old`, and was down while the others committed `between` and
+/// `new`.
 struct Outage {
     world: World,
     behind: usize,

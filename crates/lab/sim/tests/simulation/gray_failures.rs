@@ -17,7 +17,8 @@ fn all_ready(world: &World) -> bool {
     (0..3).all(|machine| world.reports_ready(machine))
 }
 
-/// Starts a cluster with the config `key`. Also returns the numbers of its machines, the leader first.
+/// Starts a cluster with the config `key`. Also returns the numbers of its machines, the leader
+/// first.
 fn three(engine: Engine) -> (World, [usize; 3]) {
     let settings = WorldSettings { engine, ..WorldSettings::default() };
     let mut world = World::cluster(seeded(1), 3, settings, false);
@@ -185,7 +186,8 @@ fn rolling_restart_with_stale_dns_keeps_the_quorum() {
     assert_sound(&world, "stale names");
 }
 
-/// A node needs a snapshot of this many MB, over links of this many bytes per second. Halfway, its disk stalls for a time.
+/// A node needs a snapshot of this many MB, over links of this many bytes per second. Halfway, its
+/// disk stalls for a time.
 fn transfer_snapshot(engine: Engine, megabytes: u64, bytes_per_s: u64, stall: Duration) {
     let (mut world, [leader, away, other]) = three(engine);
     stop(&mut world, away);
@@ -228,7 +230,8 @@ fn snapshot_to_a_stalling_disk_keeps_its_leader() {
     transfer_snapshot(Engine::Raft, 8, 1_000_000, secs(7));
 }
 
-/// The leader finds the damage while it sends a snapshot to a replacement. Without its vote, no other leader could send one.
+/// The leader finds the damage while it sends a snapshot to a replacement. Without its vote, no
+/// other leader could send one.
 #[test]
 fn replacement_gets_its_snapshot_from_an_undamaged_node() {
     // Together, the configs exceed the page cache, which would hide the damage.
@@ -295,7 +298,8 @@ fn zab_elects_a_leader_with_slow_disks() {
     elect_with_slow_disks(Engine::Zab);
 }
 
-/// A node that begins to lag closes its idle connections. A request that is pending at that moment still gets its answer.
+/// A node that begins to lag closes its idle connections. A request that is pending at that moment
+/// still gets its answer.
 #[test]
 fn read_is_answered_while_the_node_begins_to_lag() {
     let mut world = cluster(1, WorldSettings::default());

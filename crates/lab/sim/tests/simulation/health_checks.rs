@@ -90,7 +90,8 @@ fn node_with_a_single_link_still_reports_dead_instances() {
     fleet.assert_settles("death", &fleet.all(), DETECTION_TIME);
 }
 
-/// In each round, a minority loses its routes, its peers or both, and may restart, while instances die and recover.
+/// In each round, a minority loses its routes, its peers or both, and may restart, while instances
+/// die and recover.
 #[test]
 fn majority_lists_true_health_under_mixed_faults() {
     for seed in testkit::seeds(0..12) {

@@ -1,4 +1,5 @@
-//! The linearizable cache. Every run checks the history of its clients (`sim::cache::linearizability`).
+//! The linearizable cache. Every run checks the history of its clients
+//! (`sim::cache::linearizability`).
 //!
 //! Unless a test says otherwise, three machines run one shard, and store `n` is on machine `n`.
 
@@ -66,7 +67,8 @@ fn lose_disk(world: &mut World, store: usize) {
     world.wipe_store(store);
 }
 
-/// Not every partition has a read that follows an unconfirmed write, so the test and its control use several.
+/// Not every partition has a read that follows an unconfirmed write, so the test and its control
+/// use several.
 const PARTITION_SEEDS: std::ops::Range<u64> = 1..5;
 
 /// Partitions the primary together with all clients, until it is replaced.
@@ -89,7 +91,8 @@ fn partitioned_primary_shows_no_uncommitted_write() {
     }
 }
 
-/// The control: `acks = replica` loses no acknowledged write in the same partition, but has dirty reads.
+/// The control: `acks = replica` loses no acknowledged write in the same partition, but has dirty
+/// reads.
 #[test]
 fn eventual_cache_fails_the_check() {
     let has_anomaly = |seed| {
@@ -118,7 +121,8 @@ fn power_loss_with_a_lost_disk_loses_nothing() {
     finish_intact(world);
 }
 
-/// Restarts all machines, the primary's only after it is replaced. Returns the alarm that its further writes would raise.
+/// Restarts all machines, the primary's only after it is replaced. Returns the alarm that its
+/// further writes would raise.
 fn restart_with_late_primary(world: &mut World) -> Loss {
     let [_, replica, spare] = roles(world);
     let late = shard(world).primary.expect("it leads").store;

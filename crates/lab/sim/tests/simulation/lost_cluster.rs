@@ -34,7 +34,8 @@ fn restart_all(world: &mut World) {
     start(world, &[0, 1, 2]);
 }
 
-/// Whether a long poll with the md5 of this content reports a change, both with and without waiting.
+/// Whether a long poll with the md5 of this content reports a change, both with and without
+/// waiting.
 fn poll(world: &mut World, content: &str) -> [bool; 2] {
     ["false", "true"].map(|no_hangup| {
         let request = Request::post("/nacos/v1/cs/configs/listener")

@@ -1,4 +1,5 @@
-//! A node is lost: how soon there is a new leader, and how long the instances of its clients stay listed.
+//! A node is lost: how soon there is a new leader, and how long the instances of its clients stay
+//! listed.
 
 use crate::common::assert_sound;
 use base::{Duration, Engine};

@@ -25,7 +25,8 @@ fn rolling_restart_with_empty_disks_loses_nothing() -> ProcedureResult {
     operator.audit()
 }
 
-/// The spare of a third node can take the place of the lost store, so the restarted node has no store to wait for.
+/// The spare of a third node can take the place of the lost store, so the restarted node has no
+/// store to wait for.
 #[test]
 fn empty_node_waits_for_the_copy_on_another_node() -> ProcedureResult {
     let auto = Some(Policy::default());
@@ -59,7 +60,8 @@ fn dead_nodes_are_replaced_one_after_another() -> ProcedureResult {
 fn recover_from_quorum_loss(seed: u64, returning: [(usize, Disk); 2], gap: u64) -> ProcedureResult {
     let mut operator = Operator::install(seed, large_cache(Acks::Replica), 3)?;
     operator.lose(2);
-    // A replica confirms before its fsync, so a simultaneous power loss would be a second fault of that shard.
+    // A replica confirms before its fsync, so a simultaneous power loss would be a second fault of
+    // that shard.
     operator.world.run(seconds(1));
     operator.lose(1);
     operator.recover(0)?;
@@ -188,7 +190,8 @@ fn secret_rotation_loses_nothing() -> ProcedureResult {
     operator.audit()
 }
 
-/// The other nodes reject the new secret. The first node stays unready, so the rolling restart goes no further.
+/// The other nodes reject the new secret. The first node stays unready, so the rolling restart goes
+/// no further.
 #[test]
 fn secret_rotation_without_first_round_stalls() -> ProcedureResult {
     let mut operator = Operator::install(11, large_cache(Acks::Primary), 3)?;
@@ -207,7 +210,8 @@ fn secret_rotation_without_first_round_stalls() -> ProcedureResult {
     Ok(())
 }
 
-/// The readiness checker accepts that no node is ready, but only while a majority rejects each node.
+/// The readiness checker accepts that no node is ready, but only while a majority rejects each
+/// node.
 #[test]
 fn nodes_with_three_secrets_stay_unready() -> ProcedureResult {
     let mut world = crate::three_nodes::cluster(1, sim::WorldSettings::default());

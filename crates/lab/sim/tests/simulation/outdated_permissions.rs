@@ -1,4 +1,5 @@
-//! Writes at a follower whose disk hangs, so that it has not applied the latest changes of users and permissions.
+//! Writes at a follower whose disk hangs, so that it has not applied the latest changes of users
+//! and permissions.
 
 use crate::three_nodes::{cluster, leader_first, secs};
 use host::{Arrival, Sending, StoreMail};
@@ -24,7 +25,8 @@ impl User {
         Self { machine, token: body["accessToken"].as_str().expect("a token").to_owned() }
     }
 
-    /// Sends a request such as `GET /v1/status`, with an optional body after the path. A lagging node may close the connection instead of replying.
+    /// Sends a request such as `GET /v1/status`, with an optional body after the path. A lagging
+    /// node may close the connection instead of replying.
     pub(crate) fn send(&self, world: &mut World, request: &str) -> Option<HttpReply> {
         let (method, path) = request.split_once(' ').expect("a method and a path");
         let (path, body) = path.split_once(' ').unwrap_or((path, ""));

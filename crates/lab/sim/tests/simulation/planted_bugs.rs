@@ -1,4 +1,5 @@
-//! Each planted bug of a single node is found by the expected checker. `--nocapture` prints the seed that finds it.
+//! Each planted bug of a single node is found by the expected checker. `--nocapture` prints the
+//! seed that finds it.
 
 use crate::common::assert_found;
 use sim::{PlantedBug, RunSettings};

@@ -1,5 +1,6 @@
-//! Tests the simulator with deliberately planted bugs that need several nodes. For each bug, a fault scenario (`Drill`)
-//! provokes it, and the expected checker must find it. `--nocapture` prints the seed that finds it.
+//! Tests the simulator with deliberately planted bugs that need several nodes. For each bug, a
+//! fault scenario (`Drill`) provokes it, and the expected checker must find it. `--nocapture`
+//! prints the seed that finds it.
 
 use crate::common::{PLANTED_SEEDS_MAX, assert_found, drill};
 use base::Duration;
@@ -60,7 +61,8 @@ fn assert_found_by(name: &str, fails: fn(u64, Option<PlantedBug>) -> bool) {
     panic!("{name} was not found in {PLANTED_SEEDS_MAX} seeds");
 }
 
-/// Whether a cut-off leader, unaware of the new leader, returns overwritten content without marking it as stale.
+/// Whether a cut-off leader, unaware of the new leader, returns overwritten content without marking
+/// it as stale.
 fn old_leader_returns_old_data(seed: u64, planted: Option<PlantedBug>) -> bool {
     let limit = Duration::from_secs(5);
     let settings = WorldSettings { planted, ..WorldSettings::default() };

@@ -1,4 +1,5 @@
-//! Self-preservation: the lists during and after a partition, with the default hold time and silence limit.
+//! Self-preservation: the lists during and after a partition, with the default hold time and
+//! silence limit.
 
 mod apps;
 mod lost_clients;
@@ -14,7 +15,8 @@ use storage::Survivors;
 const POWER_LOSS: Fault = Fault::PowerLoss(Survivors::None);
 const TWO_PLUS_ONE: &[&[usize]] = &[&[0, 1], &[2]];
 const PARTITIONS: [&[&[usize]]; 3] = [TWO_PLUS_ONE, &[&[0, 1, 3], &[2, 4]], &[&[0], &[1], &[2]]];
-/// Only the clocks order two requests on different sides of a partition. Without skew, this gap is enough.
+/// Only the clocks order two requests on different sides of a partition. Without skew, this gap is
+/// enough.
 const ORDERED_GAP: Duration = Duration::from_millis(250);
 
 /// Runs a scenario with each partition. It must fail without self-preservation.
@@ -87,7 +89,8 @@ fn node_that_restarts_in_a_partition_keeps_its_lists() {
     });
 }
 
-/// The records of the other side arrive one owner at a time, and the first ones must not displace the fallbacks.
+/// The records of the other side arrive one owner at a time, and the first ones must not displace
+/// the fallbacks.
 #[test]
 fn fallbacks_stay_listed_until_the_sides_have_synchronized() {
     for seed in testkit::seeds(0..3) {
@@ -100,7 +103,8 @@ fn fallbacks_stay_listed_until_the_sides_have_synchronized() {
     }
 }
 
-/// The side that has lost the heartbeats was the last to adopt the instance, and then lets it expire.
+/// The side that has lost the heartbeats was the last to adopt the instance, and then lets it
+/// expire.
 #[test]
 fn expiry_on_the_other_side_loses_after_healing() {
     let mut apps = Apps::new(1, 3, None);
@@ -159,8 +163,9 @@ fn fallback_is_listed_only_without_another_instance() {
     assert_ne!(apps.healthy(1), apps.healthy(2));
 }
 
-/// Replaces all instances during a partition, which then lasts for `seconds`. The clock of the minority is `skew_ms` ahead.
-/// Returns whether the old instances stay away once the partition heals.
+/// Replaces all instances during a partition, which then lasts for `seconds`. The clock of the
+/// minority is `skew_ms` ahead. Returns whether the old instances stay away once the partition
+/// heals.
 fn deploy_survives_healing(seed: u64, seconds: u64, skew_ms: i64) -> bool {
     let mut apps = Apps::new(seed, 3, None);
     // The minority comes first: it soon asks its client to move, which cannot deregister meanwhile.
@@ -169,7 +174,8 @@ fn deploy_survives_healing(seed: u64, seconds: u64, skew_ms: i64) -> bool {
     let old = apps.healthy(0);
     apps.world.split(TWO_PLUS_ONE);
     apps.world.plan_on(2, apps.world.now(), Fault::ClockJump(skew_ms));
-    // Half of the providers reach the far side only with their last heartbeat, which takes the instance over.
+    // Half of the providers reach the far side only with their last heartbeat, which takes the
+    // instance over.
     let near_side = |port: u16| usize::from(port % 2) * 2;
     apps.beating.extend((1..=4).map(|port| (port, vec![near_side(port)])));
     for (machine, client) in old_clients {

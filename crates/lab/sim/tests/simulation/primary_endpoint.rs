@@ -1,4 +1,5 @@
-//! Clients that know only the primary endpoint. Every run checks that none of them sees a replica's error.
+//! Clients that know only the primary endpoint. Every run checks that none of them sees a replica's
+//! error.
 //!
 //! Store `n` is on machine `n`.
 

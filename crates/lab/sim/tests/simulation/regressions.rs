@@ -9,8 +9,8 @@ use sim::{
 };
 use storage::Survivors;
 
-/// Asserts that the run is sound, but that `checker` would reject it without the events that `is_reason` selects. So the
-/// run contains the situation for which the checker has an exemption.
+/// Asserts that the run is sound, but that `checker` would reject it without the events that
+/// `is_reason` selects. So the run contains the situation for which the checker has an exemption.
 fn assert_excused(world: &World, checker: &str, is_reason: fn(&Event) -> bool) {
     assert_sound(world, checker);
     let mut history = world.history().to_vec();
@@ -43,7 +43,8 @@ fn world_with_subscriber() -> (World, usize) {
     (world, subscriber)
 }
 
-/// Bug: at the first start, writing the generated secrets failed on a full disk and was never repeated.
+/// Bug: at the first start, writing the generated secrets failed on a full disk and was never
+/// repeated.
 #[test]
 fn full_disk_at_first_start_delays_start() {
     for millis in 0..25 {
@@ -58,7 +59,8 @@ fn full_disk_at_first_start_delays_start() {
     }
 }
 
-/// Bug: the disk was full and the database was reopened. The next crash lost all rows since the last checkpoint.
+/// Bug: the disk was full and the database was reopened. The next crash lost all rows since the
+/// last checkpoint.
 #[test]
 fn rows_before_full_disk_survive_next_crash() {
     let disk = started_disk();
@@ -85,9 +87,9 @@ fn rows_before_full_disk_survive_next_crash() {
     }
 }
 
-/// Bug: a client moved to another node during a partition. After the partition, its first node did not know yet that
-/// the client had left. That node considered the new registration an orphan and deleted it. The client was alive, but
-/// no node listed its instance again.
+/// Bug: a client moved to another node during a partition. After the partition, its first node did
+/// not know yet that the client had left. That node considered the new registration an orphan and
+/// deleted it. The client was alive, but no node listed its instance again.
 #[test]
 fn client_moved_during_partition_stays_listed() {
     let mut world = cluster(2, WorldSettings::default());
@@ -102,7 +104,8 @@ fn client_moved_during_partition_stays_listed() {
     };
     assert!(world.run_until(secs(20), |world| world.history().iter().any(has_moved)));
     assert_eq!(counts(&mut world, &[0, 1]), [Some(1); 2], "both nodes have a registration");
-    // The client stays partitioned from its first node, which therefore does not see the connection close.
+    // The client stays partitioned from its first node, which therefore does not see the connection
+    // close.
     for other in [second, third] {
         world.inject_network(NetworkFault::Mend(first, other));
         world.inject_network(NetworkFault::Mend(other, first));
@@ -112,9 +115,9 @@ fn client_moved_during_partition_stays_listed() {
     assert_sound(&world, "moved client");
 }
 
-/// The wall clock of one machine is an hour ahead, and so are the versions of its lists. A client moves from this
-/// machine to another machine. The client must still receive changes, although it drops every list that looks older
-/// than its current list.
+/// The wall clock of one machine is an hour ahead, and so are the versions of its lists. A client
+/// moves from this machine to another machine. The client must still receive changes, although it
+/// drops every list that looks older than its current list.
 #[test]
 fn client_from_node_with_fast_clock_receives_changes() {
     let mut world = World::cluster(seeded(12), 3, WorldSettings::default(), false);
@@ -127,8 +130,8 @@ fn client_from_node_with_fast_clock_receives_changes() {
     world.run(Duration::from_secs(4));
     world.plan_on(0, world.now(), Fault::ClockJump(3_600_000));
     world.run(Duration::from_millis(1));
-    // Machine 0 only lists records that other machines own. It owns no record itself, so the other machines do not
-    // learn its time.
+    // Machine 0 only lists records that other machines own. It owns no record itself, so the other
+    // machines do not learn its time.
     world.register(registrants[1], "orders");
     world.run(Duration::from_secs(4));
     assert_eq!(world.received_list(watcher, "orders").len(), 2);
@@ -145,9 +148,9 @@ fn client_from_node_with_fast_clock_receives_changes() {
     assert_sound(&world, "fast clock");
 }
 
-/// A machine crashed soon after a deregistration, with an older warm-start snapshot. By the time of its restart, all
-/// other nodes had restarted as well, so no node had the tombstone. The instance is listed again as an orphan, and
-/// disappears after the usual time.
+/// A machine crashed soon after a deregistration, with an older warm-start snapshot. By the time of
+/// its restart, all other nodes had restarted as well, so no node had the tombstone. The instance
+/// is listed again as an orphan, and disappears after the usual time.
 #[test]
 fn forgotten_deregistration_lists_instance_as_orphan() {
     forget_deregistration(0);
@@ -189,16 +192,17 @@ fn forget_deregistration(restarts: usize) {
     assert_sound(&world, "old snapshot");
 }
 
-/// A drill found the same situation as in the previous test. The machine with the old snapshot crashed three times,
-/// each time before it had stored the changes from its peers. Then all machines crashed.
+/// A drill found the same situation as in the previous test. The machine with the old snapshot
+/// crashed three times, each time before it had stored the changes from its peers. Then all
+/// machines crashed.
 #[test]
 fn forgotten_deregistration_after_repeated_crashes_passes() {
     forget_deregistration(2);
 }
 
-/// The machine of a client crashes, and the client moves to a cut-off machine that has older content than the client.
-/// That machine cannot know which content is newer, so it marks the reply as stale, and reports no difference until it has
-/// caught up.
+/// The machine of a client crashes, and the client moves to a cut-off machine that has older
+/// content than the client. That machine cannot know which content is newer, so it marks the reply
+/// as stale, and reports no difference until it has caught up.
 #[test]
 fn listener_at_a_partitioned_node_keeps_its_content() {
     let is_withheld = |(_, event): &(Instant, Event)| {
@@ -226,21 +230,23 @@ fn listener_at_a_partitioned_node_keeps_its_content() {
     }
 }
 
-/// The disk of a follower takes up to 200 ms, and each message up to 80 ms. Before the fix, a read waited for the
-/// follower's own writes, for the writes of a quorum and for the previous read, so most replies were stale.
+/// The disk of a follower takes up to 200 ms, and each message up to 80 ms. Before the fix, a read
+/// waited for the follower's own writes, for the writes of a quorum and for the previous read, so
+/// most replies were stale.
 #[test]
 fn read_with_slow_disks_is_not_stale() {
     assert_eq!(stale_reads(1, Duration::from_millis(80)), 0);
 }
 
-/// A message takes 200 to 400 ms in each direction, so most reads cannot be confirmed within 500 ms.
+/// A message takes 200 to 400 ms in each direction, so most reads cannot be confirmed within
+/// 500 ms.
 #[test]
 fn read_over_very_slow_link_is_stale() {
     assert!(stale_reads(2, Duration::from_millis(400)) > 0);
 }
 
-/// Number of stale reads from a follower whose messages take up to `latency_max`. Also asserts that no checker reports
-/// a violation.
+/// Number of stale reads from a follower whose messages take up to `latency_max`. Also asserts that
+/// no checker reports a violation.
 fn stale_reads(seed: u64, latency_max: Duration) -> usize {
     let settings =
         WorldSettings { disk: (Duration::ZERO, Duration::from_millis(200)), ..settings() };
@@ -263,7 +269,8 @@ fn stale_reads(seed: u64, latency_max: Duration) -> usize {
             ConfigWorkload { keys: keys(2), ..workload.clone() },
         );
     }
-    // Runs until the checker `stale` no longer accepts the start of the cluster as a reason for a stale read.
+    // Runs until the checker `stale` no longer accepts the start of the cluster as a reason for a
+    // stale read.
     world.run(Duration::from_secs(30));
     assert_sound(&world, &format!("seed {seed}"));
     let is_stale = |(_, event): &&(Instant, Event)| {
@@ -278,8 +285,9 @@ fn stale_reads(seed: u64, latency_max: Duration) -> usize {
     world.history().iter().filter(is_stale).count()
 }
 
-/// The simulator wrongly reported lost writes. A disk ignored fsyncs until the fault phase ended, and lost power in the
-/// calm phase. The history did not record that this power loss returned the disk to an earlier state.
+/// The simulator wrongly reported lost writes. A disk ignored fsyncs until the fault phase ended,
+/// and lost power in the calm phase. The history did not record that this power loss returned the
+/// disk to an earlier state.
 #[test]
 fn power_loss_after_the_faults_undoes_lost_fsyncs() {
     let mut world = world(1, &started_disk());
@@ -295,8 +303,8 @@ fn power_loss_after_the_faults_undoes_lost_fsyncs() {
     assert_excused(&world, "durable", |event| matches!(event, Event::DiskRestored { .. }));
 }
 
-/// The simulator reported different lists at the end of a run. A machine had restarted 13 s before, and still
-/// listed an orphan that the others had hidden.
+/// The simulator reported different lists at the end of a run. A machine had restarted 13 s before,
+/// and still listed an orphan that the others had hidden.
 #[test]
 fn orphans_of_a_late_restart_expire_before_the_end() {
     let mut world = cluster(1, WorldSettings::default());
@@ -313,8 +321,8 @@ fn orphans_of_a_late_restart_expire_before_the_end() {
     assert_sound(&world, "late restart");
 }
 
-/// The clock of a machine was ahead and was then corrected. Afterwards an old copy of its disk was restored, so new
-/// lists had smaller versions than the lists that clients already had.
+/// The clock of a machine was ahead and was then corrected. Afterwards an old copy of its disk was
+/// restored, so new lists had smaller versions than the lists that clients already had.
 #[test]
 fn restored_disk_has_no_record_of_clock_ahead() {
     let (mut world, _) = world_with_subscriber();
@@ -328,8 +336,8 @@ fn restored_disk_has_no_record_of_clock_ahead() {
     assert_excused(&world, "versions", |event| matches!(event, Event::DiskRestored { .. }));
 }
 
-/// The simulator wrongly reported a missing instance. A network cut had delayed a push for 3 s, and the instance was
-/// registered in that time.
+/// The simulator wrongly reported a missing instance. A network cut had delayed a push for 3 s, and
+/// the instance was registered in that time.
 #[test]
 fn push_that_a_cut_delays_may_be_old() {
     let (mut world, subscriber) = world_with_subscriber();
@@ -343,7 +351,8 @@ fn push_that_a_cut_delays_may_be_old() {
     assert_excused(&world, "living", |event| matches!(event, Event::LinkChanged { .. }));
 }
 
-/// A reset ends the session of a ZAB follower, which then knows no leader. The other engines only repeat a message.
+/// A reset ends the session of a ZAB follower, which then knows no leader. The other engines only
+/// repeat a message.
 #[test]
 fn link_reset_makes_reads_stale_only_with_zab() {
     for engine in Engine::ALL {
@@ -367,7 +376,8 @@ fn link_reset_makes_reads_stale_only_with_zab() {
     }
 }
 
-/// Bug: a node that had announced its departure still listed itself as alive, until another member changed.
+/// Bug: a node that had announced its departure still listed itself as alive, until another member
+/// changed.
 #[test]
 fn leaving_node_updates_its_own_view() {
     let mut world = World::cluster(seeded(1), 3, WorldSettings::default(), false);
@@ -378,7 +388,8 @@ fn leaving_node_updates_its_own_view() {
     assert!(!world.alive_members(follower).contains(&follower));
 }
 
-/// Bug: a node that restarted while it was cut off had forgotten the last entry of its log, here the floor of a namespace.
+/// Bug: a node that restarted while it was cut off had forgotten the last entry of its log, here
+/// the floor of a namespace.
 #[test]
 fn floor_survives_restart_without_a_leader() {
     let (mut world, limit) =

@@ -5,7 +5,8 @@ use base::Engine;
 use http::Method;
 use sim::{World, WorldSettings};
 
-/// Bug (seed 18328092): the leader gave the dead replacement a fourth vote, because its join request had not expired yet.
+/// Bug (seed 18328092): the leader gave the dead replacement a fourth vote, because its join
+/// request had not expired yet.
 #[test]
 fn second_disk_loss_keeps_the_quorum() {
     for engine in Engine::ALL {

@@ -29,7 +29,8 @@ fn recover(world: &mut World) {
     assert!(world.run_until(secs(60), |world| world.is_ready() && world.leader().is_some()));
 }
 
-/// In each round, the leader dies at another moment of the approval, and the reviewer then repeats it.
+/// In each round, the leader dies at another moment of the approval, and the reviewer then repeats
+/// it.
 #[test]
 fn approval_applies_exactly_once_across_leader_changes() {
     for seed in testkit::seeds(1..4) {

@@ -1,5 +1,5 @@
-//! Gradual rollouts of a config in a cluster. The leader dies during a rollout, and a guard rolls the config back
-//! because too many instances are unhealthy.
+//! Gradual rollouts of a config in a cluster. The leader dies during a rollout, and a guard rolls
+//! the config back because too many instances are unhealthy.
 
 use base::Duration;
 use http::{Method, StatusCode};
@@ -83,8 +83,8 @@ fn rollout_continues_after_death_of_leader() {
     }
 }
 
-/// The guard tolerates one lost instance. One instance is lost under the first leader, and another under the second
-/// leader.
+/// The guard tolerates one lost instance. One instance is lost under the first leader, and another
+/// under the second leader.
 #[test]
 fn guard_rolls_back_after_change_of_leader() {
     let mut world = cluster(5);

@@ -97,9 +97,9 @@ fn distro_2_plus_1() {
     );
 }
 
-/// Two of five nodes are cut off, with or without the leader. A write on the minority side is rejected or gets no
-/// reply; a write on the majority side is acknowledged. After the partition, delayed messages from the minority arrive,
-/// and must not overwrite the acknowledged write.
+/// Two of five nodes are cut off, with or without the leader. A write on the minority side is
+/// rejected or gets no reply; a write on the majority side is acknowledged. After the partition,
+/// delayed messages from the minority arrive, and must not overwrite the acknowledged write.
 #[test]
 fn raft_bob_and_tom() {
     for minority_leads in [true, false] {
@@ -289,8 +289,8 @@ fn clock_jumps_keep_instances_and_order() {
     );
 }
 
-/// All machines are killed at once and restart one after the other. Acknowledged writes survive, and even the first
-/// list after the restart is complete.
+/// All machines are killed at once and restart one after the other. Acknowledged writes survive,
+/// and even the first list after the restart is complete.
 #[test]
 fn full_restart_keeps_writes_and_lists() {
     let mut world = cluster(8, 3);
@@ -322,8 +322,8 @@ fn full_restart_keeps_writes_and_lists() {
     );
 }
 
-/// A machine loses its disk. It joins as a new node, receives the whole state and serves. The leader replaces the old
-/// node id with the new id in a single change of the voters.
+/// A machine loses its disk. It joins as a new node, receives the whole state and serves. The
+/// leader replaces the old node id with the new id in a single change of the voters.
 #[test]
 fn node_with_empty_disk_rejoins() {
     let mut world = cluster(9, 3);
@@ -347,8 +347,8 @@ fn node_with_empty_disk_rejoins() {
     );
 }
 
-/// A rolling restart as an orchestrator performs it, with nodes that lose their disks at each restart. Each node
-/// restarts as soon as the previous node reports that it is ready.
+/// A rolling restart as an orchestrator performs it, with nodes that lose their disks at each
+/// restart. Each node restarts as soon as the previous node reports that it is ready.
 #[test]
 fn restart_on_readiness_keeps_majority() {
     let mut world = cluster(12, 3);
@@ -369,7 +369,8 @@ fn restart_on_readiness_keeps_majority() {
     assert_eq!(content(&mut world, 2, "key").as_deref(), Some("kept"));
 }
 
-/// A client whose machine is dead, silent or unreachable connects to another machine and registers there.
+/// A client whose machine is dead, silent or unreachable connects to another machine and registers
+/// there.
 #[test]
 fn client_of_failed_node_moves_without_gap() {
     let mut world = cluster(10, 3);

@@ -1,4 +1,5 @@
-//! Promotions that rest on the files of a restarted store, while another store is silent or damaged.
+//! Promotions that rest on the files of a restarted store, while another store is silent or
+//! damaged.
 //!
 //! Unless a test says otherwise, three machines run one shard, and store `n` is on machine `n`.
 

@@ -26,7 +26,8 @@ fn same_seed_in_two_processes_gives_same_run() {
     assert!(hashes[0] != hashes[1] && hashes[1] != hashes[2], "different seeds gave the same run");
 }
 
-/// Runs the replay command of a failed report in a separate process, and checks that it prints the same report.
+/// Runs the replay command of a failed report in a separate process, and checks that it prints the
+/// same report.
 fn assert_replays(report: &Report) {
     let text = report.to_string();
     let command = text.lines().find_map(|line| line.trim().strip_prefix("replay: cargo sim "));

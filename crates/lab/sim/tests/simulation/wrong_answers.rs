@@ -18,7 +18,8 @@ fn restart(world: &mut World, machines: &[usize], down: Duration) {
     machines.iter().for_each(|machine| world.power_on(*machine));
 }
 
-/// Bug: health statuses that arrived before their node was known to be alive did not reach the published list.
+/// Bug: health statuses that arrived before their node was known to be alive did not reach the
+/// published list.
 #[test]
 fn restarted_node_lists_checked_health() {
     for seed in testkit::seeds(0..3) {
@@ -43,8 +44,9 @@ fn restarted_node_lists_checked_health() {
     }
 }
 
-/// All machines restart with each other's IP, and their names follow a little later. Bug: links that had reached the wrong
-/// member stayed, and a name that had led to the node itself was never dialed again.
+/// All machines restart with each other's IP, and their names follow a little later. Bug: links
+/// that had reached the wrong member stayed, and a name that had led to the node itself was never
+/// dialed again.
 #[test]
 fn members_find_each_other_after_names_follow() {
     for (seed, reached) in [(1, [1, 2, 0]), (2, [2, 0, 1]), (3, [1, 0, 2])] {
@@ -63,7 +65,8 @@ fn members_find_each_other_after_names_follow() {
     }
 }
 
-/// Bug: a follower merged a partial update into its own outdated view, and so undid the update before it.
+/// Bug: a follower merged a partial update into its own outdated view, and so undid the update
+/// before it.
 #[test]
 fn partial_update_at_follower_keeps_earlier_update() {
     let latency = (Duration::from_millis(30), Duration::from_millis(30));
@@ -131,7 +134,8 @@ fn removed_namespace_with_content_stays_listed() {
     assert_eq!(call(&mut world, 2, Method::GET, "/v1/namespaces", "")["count"], 1);
 }
 
-/// Bug: a publish through the Nacos API erased the application and the tags unless it repeated them.
+/// Bug: a publish through the Nacos API erased the application and the tags unless it repeated
+/// them.
 #[test]
 fn nacos_publish_keeps_absent_application_and_tags() {
     let mut world = cluster(1, WorldSettings::default());

@@ -12,9 +12,11 @@ pub(super) const MINUTE: Duration = Duration::from_secs(60);
 const HOUR: Duration = Duration::from_secs(3600);
 /// The windows, and their limits as multiples of the limit per minute.
 const WINDOWS: [(Duration, usize); 2] = [(MINUTE, 1), (HOUR, 6)];
-/// Number of a scope's latest guesses among which a password is recognized. An older one counts again.
+/// Number of a scope's latest guesses among which a password is recognized. An older one counts
+/// again.
 const SEARCH_MAX: usize = 128;
-/// Maximum number of guesses that expire during one attempt. It exceeds the number that an attempt adds.
+/// Maximum number of guesses that expire during one attempt. It exceeds the number that an attempt
+/// adds.
 const EXPIRE_MAX: usize = 8;
 
 /// A set of attempts that share a limit.

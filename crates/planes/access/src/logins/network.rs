@@ -3,7 +3,8 @@
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use serde::{Deserialize, Serialize};
 
-/// An IPv4 address, or the /64 prefix of an IPv6 address, within which a host can choose any address.
+/// An IPv4 address, or the /64 prefix of an IPv6 address, within which a host can choose any
+/// address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ClientNetwork(IpAddr);
 
@@ -11,7 +12,8 @@ impl ClientNetwork {
     /// The address with which the node checks its own passwords. It is the lowest value.
     pub(super) const UNSPECIFIED: Self = Self(IpAddr::V4(Ipv4Addr::UNSPECIFIED));
 
-    /// The network of an address without a port. All texts that are no IP address share one network.
+    /// The network of an address without a port. All texts that are no IP address share one
+    /// network.
     #[must_use]
     pub fn of(address: &str) -> Self {
         let address = address.parse().unwrap_or(IpAddr::V4(Ipv4Addr::BROADCAST));

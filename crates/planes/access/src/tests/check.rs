@@ -64,7 +64,8 @@ fn invalid_or_reserved_namespace_is_refused() {
         assert!(refusal(create(id, "n")).is_some(), "{id}");
         assert!(refusal(Change::RemoveNamespace { id: id.into() }).is_some(), "{id}");
     }
-    // To Nacos clients, these ids mean `public`. Existing namespaces with such an id can still be removed.
+    // To Nacos clients, these ids mean `public`. Existing namespaces with such an id can still be
+    // removed.
     for id in ["PUBLIC", "null", "Null"] {
         assert!(refusal(create(id, "n")).is_some(), "{id}");
         assert_eq!(refusal(Change::RemoveNamespace { id: id.into() }), None, "{id}");

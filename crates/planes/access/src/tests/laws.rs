@@ -1,4 +1,5 @@
-//! Property tests: `apply` is deterministic, matches a simple model, and its rows restore the same state.
+//! Property tests: `apply` is deterministic, matches a simple model, and its rows restore the same
+//! state.
 
 use super::{hash, key, namespace, permission};
 use crate::{

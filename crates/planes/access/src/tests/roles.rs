@@ -1,4 +1,5 @@
-//! Tests of the authorization: a table of all kinds of users and resources, and permission patterns.
+//! Tests of the authorization: a table of all kinds of users and resources, and permission
+//! patterns.
 
 use super::{apply, company, permission, view};
 use crate::{Action, Change, Denied, Outcome, Principal, Resource};

@@ -1,7 +1,8 @@
 //! Runs the scripts in `tests/scripts`. Every change is proposed and applied at once. Steps:
 //!
 //! * `init KEY [HASH]`, `admin HASH`, `user NAME HASH`, `password NAME HASH`, `remove NAME`
-//! * `grant USER ROLE`, `revoke USER|* ROLE`, `permit ROLE PATTERN ACTION`, `forbid ROLE PATTERN ACTION`
+//! * `grant USER ROLE`, `revoke USER|* ROLE`, `permit ROLE PATTERN ACTION`,
+//!   `forbid ROLE PATTERN ACTION`
 //! * `namespace ID NAME`, `rename ID NAME`, `drop ID`
 //! * `attempt USER ADDRESS PASSWORD`, and with its result: `right|wrong USER ADDRESS PASSWORD`
 //! * `restart`

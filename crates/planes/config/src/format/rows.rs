@@ -1,8 +1,9 @@
 //! Encoding of entries, gray versions, rollouts and history as rows of the state tables.
 //!
-//! A content has a row of its own, to which the current version and the history rows refer. So it is stored once, and a
-//! deletion or a new description does not write it again. A short content is *inline* instead: it is part of each row. So are
-//! contents of any size in the rows of older data directories and backups.
+//! A content has a row of its own, to which the current version and the history rows refer. So it
+//! is stored once, and a deletion or a new description does not write it again. A short content is
+//! *inline* instead: it is part of each row. So are contents of any size in the rows of older data
+//! directories and backups.
 
 use super::{history, request_rows::RequestRow};
 use crate::{
@@ -19,15 +20,16 @@ pub const HISTORY: u8 = 1;
 /// Id of the state table that holds the gray versions.
 pub const GRAYS: u8 = 2;
 pub(crate) const ROLLOUTS: u8 = 3;
-/// Must be greater than the tables that refer to it, so that a restore knows which contents to keep in memory.
+/// Must be greater than the tables that refer to it, so that a restore knows which contents to keep
+/// in memory.
 pub(crate) const CONTENTS: u8 = 4;
 pub(crate) const RETENTION: u8 = 5;
 pub(crate) const REQUESTS: u8 = 6;
 pub(crate) const REQUEST_VERSIONS: u8 = 7;
 pub(crate) const DELETED_NAMES: u8 = 8;
 
-/// Up to this size, a second copy of a content costs less than another row.
-/// All builds that share a log must agree on it, because the size of the history decides which rows are dropped.
+/// Up to this size, a second copy of a content costs less than another row. All builds that share a
+/// log must agree on it, because the size of the history decides which rows are dropped.
 pub(crate) const INLINE_BYTES_MAX: usize = 128;
 
 /// Format version, the first byte of every value.
@@ -46,8 +48,8 @@ pub(crate) struct ContentRow {
 /// A decoded value, and the row of its content unless that is inline.
 pub(crate) type Stored<T> = (T, Option<ContentRow>);
 
-/// Rows for `Input::Restore`, or the reason why one of them is unreadable. Decoding copies the contents, so the thread that
-/// has read the rows creates this value.
+/// Rows for `Input::Restore`, or the reason why one of them is unreadable. Decoding copies the
+/// contents, so the thread that has read the rows creates this value.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DecodedRows(pub(crate) Result<Vec<DecodedRow>, String>);
 

@@ -7,8 +7,8 @@ use std::{
     sync::Arc,
 };
 
-/// The use of bytes or rows. One namespace may use everything, but the largest one gives way first. So a busy namespace
-/// cannot push out the history of a quiet one.
+/// The use of bytes or rows. One namespace may use everything, but the largest one gives way first.
+/// So a busy namespace cannot push out the history of a quiet one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Pool {
     total: u64,

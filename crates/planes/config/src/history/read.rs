@@ -15,8 +15,8 @@ pub struct HistoryRead {
 }
 
 impl HistoryRead {
-    /// Reads and decodes the rows, on the thread that owns the tables. `get` finds the value for a table of this plane and
-    /// a key.
+    /// Reads and decodes the rows, on the thread that owns the tables. `get` finds the value for a
+    /// table of this plane and a key.
     ///
     /// # Errors
     /// If a row is unreadable, or missing because a snapshot has just replaced the tables.

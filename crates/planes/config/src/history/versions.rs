@@ -1,8 +1,8 @@
 //! The history rows of one config, as far as they are held in memory.
 //!
-//! The formal version of a config and each of its gray versions form a *series* of changes. The last row of a series is
-//! *current* while clients can read that version. All other rows are *past*. Only past rows are dropped, and always the
-//! oldest of a series, so a series has no gaps.
+//! The formal version of a config and each of its gray versions form a *series* of changes. The
+//! last row of a series is *current* while clients can read that version. All other rows are
+//! *past*. Only past rows are dropped, and always the oldest of a series, so a series has no gaps.
 
 use crate::{
     GrayName, HISTORY_VERSIONS_KEPT, HistoryRow, Operation, Reviewed, format::rows::ContentRow,
@@ -11,8 +11,8 @@ use crate::{
 use base::Revision;
 use std::collections::BTreeMap;
 
-/// Bytes that a row counts for its names, its author and its share of a page. This also limits the number of rows, and thus
-/// the memory of the index.
+/// Bytes that a row counts for its names, its author and its share of a page. This also limits the
+/// number of rows, and thus the memory of the index.
 const ROW_BYTES: usize = 1024;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,7 +60,8 @@ impl RowSummary {
         self.is_removal && self.gray.is_none()
     }
 
-    /// Whether the next change continues this series with the same stored content, which then counts only there.
+    /// Whether the next change continues this series with the same stored content, which then
+    /// counts only there.
     fn passes_content_to(&self, next: &Self) -> bool {
         let is_continued = !self.is_removal && self.gray == next.gray;
         is_continued
@@ -76,8 +77,8 @@ pub(super) struct Past {
     /// Number of all rows, including the current ones.
     pub rows: usize,
     pub is_deleted: bool,
-    /// Revision of the change after the oldest past row. A version that was in use for years is still recent history on the
-    /// day after its replacement.
+    /// Revision of the change after the oldest past row. A version that was in use for years is
+    /// still recent history on the day after its replacement.
     pub since: Revision,
     /// See [`Versions::first_to_expire`].
     pub aging_since_ms: Option<u64>,
@@ -155,8 +156,8 @@ impl Versions {
         grays.values().filter_map(|rows| self.aging_row(rows.iter().copied())).chain(formal).min()
     }
 
-    /// The age of a row counts from the change that replaced it. The last [`HISTORY_VERSIONS_KEPT`] rows of a series do not
-    /// age until the series ends.
+    /// The age of a row counts from the change that replaced it. The last [`HISTORY_VERSIONS_KEPT`]
+    /// rows of a series do not age until the series ends.
     fn aging_row<'a>(
         &'a self,
         mut series: impl DoubleEndedIterator<Item = &'a RowSummary> + Clone,
@@ -168,7 +169,8 @@ impl Versions {
         } else if last.is_removal {
             last
         } else if last.gray.is_some() && !last.is_current {
-            // A gray version that became the formal one has no removal. It ended with the newest change at the latest.
+            // A gray version that became the formal one has no removal. It ended with the newest
+            // change at the latest.
             self.0.last()?
         } else {
             return None;

@@ -26,7 +26,8 @@ pub trait Authority {
 type Admission = Result<(), ReviewRefusal>;
 
 impl Config {
-    /// Decides whether a committed command may be applied. `user` is the authenticated user who has requested it.
+    /// Decides whether a committed command may be applied. `user` is the authenticated user who has
+    /// requested it.
     ///
     /// # Errors
     /// If the command must have no effect.

@@ -5,7 +5,8 @@ use base::Revision;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// One version for each change of a request, or none after a purge. `None` stands for a config that does not exist.
+/// One version for each change of a request, or none after a purge. `None` stands for a config that
+/// does not exist.
 pub type Versions = Arc<[Option<StampedContent>]>;
 
 /// Changes that take effect together when a second person approves them. Nobody can edit them.
@@ -27,7 +28,8 @@ pub struct ChangeRequest {
     /// Time of the submission, in milliseconds since 1970.
     pub created_ms: u64,
     pub state: RequestState,
-    /// The versions that are replaced. Like `after`, they have their own row, which a decision does not write again.
+    /// The versions that are replaced. Like `after`, they have their own row, which a decision does
+    /// not write again.
     #[serde(skip)]
     pub before: Versions,
     /// The new versions, with all their details.
@@ -114,8 +116,8 @@ impl ChangeRequest {
         self.state == RequestState::Pending
     }
 
-    /// Whether a config, which has these versions now, has changed since the submission. A newer rollout counts as a change,
-    /// because the approval would end it.
+    /// Whether a config, which has these versions now, has changed since the submission. A newer
+    /// rollout counts as a change, because the approval would end it.
     #[must_use]
     pub fn is_outdated(
         &self,

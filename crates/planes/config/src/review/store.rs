@@ -1,4 +1,5 @@
-//! Holds the change requests within their limits. These are no settings, because all nodes must keep the same requests.
+//! Holds the change requests within their limits. These are no settings, because all nodes must
+//! keep the same requests.
 
 use super::{ChangeRequest, RequestState, ReviewRefusal, Versions};
 use crate::{
@@ -20,8 +21,8 @@ const OF_NAMESPACE: Capacity =
     Capacity { scope: "namespace", count_max: PENDING_REQUESTS_MAX, bytes_max: 32 << 20 };
 /// Maximum size of the old versions of a request, and of its new ones. Each set is one row.
 const VERSIONS_BYTES_MAX: u64 = (CONTENT_BYTES_MAX + CHANGES_DETAILS_BYTES_MAX) as u64;
-/// Size that each change counts besides its versions. It limits the changes of all requests, for which a list checks
-/// permissions, to 32 768.
+/// Size that each change counts besides its versions. It limits the changes of all requests, for
+/// which a list checks permissions, to 32 768.
 const CHANGE_BYTES: u64 = 4096;
 
 struct Capacity {
@@ -90,7 +91,8 @@ impl RequestStore {
         rows::request(request)
     }
 
-    /// Drops all contents of the requests that contain a config, and closes the pending ones. Returns their number.
+    /// Drops all contents of the requests that contain a config, and closes the pending ones.
+    /// Returns their number.
     pub(crate) fn purge(&mut self, key: &ConfigKey, rows: &mut Vec<Deferred<Row>>) -> usize {
         let mut count = 0;
         for stored in self.by_id.values_mut() {

@@ -102,7 +102,8 @@ impl Config {
         applied.reported_as(ChangeKind::RolloutStarted)
     }
 
-    /// Begins the next step. If the last step is over, makes the content the formal version instead.
+    /// Begins the next step. If the last step is over, makes the content the formal version
+    /// instead.
     fn apply_step(
         &mut self,
         mut rollout: Rollout,
@@ -116,8 +117,8 @@ impl Config {
         let (step, mut rows) = (rollout.next_step(), Vec::new());
         let Some(&percent) = rollout.plan.steps.get(step) else {
             let former = self.entry(&key).map(AsRef::as_ref);
-            // Uses the current details of the formal version. A publish with unchanged content may have changed them
-            // since the rollout started.
+            // Uses the current details of the formal version. A publish with unchanged content may
+            // have changed them since the rollout started.
             let encrypted_data_key = Arc::clone(&gray.entry.details.encrypted_data_key);
             let details = details_of_new_content(former.unwrap_or(&gray.entry), encrypted_data_key);
             let Entry { content, md5, .. } = gray.entry;
@@ -163,7 +164,8 @@ impl Config {
             .reported_as(ChangeKind::RolloutFailed { unhealthy: count })
     }
 
-    /// Removes the gray version of a running rollout, so that its clients see the formal version again.
+    /// Removes the gray version of a running rollout, so that its clients see the formal version
+    /// again.
     fn roll_back(&mut self, key: &ConfigKey, end: RolloutState, by: &Publication) -> Applied {
         let unhealthy = match end {
             RolloutState::GuardFailed => self.rollouts[key].unhealthy.len(),
@@ -198,11 +200,12 @@ impl Config {
         self.retire_rollout(&entry.key, end, by, rows);
     }
 
-    /// Ends the running rollout of a config, if there is one. Writes no history row for the removed gray version. The history
-    /// allows only one row per config and revision, and the publish or removal that ends the rollout already uses that row.
+    /// Ends the running rollout of a config, if there is one. Writes no history row for the removed
+    /// gray version. The history allows only one row per config and revision, and the publish or
+    /// removal that ends the rollout already uses that row.
     ///
-    /// Must be called after the formal version was published. Otherwise clients of the rollout would briefly see the
-    /// former content.
+    /// Must be called after the formal version was published. Otherwise clients of the rollout
+    /// would briefly see the former content.
     pub(crate) fn retire_rollout(
         &mut self,
         key: &ConfigKey,
@@ -241,8 +244,8 @@ impl Config {
         }
     }
 
-    /// If more than `ENDED_MAX` results of ended rollouts are stored, returns the key of the result to delete. This is the
-    /// oldest result in the namespace with the most results.
+    /// If more than `ENDED_MAX` results of ended rollouts are stored, returns the key of the result
+    /// to delete. This is the oldest result in the namespace with the most results.
     fn surplus_result(&self) -> Option<ConfigKey> {
         let mut by_namespace: BTreeMap<&str, Vec<&Arc<Rollout>>> = BTreeMap::new();
         for rollout in self.rollouts.values().filter(|rollout| !rollout.is_running()) {
@@ -270,13 +273,14 @@ impl Rollout {
     }
 }
 
-/// Details for the content of a rollout. They are copied from the formal version, except for `encrypted_data_key`, which
-/// belongs to the content.
+/// Details for the content of a rollout. They are copied from the formal version, except for
+/// `encrypted_data_key`, which belongs to the content.
 fn details_of_new_content(formal: &Entry, encrypted_data_key: Arc<str>) -> Box<Details> {
     Box::new(Details { encrypted_data_key, ..formal.details.clone() })
 }
 
-/// Result of a command that changes nothing, because its rollout has ended or has already begun this step.
+/// Result of a command that changes nothing, because its rollout has ended or has already begun
+/// this step.
 fn no_effect() -> Applied {
     Applied::new(Outcome::Removed { existed: false }, Vec::new())
 }

@@ -3,8 +3,8 @@
 use serde::{Deserialize, Deserializer, Serialize, Serializer, ser::SerializeMap};
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
-/// Maps the address of each instance to whether it was healthy. It is packed into one allocation, so that a step clones
-/// and frees it in constant time. It encodes like a map.
+/// Maps the address of each instance to whether it was healthy. It is packed into one allocation,
+/// so that a step clones and frees it in constant time. It encodes like a map.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Baseline {
     len: usize,

@@ -1,6 +1,6 @@
-//! Drives the running rollouts on the leader. Reads the guarded instances once a second, and begins the next step when the
-//! interval of the current step has elapsed. A worker compares the instances and chooses the listeners (`Effect::Decide`), because
-//! there can be many of both.
+//! Drives the running rollouts on the leader. Reads the guarded instances once a second, and begins
+//! the next step when the interval of the current step has elapsed. A worker compares the instances
+//! and chooses the listeners (`Effect::Decide`), because there can be many of both.
 
 use super::{
     GUARDED_INSTANCES_MAX, GuardedInstances, Rollout, RolloutCommand, RolloutState, limit_of,
@@ -10,8 +10,8 @@ use base::{Deferred, Duration, Instant, Now, Revision};
 use std::collections::{BTreeMap, BTreeSet};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// Delay before the leader tries again to begin a step that is due. It exceeds one second, because the nodes need up to a
-/// second to report their listeners.
+/// Delay before the leader tries again to begin a step that is due. It exceeds one second, because
+/// the nodes need up to a second to report their listeners.
 const STEP_RETRY: Duration = Duration::from_secs(2);
 
 /// Timers of the running rollouts. Only the leader has timers.
@@ -21,7 +21,8 @@ pub(crate) struct Driver {
     /// Whether rollouts have changed since the timers were set.
     is_outdated: bool,
     timers: BTreeMap<ConfigKey, StepTimer>,
-    /// Configs with an unanswered `Effect::Decide`. Their observations are dropped, so a slow worker gets no backlog.
+    /// Configs with an unanswered `Effect::Decide`. Their observations are dropped, so a slow
+    /// worker gets no backlog.
     deciding: BTreeSet<ConfigKey>,
 }
 
@@ -138,7 +139,8 @@ impl Config {
         }
     }
 
-    /// Handles `Input::Decided`. A decision is dropped if its step has ended, or this node no longer leads.
+    /// Handles `Input::Decided`. A decision is dropped if its step has ended, or this node no
+    /// longer leads.
     pub(crate) fn rollout_decided(&mut self, decision: RolloutDecision) {
         let RolloutDecision { key, changed, checked_version, command } = decision;
         self.driver.deciding.remove(&key);
@@ -150,7 +152,8 @@ impl Config {
 }
 
 impl Rollout {
-    /// Chooses `Unhealthy` if the guard finds newly unhealthy instances, or else `Continue` if `listeners` are given.
+    /// Chooses `Unhealthy` if the guard finds newly unhealthy instances, or else `Continue` if
+    /// `listeners` are given.
     fn decide(
         &self,
         at_ms: u64,

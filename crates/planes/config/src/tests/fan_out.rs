@@ -14,7 +14,8 @@ fn ask(config: &mut Config, request: Request) -> Option<Output> {
     config.poll()
 }
 
-/// Publishes one of two contents in turn, so a listener that misses a change finds its old md5 again.
+/// Publishes one of two contents in turn, so a listener that misses a change finds its old md5
+/// again.
 fn change(config: &mut Config, index: u64) {
     let content = ["a", "b"][index as usize % 2].into();
     let (cas_md5, details, author) = Default::default();

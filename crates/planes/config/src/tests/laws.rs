@@ -1,4 +1,5 @@
-//! Property tests: `apply` is deterministic, matches a simple model, and its rows restore the same state.
+//! Property tests: `apply` is deterministic, matches a simple model, and its rows restore the same
+//! state.
 
 use super::scripts::{connection, first_change, key, publish, publish_gray};
 use crate::{
@@ -307,7 +308,8 @@ impl Model {
     }
 }
 
-/// Reads the whole history, by key and revision. Asserts that the tables hold no other history row and no other content.
+/// Reads the whole history, by key and revision. Asserts that the tables hold no other history row
+/// and no other content.
 pub(super) fn stored_history(config: &Config, tables: &Tables) -> Vec<HistoryRow> {
     let keys = tables.0.keys().filter(|(table, _)| [rows::HISTORY, rows::CONTENTS].contains(table));
     let unread = std::cell::RefCell::new(BTreeSet::from_iter(keys.cloned()));
@@ -395,7 +397,8 @@ proptest! {
     }
 }
 
-/// Properties of one of the six test clients. The clients use four addresses, and some of them have a tag.
+/// Properties of one of the six test clients. The clients use four addresses, and some of them have
+/// a tag.
 fn audience(client: u64) -> Audience {
     Audience {
         addresses: vec![(client % 4 + 1).to_string().as_str().into()],
@@ -418,8 +421,8 @@ fn listen(config: &mut Config, client: u64, held: &BTreeMap<(u64, u8), Arc<str>>
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(128) })]
 
-    /// A client that follows the notifications always knows the md5 it would read, and receives no redundant
-    /// notification. Restoring an identical snapshot notifies nobody.
+    /// A client that follows the notifications always knows the md5 it would read, and receives no
+    /// redundant notification. Restoring an identical snapshot notifies nobody.
     #[test]
     fn notified_listeners_know_current_md5(changes in changes()) {
         let mut config = small();

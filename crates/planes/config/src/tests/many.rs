@@ -170,7 +170,8 @@ fn state(config: &Config) -> BTreeMap<String, String> {
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(256) })]
 
-    /// A `PublishMany` has the same result as separate publishes, or no effect if any of its conditions fails.
+    /// A `PublishMany` has the same result as separate publishes, or no effect if any of its
+    /// conditions fails.
     #[test]
     fn batch_equals_single_publishes_or_changes_nothing(before in changes(), together in changes()) {
         let mut many = Config::new(Settings::default());
@@ -185,7 +186,8 @@ proptest! {
             one_by_one.apply(LogIndex(index), single(&change));
         }
         let (state_before, bytes_before) = (state(&many), many.contents_bytes());
-        // The test evaluates the CAS conditions itself, because a separate `Action::Remove` has no such condition.
+        // The test evaluates the CAS conditions itself, because a separate `Action::Remove` has no
+        // such condition.
         let meets = |change: &Change| match (many.entry(&change.key), &change.cas_md5) {
             (Some(entry), Some(md5)) => entry.md5 == *md5,
             (None, Some(md5)) => md5.is_empty(),

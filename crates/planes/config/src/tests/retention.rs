@@ -64,7 +64,8 @@ impl Node {
         })
     }
 
-    /// The first letter of the content of each history row, after a restart that must change nothing.
+    /// The first letter of the content of each history row, after a restart that must change
+    /// nothing.
     fn history(&mut self) -> String {
         let before = (self.config.history.clone(), self.config.views_from_scratch());
         assert_eq!(self.restart(), None);

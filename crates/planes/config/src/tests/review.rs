@@ -1,4 +1,5 @@
-//! Storage and limits of change requests. The tests of `host` cover the rules, with real users and routes.
+//! Storage and limits of change requests. The tests of `host` cover the rules, with real users and
+//! routes.
 
 use super::{retention::Node, scripts::key};
 use crate::{

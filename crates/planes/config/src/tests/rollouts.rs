@@ -1,4 +1,5 @@
-//! Property tests of rollouts: the choice of clients is stable, and the rows restore the same state.
+//! Property tests of rollouts: the choice of clients is stable, and the rows restore the same
+//! state.
 
 use super::scripts::{connection, first_change, key, publish, publish_gray, start_rollout};
 use crate::{
@@ -145,7 +146,8 @@ impl Simulation {
     }
 }
 
-/// Lets a step become due, and returns the decision that a worker would compute, if the plane requests one.
+/// Lets a step become due, and returns the decision that a worker would compute, if the plane
+/// requests one.
 fn pending_decision(Simulation { config, now, .. }: &mut Simulation) -> Option<Input> {
     *now = now.after(Duration::from_secs(11));
     let (rollout, started) = (key("a"), config.rollouts[&key("a")].started);
@@ -236,7 +238,8 @@ proptest! {
     }
 }
 
-/// A client must have the same bucket in all program versions, because nodes with different versions share a Raft log.
+/// A client must have the same bucket in all program versions, because nodes with different
+/// versions share a Raft log.
 #[test]
 fn bucket_of_an_address_never_changes() {
     let bucket = |address: &str| crate::rollout::bucket_of(&key("a"), address);

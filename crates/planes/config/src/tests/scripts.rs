@@ -1,21 +1,25 @@
 //! Runs the scripts in `tests/scripts`. Steps:
 //!
 //! * `publish CONN KEY CONTENT [cas=CONTENT]`, `remove CONN KEY`
-//! * `gray CONN KEY RULE CONTENT [cas=CONTENT]`, `ungray CONN KEY NAME`: `RULE` is `beta:ADDRESSES`, `tag:TAG` or
-//!   `labels:NAME/PRIORITY/EXPRESSION`. `NAME` is `beta`, `tag:TAG` or the name of a label rule
+//! * `gray CONN KEY RULE CONTENT [cas=CONTENT]`, `ungray CONN KEY NAME`: `RULE` is
+//!   `beta:ADDRESSES`, `tag:TAG` or `labels:NAME/PRIORITY/EXPRESSION`. `NAME` is `beta`, `tag:TAG`
+//!   or the name of a label rule
 //! * `explain CONN KEY CONTENT NOTE`: publishes with a note
 //! * `past CONN KEY CONTENT AT_MS`: records a past version from another server
 //! * `commit`: applies all proposed commands
-//! * `listen CONN.LISTENER [@ADDRESS] [#TAG] [%LABEL=VALUE] KEY=CONTENT…` (`-` for no content), `unlisten CONN.LISTENER [KEY…]`,
-//!   `close CONN`
+//! * `listen CONN.LISTENER [@ADDRESS] [#TAG] [%LABEL=VALUE] KEY=CONTENT…` (`-` for no content),
+//!   `unlisten CONN.LISTENER [KEY…]`, `close CONN`
 //! * `received CONN.LISTENER KEY CONTENT`
 //! * `watch CONN GROUP/DATAID`, `unwatch CONN GROUP/DATAID`: patterns
 //! * `at CONN ADDRESS`, `listeners CONN KEY`: lists of listeners
-//! * `history CONN KEY [before]`, `page CONN KEY OFFSET`, `disk ok|flip|FAULT`: answers the pending loads
-//! * `rollout CONN KEY CONTENT STEPS [SERVICE:MAX]`: steps of 10 s with these percentages, separated by commas;
-//!   `stop CONN KEY`, `show CONN KEY`
-//! * `leader yes|no`, `instances unknown|ADDRESS…`: answers the pending observations; `!` marks an unhealthy instance
-//! * `restore`: restores the state from all rows; `snapshot KEY…`: does the same, but keeps only the entries of these keys
+//! * `history CONN KEY [before]`, `page CONN KEY OFFSET`, `disk ok|flip|FAULT`: answers the pending
+//!   loads
+//! * `rollout CONN KEY CONTENT STEPS [SERVICE:MAX]`: steps of 10 s with these percentages,
+//!   separated by commas; `stop CONN KEY`, `show CONN KEY`
+//! * `leader yes|no`, `instances unknown|ADDRESS…`: answers the pending observations; `!` marks an
+//!   unhealthy instance
+//! * `restore`: restores the state from all rows; `snapshot KEY…`: does the same, but keeps only
+//!   the entries of these keys
 //! * `catching-up`, `caught-up`: the inputs of these names
 //! * `quota BYTES`, `listeners-max COUNT`: change the settings
 //!
@@ -83,8 +87,8 @@ pub(super) fn publish_gray(
     )
 }
 
-/// Request for a rollout with steps of 10 s. `guard` is the name of a service, and the number of instances that may
-/// become unhealthy.
+/// Request for a rollout with steps of 10 s. `guard` is the name of a service, and the number of
+/// instances that may become unhealthy.
 pub(super) fn start_rollout(
     data_id: &str,
     content: &str,
@@ -138,8 +142,8 @@ struct Conversation {
     tables: Tables,
     proposed: VecDeque<(ConnectionId, Command)>,
     loads: VecDeque<Load>,
-    /// Pending `Effect::Observe` requests. Each tuple holds the config, the log index at which the rollout started, whether
-    /// the rollout has a guard, and whether the listeners are needed.
+    /// Pending `Effect::Observe` requests. Each tuple holds the config, the log index at which the
+    /// rollout started, whether the rollout has a guard, and whether the listeners are needed.
     observations: VecDeque<(ConfigKey, Revision, bool, bool)>,
     contents: BTreeMap<String, String>,
     transcript: String,

@@ -5,7 +5,8 @@ use crate::{Applied, Command, Input, Lock, Outcome, Output, Request, Requester, 
 use base::{ConnectionId, Duration, HybridTime, LogIndex, NodeId, Now, RequestId};
 use testkit::{Tables, Wait};
 
-/// A proposal in flight: the node that proposed it, and the client's request that caused it, if any.
+/// A proposal in flight: the node that proposed it, and the client's request that caused it, if
+/// any.
 #[derive(Clone, Debug)]
 pub(super) struct Pending {
     pub(super) origin: usize,
@@ -176,7 +177,8 @@ impl Cluster {
         }
     }
 
-    /// Replaces the state of the lagging node with the current rows. Its client connections stay open.
+    /// Replaces the state of the lagging node with the current rows. Its client connections stay
+    /// open.
     pub(super) fn install_snapshot(&mut self) {
         let node = self.lagging.take().expect("`lag` comes first");
         self.step(node, Input::Reset);

@@ -1,5 +1,5 @@
-//! Property tests: locks behave like a simple model, can be restored from their rows, and all leases end under random
-//! schedules.
+//! Property tests: locks behave like a simple model, can be restored from their rows, and all
+//! leases end under random schedules.
 
 use super::cluster::{Cluster, connection};
 use crate::{
@@ -23,7 +23,8 @@ fn requester(id: u64) -> Requester {
 type Line = VecDeque<(LogIndex, Arc<str>)>;
 type State = (BTreeMap<Arc<str>, Lease>, BTreeMap<Arc<str>, BTreeMap<LogIndex, Waiter>>);
 
-/// Reference implementation: the queue of each lock, the token of each holder, and the holds of each token.
+/// Reference implementation: the queue of each lock, the token of each holder, and the holds of
+/// each token.
 #[derive(Debug, Default)]
 struct Model(BTreeMap<Arc<str>, Line>, BTreeMap<Arc<str>, Token>, BTreeMap<Token, u32>);
 
@@ -148,8 +149,8 @@ enum Change {
         ttl_ms: u64,
         wait_ms: u64,
     },
-    /// Uses the current token if `right` is true, otherwise a wrong token. `right` means the same in `Release` and
-    /// `End`.
+    /// Uses the current token if `right` is true, otherwise a wrong token. `right` means the same
+    /// in `Release` and `End`.
     Renew {
         key: usize,
         right: bool,

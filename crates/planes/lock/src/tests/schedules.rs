@@ -1,8 +1,9 @@
 //! Exhaustive small schedules: two clients and two nodes, with every order of requests, commits,
 //! losses, pauses and leader changes.
 //!
-//! The test checks what clients rely on: a client with a grant believes that it holds the lock until the ttl has
-//! passed, counted from its request. Two clients must never believe so at the same time.
+//! The test checks what clients rely on: a client with a grant believes that it holds the lock
+//! until the ttl has passed, counted from its request. Two clients must never believe so at the
+//! same time.
 
 use super::cluster::{Cluster, connection};
 use crate::{Outcome, Request, Requester, Token};

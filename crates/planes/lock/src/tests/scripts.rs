@@ -1,12 +1,15 @@
-//! Runs the scripts in `tests/scripts`. A client is named by its node and connection, for example `0.1`. Steps:
+//! Runs the scripts in `tests/scripts`. A client is named by its node and connection, for example
+//! `0.1`. Steps:
 //!
-//! * `CLIENT acquire KEY OWNER TTL [WAIT]`, `CLIENT renew KEY TOKEN [TTL]`, `CLIENT release KEY TOKEN|*`
+//! * `CLIENT acquire KEY OWNER TTL [WAIT]`, `CLIENT renew KEY TOKEN [TTL]`,
+//!   `CLIENT release KEY TOKEN|*`
 //! * `CLIENT enter|reenter KEY OWNER TTL`, `CLIENT leave KEY OWNER`, `CLIENT keep KEY OWNER TTL`
 //! * `CLIENT acquire-anonymous KEY TTL`, `CLIENT release-anonymous KEY`
 //! * `CLIENT cancel KEY REQUEST`, `CLIENT ends-with-connection yes|no`
 //! * `nodes COUNT`: starts a new cluster
 //! * `leader NODE`, `restart NODE`, `close CLIENT`
-//! * `lag NODE`: a node other than the first applies no further entries, until `snapshot` sends it the current rows
+//! * `lag NODE`: a node other than the first applies no further entries, until `snapshot` sends it
+//!   the current rows
 //! * `hold`: keeps all proposals pending until `commit`
 //! * `commit N`, `lose N`, `give-up N`: acts on one pending proposal, counted from 0
 //! * `events`: prints the journal of the first node

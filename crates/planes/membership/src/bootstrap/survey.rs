@@ -1,18 +1,23 @@
-//! Bootstrap of a cluster that must not start empty, because it replaces a Nacos server that has data.
+//! Bootstrap of a cluster that must not start empty, because it replaces a Nacos server that has
+//! data.
 //!
-//! Its nodes never propose founders. The cluster begins like a restored one: one node writes the data to its disk and
-//! starts as the only member, and the others join it. All nodes may have the same settings, and may keep them after a
-//! disk loss. So a node with an empty disk first runs a *survey*: it starts on a disk in memory, links to its seeds, and
-//! publishes a [`Finding`]. It neither founds nor joins a cluster, so it serves no client, and its id is never a member.
+//! Its nodes never propose founders. The cluster begins like a restored one: one node writes the
+//! data to its disk and starts as the only member, and the others join it. All nodes may have the
+//! same settings, and may keep them after a disk loss. So a node with an empty disk first runs a
+//! *survey*: it starts on a disk in memory, links to its seeds, and publishes a [`Finding`]. It
+//! neither founds nor joins a cluster, so it serves no client, and its id is never a member.
 //!
-//! A surveying node with a file to import *offers* it, by proposing itself as the only founder. No node adopts such a set.
+//! A surveying node with a file to import *offers* it, by proposing itself as the only founder. No
+//! node adopts such a set.
 //!
 //! # Why at most one node imports
 //!
-//! * A node imports only while every other seed answers, and is fresh. So an absent node, which may be a member or may be
-//!   writing an import, blocks it.
-//! * Of the nodes that offer, only the one with the lowest address imports. Unlike ids, addresses outlast a restart.
-//! * A node ends its survey before it writes to its disk. If it crashes, it returns either as a member or fresh.
+//! * A node imports only while every other seed answers, and is fresh. So an absent node, which may
+//!   be a member or may be writing an import, blocks it.
+//! * Of the nodes that offer, only the one with the lowest address imports. Unlike ids, addresses
+//!   outlast a restart.
+//! * A node ends its survey before it writes to its disk. If it crashes, it returns either as a
+//!   member or fresh.
 
 use super::Bootstrap;
 use crate::Formation;
@@ -119,7 +124,8 @@ mod tests {
         })
     }
 
-    /// Links all nodes, and lets each hear the others twice. Returns the formations that they want to persist.
+    /// Links all nodes, and lets each hear the others twice. Returns the formations that they want
+    /// to persist.
     fn exchange(nodes: &mut [Bootstrap]) -> Vec<Action> {
         let mut actions = Vec::new();
         for sender in (0..nodes.len()).chain(0..nodes.len()) {

@@ -59,7 +59,8 @@ fn stopping_node_is_left_out_of_rebalance() {
 }
 
 proptest! {
-    /// Giving nodes keep at least their share, receiving nodes get at most their share, and a second plan is empty.
+    /// Giving nodes keep at least their share, receiving nodes get at most their share, and a
+    /// second plan is empty.
     #[test]
     fn rebalance_plan_ends_within_tolerance(
         streams in proptest::collection::vec(0_u32..5_000, 1..9),

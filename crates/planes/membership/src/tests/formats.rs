@@ -1,5 +1,5 @@
-//! Compares the encodings of messages, introductions and identity records with golden files. The tests of
-//! `replicated_state` do this for the rows of the state tables.
+//! Compares the encodings of messages, introductions and identity records with golden files. The
+//! tests of `replicated_state` do this for the rows of the state tables.
 
 use crate::{Identity, Introduction, Message, message::Wire};
 use base::Engine;

@@ -1,5 +1,6 @@
-//! Random schedules of bootstrapping nodes. Messages are lost, duplicated, delayed and reordered; links are asymmetric;
-//! nodes crash before or after a write; disks are lost. No schedule may produce two clusters.
+//! Random schedules of bootstrapping nodes. Messages are lost, duplicated, delayed and reordered;
+//! links are asymmetric; nodes crash before or after a write; disks are lost. No schedule may
+//! produce two clusters.
 
 use super::world::address;
 use crate::{
@@ -209,8 +210,8 @@ fn machine(
     Bootstrap::new(now, me, disk.clone(), seeds, Some(expect))
 }
 
-/// Runs one random schedule per seed, and checks that no run forms two clusters. Returns the number of runs that formed
-/// a cluster.
+/// Runs one random schedule per seed, and checks that no run forms two clusters. Returns the number
+/// of runs that formed a cluster.
 fn run(nodes: usize, expect: u32, wipes: bool) -> usize {
     let mut formed = 0;
     for seed in testkit::seeds(0..SEEDS) {

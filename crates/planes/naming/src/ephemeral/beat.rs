@@ -1,12 +1,14 @@
 //! Instances of HTTP clients, which are kept alive by beats.
 //!
-//! A beat can be old: after a pause, the node finds messages in its socket buffers whose senders may have deregistered
-//! elsewhere since then. So for `SETTLE_TIME` after a pause, a beat only proves that the client was alive. It extends
-//! the life of a known instance, whichever node owns it. It neither registers an unknown instance nor makes this node
-//! the owner, because that would override later requests of the client. A live client with an unknown instance is asked
-//! to register; if it ignores the reply, a later full beat registers the instance.
+//! A beat can be old: after a pause, the node finds messages in its socket buffers whose senders
+//! may have deregistered elsewhere since then. So for `SETTLE_TIME` after a pause, a beat only
+//! proves that the client was alive. It extends the life of a known instance, whichever node owns
+//! it. It neither registers an unknown instance nor makes this node the owner, because that would
+//! override later requests of the client. A live client with an unknown instance is asked to
+//! register; if it ignores the reply, a later full beat registers the instance.
 //!
-//! Missing beats are not always evidence: [`crate::preservation`] can hold the instance, or make it a fallback.
+//! Missing beats are not always evidence: [`crate::preservation`] can hold the instance, or make it
+//! a fallback.
 
 use super::{Ephemeral, KeyedEntry, key::RegistrationKey};
 use crate::{
@@ -97,13 +99,15 @@ fn unhealthy_after(context: &Context, instance: &Instance) -> Duration {
         .unwrap_or(context.settings.unhealthy_after)
 }
 
-/// A duration that the client set in the metadata, in milliseconds. Invalid values are ignored, as in Nacos.
+/// A duration that the client set in the metadata, in milliseconds. Invalid values are ignored, as
+/// in Nacos.
 fn duration_in(instance: &Instance, name: &str) -> Option<Duration> {
     instance.metadata.get(name)?.parse().ok().map(Duration::from_millis)
 }
 
 impl Instance {
-    /// Time without beats after which the instance of an HTTP client is removed, if its metadata sets one.
+    /// Time without beats after which the instance of an HTTP client is removed, if its metadata
+    /// sets one.
     #[must_use]
     pub fn removal_timeout(&self) -> Option<Duration> {
         duration_in(self, "preserved.ip.delete.timeout")
@@ -147,8 +151,8 @@ impl Ephemeral {
         }
     }
 
-    /// Processes a beat of a known instance. Returns the interval until the next one, or `None` if the instance is
-    /// unknown.
+    /// Processes a beat of a known instance. Returns the interval until the next one, or `None` if
+    /// the instance is unknown.
     pub(crate) fn beat(
         &mut self,
         context: &mut Context,
@@ -162,8 +166,8 @@ impl Ephemeral {
             RecordState::Orphan | RecordState::Hidden => Some(Kind::Adopted),
             RecordState::Living => (!instance.healthy).then_some(Kind::BecameHealthy),
         };
-        // After a pause, a beat may be old. A forwarded beat is exempt, because it carries the time at which it was
-        // forwarded.
+        // After a pause, a beat may be old. A forwarded beat is exempt, because it carries the time
+        // at which it was forwarded.
         let is_old = !is_owned && context.time.is_unsettled() && self.forwarded.is_none();
         if is_old || (is_owned && instance.healthy) {
             self.note_beat(context, &key);
@@ -214,8 +218,8 @@ impl Ephemeral {
         }
         let now = context.time.activity().instant;
         if !context.switches.health_check {
-            // Only reschedules the check. Beats are still recorded meanwhile, so live instances stay healthy when the
-            // checks are switched on again.
+            // Only reschedules the check. Beats are still recorded meanwhile, so live instances
+            // stay healthy when the checks are switched on again.
             self.beat_checks.insert((now.after(context.settings.unhealthy_after), key));
             return;
         }

@@ -217,7 +217,8 @@ impl Ephemeral {
         is_closed && self.registrations.owns(entry)
     }
 
-    /// Registrations of closed connections at the same address that a newer registration has replaced.
+    /// Registrations of closed connections at the same address that a newer registration has
+    /// replaced.
     pub(super) fn closed_superseded_by(&self, key: &RegistrationKey) -> Vec<RegistrationKey> {
         if self.closed.moving.is_empty() {
             return Vec::new();

@@ -14,13 +14,13 @@ use std::sync::Arc;
 pub(super) struct Connection {
     /// Client id, shared by all registrations of the connection.
     client: Arc<ClientId>,
-    /// Address of the last registration. The next registration shares the strings of this address, because most clients
-    /// use one address, or at least one ip, in all services.
+    /// Address of the last registration. The next registration shares the strings of this address,
+    /// because most clients use one address, or at least one ip, in all services.
     address: Arc<InstanceAddress>,
     /// Number of registrations in all services.
     pub(super) registrations_count: usize,
-    /// Set when the client was asked to move to another node. If the connection closes before this time, the client has
-    /// moved.
+    /// Set when the client was asked to move to another node. If the connection closes before this
+    /// time, the client has moved.
     moving_until: Option<Instant>,
     /// See `Registration::is_slow`.
     is_slow: bool,
@@ -49,7 +49,8 @@ impl Ephemeral {
         self.connections.get(id).is_some_and(|connection| connection.is_slow)
     }
 
-    /// Marks a client that is moving to another node. Its instances stay listed until it has registered there.
+    /// Marks a client that is moving to another node. Its instances stay listed until it has
+    /// registered there.
     pub(crate) fn set_moving(&mut self, context: &Context, id: ConnectionId) {
         if let Some(connection) = self.connections.get_mut(&id) {
             let now = context.time.activity().instant;
@@ -117,8 +118,9 @@ impl Connection {
         self.address.clone()
     }
 
-    /// Checks the connection's limit of instances for a request that replaces `former` registrations by `wanted`
-    /// registrations. `added` counts the wanted registrations that are new; if it is 0, the check always passes.
+    /// Checks the connection's limit of instances for a request that replaces `former`
+    /// registrations by `wanted` registrations. `added` counts the wanted registrations that are
+    /// new; if it is 0, the check always passes.
     pub(super) fn check_limit(
         &self,
         context: &Context,

@@ -9,7 +9,8 @@ use std::{collections::BTreeMap, ops::Bound, sync::Arc};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Counted {
     pub(super) bytes: u32,
-    /// False for an expired orphan. It uses no quota: it stays for minutes, and would keep out the clients that return late.
+    /// False for an expired orphan. It uses no quota: it stays for minutes, and would keep out the
+    /// clients that return late.
     pub(super) is_listed: bool,
     /// Whether this node owns the registration.
     pub(super) is_owned: bool,
@@ -90,7 +91,8 @@ impl ClientIndex {
         self.keys.keys()
     }
 
-    /// Number of HTTP clients whose first registration this node owns. So no client counts on two nodes.
+    /// Number of HTTP clients whose first registration this node owns. So no client counts on two
+    /// nodes.
     pub(crate) fn own_http_clients_count(&self) -> usize {
         self.own_http_clients_count
     }

@@ -1,4 +1,5 @@
-//! A registration: one client's statement that an instance exists in a service. Distro replicates it as a record.
+//! A registration: one client's statement that an instance exists in a service. Distro replicates
+//! it as a record.
 
 use crate::{ClientId, InstanceAddress, ServiceKey, service_ref::ServiceRef};
 use base::{ConnectionId, HybridTime, NodeId};
@@ -13,7 +14,8 @@ static FIRST_SERVICE: LazyLock<ServiceRef> =
 
 /// Identifies a registration. Keys are ordered by service, then by address, then by client.
 ///
-/// The parts are shared between keys. So a key is small, and comparing pointers is usually enough to compare two keys.
+/// The parts are shared between keys. So a key is small, and comparing pointers is usually enough
+/// to compare two keys.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RegistrationKey {
     pub(crate) service: ServiceRef,
@@ -49,8 +51,8 @@ impl PartialEq for RegistrationKey {
 impl Eq for RegistrationKey {}
 
 impl RegistrationKey {
-    /// Compares two keys of one service. It is not inlined, because most comparisons in a map search are decided by the
-    /// service and never get here.
+    /// Compares two keys of one service. It is not inlined, because most comparisons in a map
+    /// search are decided by the service and never get here.
     #[inline(never)]
     fn cmp_in_service(&self, other: &Self) -> Ordering {
         compare(&self.address, &other.address).then_with(|| compare(&self.client, &other.client))

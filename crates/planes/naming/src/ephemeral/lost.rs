@@ -23,7 +23,8 @@ fn cause_of(key: &RegistrationKey, deletion: Version) -> Option<Cause> {
         (ClientId::Connection(_), None) => None,
         (ClientId::Connection(_), Some(Expiry::Lost)) => Some(Cause::Closed),
         (ClientId::Connection(_), Some(Expiry::Moved)) => Some(Cause::Moved),
-        // A deletion that an HTTP client has requested begins an incarnation: `Ephemeral::requested`.
+        // A deletion that an HTTP client has requested begins an incarnation:
+        // `Ephemeral::requested`.
         (ClientId::Address { .. }, _) => (deletion.seq > 1).then_some(Cause::NoBeats),
     }
 }

@@ -67,7 +67,8 @@ impl Ephemeral {
             && let Some((key, entry)) = others.next()
         {
             let registered = || Some(entry.value.instance.clone());
-            // A node that returns during a mass loss brings orphans that are older than the fallbacks.
+            // A node that returns during a mass loss brings orphans that are older than the
+            // fallbacks.
             let is_as_doubtful = entry.state == RecordState::Orphan
                 && groups.lists_lost(service, &key.address.cluster_name);
             if names.contains(&key.address.cluster_name)

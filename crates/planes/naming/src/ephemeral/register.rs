@@ -95,8 +95,8 @@ impl Ephemeral {
         check(&self.by_client.bytes, instances_bytes_max, growth, "bytes of ephemeral instances")
     }
 
-    /// The only listed instance at an address, if its client is not connected here. A second one usually replaces it. If not,
-    /// a namespace still has at most twice its quota.
+    /// The only listed instance at an address, if its client is not connected here. A second one
+    /// usually replaces it. If not, a namespace still has at most twice its quota.
     fn left_at(&self, service: &ServiceRef, address: &Arc<InstanceAddress>) -> Option<&Instance> {
         let mut there = self.at_address(service, address).filter(|(_, it)| it.listed());
         let (key, entry) = there.next()?;
@@ -123,8 +123,9 @@ impl Ephemeral {
         }
     }
 
-    /// Removes a registration. Nacos ignores the cluster name here, so applications often leave it out. So it only
-    /// selects among several registrations of the client at one IP address and port.
+    /// Removes a registration. Nacos ignores the cluster name here, so applications often leave it
+    /// out. So it only selects among several registrations of the client at one IP address and
+    /// port.
     pub(crate) fn deregister(&mut self, context: &mut Context, key: &RegistrationKey) {
         if self.find(key).is_none() {
             for address in self.under_other_cluster_names(key) {
@@ -156,8 +157,8 @@ impl Ephemeral {
             // The registration may be on its way from another node.
             self.step(context, self.requested(key.clone(), None));
         }
-        // A client has a new id after it reconnects. If it deregisters without having registered again, the orphan
-        // under its old id must be removed, too.
+        // A client has a new id after it reconnects. If it deregisters without having registered
+        // again, the orphan under its old id must be removed, too.
         self.remove_orphans(context, key, &Kind::Deregistered);
         self.revoke_fallbacks(context, key);
     }
@@ -187,7 +188,8 @@ impl Ephemeral {
         if let Some(entry) = unchanged {
             let input = match *key.client {
                 ClientId::Connection(_) => Input::Activity { key: key.clone() },
-                // The client may have changed or deregistered the instance on another node meanwhile.
+                // The client may have changed or deregistered the instance on another node
+                // meanwhile.
                 ClientId::Address { .. } => self.requested(key.clone(), Some(entry.value.clone())),
             };
             self.step(context, input);
@@ -198,8 +200,8 @@ impl Ephemeral {
             let is_slow = self.is_slow(&key.client);
             let (key, value) =
                 (key.clone(), Registration { instance: Arc::new(instance), is_slow });
-            // The view must show this instance before the reply, even if another client has registered the same
-            // address.
+            // The view must show this instance before the reply, even if another client has
+            // registered the same address.
             let input = if is_covered && self.forwarded.is_none() {
                 Input::Claim { key, value }
             } else {
@@ -213,8 +215,9 @@ impl Ephemeral {
         self.watch_beats(context, key);
     }
 
-    /// Deletes registrations of other clients at the same address if their owners are absent or their connections are closed.
-    /// The deletion is final, so an orphan cannot reappear after a later deregistration.
+    /// Deletes registrations of other clients at the same address if their owners are absent or
+    /// their connections are closed. The deletion is final, so an orphan cannot reappear after a
+    /// later deregistration.
     pub(super) fn remove_orphans(
         &mut self,
         context: &mut Context,

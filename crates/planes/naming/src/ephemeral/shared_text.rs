@@ -1,8 +1,9 @@
 //! Deduplication of strings in records from other nodes.
 //!
-//! A decoded record has its own copy of each text. Local records share most of their texts: all registrations of a
-//! service share its name, and all registrations of a client share its address. Without sharing, a remote record would
-//! use twice the memory of a local one, and comparing keys would require comparing texts.
+//! A decoded record has its own copy of each text. Local records share most of their texts: all
+//! registrations of a service share its name, and all registrations of a client share its address.
+//! Without sharing, a remote record would use twice the memory of a local one, and comparing keys
+//! would require comparing texts.
 
 use super::{Ephemeral, key::RegistrationKey};
 use crate::{InstanceAddress, Registration, context::Context, model::share, view::Views};
@@ -29,8 +30,8 @@ impl Ephemeral {
         }
     }
 
-    /// Replaces the texts in records by shared copies. Records are ordered by key, so adjacent ones have most in
-    /// common.
+    /// Replaces the texts in records by shared copies. Records are ordered by key, so adjacent ones
+    /// have most in common.
     pub(crate) fn share_record_texts(
         &mut self,
         context: &mut Context,
@@ -43,7 +44,8 @@ impl Ephemeral {
                 Some(last) => key.service = last.service.clone(),
                 None if value.is_some() => {
                     key.service = views.intern(context.time.now(), self.clock(), &key.service);
-                    // `intern` may have created the service. Publishing removes it again if it stays empty.
+                    // `intern` may have created the service. Publishing removes it again if it
+                    // stays empty.
                     context.changes_of(key.service.clone());
                 }
                 None => key.service = views.shared_key(&key.service),

@@ -9,7 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Protocol version that introduced second opinions.
 pub(crate) const OPINIONS_PROTOCOL: u16 = 5;
 
-/// Time for which a node waits for second opinions. A peer works through a full queue of requests in less.
+/// Time for which a node waits for second opinions. A peer works through a full queue of requests
+/// in less.
 const OPINION_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Asks a peer to check an instance once. The peer takes the target from its own replicated state.
@@ -67,7 +68,8 @@ impl Inquiries {
         self.open.values().next().map(|inquiry| inquiry.began.after(OPINION_TIMEOUT))
     }
 
-    /// Asks the peers about an instance that this node has failed to reach. Concludes at once if there is no one to ask.
+    /// Asks the peers about an instance that this node has failed to reach. Concludes at once if
+    /// there is no one to ask.
     pub(super) fn begin(&mut self, context: &mut Context, key: CheckKey) -> Option<Conclusion> {
         let inquiry = Inquiry {
             key,

@@ -16,8 +16,8 @@ const CHECK_LOST_TIME: Duration = Duration::from_secs(5);
 const FIRST_CHECK_MIN: Duration = Duration::from_secs(2);
 const FIRST_CHECK_SPREAD_MS: u64 = 5_000;
 
-/// Requests of peers go first, but one in this many checks is reserved for this node's own instances. That is a fair share
-/// in a cluster with the greatest number of voters.
+/// Requests of peers go first, but one in this many checks is reserved for this node's own
+/// instances. That is a fair share in a cluster with the greatest number of voters.
 const OWN_TURN_PERIOD: u64 = 9;
 
 /// The reason for a check.
@@ -58,7 +58,8 @@ struct InstanceSchedule {
     /// Time of the next check; `None` while a check runs or waits for second opinions.
     next: Option<Instant>,
     interval: Duration,
-    /// Start of the interval. It includes the wait for second opinions, so that they do not slow down the checks.
+    /// Start of the interval. It includes the wait for second opinions, so that they do not slow
+    /// down the checks.
     checked_at: Instant,
     streak: Streak,
 }
@@ -88,7 +89,8 @@ impl CheckSchedule {
         if self.instances.contains_key(&key) {
             return;
         }
-        // The hash spreads the first checks over time without random numbers. All nodes compute the same delay.
+        // The hash spreads the first checks over time without random numbers. All nodes compute the
+        // same delay.
         let mut hasher = SipHasher13::new();
         hasher.write(&key.to_bytes());
         let spread = Duration::from_millis(hasher.finish() % FIRST_CHECK_SPREAD_MS);
@@ -119,8 +121,8 @@ impl CheckSchedule {
         Ok(())
     }
 
-    /// Removes and returns the next check that can start. None starts while `limit` are running, and none of this node's
-    /// own while as many `inquiries` are open.
+    /// Removes and returns the next check that can start. None starts while `limit` are running,
+    /// and none of this node's own while as many `inquiries` are open.
     pub(super) fn take_next(
         &mut self,
         now: Instant,
@@ -168,7 +170,8 @@ impl CheckSchedule {
         self.running.remove(&id)
     }
 
-    /// Begins the interval until the next check. `took` is the response time, or `None` if the check failed.
+    /// Begins the interval until the next check. `took` is the response time, or `None` if the
+    /// check failed.
     pub(super) fn begin_interval(
         &mut self,
         now: Instant,
@@ -222,8 +225,8 @@ impl CheckSchedule {
     }
 }
 
-/// Interval until the next check: a weighted mean of the previous interval and the response time, within limits. `took`
-/// is `None` if the check failed.
+/// Interval until the next check: a weighted mean of the previous interval and the response time,
+/// within limits. `took` is `None` if the check failed.
 fn next_interval(checker: &Checker, interval: Duration, took: Option<Duration>) -> Duration {
     let (min_ms, factor) = match checker {
         Checker::Http { .. } => (500, 85),

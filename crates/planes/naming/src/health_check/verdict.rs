@@ -5,8 +5,9 @@ use crate::nodes::Nodes;
 use base::{Duration, Instant, NodeId};
 use std::collections::BTreeSet;
 
-/// Time after which the failures of two nodes count like those of a majority. A partition would have been detected by then,
-/// so the checking node merely lacks some links, and no other node will take over its instances.
+/// Time after which the failures of two nodes count like those of a majority. A partition would
+/// have been detected by then, so the checking node merely lacks some links, and no other node will
+/// take over its instances.
 const MAJORITY_WAIT_TIME: Duration = Duration::from_secs(30);
 
 /// Result of one check, including the second opinions.

@@ -1,13 +1,16 @@
-//! Tracks whether this node's registry matches the registries of the other nodes, after a start and from then on.
+//! Tracks whether this node's registry matches the registries of the other nodes, after a start and
+//! from then on.
 //!
-//! A restarted node first knows only its warm-start snapshot, and then the records its peers have sent so far. Until it
-//! has all of them, services would look smaller than they are. `CatchUp` describes the progress, and readiness follows
-//! from it. A node is ready when the digests of all reachable peers have matched its own once, or after
-//! `CATCH_UP_TIMEOUT` without progress, which is reported. A node without peers is ready at once if it knows no other members, otherwise
-//! after this timeout. A node that is ready stays ready.
+//! A restarted node first knows only its warm-start snapshot, and then the records its peers have
+//! sent so far. Until it has all of them, services would look smaller than they are. `CatchUp`
+//! describes the progress, and readiness follows from it. A node is ready when the digests of all
+//! reachable peers have matched its own once, or after `CATCH_UP_TIMEOUT` without progress, which
+//! is reported. A node without peers is ready at once if it knows no other members, otherwise after
+//! this timeout. A node that is ready stays ready.
 //!
-//! The timeout does not run while peers are known to serve the registry, but messages flow both ways with none of them, for
-//! example because they cannot dial this node. Its lists would lack instances that other nodes show.
+//! The timeout does not run while peers are known to serve the registry, but messages flow both
+//! ways with none of them, for example because they cannot dial this node. Its lists would lack
+//! instances that other nodes show.
 
 use super::PeerBody;
 use crate::{Naming, Refusal, Reply};
@@ -17,7 +20,8 @@ use std::collections::BTreeSet;
 
 /// Time without progress after which a node serves even if it has not caught up.
 pub const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
-/// Progress counts for this long. A difference that is compared again and again must not keep a node from serving.
+/// Progress counts for this long. A difference that is compared again and again must not keep a
+/// node from serving.
 const PROGRESS_TIME_MAX: Duration = Duration::from_secs(300);
 
 /// Progress of a node since its start.
@@ -41,8 +45,8 @@ pub struct Convergence {
     pub peer: NodeId,
     /// Whether there is a link to the peer.
     pub linked: bool,
-    /// Time since the digests of both nodes last matched. They are compared every [`distro::DIGEST_PERIOD`]. `None` if
-    /// they have never matched on this link.
+    /// Time since the digests of both nodes last matched. They are compared every
+    /// [`distro::DIGEST_PERIOD`]. `None` if they have never matched on this link.
     pub lag: Option<Duration>,
     /// Number of records that must still be sent to the peer.
     pub unsent: usize,
@@ -98,8 +102,9 @@ impl Naming {
         self.peers.catch_up.state
     }
 
-    /// Whether clients can read from the registry: the node has caught up, is the only member, or has waited for
-    /// `CATCH_UP_TIMEOUT`. `members` is the number of nodes in the cluster, as far as this node knows.
+    /// Whether clients can read from the registry: the node has caught up, is the only member, or
+    /// has waited for `CATCH_UP_TIMEOUT`. `members` is the number of nodes in the cluster, as far
+    /// as this node knows.
     #[must_use]
     pub fn is_ready(&self, members: usize) -> bool {
         match self.peers.catch_up.state {
@@ -173,8 +178,8 @@ impl Naming {
         progress.is_final = is_late || progress.state == CatchUp::Complete;
     }
 
-    /// Starts a full comparison of all records with a peer. Both nodes also build their lists anew, so that equal records
-    /// mean equal lists.
+    /// Starts a full comparison of all records with a peer. Both nodes also build their lists anew,
+    /// so that equal records mean equal lists.
     pub(crate) fn repair(&mut self, peer: NodeId) -> Result<Reply, Refusal> {
         if !self.context.nodes.linked.contains(&peer) {
             return Err(Refusal::NoLink(peer));
@@ -186,8 +191,8 @@ impl Naming {
         Ok(Reply::Done)
     }
 
-    /// Time when the digests of a peer last matched, for registrations and health statuses together. On the activity
-    /// clock.
+    /// Time when the digests of a peer last matched, for registrations and health statuses
+    /// together. On the activity clock.
     fn matched_at(&self, peer: NodeId) -> Option<Instant> {
         let registrations = self.ephemeral.registrations().agreed_at(peer)?;
         Some(registrations.min(self.health_checks.statuses().agreed_at(peer)?))

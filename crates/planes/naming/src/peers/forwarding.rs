@@ -1,8 +1,9 @@
 //! Forwarding of HTTP clients' requests to their responsible nodes.
 //!
-//! An HTTP client can send each request to a different node. One node is *responsible* for the client. All nodes that
-//! agree on the set of live nodes compute the same one. Any other node forwards the request over the link. It answers
-//! the client after it has received the reply and merged the records in it, so the client reads its own write.
+//! An HTTP client can send each request to a different node. One node is *responsible* for the
+//! client. All nodes that agree on the set of live nodes compute the same one. Any other node
+//! forwards the request over the link. It answers the client after it has received the reply and
+//! merged the records in it, so the client reads its own write.
 //!
 //! ```text
 //! client ─► n1 ── ForwardRequest{at} ──► n2, responsible: executes the request with an incarnation of time `at`
@@ -10,28 +11,31 @@
 //! no link, no reply within `FORWARD_TIMEOUT`, or refused: n1 executes the request itself, with a later incarnation
 //! ```
 //!
-//! Without a reply, n2 may have executed the request all the same, and taken the record over. So n1 needs the later
-//! incarnation even if it owns the record and the request changes nothing. Otherwise n2, which gets no more beats, would
-//! remove the instance of a live client with the greater version.
+//! Without a reply, n2 may have executed the request all the same, and taken the record over. So n1
+//! needs the later incarnation even if it owns the record and the request changes nothing.
+//! Otherwise n2, which gets no more beats, would remove the instance of a live client with the
+//! greater version.
 //!
-//! After a timeout, n1 forwards no more requests to n2 until n2 acknowledges a delta. The link may be cut, and TCP
-//! takes many seconds to detect this. Everything that n1 executes itself is sent to all peers as a delta, so a
-//! reachable node soon sends an acknowledgement.
+//! After a timeout, n1 forwards no more requests to n2 until n2 acknowledges a delta. The link may
+//! be cut, and TCP takes many seconds to detect this. Everything that n1 executes itself is sent to
+//! all peers as a delta, so a reachable node soon sends an acknowledgement.
 //!
-//! So every reachable node accepts writes. The owner of a record is the node that last served its client: a beat on a
-//! node that does not own the record moves the record there. While nodes disagree about the live nodes, a record can
-//! move with each beat. Once they agree, the next beat moves it to the responsible node, with a new incarnation, and it
-//! stays there. Apart from the handoff of a stopping node, only a request of the client moves its record. Otherwise the
-//! new owner would wait for beats from that moment, and dead instances would stay listed longer.
+//! So every reachable node accepts writes. The owner of a record is the node that last served its
+//! client: a beat on a node that does not own the record moves the record there. While nodes
+//! disagree about the live nodes, a record can move with each beat. Once they agree, the next beat
+//! moves it to the responsible node, with a new incarnation, and it stays there. Apart from the
+//! handoff of a stopping node, only a request of the client moves its record. Otherwise the new
+//! owner would wait for beats from that moment, and dead instances would stay listed longer.
 //!
-//! The owner of an instance removes it after missing beats. Any other node that receives a beat takes the record over
-//! or forwards the beat, and the new state is broadcast at once. So the current owner is always the node that should
-//! have received the beats. A node that forwards a beat also records the activity. If the responsible node fails, the
-//! time limit of the orphan starts at this beat.
+//! The owner of an instance removes it after missing beats. Any other node that receives a beat
+//! takes the record over or forwards the beat, and the new state is broadcast at once. So the
+//! current owner is always the node that should have received the beats. A node that forwards a
+//! beat also records the activity. If the responsible node fails, the time limit of the orphan
+//! starts at this beat.
 //!
-//! A forwarded request is never forwarded again: the receiver executes or refuses it. A delayed request cannot undo
-//! later actions of the client, because its writes have the time of the original request
-//! (`distro::Input::ForwardedWrite`).
+//! A forwarded request is never forwarded again: the receiver executes or refuses it. A delayed
+//! request cannot undo later actions of the client, because its writes have the time of the
+//! original request (`distro::Input::ForwardedWrite`).
 
 use super::PeerBody;
 use crate::{
@@ -88,8 +92,8 @@ impl ForwardRequest {
 pub(crate) struct ForwardReply {
     number: u64,
     outcome: ForwardOutcome,
-    /// Hybrid clock of the replying node. The forwarding node advances its own clock to this time, because a later
-    /// request with an earlier time would be refused.
+    /// Hybrid clock of the replying node. The forwarding node advances its own clock to this time,
+    /// because a later request with an earlier time would be refused.
     clock: HybridTime,
     /// Records that the sender of the request may not have yet.
     pub(crate) records: Vec<Record<RegistrationKey, Registration>>,
@@ -130,8 +134,9 @@ impl ForwardReply {
 struct PendingForward {
     to: NodeId,
     due: Instant,
-    /// The hybrid time right after that of the request. It is taken in advance, because the timeout can be noticed after a
-    /// long pause, and must not override what the client has done elsewhere meanwhile.
+    /// The hybrid time right after that of the request. It is taken in advance, because the timeout
+    /// can be noticed after a long pause, and must not override what the client has done elsewhere
+    /// meanwhile.
     after: HybridTime,
     from: ConnectionId,
     id: RequestId,
@@ -163,7 +168,8 @@ impl Forwarding {
         self.unresponsive.remove(&node);
     }
 
-    /// Ends the wait for a node that cannot reply any more. The requests that were forwarded to it time out at once.
+    /// Ends the wait for a node that cannot reply any more. The requests that were forwarded to it
+    /// time out at once.
     pub(super) fn give_up(&mut self, now: Instant, node: NodeId) {
         for (number, pending) in self.pending.iter_mut().filter(|(_, one)| one.to == node) {
             self.due.remove(&(pending.due, *number));
@@ -172,8 +178,8 @@ impl Forwarding {
         }
     }
 
-    /// Forwards a request to the node that is responsible for its client. Returns the request if this node must execute
-    /// it.
+    /// Forwards a request to the node that is responsible for its client. Returns the request if
+    /// this node must execute it.
     pub(crate) fn forward(
         &mut self,
         context: &mut Context,
@@ -196,7 +202,8 @@ impl Forwarding {
         None
     }
 
-    /// The peer to forward the request to. `None` if this node should execute it, or if the peer is unlikely to reply.
+    /// The peer to forward the request to. `None` if this node should execute it, or if the peer is
+    /// unlikely to reply.
     fn receiver(&self, context: &Context, request: &Request) -> Option<NodeId> {
         let is_full = self.pending.len() >= FORWARDS_PENDING_MAX;
         if context.nodes.alive.is_empty()
@@ -302,8 +309,8 @@ impl Naming {
             let outcome = self.execute_op(&key, op);
             (outcome, self.ephemeral.end_forwarded())
         };
-        // Publishes before the clock is read for the reply. The clock is then past the new views, so the next views of
-        // the forwarding node get greater versions.
+        // Publishes before the clock is read for the reply. The clock is then past the new views,
+        // so the next views of the forwarding node get greater versions.
         self.publish_changed();
         let registrations = self.ephemeral.registrations();
         let of_client = self.ephemeral.by_client().registrations_in(&key.client, &key.service);
@@ -367,17 +374,19 @@ impl Naming {
         for record in records {
             self.ephemeral.step(&mut self.context, Input::Merge { from, record });
         }
-        // If the request is no longer pending, the reply is late: this node has already executed the request itself.
+        // If the request is no longer pending, the reply is late: this node has already executed
+        // the request itself.
         let Some(pending) = self.peers.forwarding.take(from, number) else { return };
-        // Sessions rely on the type of a reply, so an outcome of another kind of request counts as a refusal.
+        // Sessions rely on the type of a reply, so an outcome of another kind of request counts as
+        // a refusal.
         let is_beat = matches!(pending.request, Request::Beat { .. });
         match outcome {
             ForwardOutcome::Done if !is_beat => self.reply(pending.from, pending.id, Reply::Done),
             ForwardOutcome::Beat { known: true, interval } if is_beat => {
                 self.reply(pending.from, pending.id, Reply::Beat { known: true, interval });
             }
-            // Executes the request here. The reply "unknown instance" is not final, because a peer that has just
-            // started may lack records that this node has.
+            // Executes the request here. The reply "unknown instance" is not final, because a peer
+            // that has just started may lack records that this node has.
             ForwardOutcome::Done | ForwardOutcome::Beat { .. } | ForwardOutcome::Refused => {
                 self.execute(pending.from, pending.id, pending.request);
             }

@@ -1,17 +1,18 @@
-//! Orderly stop of a node. It hands off the registrations of HTTP clients to the nodes that will be responsible for
-//! them, and completes the warm-start snapshot.
+//! Orderly stop of a node. It hands off the registrations of HTTP clients to the nodes that will be
+//! responsible for them, and completes the warm-start snapshot.
 //!
 //! ```text
 //! stopping node ── HandoffBatch{records, time since the last beat} ──► the responsible node owns them and checks their
 //!               ◄─────────────────── HandoffAck ────────────────────   beats
 //! ```
 //!
-//! Without the handoff, the records would be orphans until the next beat of their clients. Instances with a beat
-//! interval longer than `distro::ORPHAN_LISTED_TIME` would be missing for a while. The handoff extends no lifetime: the
-//! new owner measures silence from the last beat on this node. A stopping node refuses forwarded requests and forwards
-//! those of its own clients, so it does not become an owner again. If messages are lost or not acknowledged within
-//! `LEAVE_TIMEOUT`, the records become orphans, as after a crash. The registrations of connections move with their
-//! clients.
+//! Without the handoff, the records would be orphans until the next beat of their clients.
+//! Instances with a beat interval longer than `distro::ORPHAN_LISTED_TIME` would be missing for a
+//! while. The handoff extends no lifetime: the new owner measures silence from the last beat on
+//! this node. A stopping node refuses forwarded requests and forwards those of its own clients, so
+//! it does not become an owner again. If messages are lost or not acknowledged within
+//! `LEAVE_TIMEOUT`, the records become orphans, as after a crash. The registrations of connections
+//! move with their clients.
 
 use super::PeerBody;
 use crate::{
@@ -144,7 +145,8 @@ impl Handoff {
     }
 }
 
-/// Selects the next records for the handoff, by new owner. Also returns the last examined record if more may follow.
+/// Selects the next records for the handoff, by new owner. Also returns the last examined record if
+/// more may follow.
 fn next_records(
     context: &Context,
     ephemeral: &Ephemeral,

@@ -6,12 +6,14 @@
 //!             n1 compares the replies with its current lists and reports the differences
 //! ```
 //!
-//! Both messages are sent behind the deltas of their node. So new registrations have arrived before the comparison, and
-//! a reported difference is usually a lasting one. The exception is a peer with more unsent records than a link carries
-//! at once (`Convergence::unsent`); a second comparison shows whether the difference remains. A peer is reported as
-//! silent if a message is lost or the reply takes longer than `VERIFY_TIMEOUT`.
+//! Both messages are sent behind the deltas of their node. So new registrations have arrived before
+//! the comparison, and a reported difference is usually a lasting one. The exception is a peer with
+//! more unsent records than a link carries at once (`Convergence::unsent`); a second comparison
+//! shows whether the difference remains. A peer is reported as silent if a message is lost or the
+//! reply takes longer than `VERIFY_TIMEOUT`.
 //!
-//! No step reads the instances of a list. It takes the immutable list, which the writer of the link encodes, or a worker compares.
+//! No step reads the instances of a list. It takes the immutable list, which the writer of the link
+//! encodes, or a worker compares.
 
 use super::PeerBody;
 use crate::{
@@ -59,10 +61,11 @@ pub struct Difference {
     pub peer: NodeId,
     /// The service that differs.
     pub service: ServiceKey,
-    /// Number of differing addresses. For a service that is too large for a detailed comparison: its number of
-    /// instances.
+    /// Number of differing addresses. For a service that is too large for a detailed comparison:
+    /// its number of instances.
     pub addresses_count: usize,
-    /// The differing addresses, at most [`ADDRESSES_PER_DIFFERENCE_MAX`]; empty for a service that is too large.
+    /// The differing addresses, at most [`ADDRESSES_PER_DIFFERENCE_MAX`]; empty for a service that
+    /// is too large.
     pub addresses: Vec<InstanceAddress>,
 }
 

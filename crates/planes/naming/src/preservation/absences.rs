@@ -6,8 +6,9 @@
 //!    └──left, or ended────► gone ──alive──► present
 //! ```
 //!
-//! A returning peer still counts as silent, because its instances have not arrived yet. Nodes report absences to each other
-//! and store them in the warm-start snapshot, so a restart does not renew a silence.
+//! A returning peer still counts as silent, because its instances have not arrived yet. Nodes
+//! report absences to each other and store them in the warm-start snapshot, so a restart does not
+//! renew a silence.
 
 #[cfg(test)]
 mod tests;
@@ -19,7 +20,8 @@ use std::collections::BTreeMap;
 
 /// Interval of reports and reviews while a peer is absent.
 const REVIEW_INTERVAL: Duration = distro::DIGEST_PERIOD;
-/// Longest wait for matching digests. Without a direct link they never match, but a third node relays the records.
+/// Longest wait for matching digests. Without a direct link they never match, but a third node
+/// relays the records.
 const RETURN_TIME_MAX: Duration = Duration::from_secs(30);
 /// Time within which all nodes notice a silence. A shorter silence preserves nothing yet.
 const DETECTION_TIME: Duration = Duration::from_secs(10);
@@ -80,7 +82,8 @@ enum Reason {
     Declared,
     /// It was silent up to the limit. Another node may have heard it since.
     TimedOut,
-    /// This node was down for longer than the limit. That says nothing about the peer, so it is not reported.
+    /// This node was down for longer than the limit. That says nothing about the peer, so it is not
+    /// reported.
     Outdated,
 }
 
@@ -98,9 +101,11 @@ const PRESENT: State = State::Present { has_ended: false };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct SilentState {
-    /// Start of the silence plus the silence limit. The start itself can lie before the start of this node's clock.
+    /// Start of the silence plus the silence limit. The start itself can lie before the start of
+    /// this node's clock.
     gone_at: Instant,
-    /// Whether a node saw the silence begin. If not, it is counted from the start of a node, and may be older.
+    /// Whether a node saw the silence begin. If not, it is counted from the start of a node, and
+    /// may be older.
     is_witnessed: bool,
     /// Time at which gossip reported it alive again.
     returned_at: Option<Instant>,
@@ -145,7 +150,8 @@ impl Absences {
         }
         for Absence { node, generation, kind } in stored.iter().copied() {
             let state = match kind {
-                // It may have started again while this node was down. If not, a reachable peer says so.
+                // It may have started again while this node was down. If not, a reachable peer says
+                // so.
                 AbsenceKind::Gone(Reason::Ended) => self.silent(now, Duration::ZERO, false),
                 kind => self.state_of(now, kind, elapsed),
             };
@@ -251,7 +257,8 @@ impl Absences {
         }
     }
 
-    /// Ends the silences that are over. `agreed_at` gives the time at which the digests of a peer last matched.
+    /// Ends the silences that are over. `agreed_at` gives the time at which the digests of a peer
+    /// last matched.
     pub(crate) fn review(&mut self, now: Instant, agreed_at: impl Fn(NodeId) -> Option<Instant>) {
         for (node, peer) in &mut self.peers {
             let State::Silent(silent) = peer.state else { continue };
@@ -285,7 +292,8 @@ impl Absences {
         Some(self.report(now)).filter(|report| !report.is_empty())
     }
 
-    /// The absent peers. It is empty if preservation is off, because this node then takes silence for an end.
+    /// The absent peers. It is empty if preservation is off, because this node then takes silence
+    /// for an end.
     pub(crate) fn report(&self, now: Instant) -> Vec<Absence> {
         let absence = |(node, peer): (&NodeId, &Peer)| {
             let kind = match peer.state {
@@ -350,7 +358,8 @@ impl Absences {
         self.last_silent_at
     }
 
-    /// Whether the records of a silent peer are arriving, so that this node has only a part of them.
+    /// Whether the records of a silent peer are arriving, so that this node has only a part of
+    /// them.
     pub(crate) fn is_healing(&self) -> bool {
         self.peers.values().any(|peer| matches!(peer.state, State::Silent(it) if it.is_heard || it.returned_at.is_some()))
     }
@@ -393,7 +402,8 @@ fn is_better(reported: State, own: State) -> bool {
     match (reported.is_witnessed, own.is_witnessed) {
         (true, false) => true,
         (false, true) => false,
-        // The peer has heard the node later. Without the margin, the delays of the reports would add up.
+        // The peer has heard the node later. Without the margin, the delays of the reports would
+        // add up.
         (true, true) => reported.gone_at > own.gone_at.after(DETECTION_TIME),
         // The peer has been waiting for longer.
         (false, false) => reported.gone_at.after(DETECTION_TIME) < own.gone_at,

@@ -1,19 +1,21 @@
 //! The deregistrations during a silence, for the warm-start snapshot.
 //!
-//! The other side of a partition still holds these instances. If all nodes of this side restarted without their tombstones,
-//! healing would list the instances again.
+//! The other side of a partition still holds these instances. If all nodes of this side restarted
+//! without their tombstones, healing would list the instances again.
 
 use crate::ephemeral::key::RegistrationKey;
 use distro::Version;
 use std::collections::VecDeque;
 
-/// Maximum number of deletions. Beyond it, the oldest is forgotten: the other side hides that instance first.
+/// Maximum number of deletions. Beyond it, the oldest is forgotten: the other side hides that
+/// instance first.
 const DELETIONS_MAX: usize = 50_000;
 
 /// A registration, and the version of its tombstone.
 pub(crate) type Deletion = (RegistrationKey, Version);
 
-/// Deletions are numbered in the order of their arrival, so that the snapshot can continue where it has stopped.
+/// Deletions are numbered in the order of their arrival, so that the snapshot can continue where it
+/// has stopped.
 #[derive(Debug, Default)]
 pub(crate) struct Deletions {
     newest: VecDeque<Deletion>,

@@ -198,7 +198,8 @@ impl Fallbacks {
         key
     }
 
-    /// Lists the fallbacks of exactly these cluster names of a service. Returns whether that is a change.
+    /// Lists the fallbacks of exactly these cluster names of a service. Returns whether that is a
+    /// change.
     pub(crate) fn list_only(&mut self, service: &ServiceRef, needed: &BTreeSet<Arc<str>>) -> bool {
         self.groups.list_only(service, needed)
     }

@@ -65,7 +65,8 @@ pub(crate) enum Cause {
     Moved,
     /// Its heartbeats have stopped.
     NoBeats,
-    /// It has expired as an orphan. `silent_owner` is the node of its connection, if that is silent.
+    /// It has expired as an orphan. `silent_owner` is the node of its connection, if that is
+    /// silent.
     Orphaned { silent_owner: Option<NodeId> },
 }
 
@@ -150,7 +151,8 @@ pub(crate) fn holds(context: &Context) -> Holds {
     Holds { time: context.settings.hold_time, ends }
 }
 
-/// Missing heartbeats may be arriving at a silent peer. When it returns, they need time to get here.
+/// Missing heartbeats may be arriving at a silent peer. When it returns, they need time to get
+/// here.
 fn end_of_beat_hold(
     context: &Context,
     last_beat: Instant,

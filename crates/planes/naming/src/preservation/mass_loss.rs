@@ -1,9 +1,10 @@
 //! Detects that many providers are lost together. Applications rarely die at the same moment, but
 //! one load balancer or firewall cuts them all off.
 //!
-//! Every node counts closed connections by itself, from their tombstones. Timeouts cannot be counted
-//! like that: they fire one by one, and the first would empty its service. So nodes report their
-//! [overdue](super::overdue) providers to each other, which reveals the loss before any timeout.
+//! Every node counts closed connections by itself, from their tombstones. Timeouts cannot be
+//! counted like that: they fire one by one, and the first would empty its service. So nodes report
+//! their [overdue](super::overdue) providers to each other, which reveals the loss before any
+//! timeout.
 
 use super::listing::Loss;
 use crate::{ClientId, InstanceAddress, RegistrationKey, Settings};
@@ -31,7 +32,8 @@ const TIMEOUTS_WINDOW: Duration = Duration::from_secs(20);
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// Time for which a report counts.
 const REPORT_LIFETIME: Duration = Duration::from_secs(3);
-/// Time after the last report of a mass loss in which unwitnessed losses are taken for a part of it.
+/// Time after the last report of a mass loss in which unwitnessed losses are taken for a part of
+/// it.
 const ONGOING_TIME: Duration = Duration::from_secs(10);
 
 /// A number of providers.
@@ -138,7 +140,8 @@ impl MassLoss {
         }
     }
 
-    /// Returns the providers that were lost together with this one; `None` if it is counted already.
+    /// Returns the providers that were lost together with this one; `None` if it is counted
+    /// already.
     fn add_close(
         &mut self,
         now: Instant,

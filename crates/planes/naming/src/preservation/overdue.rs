@@ -57,7 +57,8 @@ impl Overdue {
         }
     }
 
-    /// A client can choose any interval, and must not be remembered for that long after it has left.
+    /// A client can choose any interval, and must not be remembered for that long after it has
+    /// left.
     fn schedule(&mut self, now: Instant, at: Instant, client: Arc<ClientId>) {
         let at = at.min(now.after(OVERDUE_TIME_MAX)).as_nanos().next_multiple_of(CHECK_GRAIN_NANOS);
         self.checks.insert((Instant::from_nanos(at), client));

@@ -20,8 +20,8 @@ use journal::{Kind, Subject};
 use plane::Usage;
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Result of deciding a command: its state changes and its outcome, or the reason for its refusal. There are no changes
-/// if the state is already as requested.
+/// Result of deciding a command: its state changes and its outcome, or the reason for its refusal.
+/// There are no changes if the state is already as requested.
 type Decision = Result<(Vec<StateChange>, Outcome), Refusal>;
 
 impl Replicated {
@@ -56,7 +56,8 @@ impl Replicated {
         Applied { outcome, rows }
     }
 
-    /// Adds a change to the journal. `is_edit` tells whether an operator's edit of instances has caused it.
+    /// Adds a change to the journal. `is_edit` tells whether an operator's edit of instances has
+    /// caused it.
     fn report(&self, context: &mut Context, change: &StateChange, is_edit: bool) {
         match change {
             StateChange::PutMetadata(service, _)
@@ -236,8 +237,8 @@ impl ReplicatedState {
         Ok((metadata.chain(overrides).chain(clusters).collect(), Outcome::Done))
     }
 
-    /// Decides a change of a cluster name's settings. A service without properties gets the default ones, as in Nacos,
-    /// so it stays listed from now on.
+    /// Decides a change of a cluster name's settings. A service without properties gets the default
+    /// ones, as in Nacos, so it stays listed from now on.
     fn decide_cluster(
         &self,
         service: ServiceKey,
@@ -351,7 +352,8 @@ impl ReplicatedState {
     }
 }
 
-/// Checks that the namespace of a service may have `added` more rows of a table with at most `total_max` rows.
+/// Checks that the namespace of a service may have `added` more rows of a table with at most
+/// `total_max` rows.
 fn room(
     usage: &Usage,
     service: &ServiceKey,

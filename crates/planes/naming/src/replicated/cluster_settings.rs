@@ -1,7 +1,7 @@
 //! Settings of a service's cluster names: how persistent instances are checked.
 //!
-//! `health_check` executes the checks. A request can set the health status of an instance only if the checker is
-//! `None`.
+//! `health_check` executes the checks. A request can set the health status of an instance only if
+//! the checker is `None`.
 
 use super::validate;
 use crate::{InstanceAddress, LimitedText, Refusal, ServiceKey};

@@ -7,8 +7,8 @@ use base::Revision;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// A change of the replicated state. A command contains all inputs that are not part of this state, so every node
-/// applies the same change.
+/// A change of the replicated state. A command contains all inputs that are not part of this state,
+/// so every node applies the same change.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
     /// See `Request::RegisterPersistent`.
@@ -55,8 +55,8 @@ pub enum Command {
         /// The change of each override.
         edit: Edit,
     },
-    /// Deletes overrides whose instances have been gone for long enough. An override that was edited since the proposal
-    /// is kept.
+    /// Deletes overrides whose instances have been gone for long enough. An override that was
+    /// edited since the proposal is kept.
     DeleteOverrides {
         /// Service of the overrides.
         service: ServiceKey,
@@ -94,7 +94,8 @@ pub enum Command {
     },
 }
 
-/// An operator's change to an instance. It changes the override and not the instance that the client registered.
+/// An operator's change to an instance. It changes the override and not the instance that the
+/// client registered.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Edit {
     /// Replaces the whole override.
@@ -119,8 +120,8 @@ pub enum Edit {
     AddMetadata(BTreeMap<Arc<str>, Arc<str>>),
     /// Removes these keys from the override. Metadata registered by the client stays.
     RemoveMetadata(Vec<Arc<str>>),
-    /// Changes the override field by field. `Replace` and `Patch` of a known instance enter the log in this form, without the
-    /// values that its client has registered anyway.
+    /// Changes the override field by field. `Replace` and `Patch` of a known instance enter the log
+    /// in this form, without the values that its client has registered anyway.
     Fields {
         /// Whether callers see the instance.
         enabled: FieldEdit<bool>,
@@ -129,8 +130,8 @@ pub enum Edit {
         /// New metadata of the override. It replaces all earlier metadata in the override.
         metadata: Option<BTreeMap<Arc<str>, Arc<str>>>,
     },
-    /// Hides the instance from callers until it is enabled again, even if it is gone for longer than
-    /// [`OVERRIDE_KEEP_TIME`](crate::OVERRIDE_KEEP_TIME).
+    /// Hides the instance from callers until it is enabled again, even if it is gone for longer
+    /// than [`OVERRIDE_KEEP_TIME`](crate::OVERRIDE_KEEP_TIME).
     DisableUntilEnabled,
 }
 
@@ -150,7 +151,8 @@ pub enum FieldEdit<T> {
 pub enum Outcome {
     /// Success. The view with the change was published before.
     Done,
-    /// Outcome of `EditInstances`: the addresses to which the edit applies. For `Edit::Fields`, those whose override changed.
+    /// Outcome of `EditInstances`: the addresses to which the edit applies. For `Edit::Fields`,
+    /// those whose override changed.
     Edited(Vec<InstanceAddress>),
     /// Outcome of a `PatchService` whose values the service already has.
     Unchanged,

@@ -1,11 +1,12 @@
-//! Instance overrides: an operator's changes to instances. They take precedence over what the clients registered.
+//! Instance overrides: an operator's changes to instances. They take precedence over what the
+//! clients registered.
 //!
-//! An override outlives its instance, so a restart of the application does not undo it. If the instance does not
-//! return, a command deletes the override. The command contains the address and the revision of each override, so every
-//! node deletes the same ones, whatever instances it knows.
+//! An override outlives its instance, so a restart of the application does not undo it. If the
+//! instance does not return, a command deletes the override. The command contains the address and
+//! the revision of each override, so every node deletes the same ones, whatever instances it knows.
 //!
-//! An override holds only values that differ from the registered ones. Consoles send the whole instance with each
-//! change, and would otherwise freeze all of it.
+//! An override holds only values that differ from the registered ones. Consoles send the whole
+//! instance with each change, and would otherwise freeze all of it.
 
 use crate::{Edit, FieldEdit, Instance, Size, limits::METADATA_CHARS_MAX};
 use base::Revision;
@@ -33,13 +34,15 @@ impl Size for InstanceOverride {
 }
 
 impl Edit {
-    /// Leaves out the values that the client has registered, so that the override does not hide their later changes.
+    /// Leaves out the values that the client has registered, so that the override does not hide
+    /// their later changes.
     pub(crate) fn beyond(self, registered: &Instance) -> Self {
         let (enabled, weight, mut metadata) = match self {
             Self::Replace { enabled, weight, metadata } => {
                 (FieldEdit::beyond(Some(enabled), registered.enabled), Some(weight), Some(metadata))
             }
-            // An explicit request to disable the instance must also hold when its client enables it later.
+            // An explicit request to disable the instance must also hold when its client enables it
+            // later.
             Self::Patch { enabled: Some(false), weight, metadata } => {
                 (FieldEdit::Set(false), weight, metadata)
             }
@@ -88,7 +91,8 @@ impl InstanceOverride {
         Arc::new(shown)
     }
 
-    /// Returns the override after an edit. The edit is borrowed, because one command applies it to many instances.
+    /// Returns the override after an edit. The edit is borrowed, because one command applies it to
+    /// many instances.
     pub(crate) fn edited(mut self, edit: &Edit, revision: Revision) -> Self {
         self.revision = revision;
         match edit {
@@ -122,7 +126,8 @@ impl InstanceOverride {
     pub(crate) fn difference(&self, former: Option<&Self>) -> Kind {
         let none = Self::default();
         let former = former.unwrap_or(&none);
-        // A value that is no longer overridden is the registered one again. For `enabled`, that is the opposite.
+        // A value that is no longer overridden is the registered one again. For `enabled`, that is
+        // the opposite.
         let enabled = self.enabled.or(former.enabled.map(|enabled| !enabled));
         let weight = || self.weight.map_or("as registered".into(), |it| it.to_string().into());
         Kind::InstanceEdited {

@@ -36,8 +36,8 @@ impl OverrideExpiry {
 }
 
 impl Replicated {
-    /// Starts or stops the deletion timer of an override. Must be called when the instance or the override may have
-    /// changed. `is_unused` is true if there is an override, but no instance.
+    /// Starts or stops the deletion timer of an override. Must be called when the instance or the
+    /// override may have changed. `is_unused` is true if there is an override, but no instance.
     pub(crate) fn set_override_unused(
         &mut self,
         now: Instant,
@@ -55,8 +55,8 @@ impl Replicated {
         }
     }
 
-    /// Proposes to delete the overrides whose instances have been gone for long enough. If the command is lost, it is
-    /// proposed again later.
+    /// Proposes to delete the overrides whose instances have been gone for long enough. If the
+    /// command is lost, it is proposed again later.
     pub(crate) fn delete_unused_overrides(&mut self, context: &mut Context) {
         if self.has_outdated() {
             // Some timers still belong to the overrides of the former state.

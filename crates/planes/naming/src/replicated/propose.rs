@@ -1,5 +1,5 @@
-//! Translation of requests into commands. Checks the form, and everything that depends on ephemeral instances, because
-//! they are not in the Raft log.
+//! Translation of requests into commands. Checks the form, and everything that depends on ephemeral
+//! instances, because they are not in the Raft log.
 
 use super::{cluster_settings, state::ReplicatedState, switches, validate};
 use crate::{
@@ -137,8 +137,8 @@ pub(crate) fn check_kind(
     }
 }
 
-/// Kind of a service. The replicated state takes precedence over the local view, because a service can have both kinds
-/// for a moment: two nodes may accept the first registrations at the same time.
+/// Kind of a service. The replicated state takes precedence over the local view, because a service
+/// can have both kinds for a moment: two nodes may accept the first registrations at the same time.
 fn kind_of(
     state: &ReplicatedState,
     known: Option<&Service>,

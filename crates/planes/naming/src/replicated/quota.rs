@@ -1,4 +1,5 @@
-//! Limits in bytes: on the replicated state of a namespace, and on the data that one command copies.
+//! Limits in bytes: on the replicated state of a namespace, and on the data that one command
+//! copies.
 
 use super::state::{ReplicatedState, StateChange};
 use crate::{
@@ -52,10 +53,11 @@ impl ReplicatedState {
         }
     }
 
-    /// Checks the changes of one command, which all belong to one service, against the quota of its namespace.
+    /// Checks the changes of one command, which all belong to one service, against the quota of its
+    /// namespace.
     ///
-    /// An override without metadata always fits, so that an operator can take an instance out of traffic. Such overrides are
-    /// small, and their number is limited.
+    /// An override without metadata always fits, so that an operator can take an instance out of
+    /// traffic. Such overrides are small, and their number is limited.
     pub(super) fn check_quota(&self, changes: &[StateChange]) -> Result<(), Refusal> {
         let Some((service, _)) = changes.first().and_then(StateChange::touches) else {
             return Ok(());
@@ -74,9 +76,11 @@ impl ReplicatedState {
         checked.map_err(|quota| Refusal::Full { what, limit: quota as usize })
     }
 
-    /// Measures the data that an edit would copy, in bytes. Stops with an error at [`EDIT_BYTES_MAX`].
+    /// Measures the data that an edit would copy, in bytes. Stops with an error at
+    /// [`EDIT_BYTES_MAX`].
     ///
-    /// The instances in the service's `list` are copied too. They differ between nodes, so `apply` must not pass them.
+    /// The instances in the service's `list` are copied too. They differ between nodes, so `apply`
+    /// must not pass them.
     pub(super) fn measure_edit(
         &self,
         service: &ServiceKey,

@@ -1,7 +1,7 @@
 //! Reads the replicated state from rows, at a start or from a Raft snapshot.
 //!
-//! A complete snapshot replaces the state at once. The lists then switch to it in pieces (`switch.rs`), at the addresses
-//! of the snapshot and at those of the former state.
+//! A complete snapshot replaces the state at once. The lists then switch to it in pieces
+//! (`switch.rs`), at the addresses of the snapshot and at those of the former state.
 
 use super::{Replicated, rows, shared, state::ReplicatedState};
 use crate::{InstanceAddress, Output, ServiceKey, context::Context};
@@ -24,8 +24,8 @@ pub(super) struct Snapshots {
 }
 
 impl Replicated {
-    /// Restores rows of the state tables. Rows that are read at start take effect at once. Rows of a received snapshot
-    /// take effect in `end_restore`.
+    /// Restores rows of the state tables. Rows that are read at start take effect at once. Rows of
+    /// a received snapshot take effect in `end_restore`.
     pub(crate) fn restore(&mut self, context: &mut Context, piece: &[Row]) {
         let changes: Vec<_> = match piece.iter().map(rows::read).collect() {
             Ok(changes) => changes,
@@ -58,7 +58,8 @@ impl Replicated {
         !self.snapshots.replaced.is_empty()
     }
 
-    /// Takes the next address at which a list may differ from the state. This also frees the former state, row by row.
+    /// Takes the next address at which a list may differ from the state. This also frees the former
+    /// state, row by row.
     pub(crate) fn next_outdated(&mut self) -> Option<Outdated> {
         let Snapshots { arrived, replaced, .. } = &mut self.snapshots;
         while let Some(piece) = arrived.front_mut() {

@@ -1,5 +1,5 @@
-//! The replicated state of the registry: persistent instances, instance overrides, and the settings of services and
-//! cluster names.
+//! The replicated state of the registry: persistent instances, instance overrides, and the settings
+//! of services and cluster names.
 
 use super::instance_override::InstanceOverride;
 use crate::{ClusterSettings, Instance, InstanceAddress, ServiceKey, ServiceMetadata, Switches};
@@ -10,8 +10,8 @@ use std::{collections::BTreeMap, ops::Bound, sync::Arc};
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct ReplicatedService {
     pub(crate) metadata: Option<Arc<ServiceMetadata>>,
-    /// Persistent instances. Each (ip, port) appears once: a registration with another cluster name replaces the
-    /// earlier one.
+    /// Persistent instances. Each (ip, port) appears once: a registration with another cluster name
+    /// replaces the earlier one.
     pub(crate) instances: BTreeMap<InstanceAddress, Arc<Instance>>,
     pub(crate) overrides: BTreeMap<InstanceAddress, InstanceOverride>,
     pub(crate) clusters: BTreeMap<Arc<str>, Arc<ClusterSettings>>,
@@ -21,8 +21,8 @@ pub(crate) struct ReplicatedService {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct ReplicatedState {
     services: BTreeMap<ServiceKey, ReplicatedService>,
-    /// Number of persistent instances by (ip, port), in all services. As in Nacos, each (ip, port) counts as one
-    /// client.
+    /// Number of persistent instances by (ip, port), in all services. As in Nacos, each (ip, port)
+    /// counts as one client.
     clients: BTreeMap<(Arc<str>, u16), usize>,
     pub(crate) metadata_count: Usage,
     pub(crate) instances_count: Usage,
@@ -200,7 +200,8 @@ impl ReplicatedState {
         }
     }
 
-    /// Removes one row of the first service. Returns the service, and the address if the row has one.
+    /// Removes one row of the first service. Returns the service, and the address if the row has
+    /// one.
     pub(super) fn remove_first_row(&mut self) -> Option<(ServiceKey, Option<InstanceAddress>)> {
         let (key, service) = self.services.first_key_value()?;
         let removal = if let Some(address) = service.instances.keys().next() {

@@ -1,10 +1,11 @@
-//! Switches that operators can set for the whole registry at runtime. They are part of the replicated state.
+//! Switches that operators can set for the whole registry at runtime. They are part of the
+//! replicated state.
 
 use crate::Refusal;
 use serde::{Deserialize, Serialize};
 
-/// Allowed intervals between beats, in milliseconds. The maximum is half of the default time after which an instance
-/// without beats becomes unhealthy.
+/// Allowed intervals between beats, in milliseconds. The maximum is half of the default time after
+/// which an instance without beats becomes unhealthy.
 pub const BEAT_INTERVAL_MS: std::ops::RangeInclusive<u32> = 1_000..=7_500;
 
 /// Status that the registry reports instead of its actual one.
@@ -29,18 +30,19 @@ pub enum ServerStatus {
 pub struct Switches {
     /// Status to report; `None` means the actual status.
     pub status: Option<ServerStatus>,
-    /// Whether new views are pushed to subscribers. Changes made while this is off are pushed together when it is on
-    /// again.
+    /// Whether new views are pushed to subscribers. Changes made while this is off are pushed
+    /// together when it is on again.
     pub push: bool,
     /// Whether health checks are on, both for beats and for persistent instances.
     pub health_check: bool,
-    /// Stored and shown, without effect. Nacos nodes can switch `health_check` off when members join or leave. This is
-    /// not needed here, because silence is measured on a clock that stops while a node cannot receive beats.
+    /// Stored and shown, without effect. Nacos nodes can switch `health_check` off when members
+    /// join or leave. This is not needed here, because silence is measured on a clock that stops
+    /// while a node cannot receive beats.
     pub auto_change_health_check: bool,
     /// Whether clients may omit the instance in their beats.
     pub light_beat: bool,
-    /// Interval between beats that HTTP clients are asked to use, in milliseconds; `None` means the value in the node's
-    /// settings.
+    /// Interval between beats that HTTP clients are asked to use, in milliseconds; `None` means the
+    /// value in the node's settings.
     pub beat_interval_ms: Option<u32>,
 }
 

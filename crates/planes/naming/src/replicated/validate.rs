@@ -1,4 +1,5 @@
-//! Checks of names, texts and numbers before they enter the Raft log. They do not depend on the state.
+//! Checks of names, texts and numbers before they enter the Raft log. They do not depend on the
+//! state.
 
 use crate::{
     Edit, FieldEdit, Instance, InstanceAddress, LimitedText, Refusal, ServiceKey, ServiceMetadata,

@@ -121,7 +121,8 @@ fn lag_of_silent_peer_grows() {
     assert!(matches!(lags(&net)[..], [(2, None, false), (3, Some(0..=2), true)]));
 }
 
-/// After a pause, the activity clock is behind the real clock. This difference must not count as lag.
+/// After a pause, the activity clock is behind the real clock. This difference must not count as
+/// lag.
 #[test]
 fn pause_does_not_increase_later_lag() {
     let mut net = three();

@@ -36,7 +36,8 @@ fn registration_on_any_node_is_owned_by_responsible_node() {
             assert!(net.shown(at).contains(&number), "registered at {at}");
             assert_eq!(net.request(at, deregister(&one)), Reply::Done);
             assert!(!net.shown(at).contains(&number), "deregistered at {at}");
-            // Separates the rounds, because two nodes may not agree on the order of events within one millisecond.
+            // Separates the rounds, because two nodes may not agree on the order of events within
+            // one millisecond.
             net.wait(Duration::from_millis(5));
         }
     }
@@ -106,7 +107,8 @@ fn full_beat(one: &Instance) -> Request {
     Request::Beat { client: name(one), service: service(), full, ip, port, cluster_name }
 }
 
-/// A client deregisters while a node is paused with an old beat in its socket buffers. `index` is the paused node.
+/// A client deregisters while a node is paused with an old beat in its socket buffers. `index` is
+/// the paused node.
 fn an_old_beat_at(index: usize, registered_at: usize, before_its_peers: bool) {
     let mut net = three();
     let one = net.client_of(2);
@@ -185,8 +187,8 @@ fn late_forward_does_not_restore_deregistered_instance() {
     assert!((0..3).all(|index| net.shown(index).is_empty()), "{:?}", net.views);
 }
 
-/// n1 owns the instance of a client for which n3 is responsible. It forwards a beat, n3 takes the record over, and n1 does not
-/// learn of it.
+/// n1 owns the instance of a client for which n3 is responsible. It forwards a beat, n3 takes the
+/// record over, and n1 does not learn of it.
 fn beat_with_lost_reply() -> (Net, Instance) {
     let mut net = three();
     let one = net.client_of(2);
@@ -218,7 +220,8 @@ fn beat_on_other_side() -> (Net, Instance) {
     (net, one)
 }
 
-/// Ends all losses, and returns the weights of the instances that each node lists when they have compared their records.
+/// Ends all losses, and returns the weights of the instances that each node lists when they have
+/// compared their records.
 fn weights_after_healing(net: &mut Net) -> Vec<Vec<f64>> {
     net.lossy_links.clear();
     net.wait(Duration::from_secs(8));
@@ -594,8 +597,8 @@ impl RandomRun {
         }
     }
 
-    /// Checks that all nodes list exactly the running clients, and that each registration is owned by the responsible
-    /// node.
+    /// Checks that all nodes list exactly the running clients, and that each registration is owned
+    /// by the responsible node.
     fn check(&self, seed: u64) {
         let number =
             |client: &TestClient| client.instance.ip.trim_start_matches("10.0.0.").to_owned();
@@ -624,7 +627,8 @@ fn after_random_faults_only_live_clients_are_listed() {
             run.step();
         }
         run.heal();
-        // Clients that stopped without deregistering stay listed until they have missed their beats.
+        // Clients that stopped without deregistering stay listed until they have missed their
+        // beats.
         run.pass(Duration::from_secs(45));
         run.check(seed);
     }

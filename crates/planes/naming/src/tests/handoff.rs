@@ -1,4 +1,5 @@
-//! Orderly stops of nodes, and connections that move to other nodes. All instances must stay listed meanwhile.
+//! Orderly stops of nodes, and connections that move to other nodes. All instances must stay listed
+//! meanwhile.
 
 use super::net::{Net, beat, client, deregister, id, register, service, three};
 use crate::*;
@@ -167,7 +168,8 @@ fn moving_client_stays_listed_until_it_registers() {
     assert!((0..3).all(|index| net.shown(index).is_empty()), "nothing was left behind");
 }
 
-/// n1 broadcasts the new registration of a client that moved, for nodes that have not received it from n2.
+/// n1 broadcasts the new registration of a client that moved, for nodes that have not received it
+/// from n2.
 #[test]
 fn peer_gets_new_registration_before_removal_of_old() {
     let mut net = three();
@@ -208,7 +210,8 @@ fn moving_client_that_never_arrives_expires_like_orphan() {
     assert!((0..3).all(|index| net.shown(index) == ["1"]));
     net.wait(Duration::from_secs(2));
     assert!((0..3).all(|index| net.shown(index).is_empty()));
-    // If a client has not moved within the time limit, its instance ends when its connection closes.
+    // If a client has not moved within the time limit, its instance ends when its connection
+    // closes.
     let here = connection(0, 3);
     register_on(&mut net, 0, here, &one);
     net.step(0, Input::Moving(here));
@@ -302,7 +305,8 @@ fn simultaneous_disconnects_on_all_nodes_empty_no_list() {
         net.step(index, Input::Closed(connection(index, 0)));
     }
     net.wait(Duration::from_millis(15));
-    // The lists stay complete until pushes are due. A single remaining instance would get all calls.
+    // The lists stay complete until pushes are due. A single remaining instance would get all
+    // calls.
     for _ in 0..40 {
         net.wait(Duration::from_millis(10));
         assert!((0..3).all(|index| net.shown(index).len() == 3), "at {:?}", net.now.instant);
@@ -321,7 +325,8 @@ fn disconnect_removes_instance_if_others_are_usable() {
     net.step(2, Input::Closed(connection(2, 0)));
     net.wait(Duration::from_millis(10));
     assert!((0..3).all(|index| net.shown(index) == ["1", "2"]));
-    // One of the remaining clients deregisters. The ended instance is not listed again, because another one is usable.
+    // One of the remaining clients deregisters. The ended instance is not listed again, because
+    // another one is usable.
     deregister_on(&mut net, 0, connection(0, 0), &client(1));
     for _ in 0..60 {
         net.wait(Duration::from_millis(10));

@@ -239,7 +239,8 @@ fn voters(count: usize, settings: &Settings) -> Net {
     net
 }
 
-/// Lets time pass, in which each check takes its whole timeout and only those of these nodes succeed.
+/// Lets time pass, in which each check takes its whole timeout and only those of these nodes
+/// succeed.
 fn reach_from(net: &mut Net, nodes: &[usize], seconds: u64) {
     let end = net.now.instant.after(secs(seconds));
     while net.now.instant < end {

@@ -83,7 +83,8 @@ fn closed_connection_is_removed_in_pieces() {
     conversation.command("close c1");
     assert_eq!(published(&conversation), WORK_PER_WAKE + 2);
     assert_eq!(conversation.naming.deadline(), Some(conversation.now.instant));
-    // New requests of the connection are already refused, although its instances are not all removed yet.
+    // New requests of the connection are already refused, although its instances are not all
+    // removed yet.
     assert_eq!(
         conversation.command("register c1 web 10.0.0.1:80"),
         "refused: the connection is closed: connect again\n"

@@ -1,4 +1,5 @@
-//! Random operations must lead to the same views as a simple model without indexes, timers and Distro.
+//! Random operations must lead to the same views as a simple model without indexes, timers and
+//! Distro.
 
 use super::scripts::{Conversation, service};
 use crate::{ephemeral::key::ClientOrderedKey, *};
@@ -156,7 +157,8 @@ struct Model {
     registrations: Vec<Registration>,
     /// Registrations that ended with their connections a moment ago, and are fallbacks.
     ended: Vec<Registration>,
-    /// Services and cluster names whose fallbacks stay listed, because one of their clients is back.
+    /// Services and cluster names whose fallbacks stay listed, because one of their clients is
+    /// back.
     pinned: BTreeSet<(usize, usize)>,
     subscriptions: BTreeSet<(u64, usize)>,
 }
@@ -325,7 +327,8 @@ impl Model {
     }
 
     fn deregister(&mut self, client: Option<u64>, service: usize, address: usize) {
-        // A closed connection has no registrations, but its request still removes orphans at the address.
+        // A closed connection has no registrations, but its request still removes orphans at the
+        // address.
         let owner = self.owner(client, address);
         let is_own = |registration: &Registration| {
             Some(&registration.owner) == owner.as_ref() && registration.service == service
@@ -504,7 +507,8 @@ proptest! {
         for op in ops {
             let unnumbered = op;
             let op = numbered(op, &closed);
-            // The snapshot must be up to date before a restart. Other tests cover outdated snapshots.
+            // The snapshot must be up to date before a restart. Other tests cover outdated
+            // snapshots.
             while matches!(op, Op::Restart) && conversation.naming.warm_start.write_due().is_some() {
                 conversation.command("+1s");
                 model.wait(1);
@@ -517,8 +521,8 @@ proptest! {
                 *closed.entry(connection).or_default() += 1;
             }
         }
-        // This is longer than any push window, but ends before the next full second, when an instance may become
-        // unhealthy.
+        // This is longer than any push window, but ends before the next full second, when an
+        // instance may become unhealthy.
         conversation.command("+900ms");
         model.ended.clear();
         check_pushes(&conversation, &model);

@@ -258,8 +258,8 @@ impl Net {
         }
     }
 
-    /// Restarts a node without any state. All nodes see each other as alive, but the links must be opened by the
-    /// caller.
+    /// Restarts a node without any state. All nodes see each other as alive, but the links must be
+    /// opened by the caller.
     pub(super) fn restart(&mut self, index: usize, settings: &Settings) {
         for other in (0..self.nodes.len()).filter(|other| *other != index) {
             self.cut(index, other);
@@ -304,7 +304,8 @@ impl Net {
         panic!("a request was not answered within a second");
     }
 
-    /// Instances listed by a node: the last part of each ip, with a mark if the instance is unhealthy.
+    /// Instances listed by a node: the last part of each ip, with a mark if the instance is
+    /// unhealthy.
     pub(super) fn shown(&self, index: usize) -> Vec<String> {
         let view = self.views[index].get(&service());
         let show = |one: &Arc<Instance>| {

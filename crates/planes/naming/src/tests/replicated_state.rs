@@ -1,4 +1,5 @@
-//! `apply` depends only on the replicated state and the command, and the rows contain the complete state.
+//! `apply` depends only on the replicated state and the command, and the rows contain the complete
+//! state.
 
 use super::scripts::{instance, service};
 use crate::*;
@@ -80,8 +81,8 @@ fn naming(node: u64) -> Naming {
     Naming::new(Settings::default(), Now::START, NodeId(node), HybridClock::default())
 }
 
-/// Adds a local registration and lets time pass on this node only. `closed` is the number of closed connections, whose
-/// ids are not used again.
+/// Adds a local registration and lets time pass on this node only. `closed` is the number of closed
+/// connections, whose ids are not used again.
 fn disturb(naming: &mut Naming, now: &mut Now, closed: &mut u64, number: u8) {
     *now = now.after(Duration::from_secs(u64::from(number) / 4));
     let now = *now;
@@ -125,8 +126,8 @@ fn contents(naming: &Naming) -> Vec<(ServiceKey, InstanceList, Option<Arc<Servic
 }
 
 proptest! {
-    /// Two nodes that apply the same log get equal rows, outcomes and states, whatever ephemeral instances they have.
-    /// The rows restore the state, and the views match it.
+    /// Two nodes that apply the same log get equal rows, outcomes and states, whatever ephemeral
+    /// instances they have. The rows restore the state, and the views match it.
     #[test]
     fn apply_depends_only_on_replicated_state(
         log in proptest::collection::vec((commands(), any::<Option<u8>>()), 1..40)
@@ -169,7 +170,8 @@ proptest! {
         prop_assert_eq!(quiet.replicated.state(), busy_restored.replicated.state());
     }
 
-    /// While the lists switch to a snapshot, each shows the former state or the new one. Timers of the former state are due meanwhile.
+    /// While the lists switch to a snapshot, each shows the former state or the new one. Timers of
+    /// the former state are due meanwhile.
     #[test]
     fn lists_switch_to_any_snapshot(
         before in proptest::collection::vec(commands(), 0..40),

@@ -82,7 +82,8 @@ fn edit(words: &[&str]) -> Edit {
     }
 }
 
-/// Parses `ip:port` or `ip:port/cluster`, followed by `key=value` for metadata, `weight=`, `enabled=` or `persistent`.
+/// Parses `ip:port` or `ip:port/cluster`, followed by `key=value` for metadata, `weight=`,
+/// `enabled=` or `persistent`.
 pub(super) fn instance(words: &[&str]) -> Instance {
     let (address, cluster) = words[0].split_once('/').unwrap_or((words[0], "DEFAULT"));
     let (ip, port) = address.rsplit_once(':').expect("ip:port");

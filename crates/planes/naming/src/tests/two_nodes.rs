@@ -162,8 +162,8 @@ fn client_switching_nodes_in_partition_gets_newer_version() {
     let stays = pair.subscribe(1, 1);
     pair.wait(Duration::from_secs(1));
     pair.cut();
-    // This change happens on n1 during the partition. The client that later subscribes at n2 is assumed to have seen
-    // it.
+    // This change happens on n1 during the partition. The client that later subscribes at n2 is
+    // assumed to have seen it.
     pair.register(0, 2, 90);
     pair.wait(Duration::from_secs(1));
     assert!(pair.version(1) < pair.version(0));

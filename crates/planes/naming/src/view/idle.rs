@@ -10,8 +10,8 @@ impl Service {
         self.view.is_blank() && self.subscribers.is_empty()
     }
 
-    /// Starts or stops the timer that removes an idle service from the lists. A service is idle if it has no instances,
-    /// no subscribers and no properties set by an operator.
+    /// Starts or stops the timer that removes an idle service from the lists. A service is idle if
+    /// it has no instances, no subscribers and no properties set by an operator.
     pub(super) fn update_idle_timer(
         &mut self,
         context: &Context,
@@ -43,7 +43,8 @@ impl Views {
         }
     }
 
-    /// Removes services from the lists that have been idle for long enough, as far as the budget allows.
+    /// Removes services from the lists that have been idle for long enough, as far as the budget
+    /// allows.
     pub(crate) fn retire_idle(&mut self, context: &mut Context) {
         while context.budget.has_room() {
             match self.idle.first() {
@@ -56,8 +57,8 @@ impl Views {
         }
     }
 
-    /// Updates the idle timer of a service, or removes the service from memory if it is idle and not listed. Must be
-    /// called whenever the service may have become idle.
+    /// Updates the idle timer of a service, or removes the service from memory if it is idle and
+    /// not listed. Must be called whenever the service may have become idle.
     pub(crate) fn review_idle(&mut self, context: &Context, key: &ServiceRef) {
         let Some(service) = self.services.get_mut(key) else { return };
         if service.is_idle() && !service.is_listed {

@@ -1,4 +1,5 @@
-//! Pushes of views to subscribers. The first change of a quiet service is pushed soon; frequent changes share a push.
+//! Pushes of views to subscribers. The first change of a quiet service is pushed soon; frequent
+//! changes share a push.
 
 use super::{Service, Views};
 use crate::{Effect, Settings, Size, context::Context, service_ref::ServiceRef};
@@ -8,13 +9,15 @@ use std::{collections::BTreeSet, ops::Bound};
 
 /// Size of the field names and numbers of an instance in a push, in bytes.
 const INSTANCE_FIELDS_BYTES: u64 = 256;
-/// Pause after a push for each byte of the list, which is serialized once. Like the next one, it is many times what the work
-/// takes, so that a service that changes constantly needs only a small share of a core.
+/// Pause after a push for each byte of the list, which is serialized once. Like the next one, it is
+/// many times what the work takes, so that a service that changes constantly needs only a small
+/// share of a core.
 const PAUSE_NANOS_PER_LISTED_BYTE: u64 = 40;
 /// Pause after a push for each byte that was sent to a subscriber.
 const PAUSE_NANOS_PER_SENT_BYTE: u64 = 4;
 
-/// Progress of a push that takes several steps, because each step serves a limited number of subscribers.
+/// Progress of a push that takes several steps, because each step serves a limited number of
+/// subscribers.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PushRound {
     /// The last processed subscriber.
@@ -30,7 +33,8 @@ fn push_window(settings: &Settings, subscribers: usize, list_bytes: u64) -> Dura
 }
 
 impl Service {
-    /// Schedules a push to all subscribers without the newest view, unless one is already scheduled.
+    /// Schedules a push to all subscribers without the newest view, unless one is already
+    /// scheduled.
     pub(super) fn schedule_push(
         &mut self,
         context: &Context,
@@ -57,8 +61,8 @@ impl Views {
         first.map(|(at, _)| (*at).max(self.pushes_since))
     }
 
-    /// Must be called when pushes are switched on again. Delayed pushes become due now, because their old due times
-    /// would make the node appear to have been paused.
+    /// Must be called when pushes are switched on again. Delayed pushes become due now, because
+    /// their old due times would make the node appear to have been paused.
     pub(crate) fn resume_pushes(&mut self, now: Instant) {
         self.pushes_since = now;
     }
@@ -79,8 +83,8 @@ impl Views {
         }
     }
 
-    /// Pushes to at most `count_max` subscribers of a service and schedules the rest. Returns the number of processed
-    /// subscribers.
+    /// Pushes to at most `count_max` subscribers of a service and schedules the rest. Returns the
+    /// number of processed subscribers.
     fn push_piece(&mut self, context: &mut Context, key: &ServiceRef, count_max: usize) -> usize {
         let Some(service) = self.services.get_mut(key) else { return 0 };
         let view = service.view.clone();

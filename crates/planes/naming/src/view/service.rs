@@ -21,11 +21,14 @@ pub(crate) struct Service {
     pub(super) pushed_at: Option<Instant>,
     /// The running push, if it is split into pieces.
     pub(super) push_round: Option<PushRound>,
-    /// Kind of the instances. Kept after the last one has ended, until the service is removed from the lists.
+    /// Kind of the instances. Kept after the last one has ended, until the service is removed from
+    /// the lists.
     pub(crate) kind: Option<ServiceKind>,
-    /// Time since which the service has no instances, no subscribers and no properties set by an operator.
+    /// Time since which the service has no instances, no subscribers and no properties set by an
+    /// operator.
     pub(crate) idle_since: Option<Instant>,
-    /// Round of the warm-start snapshot in which the service was last queued; 0 if it was written since.
+    /// Round of the warm-start snapshot in which the service was last queued; 0 if it was written
+    /// since.
     pub(crate) snapshot_round: u64,
 }
 

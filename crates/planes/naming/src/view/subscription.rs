@@ -29,8 +29,8 @@ pub(super) struct SubscriberConnection {
     /// Time of the opening, on the clock that issues the versions of views.
     opened_at: u64,
     subscriptions: BTreeSet<ServiceRef>,
-    /// Address, agent, application and transport from the client's latest subscription. They rarely differ between
-    /// the subscriptions of a connection, so equal ones share this `Arc`.
+    /// Address, agent, application and transport from the client's latest subscription. They rarely
+    /// differ between the subscriptions of a connection, so equal ones share this `Arc`.
     subscriber: Option<Arc<Subscriber>>,
 }
 
@@ -108,8 +108,8 @@ impl Views {
         let connection = self.connections.get_mut(&from).expect("looked up above");
         connection.subscriptions.insert(key.clone());
         let subscriber = connection.share(subscriber);
-        // A new subscriber also gets the view as a push, as in Nacos. So it gets the view even if the reply to its
-        // subscription is lost.
+        // A new subscriber also gets the view as a push, as in Nacos. So it gets the view even if
+        // the reply to its subscription is lost.
         let subscription = Subscription { clusters, subscriber, pushed: 0, acknowledged: 0 };
         let service = self.services.get_mut(&key).expect("interned above");
         service.subscribers.insert(from, subscription);
@@ -120,9 +120,10 @@ impl Views {
         Ok(())
     }
 
-    /// Gives the view of a service a new version, unless the view is newer than the connection. A client ignores a list
-    /// whose version is older than that of its current list. A client that switched nodes may have a list that is newer
-    /// than the last change known here, and would keep it until the next change.
+    /// Gives the view of a service a new version, unless the view is newer than the connection. A
+    /// client ignores a list whose version is older than that of its current list. A client that
+    /// switched nodes may have a list that is newer than the last change known here, and would keep
+    /// it until the next change.
     pub(crate) fn refresh_version(
         &mut self,
         context: &mut Context,
@@ -154,7 +155,8 @@ impl Views {
         }
     }
 
-    /// Removes a subscriber from a service. The caller has already removed the service from the connection.
+    /// Removes a subscriber from a service. The caller has already removed the service from the
+    /// connection.
     fn remove_subscription(&mut self, context: &mut Context, from: ConnectionId, key: &ServiceRef) {
         let service = self.services.get_mut(key).expect("a service with subscribers is kept");
         let removed = service.subscribers.remove(&from);

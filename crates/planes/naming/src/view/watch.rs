@@ -1,8 +1,8 @@
-//! Watches: connections that are notified when services that match a pattern are listed or removed, get their first
-//! instance or lose their last one.
+//! Watches: connections that are notified when services that match a pattern are listed or removed,
+//! get their first instance or lose their last one.
 //!
-//! A notification contains only the service key. The watcher then reads the view, which has the same or a newer state.
-//! So repeated or outdated notifications are harmless.
+//! A notification contains only the service key. The watcher then reads the view, which has the
+//! same or a newer state. So repeated or outdated notifications are harmless.
 
 use super::Views;
 use crate::{Effect, Refusal, ServiceKey, context::Context};

@@ -151,9 +151,9 @@ impl PieceBuilder {
         self.len >= self.len_max
     }
 
-    /// Appends the listed registrations and the fallbacks of a service, starting after the key `rest` if it is given.
-    /// If the piece is full and more follow, returns the key to pass as `rest` for the next piece.
-    /// With `only_listed`, a service without any is left out.
+    /// Appends the listed registrations and the fallbacks of a service, starting after the key
+    /// `rest` if it is given. If the piece is full and more follow, returns the key to pass as
+    /// `rest` for the next piece. With `only_listed`, a service without any is left out.
     pub(super) fn write_service(
         &mut self,
         ephemeral: &Ephemeral,
@@ -229,8 +229,8 @@ impl Section {
     }
 }
 
-/// Reads the sections of a piece: service, whether it is the first section of the service, and position. An unreadable
-/// piece has none.
+/// Reads the sections of a piece: service, whether it is the first section of the service, and
+/// position. An unreadable piece has none.
 pub(super) fn sections(
     piece: usize,
     bytes: &[u8],
@@ -242,7 +242,8 @@ pub(super) fn sections(
     std::iter::from_fn(move || section(piece, bytes, at.as_mut()?))
 }
 
-/// Returns the absences of an annex, and the position of its first section; `None` for any other piece.
+/// Returns the absences of an annex, and the position of its first section; `None` for any other
+/// piece.
 pub(super) fn open_annex(bytes: &[u8]) -> Option<(StoredAbsences, usize)> {
     if !is_annex(bytes) {
         return None;
@@ -278,7 +279,8 @@ fn read<T: DeserializeOwned>(bytes: &[u8], at: &mut usize) -> Option<T> {
 /// FNV-1a on 8-byte words. It detects torn and flipped bytes, but not forged ones.
 fn checksum(bytes: &[u8]) -> u64 {
     let mix = |sum: u64, word: u64| {
-        // The multiplication spreads a changed bit only to higher bits; the rotation brings these back to the low bits.
+        // The multiplication spreads a changed bit only to higher bits; the rotation brings these
+        // back to the low bits.
         (sum ^ word).wrapping_mul(0x0100_0000_01b3).rotate_left(23)
     };
     let (words, rest) = bytes.as_chunks::<8>();
@@ -288,8 +290,8 @@ fn checksum(bytes: &[u8]) -> u64 {
     mix(sum, bytes.len() as u64)
 }
 
-/// Returns the high-water mark of the clock that a piece stores, and the position of its first section; `None` if the
-/// piece is unreadable.
+/// Returns the high-water mark of the clock that a piece stores, and the position of its first
+/// section; `None` if the piece is unreadable.
 fn open(bytes: &[u8]) -> Option<(HybridTime, usize)> {
     let (magic, rest) = bytes.split_first_chunk::<4>()?;
     let (sum, body) = rest.split_first_chunk::<8>()?;
@@ -303,8 +305,8 @@ fn open(bytes: &[u8]) -> Option<(HybridTime, usize)> {
     (high_water <= HybridTime(1 << 62)).then_some((high_water, bytes.len() - rest.len()))
 }
 
-/// The greatest hybrid time that an earlier generation may have issued, according to its warm-start snapshot. The clock
-/// of the node must start above it. `None` if no piece is readable.
+/// The greatest hybrid time that an earlier generation may have issued, according to its warm-start
+/// snapshot. The clock of the node must start above it. `None` if no piece is readable.
 #[must_use]
 pub fn warm_start_high_water(pieces: &[Vec<u8>]) -> Option<HybridTime> {
     pieces.iter().filter_map(|piece| open(piece)).map(|(high_water, _)| high_water).max()

@@ -1,4 +1,5 @@
-//! Restores the warm-start snapshot of an earlier run of the node, a limited number of registrations per step.
+//! Restores the warm-start snapshot of an earlier run of the node, a limited number of
+//! registrations per step.
 
 use super::{
     WarmStart,
@@ -64,7 +65,8 @@ fn newest_sections(pieces: &[Vec<u8>]) -> BTreeMap<ServiceKey, Vec<Section>> {
 }
 
 impl WarmStart {
-    /// Whether a snapshot is still being restored. Until then services may look smaller than they are.
+    /// Whether a snapshot is still being restored. Until then services may look smaller than they
+    /// are.
     pub(crate) fn is_restoring(&self) -> bool {
         self.restore.is_some()
     }

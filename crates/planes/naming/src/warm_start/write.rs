@@ -20,25 +20,28 @@ use std::collections::VecDeque;
 const CHANGES_BYTES_MIN: usize = 1 << 20;
 /// Maximum number of deletions in one annex.
 const DELETIONS_PER_PIECE: usize = 2048;
-/// A snapshot that is older than the silence limit is not preserved, so its age must be known more precisely than that.
+/// A snapshot that is older than the silence limit is not preserved, so its age must be known more
+/// precisely than that.
 const REFRESHES_PER_SILENCE_LIMIT: u32 = 12;
 
 /// Schedule and progress of writing.
 #[derive(Debug)]
 pub(super) struct SnapshotWriter {
     due: Option<Instant>,
-    /// Time at which a cluster node writes a piece even without changes. After a restart, it shows how long the node was down.
+    /// Time at which a cluster node writes a piece even without changes. After a restart, it shows
+    /// how long the node was down.
     refresh_due: Option<Instant>,
     are_absences_outdated: bool,
     /// Number of the first deletion that the snapshot lacks.
     next_deletion: usize,
     /// Services that have changed since they were last written to the snapshot, without duplicates.
     changed: VecDeque<ServiceRef>,
-    /// A service is in `changed` if its `snapshot_round` has this value. So increasing the round marks all services as
-    /// not queued.
+    /// A service is in `changed` if its `snapshot_round` has this value. So increasing the round
+    /// marks all services as not queued.
     round: u64,
     progress: Option<WriteProgress>,
-    /// Total size in bytes of the pieces with the full list; `None` until this generation has written them.
+    /// Total size in bytes of the pieces with the full list; `None` until this generation has
+    /// written them.
     full_bytes: Option<usize>,
     /// Total size in bytes of the later pieces with changes.
     changes_bytes: usize,
@@ -101,7 +104,8 @@ impl SnapshotWriter {
         self.are_absences_outdated || !self.changed.is_empty()
     }
 
-    /// Schedules a write of the changed services, unless there are none or a write is already scheduled or running.
+    /// Schedules a write of the changed services, unless there are none or a write is already
+    /// scheduled or running.
     fn schedule(&mut self, context: &Context) {
         if self.progress.is_none() && self.due.is_none() && self.has_changes() {
             // A stopping node writes each change at once.
@@ -112,7 +116,8 @@ impl SnapshotWriter {
         }
     }
 
-    /// Writes the next part of the full list into `piece`. Returns the progress, or `None` if the list is complete.
+    /// Writes the next part of the full list into `piece`. Returns the progress, or `None` if the
+    /// list is complete.
     fn write_all(
         &mut self,
         context: &mut Context,
@@ -144,7 +149,8 @@ impl SnapshotWriter {
         (!completes).then_some(WriteProgress::All(progress))
     }
 
-    /// Writes the next changed services into `piece`. Returns the progress, or `None` if all changes are written.
+    /// Writes the next changed services into `piece`. Returns the progress, or `None` if all
+    /// changes are written.
     fn write_changes(
         &mut self,
         context: &mut Context,
@@ -227,15 +233,15 @@ impl WarmStart {
         self.writer.due = self.writer.due.map(|_| now);
     }
 
-    /// Whether the snapshot contains everything that is listed. Also true during a restore: nothing is written then,
-    /// because a partial snapshot must not replace the old one.
+    /// Whether the snapshot contains everything that is listed. Also true during a restore: nothing
+    /// is written then, because a partial snapshot must not replace the old one.
     pub(crate) fn is_written(&self) -> bool {
         let writer = &self.writer;
         self.restore.is_some() || (writer.progress.is_none() && !writer.has_changes())
     }
 
-    /// Starts or continues to write the snapshot, one piece at a time. Waits for the end of a restore, because a
-    /// partial snapshot would replace the old one.
+    /// Starts or continues to write the snapshot, one piece at a time. Waits for the end of a
+    /// restore, because a partial snapshot would replace the old one.
     pub(crate) fn write(
         &mut self,
         context: &mut Context,

@@ -1,4 +1,5 @@
-//! The decision of an election, as a pure function of the stores' answers. The first row that applies wins.
+//! The decision of an election, as a pure function of the stores' answers. The first row that
+//! applies wins.
 //!
 //! | row | answers | decision |
 //! |---|---|---|
@@ -18,15 +19,16 @@
 //!
 //! Two rules change the result of a row:
 //!
-//! * Without a loss, the map accepts only an eligible store. If row 7, 10 or 11 chooses another one, the decision is to put it
-//!   on the in-sync list, and the next election promotes it.
-//! * A loss is recorded in place of the skipped stores if an operator accepts it (row 6), or if the primary has returned
-//!   without its keys, so that nobody can refute it (row 11).
+//! * Without a loss, the map accepts only an eligible store. If row 7, 10 or 11 chooses another
+//!   one, the decision is to put it on the in-sync list, and the next election promotes it.
+//! * A loss is recorded in place of the skipped stores if an operator accepts it (row 6), or if the
+//!   primary has returned without its keys, so that nobody can refute it (row 11).
 //!
-//! A restarted store cannot know how many writes its files lack: its disk may have failed, or may still hold the keys from
-//! before a full sync. That is why row 7 needs the answers of the others, and a replica's files alone prove nothing.
-//! In a linearizable shard they do, because a store has confirmed only what its files have, unless they are damaged.
-//! The record of the skipped stores brings such damage to light: see `loss.rs`.
+//! A restarted store cannot know how many writes its files lack: its disk may have failed, or may
+//! still hold the keys from before a full sync. That is why row 7 needs the answers of the others,
+//! and a replica's files alone prove nothing. In a linearizable shard they do, because a store has
+//! confirmed only what its files have, unless they are damaged. The record of the skipped stores
+//! brings such damage to light: see `loss.rs`.
 
 use crate::{Acks, Cause, KeyState, Members, Position, Run, Shard, Skipped, StoreName};
 use std::{
@@ -54,7 +56,8 @@ pub(super) enum Decision {
     Promote(Candidate, Cause),
     /// A failover that rests on the files of a restarted store.
     Skip(Candidate, Skipped),
-    /// Replace the in-sync list, because the shard has no primary to do so. Another election follows.
+    /// Replace the in-sync list, because the shard has no primary to do so. Another election
+    /// follows.
     List(BTreeSet<StoreName>),
     Wait,
 }
@@ -62,7 +65,8 @@ pub(super) enum Decision {
 /// A store that has answered. The greatest is the best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Candidate {
-    /// False for the run that has just failed. It is the last resort, because it would probably fail again.
+    /// False for the run that has just failed. It is the last resort, because it would probably
+    /// fail again.
     is_new: bool,
     pub position: Option<Position>,
     has_stream: bool,
@@ -95,7 +99,8 @@ impl Answers<'_> {
         } else if may_accept_loss {
             Decision::Promote(furthest, Cause::Loss)
         } else if self.shard.is_linearizable {
-            // A store whose full sync has broken off stays listed, because it will read its files again.
+            // A store whose full sync has broken off stays listed, because it will read its files
+            // again.
             Decision::Wait
         } else if self.may_skip && self.has_durable_primary() {
             self.skip(furthest, false)
@@ -123,12 +128,14 @@ impl Answers<'_> {
         if !self.shard.is_frozen && !eligible().any(|it| it.has_stream) {
             return None;
         }
-        // Even the run that has failed is better than a restarted store that lacks some of its writes.
+        // Even the run that has failed is better than a restarted store that lacks some of its
+        // writes.
         let running = eligible().max().filter(|best| best.has_stream);
         running.or_else(|| self.furthest(|it| self.is_eligible(it)))
     }
 
-    /// Whether the primary has restarted with all that the map knows of: the floor, and the keys with which it began.
+    /// Whether the primary has restarted with all that the map knows of: the floor, and the keys
+    /// with which it began.
     fn has_complete_files(&self) -> bool {
         let Some(primary) = self.shard.primary else {
             return self.candidates.iter().any(|it| self.is_eligible(it));
@@ -172,7 +179,8 @@ impl Answers<'_> {
         }
     }
 
-    /// Only the former primary knows how far it got. If its files are gone, no returning store can refute the loss.
+    /// Only the former primary knows how far it got. If its files are gone, no returning store can
+    /// refute the loss.
     fn skip_with_loss(&self, best: Candidate) -> Decision {
         if self.has_complete_files()
             || self.awaited.iter().any(|store| self.shard.is_primary(*store))

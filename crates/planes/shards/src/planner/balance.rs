@@ -1,4 +1,5 @@
-//! Chooses the slots to move. As in Google's Slicer (Adya et al., OSDI 2016), it moves as little as it can.
+//! Chooses the slots to move. As in Google's Slicer (Adya et al., OSDI 2016), it moves as little as
+//! it can.
 //!
 //! | rule | starts | stops |
 //! |---|---|---|
@@ -6,7 +7,8 @@
 //! | memory | a shard is above 70 % and 1.25 times the mean, for 3 min | 1.1 times the mean |
 //! | load | a primary is above half a core and 1.2 times the mean, for 3 min | 1.1 times the mean, or a gain below 5 % |
 //!
-//! A shard takes part in one move at a time, and so does the node of a primary. Nothing moves while a shard has no primary.
+//! A shard takes part in one move at a time, and so does the node of a primary. Nothing moves while
+//! a shard has no primary.
 
 use super::{Action, Cluster, Reason, Step};
 use crate::{
@@ -24,8 +26,9 @@ const MOVE_BYTES_MAX: u64 = 64 << 20;
 const STAY_MS: u64 = 30 * 60 * 1000;
 /// The wait after a cancelled move doubles with each, from the first of these times to the second.
 const RETRY_MS: (u64, u64) = (1000, 512_000);
-/// CPU time of a target after a move, in percent of the mean. The second limit applies if no move keeps the first, as when two
-/// very busy slots share a shard. The target then gives quiet slots away itself.
+/// CPU time of a target after a move, in percent of the mean. The second limit applies if no move
+/// keeps the first, as when two very busy slots share a shard. The target then gives quiet slots
+/// away itself.
 const TARGET_CPU_PERCENTS: [u64; 2] = [105, 150];
 /// A slot is busy or large if it takes this many times the mean of its shard.
 const NOTABLE_FACTOR: u64 = 4;
@@ -152,7 +155,8 @@ impl Balancer<'_> {
             && cancelled.first().is_none_or(|last| self.cluster.age_ms(last) >= wait_ms)
     }
 
-    /// The first move that `choose` finds, from the sources in the order of `rank` and to the targets in the opposite one.
+    /// The first move that `choose` finds, from the sources in the order of `rank` and to the
+    /// targets in the opposite one.
     fn find<R: Ord>(
         &self,
         rank: impl Fn(&Weighed<'_>) -> R,
@@ -199,7 +203,8 @@ impl Balancer<'_> {
         };
         let lacking = |it: &Weighed<'_>| take(it, it.share.saturating_sub(it.slots));
         let mut slots = lacking(target);
-        // The shard that lacks slots may wait for a store of this one. The others then take more than their share for now.
+        // The shard that lacks slots may wait for a store of this one. The others then take more
+        // than their share for now.
         let is_taker =
             |it: &Weighed<'_>| it.shard.may_receive_from(source.shard) && !lacking(it).is_empty();
         if source.share == 0 && !self.shards.iter().any(is_taker) {
@@ -240,8 +245,8 @@ impl Balancer<'_> {
         self.cut(source, target, &slots, Purpose::Memory).filter(|_| gain >= 10)
     }
 
-    /// The busiest slot stays, because it would only overload another shard. The target stays below `ceiling`, and
-    /// exceeds the mean notably only if it stays far below the source.
+    /// The busiest slot stays, because it would only overload another shard. The target stays below
+    /// `ceiling`, and exceeds the mean notably only if it stays far below the source.
     fn even_load(&self, source: &Weighed<'_>, target: &Weighed<'_>, ceiling: u64) -> Option<Move> {
         let mean = self.mean_cpu_ns;
         let own = source.shard.slot_set();
@@ -250,7 +255,8 @@ impl Balancer<'_> {
         }
         let ceiling = ceiling.min((source.load.cpu_ns - mean / 4).max(mean * 21 / 20));
         let cpu_ns = (source.load.cpu_ns - mean).min(ceiling.checked_sub(target.load.cpu_ns)?);
-        // These bounds keep the memory even. A single slot hardly matters for that, but it can be very busy.
+        // These bounds keep the memory even. A single slot hardly matters for that, but it can be
+        // very busy.
         let slots = source
             .slots
             .saturating_sub(source.share / 3)
@@ -264,7 +270,8 @@ impl Balancer<'_> {
             .filter(|_| self.sum(&slots).cpu_ns * 20 >= mean)
     }
 
-    /// The slots of a shard that have not moved lately: the notable ones by `weight`, then the others, from the end.
+    /// The slots of a shard that have not moved lately: the notable ones by `weight`, then the
+    /// others, from the end.
     fn movable(
         &self,
         source: &Weighed<'_>,

@@ -1,10 +1,12 @@
-//! Keeps the stores of each shard complete. A store is added first, and another is removed only when enough are in sync.
+//! Keeps the stores of each shard complete. A store is added first, and another is removed only
+//! when enough are in sync.
 
 use super::{Action, Cluster, Reason, Step};
 use crate::{Acks, Shard, ShardId, StoreName, placement::Spares};
 use base::Duration;
 
-/// A shard that rejects writes for lack of a replica gets a spare after this time. A restart usually takes less.
+/// A shard that rejects writes for lack of a replica gets a spare after this time. A restart
+/// usually takes less.
 const REJECTING_TIME_MAX: Duration = Duration::from_secs(10);
 
 impl Cluster<'_> {
@@ -57,7 +59,8 @@ impl Cluster<'_> {
             .then(|| step(without(surplus), Reason::TooManyReplicas))
     }
 
-    /// Whether none of a shard's replicas gets in sync, for example because of a broken link or a full disk.
+    /// Whether none of a shard's replicas gets in sync, for example because of a broken link or a
+    /// full disk.
     fn needs_substitute(&self, id: ShardId, shard: &Shard) -> bool {
         let policy = self.map.policy(shard);
         let patience = match policy.acks {
@@ -79,8 +82,9 @@ impl Cluster<'_> {
         kept.find(|(_, shard)| lacks(shard)).map(|(_, shard)| shard)
     }
 
-    /// The replica that a shard with these stores can best do without: one that is not in sync, or that an incomplete shard
-    /// can use, or that shares its zone, or whose node has no spare; or else the oldest. A new store counts as in sync.
+    /// The replica that a shard with these stores can best do without: one that is not in sync, or
+    /// that an incomplete shard can use, or that shares its zone, or whose node has no spare; or
+    /// else the oldest. A new store counts as in sync.
     pub(super) fn surplus(
         &self,
         shard: &Shard,

@@ -1,4 +1,5 @@
-//! Keeps the number of shards at what the stores allow: their number divided by the size of a shard, rounded down.
+//! Keeps the number of shards at what the stores allow: their number divided by the size of a
+//! shard, rounded down.
 
 use super::{Action, Cluster, Reason, Step};
 use crate::{Balance, Policy, SHARDS_MAX, Shard, ShardId, StoreName, placement::Spares};
@@ -9,7 +10,8 @@ use std::{
     sync::Arc,
 };
 
-/// A cache grows when no node has started for this long. So slots move only once if several nodes join together.
+/// A cache grows when no node has started for this long. So slots move only once if several nodes
+/// join together.
 const QUIET_TIME: Duration = Duration::from_secs(5);
 
 /// The layout that the stores of a cache allow, without those that are gone.
@@ -118,7 +120,8 @@ impl Cluster<'_> {
         Some(Step { action, reason: Reason::EnoughStores })
     }
 
-    /// Adds one of the `offered` spares to a complete shard, which will then free a store outside of the nodes `taken`.
+    /// Adds one of the `offered` spares to a complete shard, which will then free a store outside
+    /// of the nodes `taken`.
     fn swap(
         &self,
         kept: &[(ShardId, &Shard)],

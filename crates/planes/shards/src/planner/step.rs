@@ -89,7 +89,8 @@ pub enum Reason {
     UnevenPrimaries,
     /// An operator drains the node of this store.
     Draining(StoreName),
-    /// The spares are on nodes where they are of no use. One of them replaces a store of another node.
+    /// The spares are on nodes where they are of no use. One of them replaces a store of another
+    /// node.
     MisplacedSpares,
     /// The stores suffice for more shards.
     EnoughStores,

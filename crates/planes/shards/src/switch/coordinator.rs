@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Time for all stores to answer. Meanwhile, those that have consented accept no writes.
 const ANSWER_TIME: Duration = Duration::from_secs(3);
 
-/// The answers to one switch. Stores repeat them with each report, so a new leader receives them, too.
+/// The answers to one switch. Stores repeat them with each report, so a new leader receives them,
+/// too.
 #[derive(Debug)]
 pub(crate) struct Poll {
     id: LogIndex,
@@ -20,7 +21,8 @@ pub(crate) struct Poll {
 type Consents<'a> = BTreeMap<StoreName, &'a Consent>;
 
 impl Shards {
-    /// The mode of this node's cache. `None` while the map may be older than the files of its stores.
+    /// The mode of this node's cache. `None` while the map may be older than the files of its
+    /// stores.
     pub(crate) fn mode(&self) -> Option<Mode> {
         let own = self.settings.stores.as_ref().filter(|_| self.is_caught_up)?;
         Some(self.map.mode(&own.cache))
@@ -106,7 +108,8 @@ fn cancel(store: StoreName, veto: Veto) -> Cancellation {
     Cancellation { store: Some(store), veto }
 }
 
-/// A store becomes a spare if it has neither slots nor a primary with slots, or if its node has another store of the shard.
+/// A store becomes a spare if it has neither slots nor a primary with slots, or if its node has
+/// another store of the shard.
 fn adoption(consents: &Consents<'_>, policy: Policy) -> Result<Decision, Cancellation> {
     let mut shards = Vec::new();
     for (primary, Consent { member, position }) in

@@ -189,7 +189,8 @@ fn skewed_load_is_evened_out_and_then_left_alone() {
             "busiest shard: {before:.2}, and {after:.2} after {first} moves; then {later} moves in 2 h"
         );
         assert!(after <= 1.25 && after < before);
-        // The errors of the reports can push a shard over the threshold late. Unlike flapping, such moves improve the balance.
+        // The errors of the reports can push a shard over the threshold late. Unlike flapping, such
+        // moves improve the balance.
         let gain = after - workload.skew();
         assert!(later <= 2 || gain >= 0.01 * later as f64, "{later} moves have gained {gain:.2}");
     }

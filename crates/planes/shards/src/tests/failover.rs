@@ -187,7 +187,8 @@ fn empty_replica_leaves_the_list_without_a_primary() {
     assert_eq!(world.primary(), (N1, Cause::Failover));
 }
 
-/// The restarted primary lacks only its last writes, so it is ahead of the replica's last periodic report.
+/// The restarted primary lacks only its last writes, so it is ahead of the replica's last periodic
+/// report.
 #[test]
 fn election_asks_for_fresh_positions() {
     for phase in 0..10 {

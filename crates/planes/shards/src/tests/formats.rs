@@ -1,4 +1,5 @@
-//! Recorded encodings. Commands and messages have the version byte of the node's envelope, announcements have none.
+//! Recorded encodings. Commands and messages have the version byte of the node's envelope,
+//! announcements have none.
 
 use crate::{Command, Map, Message, Shard, announcement::Announcement};
 use base::LogIndex;

@@ -1,4 +1,5 @@
-//! The invariants of the crate. They are checked against the committed log and the stores, never against a node's opinion.
+//! The invariants of the crate. They are checked against the committed log and the stores, never
+//! against a node's opinion.
 
 use super::store::{Store, Write};
 use crate::{Acks, Cause, Command, Epoch, Lineage, Map, Primary, Run, Shard, StoreName};
@@ -19,7 +20,8 @@ pub struct Laws {
     pub primaries: BTreeMap<Epoch, Primary>,
     /// The epochs that have had a lease, with their last acknowledged write.
     pub epochs: BTreeMap<Epoch, Option<Write>>,
-    /// For each shard, the last write that its replicas must have. A store with this write has all earlier ones.
+    /// For each shard, the last write that its replicas must have. A store with this write has all
+    /// earlier ones.
     promised: BTreeMap<Lineage, Write>,
     /// For each shard, the last epoch that has begun with a recorded loss.
     losses: BTreeMap<Lineage, Epoch>,
@@ -48,7 +50,8 @@ impl Laws {
         self.check_replicas(stores);
     }
 
-    /// Whether it comes from the log, from rows or from gossip, a map equals the committed one of its version.
+    /// Whether it comes from the log, from rows or from gossip, a map equals the committed one of
+    /// its version.
     pub fn check_map(&self, map: &Map) {
         assert_eq!(Some(map), self.maps.get(&map.version), "a map was never committed");
     }

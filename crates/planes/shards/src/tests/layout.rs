@@ -1,4 +1,5 @@
-//! A cluster for the planner alone. Each step takes effect at once, and replicas and moves need no time.
+//! A cluster for the planner alone. Each step takes effect at once, and replicas and moves need no
+//! time.
 
 use super::{node_stores, secs};
 use crate::{

@@ -62,7 +62,8 @@ fn restarted_voter_waits_before_it_votes() {
     promote_replica(&mut world, N2);
 }
 
-/// Node 3 has voted for an epoch that it knew only by gossip. After its restart, it meets the old primary.
+/// Node 3 has voted for an epoch that it knew only by gossip. After its restart, it meets the old
+/// primary.
 #[test]
 fn restarted_voter_confirms_nothing_with_its_old_map() {
     let mut world = cluster(3);
@@ -90,7 +91,8 @@ fn former_voters_count_until_they_know_the_change() {
     world.settle();
 }
 
-/// The former voter knows the change at once. The new one has never confirmed the old lease, so it votes at once.
+/// The former voter knows the change at once. The new one has never confirmed the old lease, so it
+/// votes at once.
 #[test]
 fn former_voters_count_until_their_leases_have_ended() {
     let mut world = cluster_with_voter(N3);

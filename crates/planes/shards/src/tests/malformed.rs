@@ -1,4 +1,5 @@
-//! Damaged messages, entries, announcements and rows. They may do anything to the leases, but must not stop the node.
+//! Damaged messages, entries, announcements and rows. They may do anything to the leases, but must
+//! not stop the node.
 
 use super::{N1, N2, ms, rng, secs, store_of, world::World};
 use crate::{

@@ -1,4 +1,5 @@
-//! The entries of a move, in any order that the log may give them. `sim` tests moves with real stores.
+//! The entries of a move, in any order that the log may give them. `sim` tests moves with real
+//! stores.
 
 use super::layout::Cluster;
 use crate::{Cause, Command, Move, MoveReport, Position, Purpose, ShardChange};

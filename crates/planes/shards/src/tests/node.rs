@@ -1,4 +1,5 @@
-//! A node of the world: the shipped plane, with models of the consensus log and of gossip around it.
+//! A node of the world: the shipped plane, with models of the consensus log and of gossip around
+//! it.
 
 use super::{
     ms, secs,

@@ -9,7 +9,8 @@ use base::NodeId;
 use proptest::{collection::vec, prelude::*, sample::Index};
 use std::collections::BTreeSet;
 
-/// Whether bins of these sizes can fill `count` groups of `size` stores, with no two stores of a group from one bin.
+/// Whether bins of these sizes can fill `count` groups of `size` stores, with no two stores of a
+/// group from one bin.
 pub fn can_fill(bins: impl Iterator<Item = usize>, count: usize, size: usize) -> bool {
     bins.map(|stores| stores.min(count)).sum::<usize>() >= count * size
 }
@@ -90,7 +91,8 @@ proptest! {
         }
     }
 
-    /// No step ever takes the last store with the keys: the map refuses a shard without its primary.
+    /// No step ever takes the last store with the keys: the map refuses a shard without its
+    /// primary.
     #[test]
     fn planner_rests_after_any_changes(
         layout in layouts(), replicas in 0..3_u8, changes in vec((0..6_u8, any::<Index>(), 0..3_u8), 1..8),

@@ -1,4 +1,5 @@
-//! Whole worlds of 6 to 1 008 stores, which lose a third of their nodes at once. `--nocapture` prints the costs.
+//! Whole worlds of 6 to 1 008 stores, which lose a third of their nodes at once. `--nocapture`
+//! prints the costs.
 
 use super::{ms, secs, world::World};
 use crate::{Policy, StoreName};
@@ -7,7 +8,8 @@ use base::{Duration, NodeId};
 const VOTERS_MAX: u64 = 9;
 const FAILOVER_TIME_MAX: Duration = ms(4500);
 
-/// Runs for a time. Returns the bytes per second of the busiest voter, and of the busiest other node.
+/// Runs for a time. Returns the bytes per second of the busiest voter, and of the busiest other
+/// node.
 fn measure(world: &mut World, phase: &str, time: Duration) -> [usize; 2] {
     for node in world.nodes.values_mut() {
         node.sent_bytes = 0;

@@ -1,4 +1,5 @@
-//! Random faults. The laws hold at every step, and the cluster is healthy again once the faults end.
+//! Random faults. The laws hold at every step, and the cluster is healthy again once the faults
+//! end.
 
 use super::{ms, rng, secs, world::World};
 use crate::{Acks, Cause, Input, Policy, Request, StoreName};
@@ -104,7 +105,8 @@ impl World {
         }
     }
 
-    /// Splits the cluster, and names a new primary at about the same time as a change of the voters or a restart.
+    /// Splits the cluster, and names a new primary at about the same time as a change of the voters
+    /// or a restart.
     fn attack_leases(&mut self) {
         let (node, store) = (self.any_node(), self.any_store());
         let (side, ids) = (self.rng.next_u64(), self.nodes.keys().copied());
@@ -177,7 +179,8 @@ fn run(seed: u64) -> World {
     world
 }
 
-/// Also checks that the runs are not idle: each cause of a new primary leads to acknowledged writes.
+/// Also checks that the runs are not idle: each cause of a new primary leads to acknowledged
+/// writes.
 fn run_all(seeds: impl Iterator<Item = u64>) {
     let mut counts = BTreeMap::<String, usize>::new();
     for world in seeds.map(run) {

@@ -1,4 +1,5 @@
-//! A model of a store. It obeys orders as `store::cluster::shard` does, and a client writes to it in every turn.
+//! A model of a store. It obeys orders as `store::cluster::shard` does, and a client writes to it
+//! in every turn.
 
 use super::{node::Clock, world::World};
 use crate::{
@@ -141,7 +142,8 @@ impl Store {
         }
     }
 
-    /// Replies to the writes that need not wait any longer. Returns the last one that has succeeded.
+    /// Replies to the writes that need not wait any longer. Returns the last one that has
+    /// succeeded.
     fn reply(&mut self, now: Instant) -> Option<(Lineage, Acks, Write)> {
         let leading = self.lease(now).filter(|it| it.acks == Acks::Primary || it.has_replica);
         let Some(&Leading { lineage, epoch, acks, ref awaited, .. }) = leading else {
@@ -166,7 +168,8 @@ impl Store {
             && self.view.map.shard_of(replica).is_some_and(|(_, shard)| shard.epoch == epoch)
     }
 
-    /// Continues the stream of the primary if its own is a prefix of it. Otherwise a full sync takes one more turn.
+    /// Continues the stream of the primary if its own is a prefix of it. Otherwise a full sync
+    /// takes one more turn.
     fn receive(&mut self, primary: &Self) {
         let is_prefix = self.keys.writes.last().is_none_or(|last| primary.has(*last));
         if self.keys.stream.is_some() && !is_prefix {

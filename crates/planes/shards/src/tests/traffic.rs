@@ -1,6 +1,7 @@
 //! Bytes that an idle node sends, with the node's envelope but without TLS and TCP.
 //!
-//! A world of 63 nodes takes minutes, see `scale`. So one shipped plane runs here, and the test plays its peers.
+//! A world of 63 nodes takes minutes, see `scale`. So one shipped plane runs here, and the test
+//! plays its peers.
 
 use super::{
     ms, node_stores, rng, secs,

@@ -1,7 +1,7 @@
 //! A cluster in virtual time. The same seed gives the same run.
 //!
-//! The log is a list. It commits every proposal that reaches the leader, even without a majority. So the nodes meet more
-//! histories than a real log allows.
+//! The log is a list. It commits every proposal that reaches the leader, even without a majority.
+//! So the nodes meet more histories than a real log allows.
 
 use super::{N1, laws::Laws, ms, node::Node, node_stores, rng, secs, store::Store};
 use crate::{
@@ -114,8 +114,8 @@ impl World {
         world
     }
 
-    /// A healthy cluster with one shard on the first `copies` nodes. The first node has the primary, the last one leads
-    /// the log.
+    /// A healthy cluster with one shard on the first `copies` nodes. The first node has the
+    /// primary, the last one leads the log.
     pub fn with_one_shard(nodes: usize, copies: usize, acks: Acks) -> Self {
         let stores: Vec<u8> = (0..nodes).map(|at| u8::from(at < copies)).collect();
         let policy = Policy { replicas: copies as u8 - 1, acks, ..Policy::default() };
@@ -206,7 +206,8 @@ impl World {
         self.stores.iter().find(|(_, store)| holds(store)).map(|(name, _)| *name)
     }
 
-    /// Whether the map has the present voters, each primary has its lease, and all replicas are in sync.
+    /// Whether the map has the present voters, each primary has its lease, and all replicas are in
+    /// sync.
     fn is_healthy(&self) -> bool {
         let map = &self.laws.map;
         let is_healthy = |shard: &Arc<Shard>| {

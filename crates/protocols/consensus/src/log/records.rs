@@ -1,4 +1,5 @@
-//! The log on disk: recovery at start, and the offline functions. The data is untrusted, so everything is validated first.
+//! The log on disk: recovery at start, and the offline functions. The data is untrusted, so
+//! everything is validated first.
 
 use super::{Entry, Log, Snapshot, Stamp};
 use crate::{
@@ -19,8 +20,8 @@ pub(crate) trait HardState: Copy + Default + Serialize + DeserializeOwned {
     /// State of a node that has the whole log of a term.
     fn new(state: TermAndCommit) -> Self;
     fn term_and_commit(self) -> TermAndCommit;
-    /// Validates the state, and adapts it to a log. The log can be newer, because a snapshot becomes durable before the
-    /// rest of its write.
+    /// Validates the state, and adapts it to a log. The log can be newer, because a snapshot
+    /// becomes durable before the rest of its write.
     fn fit(self, log: &Log<Self::Stamp>) -> Result<Self, &'static str>;
 
     fn record(self) -> Vec<u8> {
@@ -33,8 +34,9 @@ pub(crate) trait HardState: Copy + Default + Serialize + DeserializeOwned {
     }
 }
 
-/// Encodes a snapshot with the entries that are `kept` after it. Installing a snapshot deletes the whole log, and a crash
-/// can prevent the rest of that write. So entries that must not be lost are part of the record, too.
+/// Encodes a snapshot with the entries that are `kept` after it. Installing a snapshot deletes the
+/// whole log, and a crash can prevent the rest of that write. So entries that must not be lost are
+/// part of the record, too.
 pub(super) fn snapshot_record<S: Stamp>(snapshot: &Snapshot<S>, kept: &[Entry<S>]) -> Vec<u8> {
     encode(S::ENGINE, &(snapshot, kept))
 }
@@ -85,7 +87,8 @@ fn read<H: HardState>(recovered: RecoveredLog) -> Result<Option<Stored<H>>, Erro
 }
 
 impl<S: Stamp> Log<S> {
-    /// The entries that a last survivor keeps: the committed ones, and those that continue them without a break.
+    /// The entries that a last survivor keeps: the committed ones, and those that continue them
+    /// without a break.
     fn unbroken(&self) -> impl Iterator<Item = (u64, &Entry<S>)> {
         let mut before = None;
         self.from(0).take_while(move |(index, entry)| {

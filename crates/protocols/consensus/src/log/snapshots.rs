@@ -15,7 +15,8 @@ pub(super) enum Transfer {
     Opening,
     /// The driver sends the snapshot with this index.
     Sending(u64),
-    /// No further snapshot is opened for this many ticks, so that the receiver can install the last one.
+    /// No further snapshot is opened for this many ticks, so that the receiver can install the last
+    /// one.
     Pausing(usize),
 }
 
@@ -76,8 +77,8 @@ impl<S: Stamp> Log<S> {
         self.transfers.contains_key(&to)
     }
 
-    /// Describes the read view that the driver has opened, which the caller must then send. `None` if the log no longer
-    /// continues from there.
+    /// Describes the read view that the driver has opened, which the caller must then send. `None`
+    /// if the log no longer continues from there.
     pub(crate) fn snapshot_ready(
         &mut self,
         replica: &Replica,

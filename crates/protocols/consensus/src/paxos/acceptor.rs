@@ -44,8 +44,9 @@ impl Stamp for Ballots {
         self.origin
     }
 
-    /// A value of a higher ballot follows whatever that ballot has put into the slot before, which this acceptor has
-    /// missed. A value of a lower ballot is one that a later leader could recover, so the origin rule covers it.
+    /// A value of a higher ballot follows whatever that ballot has put into the slot before, which
+    /// this acceptor has missed. A value of a lower ballot is one that a later leader could
+    /// recover, so the origin rule covers it.
     fn continues(self, before: Option<Self>) -> bool {
         self != GAP.stamp && before.is_none_or(|before| self.accepted <= before.accepted)
     }
@@ -95,7 +96,8 @@ impl Paxos {
         if !self.can_report(from, first) || !self.admit(from, ballot) {
             return;
         }
-        // The serving leader has won this ballot, so the promise to a loser no longer protects anything.
+        // The serving leader has won this ballot, so the promise to a loser no longer protects
+        // anything.
         if self.promised_to != Some(from) && self.election.leader != Some(from) {
             return;
         }
@@ -106,7 +108,8 @@ impl Paxos {
         self.replica.send_when_durable(from, Message::Promise(promise));
     }
 
-    /// Whether this acceptor still has all slots from `first` on. If not, the candidate receives a snapshot.
+    /// Whether this acceptor still has all slots from `first` on. If not, the candidate receives a
+    /// snapshot.
     pub(super) fn can_report(&mut self, candidate: NodeId, first: Slot) -> bool {
         let is_compacted = first <= self.log.start().index;
         if is_compacted && self.replica.members().is_voter(candidate) {
@@ -154,10 +157,11 @@ impl Paxos {
         self.replica.send_when_durable(leader, Message::Accepted(accepted));
     }
 
-    /// Returns false, and tells the sender, if its ballot is below the promise. Otherwise the ballot becomes the promise.
+    /// Returns false, and tells the sender, if its ballot is below the promise. Otherwise the
+    /// ballot becomes the promise.
     ///
-    /// An `Accept` raises the promise, too. Without that, a late `Accept` of an older ballot could replace a chosen value
-    /// on an acceptor that has missed the `Prepare`.
+    /// An `Accept` raises the promise, too. Without that, a late `Accept` of an older ballot could
+    /// replace a chosen value on an acceptor that has missed the `Prepare`.
     pub(super) fn admit(&mut self, from: NodeId, ballot: Ballot) -> bool {
         if ballot < self.promised {
             self.replica.send(from, Message::Preempted { promised: self.promised });
@@ -203,7 +207,8 @@ impl Paxos {
 mod tests {
     use super::*;
 
-    /// A write of ballot 2 is sent again in ballot 3. An acceptor that holds both must not keep the second.
+    /// A write of ballot 2 is sent again in ballot 3. An acceptor that holds both must not keep the
+    /// second.
     #[test]
     fn survivor_keeps_no_value_of_a_higher_ballot() {
         let (old, new) = (Ballots::new(2, 0), Ballots::new(3, 0));

@@ -1,5 +1,6 @@
-//! The choice of a leader, and reads. Paxos is safe with any number of leaders, but two of them can preempt each other for
-//! ever. So a node starts phase 1 only after a random time without a leader, and only if a majority lacks a leader, too.
+//! The choice of a leader, and reads. Paxos is safe with any number of leaders, but two of them can
+//! preempt each other for ever. So a node starts phase 1 only after a random time without a leader,
+//! and only if a majority lacks a leader, too.
 
 use super::{Ballot, Message, Paxos, Slot, message::Heartbeat};
 use crate::{
@@ -58,8 +59,8 @@ impl Election {
 }
 
 impl Paxos {
-    /// Ticks until the election timeout. It doubles while ballots fail, because a slow disk or a long promise can take
-    /// longer than the timeout, and then no phase 1 would ever end.
+    /// Ticks until the election timeout. It doubles while ballots fail, because a slow disk or a
+    /// long promise can take longer than the timeout, and then no phase 1 would ever end.
     pub(super) fn ticks_left(&self) -> usize {
         let timeout = backed_off(self.election.timeout, self.promised - self.served);
         timeout.saturating_sub(self.election.elapsed)
@@ -98,7 +99,8 @@ impl Paxos {
                 self.send_heartbeats();
                 self.probe();
             }
-            // A serving leader does not give up a repeated phase 1 while a majority answers its heartbeats.
+            // A serving leader does not give up a repeated phase 1 while a majority answers its
+            // heartbeats.
             if is_serving {
                 self.served = self.promised;
                 if is_prepare_due {
@@ -217,13 +219,15 @@ impl Paxos {
             return;
         };
         if let Some(follower) = commander.followers.get_mut(&from) {
-            // After a restart, a follower no longer knows that its slots of older ballots are chosen.
+            // After a restart, a follower no longer knows that its slots of older ballots are
+            // chosen.
             follower.contiguous = contiguous;
             commander.heartbeats.answer(from, number);
         }
     }
 
-    /// Sends this node's read rounds to the leader. As the leader, confirms the rounds of all nodes.
+    /// Sends this node's read rounds to the leader. As the leader, confirms the rounds of all
+    /// nodes.
     pub(super) fn serve_reads(&mut self) {
         let leadership = self.leadership();
         if let (Some(name), Some(leader)) =

@@ -2,13 +2,15 @@
 //!
 //! # The origin rule
 //!
-//! Paxos lets an old write return. Leader A alone accepts x in slot 9. Leader B does not see x, and fills the slots up to 7.
-//! The client of x finds B's entries applied, concludes that x is lost, and sends it again. Later, leader C finds x in slot
-//! 9 and must propose it. Now x would be applied twice.
+//! Paxos lets an old write return. Leader A alone accepts x in slot 9. Leader B does not see x, and
+//! fills the slots up to 7. The client of x finds B's entries applied, concludes that x is lost,
+//! and sends it again. Later, leader C finds x in slot 9 and must propose it. Now x would be
+//! applied twice.
 //!
-//! So each value carries its *origin*, the ballot in which it was first proposed, and a value is skipped if a value of a
-//! later origin precedes it. All nodes skip the same values, because that depends only on chosen slots. No acknowledged
-//! write is skipped: its leader has applied it after values of no later origin.
+//! So each value carries its *origin*, the ballot in which it was first proposed, and a value is
+//! skipped if a value of a later origin precedes it. All nodes skip the same values, because that
+//! depends only on chosen slots. No acknowledged write is skipped: its leader has applied it after
+//! values of no later origin.
 
 use super::{Ballot, Ballots, Paxos, Slot};
 use crate::{MessageFault, log::Snapshot};
@@ -21,8 +23,9 @@ impl Paxos {
         }
     }
 
-    /// The leader of the promised ballot announces that the slots up to `through` are chosen. That covers only values which
-    /// were accepted in its ballot. In any other slot, this node may hold an older value that was not chosen.
+    /// The leader of the promised ballot announces that the slots up to `through` are chosen. That
+    /// covers only values which were accepted in its ballot. In any other slot, this node may hold
+    /// an older value that was not chosen.
     pub(super) fn learn(&mut self, through: Slot) {
         self.announced = self.announced.max(through);
         if self.log.commit_through(self.announced.min(self.contiguous)) {
@@ -56,7 +59,8 @@ impl Paxos {
         if self.scout.is_some() || self.commander.is_some() {
             self.step_down();
         }
-        // The snapshot becomes durable before the hard state, so it must carry the promise (invariant 6).
+        // The snapshot becomes durable before the hard state, so it must carry the promise
+        // (invariant 6).
         snapshot.stamp.accepted = self.promised;
         // The later values may be part of a majority, so the acceptor must not forget them.
         let kept = self.log.from(snapshot.index + 1).map(|(_, value)| value.clone()).collect();

@@ -30,7 +30,8 @@ pub(crate) enum Message {
         ballot: Ballot,
         through: Slot,
     },
-    /// The state up to a chosen slot, from a node that has promised `ballot`. The rows are sent separately.
+    /// The state up to a chosen slot, from a node that has promised `ballot`. The rows are sent
+    /// separately.
     Snapshot {
         ballot: Ballot,
         snapshot: Box<Snapshot<Ballots>>,

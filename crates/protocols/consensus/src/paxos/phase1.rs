@@ -1,7 +1,9 @@
-//! Phase 1: the scout collects promises for all slots that are not applied, and recovers their values (invariant 3).
+//! Phase 1: the scout collects promises for all slots that are not applied, and recovers their
+//! values (invariant 3).
 //!
-//! It runs once for each leader, and again after each change of the members. That repetition keeps the ballot, which is
-//! safe because the leader has proposed nothing for the later slots. So clients see no change of the term.
+//! It runs once for each leader, and again after each change of the members. That repetition keeps
+//! the ballot, which is safe because the leader has proposed nothing for the later slots. So
+//! clients see no change of the term.
 
 use super::{Ballots, Commander, Message, PValue, Paxos, Slot, acceptor::GAP, message::Promise};
 use crate::{content::Content, log::Stamp};
@@ -52,7 +54,8 @@ impl Paxos {
             Some(Scout { first, reported: Vec::new(), awaited, promises: BTreeMap::new() });
         self.election.restart_timer();
         for voter in voters {
-            // Waits for this node's own promise, so that it cannot use the ballot again after a crash.
+            // Waits for this node's own promise, so that it cannot use the ballot again after a
+            // crash.
             self.replica.send_when_durable(voter, Message::Prepare { ballot, first });
         }
     }
@@ -86,8 +89,8 @@ impl Paxos {
         }
     }
 
-    /// Proposes the reported values again, a no-op for each gap, and then one more no-op. Once that is chosen, the leader
-    /// knows every slot that an earlier leader can have chosen.
+    /// Proposes the reported values again, a no-op for each gap, and then one more no-op. Once that
+    /// is chosen, the leader knows every slot that an earlier leader can have chosen.
     fn recover_slots(&mut self, Scout { first, reported, promises, .. }: Scout) {
         let no_op = PValue { stamp: Ballots::new(self.promised, 0), content: Content::NO_OP };
         let filled = |value: PValue| if value == GAP { no_op.clone() } else { value };

@@ -1,8 +1,9 @@
 //! Phase 2: the commander has each value accepted by a majority (invariants 4 and 5).
 //!
-//! Acceptors take slots in any order, so a lost `Accept` leaves a gap and delays no later slot. Every `Accepted` names the
-//! acceptor's first gap, and the commander sends the slots from there on again. It sends chosen slots in the same way, which
-//! is how a follower catches up. If the last `Accept` is lost, the probe that goes with the next heartbeat reveals the gap.
+//! Acceptors take slots in any order, so a lost `Accept` leaves a gap and delays no later slot.
+//! Every `Accepted` names the acceptor's first gap, and the commander sends the slots from there on
+//! again. It sends chosen slots in the same way, which is how a follower catches up. If the last
+//! `Accept` is lost, the probe that goes with the next heartbeat reveals the gap.
 
 use super::{
     Ballots, Message, PValue, Paxos, Slot,
@@ -20,16 +21,19 @@ use std::{
 
 const PAUSE_DOUBLINGS_MAX: u32 = 5;
 
-/// State of a leader. It is never durable: a slot that is chosen out of order counts only within this ballot.
+/// State of a leader. It is never durable: a slot that is chosen out of order counts only within
+/// this ballot.
 #[derive(Clone, Debug)]
 pub(super) struct Commander {
-    /// Last slot with a proposal in this ballot. Later slots of the log hold values of older ballots.
+    /// Last slot with a proposal in this ballot. Later slots of the log hold values of older
+    /// ballots.
     pub(super) proposed: Slot,
     /// The proposed slots that are not chosen yet, with their acceptors so far.
     pub(super) open: BTreeMap<Slot, BTreeSet<NodeId>>,
     /// Slot of the no-op that has ended the newest recovery.
     recovered: Option<Slot>,
-    /// Whether the last proposal changes the members, so that nothing may follow before the next phase 1.
+    /// Whether the last proposal changes the members, so that nothing may follow before the next
+    /// phase 1.
     is_stopped: bool,
     pub(super) followers: BTreeMap<NodeId, Follower>,
     pub(super) heartbeats: Heartbeats,
@@ -46,7 +50,8 @@ pub(super) struct Follower {
     announced: Slot,
     /// Number of times that slots were sent again without any progress.
     repeats: u32,
-    /// Heartbeats until the next repeat. It doubles with `repeats`, because all replies under way show the same gap.
+    /// Heartbeats until the next repeat. It doubles with `repeats`, because all replies under way
+    /// show the same gap.
     pause: u32,
 }
 
@@ -62,8 +67,8 @@ impl Commander {
         }
     }
 
-    /// Whether a recovery has ended without a change of the members. Only then are this leader's voters surely the current
-    /// ones, so that no other node can lead in the same ballot.
+    /// Whether a recovery has ended without a change of the members. Only then are this leader's
+    /// voters surely the current ones, so that no other node can lead in the same ballot.
     pub(super) fn is_serving(&self) -> bool {
         self.recovered.is_some()
     }
@@ -81,7 +86,8 @@ impl Commander {
         self.recovered = Some(slot);
     }
 
-    /// Makes all other members followers. `chosen` has the ends of their chosen prefixes, as far as they are known.
+    /// Makes all other members followers. `chosen` has the ends of their chosen prefixes, as far as
+    /// they are known.
     pub(super) fn set_followers(&mut self, replica: &Replica, chosen: &BTreeMap<NodeId, Slot>) {
         let members = replica.members().all();
         self.followers.retain(|node, _| members.contains(node));
@@ -139,7 +145,8 @@ impl Paxos {
         self.propose(values);
     }
 
-    /// Assigns the next slots to these values. This node accepts them at once, and `replicate` sends them from its log.
+    /// Assigns the next slots to these values. This node accepts them at once, and `replicate`
+    /// sends them from its log.
     pub(super) fn propose(&mut self, values: Vec<PValue>) {
         let (Some(commander), Some(last)) = (&mut self.commander, values.last()) else { return };
         let first = commander.proposed + 1;

@@ -1,6 +1,6 @@
-//! Validation of peer messages before they reach the engine. Some messages that contradict themselves or the log make
-//! the engine panic. The engine accepts other invalid messages as if they were valid. The gate detects both kinds and
-//! chooses the reaction (`Decision`).
+//! Validation of peer messages before they reach the engine. Some messages that contradict
+//! themselves or the log make the engine panic. The engine accepts other invalid messages as if
+//! they were valid. The gate detects both kinds and chooses the reaction (`Decision`).
 
 use super::{
     Message, MessageKind,
@@ -83,7 +83,8 @@ impl Gate<'_> {
                 Decision::Ignore
             }
             MessageKind::Vote | MessageKind::PreVote => Decision::Take,
-            // Accepts only one snapshot at a time, because the staged rows belong to the one being installed.
+            // Accepts only one snapshot at a time, because the staged rows belong to the one being
+            // installed.
             MessageKind::Snapshot if self.has_install => Decision::Refuse(MessageFault::Busy),
             MessageKind::Snapshot => Decision::Take,
             MessageKind::Heartbeat if message.commit > last && message.term >= raft.term => {
@@ -162,8 +163,9 @@ impl Gate<'_> {
         }
     }
 
-    /// Whether the follower has already acknowledged the entries that this delayed reply rejects. The engine (0.7.0)
-    /// would go back and send entries, or even a snapshot, that the follower already has.
+    /// Whether the follower has already acknowledged the entries that this delayed reply rejects.
+    /// The engine (0.7.0) would go back and send entries, or even a snapshot, that the follower
+    /// already has.
     fn is_late_rejection(&self, from: NodeId, message: &Message) -> bool {
         let next = message.index.min(message.reject_hint + 1);
         message.reject

@@ -52,7 +52,8 @@ impl Message {
                 previous: Some((LogIndex(self.index), Term(self.log_term))),
                 ..request("AppendEntries", Replication)
             },
-            // The `raft` crate rejects an older term with an empty reply that only carries the newer one.
+            // The `raft` crate rejects an older term with an empty reply that only carries the
+            // newer one.
             MessageKind::AppendReply if self.reject || self.index == 0 => reply("Reject", Recovery),
             MessageKind::AppendReply => reply("Ack", Acknowledgement(LogIndex(self.index))),
             MessageKind::PreVote => request("PreVote", Recovery),

@@ -1,4 +1,5 @@
-//! In-memory copy of the log since the last compaction, because the engine reads entries synchronously.
+//! In-memory copy of the log since the last compaction, because the engine reads entries
+//! synchronously.
 
 use super::wire::{HardState, SnapshotMeta, known_checksum};
 use crate::content::ENTRY_OVERHEAD_BYTES;
@@ -47,7 +48,8 @@ pub(crate) struct MemoryLog {
     initial: HardState,
     /// Snapshots that are ready to be sent, by receiver.
     pub(crate) ready: BTreeMap<NodeId, SnapshotMeta>,
-    /// Nodes that need a snapshot. In a `RefCell`, because the `raft` crate requests snapshots through `&self`.
+    /// Nodes that need a snapshot. In a `RefCell`, because the `raft` crate requests snapshots
+    /// through `&self`.
     wanted: RefCell<BTreeSet<NodeId>>,
 }
 

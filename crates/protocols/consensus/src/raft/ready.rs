@@ -1,4 +1,5 @@
-//! Carries out a `Ready`, the engine's batch of writes, messages, confirmed reads and committed entries.
+//! Carries out a `Ready`, the engine's batch of writes, messages, confirmed reads and committed
+//! entries.
 
 use super::{
     Message, MessageKind, Raft,
@@ -24,8 +25,9 @@ impl Raft {
         let is_durable = self.replica.writes.note_ready(ready.number(), urgent);
         let term_is_durable = self.replica.writes.durable().term == self.raw.raft.term;
         for message in ready.take_messages() {
-            // A leader may send entries before its own write completes, but only in a durable term. Otherwise a sole
-            // voter could crash and lead the same term again with different entries.
+            // A leader may send entries before its own write completes, but only in a durable term.
+            // Otherwise a sole voter could crash and lead the same term again with different
+            // entries.
             self.send(message, !term_is_durable);
         }
         for message in ready.take_persisted_messages() {

@@ -10,16 +10,16 @@ use base::{LogIndex, NodeId};
 use raft::{SnapshotStatus, StateRole, eraftpb::Snapshot};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A diverged follower can request a snapshot with an index beyond the leader's log. The leader fills the gap with
-/// empty entries, but only if no more than this many are needed.
+/// A diverged follower can request a snapshot with an index beyond the leader's log. The leader
+/// fills the gap with empty entries, but only if no more than this many are needed.
 const FILL_ENTRIES_MAX: u64 = 4096;
 
 #[derive(Debug, Default)]
 pub(crate) struct Snapshots {
     /// Peers for which `SnapshotWanted` was emitted.
     requested: BTreeSet<NodeId>,
-    /// Leader whose log differs from that of this node, and the first differing index. The next snapshot from this
-    /// leader replaces the state of this node.
+    /// Leader whose log differs from that of this node, and the first differing index. The next
+    /// snapshot from this leader replaces the state of this node.
     pub(crate) replaced: Option<(NodeId, LogIndex)>,
 }
 
@@ -52,16 +52,17 @@ impl Raft {
         }
     }
 
-    /// Requests a snapshot from a leader whose log differs. The engine adds the request to its next reply to the
-    /// leader. The snapshot must include everything applied here, because the applied index never decreases.
+    /// Requests a snapshot from a leader whose log differs. The engine adds the request to its next
+    /// reply to the leader. The snapshot must include everything applied here, because the applied
+    /// index never decreases.
     pub(crate) fn request_snapshot_from(&mut self, leader: NodeId, index: u64) {
         self.snapshots.replaced = Some((leader, LogIndex(index)));
         let raft = &mut self.raw.raft;
         raft.pending_request_snapshot = raft.raft_log.committed.max(1);
     }
 
-    /// Handles followers that request a snapshot beyond this leader's commit index, because they have applied different
-    /// entries.
+    /// Handles followers that request a snapshot beyond this leader's commit index, because they
+    /// have applied different entries.
     ///
     /// If the other voters, which have no such request, are not a majority, then this leader is the
     /// node that has diverged. It steps down, so that one of the requesting followers can lead.

@@ -1,5 +1,5 @@
-//! Raft's messages and disk records. The protobuf types of the `raft` crate never leave the process, because their parser
-//! is unsafe for untrusted bytes (RUSTSEC-2024-0437).
+//! Raft's messages and disk records. The protobuf types of the `raft` crate never leave the
+//! process, because their parser is unsafe for untrusted bytes (RUSTSEC-2024-0437).
 
 use super::members::conf_change_bytes;
 use crate::{
@@ -12,7 +12,8 @@ use bytes::Bytes;
 use raft::eraftpb;
 use serde::{Deserialize, Serialize};
 
-/// Oldest readable record version. Its snapshot records have no checksum; the other records are the same.
+/// Oldest readable record version. Its snapshot records have no checksum; the other records are the
+/// same.
 const FIRST_RECORD_VERSION: u8 = 1;
 
 /// Log entry, as sent to peers and stored on disk.
@@ -70,8 +71,9 @@ fn data_entry(data: Bytes) -> eraftpb::Entry {
     eraftpb::Entry { data, ..Default::default() }
 }
 
-/// Creates the log entry of a membership change. `data` contains the protobuf form, which the engine parses when the
-/// change is proposed. `context` contains our own encoding, which `changes_of` reads.
+/// Creates the log entry of a membership change. `data` contains the protobuf form, which the
+/// engine parses when the change is proposed. `context` contains our own encoding, which
+/// `changes_of` reads.
 fn members_entry(changes: &[MemberChange]) -> eraftpb::Entry {
     let mut entry = eraftpb::Entry::default();
     entry.set_entry_type(eraftpb::EntryType::EntryConfChangeV2);
@@ -95,15 +97,15 @@ pub(crate) struct SnapshotMeta {
     pub(crate) index: u64,
     pub(crate) term: u64,
     pub(crate) members: Members,
-    /// Checksum of all entries up to `index`, see [`super::memory_log::chain`]. `None` in logs of the first record
-    /// version.
+    /// Checksum of all entries up to `index`, see [`super::memory_log::chain`]. `None` in logs of
+    /// the first record version.
     pub(crate) checksum: Option<u32>,
 }
 
 impl SnapshotMeta {
     pub(crate) fn into_engine(self) -> eraftpb::Snapshot {
-        // The engine does not use `data`, and neither do our snapshots, whose rows are sent separately. So `data` can
-        // carry the checksum.
+        // The engine does not use `data`, and neither do our snapshots, whose rows are sent
+        // separately. So `data` can carry the checksum.
         let data = self.checksum.map(u32::to_le_bytes).into_iter().flatten().collect();
         let mut snapshot = eraftpb::Snapshot { data, ..Default::default() };
         let meta = snapshot.mut_metadata();
@@ -150,14 +152,15 @@ pub enum MessageKind {
     Vote,
     /// Vote granted or refused.
     VoteReply,
-    /// Request for a vote without raising the term, so that a returning isolated node does not depose the leader.
+    /// Request for a vote without raising the term, so that a returning isolated node does not
+    /// depose the leader.
     PreVote,
     /// Answer to `PreVote`, granted or refused.
     PreVoteReply,
     /// Snapshot for a follower that needs compacted entries. The rows are sent separately.
     Snapshot,
-    /// Heartbeat of the leader. Its context names the current ReadIndex round (see `reads.rs`). If lost, the next
-    /// heartbeat replaces it.
+    /// Heartbeat of the leader. Its context names the current ReadIndex round (see `reads.rs`). If
+    /// lost, the next heartbeat replaces it.
     Heartbeat,
     /// Answer to `Heartbeat`, with the same read round.
     HeartbeatReply,
@@ -189,8 +192,8 @@ pub struct Message {
     pub(crate) reject_hint: u64,
     /// In replies of a diverged follower: minimum index of the snapshot it needs. Otherwise 0.
     pub(crate) request_snapshot: u64,
-    /// Checksum of the sender's log: up to `index` in appends, up to `commit` in vote messages. `None` in other
-    /// messages, and if the sender no longer has that entry.
+    /// Checksum of the sender's log: up to `index` in appends, up to `commit` in vote messages.
+    /// `None` in other messages, and if the sender no longer has that entry.
     pub(crate) checksum: Option<u32>,
     pub(crate) context: Blob<Box<[u8]>>,
     pub(crate) entries: Vec<LogEntry>,

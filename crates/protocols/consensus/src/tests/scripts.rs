@@ -1,4 +1,5 @@
-//! Runs the scripts in `tests/scripts`. Those of Multi-Paxos and ZAB move three nodes of the search by hand.
+//! Runs the scripts in `tests/scripts`. Those of Multi-Paxos and ZAB move three nodes of the search
+//! by hand.
 
 use super::search::node::{Engine, Event, Node};
 use crate::{paxos::Paxos, raft::tests::scripts::Conversation, zab::Zab};
@@ -20,7 +21,8 @@ fn id(word: &str) -> u64 {
 impl<E: Engine> Subject for Group<E> {
     fn run_step(&mut self, words: &[&str]) -> String {
         match *words {
-            // Both complete the writes of these nodes, and deliver the messages among them. `settle` shows nothing.
+            // Both complete the writes of these nodes, and deliver the messages among them.
+            // `settle` shows nothing.
             ["exchange", ref nodes @ ..] => self.exchange(nodes),
             ["settle", ref nodes @ ..] => {
                 self.exchange(nodes);

@@ -1,16 +1,19 @@
 //! Exhaustive search of small cases, on the code of Multi-Paxos and ZAB that ships.
 //!
-//! A [`Scenario`] brings three nodes into a state, and names the moves that may follow: proposals, elections, crashes. The
-//! search then visits *every* state that any order of these moves, of deliveries and of fsyncs can reach, and checks
-//! `laws.rs` in each. A message may arrive at any later time or never, which covers loss, delay and reordering. No limit on
-//! depth or time cuts the search short. It runs breadth first, so the schedule that it prints for a violation is a shortest
-//! one.
+//! A [`Scenario`] brings three nodes into a state, and names the moves that may follow: proposals,
+//! elections, crashes. The search then visits *every* state that any order of these moves, of
+//! deliveries and of fsyncs can reach, and checks `laws.rs` in each. A message may arrive at any
+//! later time or never, which covers loss, delay and reordering. No limit on depth or time cuts the
+//! search short. It runs breadth first, so the schedule that it prints for a violation is a
+//! shortest one.
 //!
-//! Equal states of a node share one number, and the engine runs once for each pair of a state and an event. So a state of
-//! the group is a few numbers, and most of the search never calls the engine. A state that differs from a visited one only
-//! by having fewer messages in flight is not visited again: the other state can do the same, by losing them.
+//! Equal states of a node share one number, and the engine runs once for each pair of a state and
+//! an event. So a state of the group is a few numbers, and most of the search never calls the
+//! engine. A state that differs from a visited one only by having fewer messages in flight is not
+//! visited again: the other state can do the same, by losing them.
 //!
-//! Left out: snapshots and changes of the members, which `contract/safety.rs` covers with random schedules.
+//! Left out: snapshots and changes of the members, which `contract/safety.rs` covers with random
+//! schedules.
 #![expect(clippy::disallowed_types, reason = "hash tables are only looked up, never iterated")]
 
 mod laws;
@@ -38,13 +41,15 @@ struct Scenario {
     /// Leads to the state at which the search begins.
     start: Vec<Setup>,
     moves: Vec<Moves>,
-    /// Nodes whose fsync is a step of its own, so that a crash can lose a write. The others write at once.
+    /// Nodes whose fsync is a step of its own, so that a crash can lose a write. The others write
+    /// at once.
     slow_disks: &'static [u64],
     /// Names of the messages that never arrive.
     lost: &'static [&'static str],
     /// Number of messages that may arrive twice.
     duplicates: u32,
-    /// Situations of `laws.rs` and names of messages that the search must come across. Otherwise it proves too little.
+    /// Situations of `laws.rs` and names of messages that the search must come across. Otherwise it
+    /// proves too little.
     reaches: &'static [&'static str],
 }
 
@@ -52,7 +57,8 @@ enum Setup {
     Do(u64, Event),
     /// Delivers the message with this name to a node.
     Deliver(&'static str, u64),
-    /// Completes the writes of these nodes and delivers the messages among them, until there are none.
+    /// Completes the writes of these nodes and delivers the messages among them, until there are
+    /// none.
     Settle(&'static [u64]),
     LoseMessages,
 }
@@ -87,8 +93,9 @@ impl<T> Index<u32> for Numbered<T> {
     }
 }
 
-/// A state of the group, in one array because that is hashed fastest: the three nodes, the remaining duplicates, the
-/// remainder of each [`Moves`], and then the sorted steps that deliver the messages in flight.
+/// A state of the group, in one array because that is hashed fastest: the three nodes, the
+/// remaining duplicates, the remainder of each [`Moves`], and then the sorted steps that deliver
+/// the messages in flight.
 type State = Vec<u32>;
 const DUPLICATES: usize = 3;
 const MOVES: usize = 4;
@@ -133,8 +140,8 @@ struct Search<'a, E> {
     setup: Vec<u32>,
     /// Each visited state, with the position of its predecessor and the step from there.
     visited: Vec<(State, usize, u32)>,
-    /// The first step at which a node has refused a message or halted. It is reported last, because a violation of safety
-    /// says more.
+    /// The first step at which a node has refused a message or halted. It is reported last, because
+    /// a violation of safety says more.
     complaint: Option<String>,
 }
 
@@ -263,7 +270,8 @@ impl<'a, E: Engine> Search<'a, E> {
         }
     }
 
-    /// Steps without an effect are left out. That hides nothing: they only use up a move or a message.
+    /// Steps without an effect are left out. That hides nothing: they only use up a move or a
+    /// message.
     fn successors(
         &mut self,
         state: &[u32],
@@ -297,7 +305,8 @@ impl<'a, E: Engine> Search<'a, E> {
         successors
     }
 
-    /// The checked state after a step from the visited state `at`, with the new messages at its end.
+    /// The checked state after a step from the visited state `at`, with the new messages at its
+    /// end.
     fn after(&mut self, state: &[u32], mut step: u32, at: usize) -> Option<State> {
         let (id, event) = &self.steps[step];
         let place = *id as usize - 1;

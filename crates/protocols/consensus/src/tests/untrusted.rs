@@ -1,5 +1,5 @@
-//! Damaged messages and records of every engine cause a typed error, never a panic. The formats of Multi-Paxos and ZAB are
-//! compared with golden files.
+//! Damaged messages and records of every engine cause a typed error, never a panic. The formats of
+//! Multi-Paxos and ZAB are compared with golden files.
 
 use super::*;
 use crate::{
@@ -118,8 +118,8 @@ fn message_of_another_engine_changes_nothing() {
     }
 }
 
-/// The fuzz targets of these engines start from the messages that the first node of a busy group receives.
-/// `UPDATE_SEEDS=1` writes them anew.
+/// The fuzz targets of these engines start from the messages that the first node of a busy group
+/// receives. `UPDATE_SEEDS=1` writes them anew.
 #[test]
 fn fuzz_seeds_are_current() {
     let record =

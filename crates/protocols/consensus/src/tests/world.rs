@@ -1,4 +1,5 @@
-//! Simulated nodes, whose disks lose unsynced writes, on a network with delays, losses and partitions.
+//! Simulated nodes, whose disks lose unsynced writes, on a network with delays, losses and
+//! partitions.
 
 use crate::*;
 use base::{

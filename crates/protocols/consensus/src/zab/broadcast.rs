@@ -1,7 +1,7 @@
 //! Broadcast: a two-phase commit without aborts, in zxid order (invariants 5 and 6).
 //!
-//! Each follower receives the leader's log as one stream, whether it synchronizes or keeps up. So a follower that joins
-//! cannot miss the proposals which are made during its synchronization.
+//! Each follower receives the leader's log as one stream, whether it synchronizes or keeps up. So a
+//! follower that joins cannot miss the proposals which are made during its synchronization.
 
 use super::{
     Leader, LeaderPhase, Peer, PeerPhase, Position, State, Zab, Zxid, message::Packet,
@@ -17,7 +17,8 @@ use std::collections::BTreeSet;
 
 /// The leader.
 impl Zab {
-    /// The nodes that may have a session. A removed member keeps it until the change is applied, so it receives the commit.
+    /// The nodes that may have a session. A removed member keeps it until the change is applied, so
+    /// it receives the commit.
     pub(super) fn followers(&self) -> BTreeSet<NodeId> {
         let mut nodes = &self.electorate().all() | &self.replica.members().all();
         nodes.remove(&self.replica.id());
@@ -43,7 +44,8 @@ impl Zab {
         self.log.put(&mut self.replica, self.log.last() + 1, Entry { stamp, content });
     }
 
-    /// Sends each follower the packets that are due. A follower whose next entry is compacted must start again.
+    /// Sends each follower the packets that are due. A follower whose next entry is compacted must
+    /// start again.
     pub(super) fn send_history(&mut self) {
         let State::Leading(leader) = &mut self.state else { return };
         let new_leader =
@@ -108,7 +110,8 @@ impl Zab {
         index.is_some_and(|index| self.commit_through(index))
     }
 
-    /// Steps down if this node is no longer a voter, or if the designated next leader has the whole history.
+    /// Steps down if this node is no longer a voter, or if the designated next leader has the whole
+    /// history.
     pub(super) fn hand_over(&mut self) {
         let State::Leading(leader) = &mut self.state else { return };
         if let Some((to, _)) = leader.transfer
@@ -127,7 +130,8 @@ impl Zab {
 }
 
 impl Peer {
-    /// `COMMIT`, or `UPTODATE` if the follower waits for that. Both cover only entries that were sent.
+    /// `COMMIT`, or `UPTODATE` if the follower waits for that. Both cover only entries that were
+    /// sent.
     fn next_commit(&mut self, log: &Log<Zxid>, is_established: bool) -> Option<Packet> {
         let commit = log.commit().min(self.window.sent());
         let is_new = std::mem::replace(&mut self.commit, commit) < commit;

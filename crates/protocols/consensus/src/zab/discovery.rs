@@ -1,7 +1,9 @@
-//! Discovery: the leader chooses an epoch above those of a majority, and a majority promises it (invariants 1 and 2).
+//! Discovery: the leader chooses an epoch above those of a majority, and a majority promises it
+//! (invariants 1 and 2).
 //!
-//! In the paper, the leader then fetches the newest history of that majority. ZooKeeper relies on the election to find the
-//! node which already has it. If the election was wrong, the leader gives up.
+//! In the paper, the leader then fetches the newest history of that majority. ZooKeeper relies on
+//! the election to find the node which already has it. If the election was wrong, the leader gives
+//! up.
 
 use super::{
     Epoch, FollowerPhase, LeaderPhase, Message, Peer, PeerPhase, State, Zab,
@@ -82,7 +84,8 @@ impl Zab {
         let is_voter = self.electorate().is_voter(from);
         let State::Leading(leader) = &mut self.state else { return Err(UNEXPECTED) };
         let peer = leader.peers.get_mut(&from).ok_or(UNEXPECTED)?;
-        // A repeated `FOLLOWERINFO` can open an ended session again, which then receives the `ACKEPOCH` of the first.
+        // A repeated `FOLLOWERINFO` can open an ended session again, which then receives the
+        // `ACKEPOCH` of the first.
         if peer.phase < PeerPhase::LeaderInfo || ack.epoch < self.accepted_epoch {
             self.end_session(from);
             return Ok(());
@@ -114,7 +117,8 @@ impl Zab {
             leader.phase = LeaderPhase::Synchronization;
             self.enter_epoch();
         } else if electorate.is_majority(has_answered) {
-            // Some had promised this epoch before. A new election is faster than waiting for the remaining voters.
+            // Some had promised this epoch before. A new election is faster than waiting for the
+            // remaining voters.
             self.look();
         }
     }

@@ -1,9 +1,11 @@
-//! Fast leader election. Each node votes for itself, adopts every greater vote, and tells all voters. When a majority
-//! agrees, a node waits a moment for a greater vote, and then leads or follows. Votes are not durable, and two nodes may
-//! both believe that they have won: the discovery lets at most one of them continue.
+//! Fast leader election. Each node votes for itself, adopts every greater vote, and tells all
+//! voters. When a majority agrees, a node waits a moment for a greater vote, and then leads or
+//! follows. Votes are not durable, and two nodes may both believe that they have won: the discovery
+//! lets at most one of them continue.
 //!
-//! ZooKeeper lets a late node join a leader only if a majority names that leader. Here, the leader's own notification is
-//! enough, because a new or long absent member does not know the voters.
+//! ZooKeeper lets a late node join a leader only if a majority names that leader. Here, the
+//! leader's own notification is enough, because a new or long absent member does not know the
+//! voters.
 
 use super::{
     Follower, FollowerPhase, Leader, LeaderPhase, Message, State, Zab,
@@ -14,7 +16,8 @@ use crate::{heartbeats::Heartbeats, protocol::Protocol};
 use base::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// ZooKeeper's `finalizeWait` is the election timeout divided by this number: 200 ms. Votes are repeated as often.
+/// ZooKeeper's `finalizeWait` is the election timeout divided by this number: 200 ms. Votes are
+/// repeated as often.
 const FINALIZE_DIVISOR: usize = 5;
 
 #[derive(Clone, Debug, Default)]
@@ -76,7 +79,8 @@ impl Zab {
         }
         let (me, electorate) = (self.replica.id(), self.electorate());
         let State::Looking(election) = &mut self.state else { return };
-        // A node that waits for its disk only supports others, so that a stuck disk cannot win every election.
+        // A node that waits for its disk only supports others, so that a stuck disk cannot win
+        // every election.
         if electorate.is_voter(me) && self.replica.writes.is_durable() {
             let (current_epoch, zxid) = (self.current_epoch, self.log.last_position().zxid);
             election.adopt(Vote {
@@ -94,7 +98,8 @@ impl Zab {
         let is_decided =
             (is_unanimous || has_waited) && electorate.is_majority(|it| election.agrees(me, it));
         if std::mem::take(&mut election.is_unsent) {
-            // A node with a newer history may count this node as a voter, although this node does not know that.
+            // A node with a newer history may count this node as a voter, although this node does
+            // not know that.
             let receivers: BTreeSet<NodeId> =
                 voters.by_ref().chain(election.votes.keys()).copied().collect();
             receivers.into_iter().filter(|to| *to != me).for_each(|to| self.notify(to, vote));
@@ -124,7 +129,8 @@ impl Zab {
 
     pub(super) fn on_notification(&mut self, from: NodeId, notification: Notification) {
         let Notification { round, vote, committed } = notification;
-        // In an open session, the leader's `Close` ends the wait. It arrives behind `TakeOver`, which this message can overtake.
+        // In an open session, the leader's `Close` ends the wait. It arrives behind `TakeOver`,
+        // which this message can overtake.
         let is_connecting =
             |it: &Follower| it.leader == from && it.phase == FollowerPhase::FollowerInfo;
         if round > self.round && matches!(&self.state, State::Following(it) if is_connecting(it)) {
@@ -144,14 +150,15 @@ impl Zab {
         if let Some(own) = election.vote.filter(|own| round < self.round || vote < *own) {
             self.notify(from, own);
         }
-        // The sender may know that a change of the members is committed, and so no longer stand for election. This node
-        // must then stop counting on it.
+        // The sender may know that a change of the members is committed, and so no longer stand for
+        // election. This node must then stop counting on it.
         if self.log.contains(committed) {
             self.commit_through(committed.index);
         }
     }
 
-    /// `FOLLOWERINFO` shows that its sender has ended the election, so the winner need not wait any longer.
+    /// `FOLLOWERINFO` shows that its sender has ended the election, so the winner need not wait any
+    /// longer.
     pub(super) fn lead_if_elected(&mut self, follower: NodeId) {
         let (me, electorate) = (self.replica.id(), self.electorate());
         let State::Looking(election) = &mut self.state else { return };

@@ -1,4 +1,5 @@
-//! The durable state of a node: its history of zxids, its two epochs, and the voters that follow from the history.
+//! The durable state of a node: its history of zxids, its two epochs, and the voters that follow
+//! from the history.
 
 use super::{Epoch, Zab};
 use crate::{
@@ -104,7 +105,8 @@ impl records::HardState for HardState {
 }
 
 impl Zab {
-    /// Puts the epochs and the commit index into the next write, which also has all changes of the history so far.
+    /// Puts the epochs and the commit index into the next write, which also has all changes of the
+    /// history so far.
     fn store_hard_state(&mut self) {
         let Self { accepted_epoch, current_epoch, .. } = *self;
         HardState { accepted_epoch, current_epoch, commit: self.log.commit() }
@@ -133,8 +135,9 @@ impl Zab {
         is_new
     }
 
-    /// The members at the end of the history. While the last change is not known as committed, a majority also needs the
-    /// voters before it. Earlier changes are committed, because a leader makes one at a time.
+    /// The members at the end of the history. While the last change is not known as committed, a
+    /// majority also needs the voters before it. Earlier changes are committed, because a leader
+    /// makes one at a time.
     pub(super) fn electorate(&self) -> Members {
         let mut members = self.replica.members().clone();
         let mut outgoing = Vec::new();

@@ -13,8 +13,9 @@ use base::NodeId;
 /// A leader gives up if its discovery takes this many election timeouts; ZooKeeper's `initLimit`.
 const DISCOVERY_TIMEOUTS_MAX: usize = 5;
 
-/// A follower receives `SNAP` only after it has stored all rows, which can take long, and it may drop a snapshot in silence.
-/// So the leader waits for a limited time, and doubles the limit after each loss, at most this often.
+/// A follower receives `SNAP` only after it has stored all rows, which can take long, and it may
+/// drop a snapshot in silence. So the leader waits for a limited time, and doubles the limit after
+/// each loss, at most this often.
 const SNAP_DOUBLINGS_MAX: u32 = 8;
 
 /// The follower.
@@ -77,7 +78,8 @@ impl Zab {
         }
     }
 
-    /// Ends the sessions of former members and of failed snapshots, looks for lost packets, and invites absent members.
+    /// Ends the sessions of former members and of failed snapshots, looks for lost packets, and
+    /// invites absent members.
     fn check_sessions(&mut self) {
         let followers = self.followers();
         let State::Leading(leader) = &mut self.state else { return };
@@ -125,14 +127,15 @@ impl Zab {
                 leader.peers.get_mut(&from).filter(|it| it.session.id == reply.session)
         {
             peer.session.delivered = reply.received;
-            // A late `FOLLOWERINFO` can open an old session again, whose late replies must confirm nothing.
+            // A late `FOLLOWERINFO` can open an old session again, whose late replies must confirm
+            // nothing.
             let number = if reply.epoch == self.accepted_epoch { reply.number } else { 0 };
             leader.heartbeats.answer(from, number);
         }
     }
 
-    /// Sends this node's read rounds to the leader. As the leader, confirms the rounds of all nodes. Its commit index covers
-    /// all earlier epochs from the start of the broadcast on.
+    /// Sends this node's read rounds to the leader. As the leader, confirms the rounds of all
+    /// nodes. Its commit index covers all earlier epochs from the start of the broadcast on.
     pub(super) fn serve_reads(&mut self) {
         let leadership = self.leadership();
         if let (Some(name), Some(leader)) =

@@ -60,7 +60,8 @@ pub(crate) struct Vote {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Heartbeat {
     pub(crate) session: u64,
-    /// The leader's accepted epoch. The numbers of its heartbeats start anew whenever it begins to lead.
+    /// The leader's accepted epoch. The numbers of its heartbeats start anew whenever it begins to
+    /// lead.
     pub(crate) epoch: Epoch,
     pub(crate) number: u64,
     /// Number of packets of the session that the sender has received.
@@ -90,7 +91,8 @@ pub(crate) enum Packet {
     },
     /// The follower must replace its state. The rows are sent separately.
     Snap(Box<Snapshot<Zxid>>),
-    /// The follower has received the whole initial history of this epoch, which ends at `initial_end`.
+    /// The follower has received the whole initial history of this epoch, which ends at
+    /// `initial_end`.
     NewLeader {
         epoch: Epoch,
         initial_end: u64,
@@ -150,7 +152,8 @@ impl Message {
         }
     }
 
-    /// Validates the numbers that the receiver stores or increases. It compares all others with its own state.
+    /// Validates the numbers that the receiver stores or increases. It compares all others with its
+    /// own state.
     pub(super) fn check(&self) -> Result<(), &'static str> {
         let number = match self {
             Self::Looking(Notification { round, .. }) | Self::Leading { round } => *round,

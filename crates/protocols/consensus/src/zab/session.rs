@@ -1,5 +1,6 @@
-//! The ordered session between a leader and a follower. ZooKeeper uses a TCP connection; here, each packet has a number.
-//! A repeated packet is ignored. A missing or unexpected packet ends the session.
+//! The ordered session between a leader and a follower. ZooKeeper uses a TCP connection; here, each
+//! packet has a number. A repeated packet is ignored. A missing or unexpected packet ends the
+//! session.
 
 use super::{Follower, FollowerPhase, Message, State, Zab, message::Packet};
 use crate::MessageFault;
@@ -35,8 +36,8 @@ impl Session {
         self.delivered >= self.sent
     }
 
-    /// A ping, if packets from before the last call have not arrived. Otherwise nothing would reveal that the last packet
-    /// is lost.
+    /// A ping, if packets from before the last call have not arrived. Otherwise nothing would
+    /// reveal that the last packet is lost.
     pub(super) fn ping(&mut self) -> Option<Message> {
         let is_overdue = self.delivered < std::mem::replace(&mut self.due, self.sent);
         is_overdue.then(|| self.wrap(Packet::Ping))
@@ -128,7 +129,8 @@ impl Zab {
         }
     }
 
-    /// As a follower: sends a packet once all changes so far are durable. That keeps the order, too.
+    /// As a follower: sends a packet once all changes so far are durable. That keeps the order,
+    /// too.
     pub(super) fn send_to_leader(&mut self, packet: Packet) {
         if let State::Following(Follower { leader, session, .. }) = &mut self.state {
             self.replica.send_when_durable(*leader, session.wrap(packet));

@@ -1,5 +1,6 @@
-//! Synchronization: the leader makes each follower's history a prefix of its own, sends the rest, and then `NEWLEADER`. When
-//! a majority has acknowledged that, the initial history is committed (invariants 3 and 4).
+//! Synchronization: the leader makes each follower's history a prefix of its own, sends the rest,
+//! and then `NEWLEADER`. When a majority has acknowledged that, the initial history is committed
+//! (invariants 3 and 4).
 //!
 //! | the follower's last zxid | the leader sends |
 //! |---|---|
@@ -7,8 +8,8 @@
 //! | is not, but the log reaches back that far | `TRUNC` to the leader's greatest zxid below it |
 //! | is older than the leader's log | `SNAP` |
 //!
-//! The follower has the target of a `TRUNC`: its last entry is from an established epoch, and every later leader has that
-//! epoch's initial history and a prefix of its proposals.
+//! The follower has the target of a `TRUNC`: its last entry is from an established epoch, and every
+//! later leader has that epoch's initial history and a prefix of its proposals.
 
 use super::{
     Epoch, FollowerPhase, LeaderPhase, PeerPhase, Position, State, Zab, Zxid, message::Packet,
@@ -42,7 +43,8 @@ impl Zab {
                     if last == theirs { Packet::Diff { last } } else { Packet::Trunc { last } };
                 self.replica.send(*to, peer.session.wrap(packet));
                 (peer.phase, peer.window) = (PeerPhase::Diff, Window::after(last.index));
-                // `ACKEPOCH` has waited for the disk. The `ACK`s of these entries may be lost with an earlier session.
+                // `ACKEPOCH` has waited for the disk. The `ACK`s of these entries may be lost with
+                // an earlier session.
                 let acknowledged = leader.acknowledged.entry(*to).or_default();
                 *acknowledged = last.index.max(*acknowledged);
             } else if !self.log.is_transferring(*to) {
@@ -55,7 +57,8 @@ impl Zab {
         }
     }
 
-    /// A snapshot can be overtaken by later packets, so the session pauses until the follower has acknowledged it.
+    /// A snapshot can be overtaken by later packets, so the session pauses until the follower has
+    /// acknowledged it.
     pub(super) fn send_snap(&mut self, to: NodeId, index: LogIndex) {
         let peer = match &mut self.state {
             State::Leading(leader) => leader.peers.get_mut(&to),
@@ -82,7 +85,8 @@ impl Zab {
         Ok(())
     }
 
-    /// Begins the broadcast once a majority has the initial history. The leader counts only after its own fsync.
+    /// Begins the broadcast once a majority has the initial history. The leader counts only after
+    /// its own fsync.
     fn establish_epoch(&mut self) {
         let (me, electorate) = (self.replica.id(), self.electorate());
         let State::Leading(leader) = &mut self.state else { return };
@@ -132,8 +136,9 @@ impl Zab {
         Ok(())
     }
 
-    /// The epoch becomes durable with or after the history, and the acknowledgement waits for both. ZooKeeper has lost
-    /// committed writes by each of the other orders (ZOOKEEPER-4643, ZOOKEEPER-3911).
+    /// The epoch becomes durable with or after the history, and the acknowledgement waits for both.
+    /// ZooKeeper has lost committed writes by each of the other orders (ZOOKEEPER-4643,
+    /// ZOOKEEPER-3911).
     pub(super) fn on_new_leader(
         &mut self,
         epoch: Epoch,

@@ -1,4 +1,5 @@
-//! Scripts with several nodes. Only the steps `show`, `count`, `agreed` and `traffic` have an output.
+//! Scripts with several nodes. Only the steps `show`, `count`, `agreed` and `traffic` have an
+//! output.
 
 use super::network::Network;
 use crate::*;

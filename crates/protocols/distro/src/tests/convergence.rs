@@ -64,7 +64,8 @@ fn run(count: u64, actions: &[Action]) -> Network {
     network
 }
 
-/// Restarts n3 with the records whose bits are set in `saved`. It then writes every `pace` milliseconds.
+/// Restarts n3 with the records whose bits are set in `saved`. It then writes every `pace`
+/// milliseconds.
 fn restart_busy_node(actions: &[Action], saved: u64, pace: u64) {
     let mut network = run(3, actions);
     let restarted = NodeId(3);
@@ -73,7 +74,8 @@ fn restart_busy_node(actions: &[Action], saved: u64, pace: u64) {
         network.links.lose(&NodeId(a), &NodeId(b), 0);
         network.links.lose(&NodeId(b), &NodeId(a), 0);
     }
-    // Links the other two nodes. If the restarted node were their only bridge, the recovery would take more rounds.
+    // Links the other two nodes. If the restarted node were their only bridge, the recovery would
+    // take more rounds.
     if !network.links.is_linked(&others[0], &others[1]) {
         network.link(others[0], others[1]);
     }

@@ -2,8 +2,8 @@
 
 use crate::*;
 
-/// Nodes 2 and 3 are lost. For `seconds`, the records of node 2 return at `rate` per second. Returns for how many seconds
-/// each node's record that never returns was listed.
+/// Nodes 2 and 3 are lost. For `seconds`, the records of node 2 return at `rate` per second.
+/// Returns for how many seconds each node's record that never returns was listed.
 fn listed_seconds(rate: u64, seconds: u64, comes_back: fn(u64) -> Input<u64, ()>) -> [u64; 2] {
     let mut core = Distro::new(Now::START, NodeId(1), HybridClock::default());
     let mut returning = 2..2 + rate * seconds;

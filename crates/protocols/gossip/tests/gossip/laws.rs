@@ -1,5 +1,5 @@
-//! Properties: merging is independent of order and repetition, generations and incarnations never decrease, and no
-//! message breaks an invariant.
+//! Properties: merging is independent of order and repetition, generations and incarnations never
+//! decrease, and no message breaks an invariant.
 
 use crate::bytes::messages;
 use crate::network::{CLUSTER, Network, address, description, scattered};

@@ -238,7 +238,8 @@ pub fn traffic(
     }
 }
 
-/// Starts all nodes with three seeds. Returns the time until all views are complete, and the bytes sent by each node.
+/// Starts all nodes with three seeds. Returns the time until all views are complete, and the bytes
+/// sent by each node.
 pub fn formation(count: usize, seed: u64) -> (Duration, u64) {
     let mut network = Network::new(seed, LAN);
     network.records = false;

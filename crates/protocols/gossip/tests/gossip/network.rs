@@ -1,8 +1,9 @@
 //! A simulated network of `Gossip` state machines in virtual time. Loss, delay, duplicates, cut
 //! links, and slow and stopped nodes are all determined by one random seed.
 //!
-//! Unlike in `testkit::Network`, messages and timers share one queue, so a slow node delays both and keeps their order.
-//! Also, cutting a link does not drop the messages that are already in transit.
+//! Unlike in `testkit::Network`, messages and timers share one queue, so a slow node delays both
+//! and keeps their order. Also, cutting a link does not drop the messages that are already in
+//! transit.
 #![allow(dead_code, reason = "the tests and the measuring program share it, and each uses a part")]
 
 use base::{Duration, Instant, Lane, NodeId, Now, Rng};
@@ -181,8 +182,8 @@ impl Network {
     pub fn start(&mut self, index: usize, seeds: Vec<Address>, adapt: impl Fn(&mut Settings)) {
         let wall_ms = self.wall_ms + self.now.as_nanos() / 1_000_000;
         let node = &mut self.nodes[index];
-        // The generations of two starts within one millisecond must differ by more than one, because a generation
-        // exactly one above a node's own reveals a duplicate.
+        // The generations of two starts within one millisecond must differ by more than one,
+        // because a generation exactly one above a node's own reveals a duplicate.
         node.starts_count += 2;
         let generation = Generation((wall_ms << 16) + node.starts_count);
         let mut settings = Settings::new(node.id, generation, CLUSTER);

@@ -74,7 +74,8 @@ impl Others {
             down: Vec::new(),
         };
         for index in 0..count {
-            // Starts the nodes at different moments of one period, so that they do not probe together.
+            // Starts the nodes at different moments of one period, so that they do not probe
+            // together.
             others.now = others.now.after(Duration::from_millis(1000 / count as u64));
             let members =
                 (0..count).filter(|other| *other != index).map(socket_address).map(Member::alive);

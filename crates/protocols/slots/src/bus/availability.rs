@@ -1,11 +1,13 @@
-//! Availability of the cluster (`cluster_state`). While the cluster is unavailable, stores refuse commands with keys.
+//! Availability of the cluster (`cluster_state`). While the cluster is unavailable, stores refuse
+//! commands with keys.
 
 use super::Bus;
 use crate::SLOTS;
 use alloc::format;
 use base::{Duration, Instant};
 
-/// A restarted primary stays unavailable for this long, so that it can learn of a new owner of its slots.
+/// A restarted primary stays unavailable for this long, so that it can learn of a new owner of its
+/// slots.
 const RESTART_DELAY: Duration = Duration::from_secs(2);
 const REJOIN_DELAY_MIN: Duration = Duration::from_millis(500);
 const REJOIN_DELAY_MAX: Duration = Duration::from_secs(5);

@@ -111,7 +111,8 @@ impl Bus {
         self.members.demote(me, Some(primary));
         self.members[primary].is_trusted = true;
         self.members.iter_mut().for_each(|member| member.refused_claim = None);
-        // Votes for the slots of the previous primary must not count for the slots of the new primary.
+        // Votes for the slots of the previous primary must not count for the slots of the new
+        // primary.
         self.election = Election::default();
         self.reset_manual_failover();
         self.follow_primary();

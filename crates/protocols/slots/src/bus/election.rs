@@ -16,8 +16,8 @@ const DELAY_PER_RANK: Duration = Duration::from_secs(1);
 /// one after another. Simultaneous candidates would split the votes, because a voter votes only
 /// once per epoch.
 const DELAY_PER_SHARD: Duration = Duration::from_millis(50);
-/// Minimum time that a candidate still waits for votes after it has seen a competing request. It doubles with each
-/// attempt, so that a slow network cannot prevent every election.
+/// Minimum time that a candidate still waits for votes after it has seen a competing request. It
+/// doubles with each attempt, so that a slow network cannot prevent every election.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 /// Interval at which Redis primaries ping their replicas over the replication connection.
@@ -78,8 +78,8 @@ impl Bus {
         (self.settings.node_timeout * 2).max(TIMEOUT_MIN)
     }
 
-    /// Takes the next steps of a failover that are possible now: schedules an election, requests votes, or replaces the
-    /// primary.
+    /// Takes the next steps of a failover that are possible now: schedules an election, requests
+    /// votes, or replaces the primary.
     pub(super) fn proceed_with_failover(&mut self) {
         self.compare_paused_offset();
         let Some(primary) = self.replaceable_primary() else { return };
@@ -198,8 +198,8 @@ impl Bus {
         self.election.quorum = self.strict_quorum();
         self.log(format!("election started epoch={}", self.current_epoch));
         let mut flags = MessageFlags::default();
-        // With this flag, voters ignore the write lease of the primary. The flag is set only if the primary has paused
-        // writes, or if the operator has accepted the risk with `FORCE`.
+        // With this flag, voters ignore the write lease of the primary. The flag is set only if the
+        // primary has paused writes, or if the operator has accepted the risk with `FORCE`.
         flags.add_if(self.manual_failover.can_start(), MessageFlags::FORCE_ACK);
         let message = Message { header: self.header(flags), body: Body::FailoverAuthRequest };
         self.broadcast(&message, |_| true);

@@ -31,8 +31,8 @@ impl Bus {
         accepts
     }
 
-    /// Takes a new epoch without an election, unless this store already has the highest one. Returns whether the epoch
-    /// changed.
+    /// Takes a new epoch without an election, unless this store already has the highest one.
+    /// Returns whether the epoch changed.
     pub(super) fn bump_epoch(&mut self) -> bool {
         let highest = self.members.iter().map(|member| member.config_epoch);
         let highest = highest.fold(self.current_epoch, u64::max);
@@ -44,7 +44,8 @@ impl Bus {
         bumped
     }
 
-    /// Two primaries must not have the same epoch. The primary with the smaller id takes a new epoch.
+    /// Two primaries must not have the same epoch. The primary with the smaller id takes a new
+    /// epoch.
     pub(super) fn resolve_epoch_collision(&mut self, sender: StoreId) {
         let (me, other) = (self.members.me(), &self.members[sender]);
         let collides =

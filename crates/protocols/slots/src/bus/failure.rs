@@ -1,5 +1,5 @@
-//! Failure detection: a store that does not answer is suspected (`PFAIL`). It has failed (`FAIL`) when a majority
-//! suspects it. As in Redis, the reports of primaries without slots count too.
+//! Failure detection: a store that does not answer is suspected (`PFAIL`). It has failed (`FAIL`)
+//! when a majority suspects it. As in Redis, the reports of primaries without slots count too.
 
 use super::Bus;
 use crate::message::{Body, Message, MessageFlags};

@@ -8,7 +8,8 @@ use crate::{NodeFlags, StoreId};
 use alloc::string::String;
 use base::Duration;
 
-/// Maximum clock skew between two stores. Reported times that are further in the future are ignored.
+/// Maximum clock skew between two stores. Reported times that are further in the future are
+/// ignored.
 const STORE_CLOCK_SKEW_MAX_MS: u64 = 500;
 
 impl Bus {

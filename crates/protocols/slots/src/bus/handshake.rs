@@ -14,8 +14,9 @@ const TIMEOUT_MIN: Duration = Duration::from_secs(15);
 const MEET_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Bus {
-    /// Learns the IP address of this store from a connection that another store has opened. A configured address takes
-    /// precedence. The address in the nodes file does not, because the machine may have got another one.
+    /// Learns the IP address of this store from a connection that another store has opened. A
+    /// configured address takes precedence. The address in the nodes file does not, because the
+    /// machine may have got another one.
     pub(super) fn learn_own_address(&mut self, link: LinkId, is_meet: bool) {
         let known = self.members.me().address.ip;
         let local = self.links.get(&link).and_then(|link| link.local_ip);
@@ -28,8 +29,8 @@ impl Bus {
         }
     }
 
-    /// Adds the unknown sender of a `MEET` under a temporary id. Its real id is accepted when it answers at its
-    /// announced address.
+    /// Adds the unknown sender of a `MEET` under a temporary id. Its real id is accepted when it
+    /// answers at its announced address.
     pub(super) fn add_meeting_store(&mut self, link: LinkId, header: &Header) {
         let ip = Some(header.address.ip.unwrap_or(self.links[&link].peer_ip));
         self.start_handshake(NodeAddress { ip, ..header.address }, NodeFlags::HANDSHAKE);
@@ -136,7 +137,8 @@ impl Bus {
             && self.is_ping_due(member, MEET_INTERVAL)
     }
 
-    /// Announces a new store to all other stores. Random gossip would take seconds in a large cluster.
+    /// Announces a new store to all other stores. Random gossip would take seconds in a large
+    /// cluster.
     fn introduce(&mut self, id: StoreId) {
         let entry = self.gossip_entry(id);
         for other in self.members.others() {

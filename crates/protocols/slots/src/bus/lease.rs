@@ -1,4 +1,5 @@
-//! The write lease of a primary, an addition to the protocol that other implementations do not notice.
+//! The write lease of a primary, an addition to the protocol that other implementations do not
+//! notice.
 //!
 //! A primary acknowledges writes only while a majority of the voters has recently answered its
 //! pings. After answering, a voter does not vote for a replica of this primary for one node
@@ -59,8 +60,8 @@ impl Bus {
         }
     }
 
-    /// Counts the voters. A lower count takes effect only after a delay, because a voter that becomes a replica is
-    /// missing in the count until its successor is known.
+    /// Counts the voters. A lower count takes effect only after a delay, because a voter that
+    /// becomes a replica is missing in the count until its successor is known.
     pub(super) fn count_voters(&mut self) {
         let (now, count) = (self.now.instant, self.members.voters().count());
         let (previous, time) = self.voters_len;
@@ -69,8 +70,8 @@ impl Bus {
         }
     }
 
-    /// Majority of the voters, for elections and write leases. Unlike `Members::quorum`, it does not shrink while roles
-    /// change, because two stores must never both have a majority.
+    /// Majority of the voters, for elections and write leases. Unlike `Members::quorum`, it does
+    /// not shrink while roles change, because two stores must never both have a majority.
     pub(super) fn strict_quorum(&self) -> usize {
         self.voters_len.0 / 2 + 1
     }
@@ -114,7 +115,8 @@ impl Bus {
         voters && self.is_ping_due(member, interval)
     }
 
-    /// Answers a ping. The flags of the answer decide whether it extends the write lease of the receiver.
+    /// Answers a ping. The flags of the answer decide whether it extends the write lease of the
+    /// receiver.
     pub(super) fn answer(&mut self, link: LinkId, sender: Option<StoreId>, header: &Header) {
         let mut flags = MessageFlags::default();
         let replaced = sender.is_some_and(|sender| !self.confirms_owner(sender, header));

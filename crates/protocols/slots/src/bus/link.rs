@@ -127,7 +127,8 @@ impl Bus {
         }
     }
 
-    /// Whether the connection to a member is open, has no unanswered ping, and has had no ping for `interval`.
+    /// Whether the connection to a member is open, has no unanswered ping, and has had no ping for
+    /// `interval`.
     pub(super) fn is_ping_due(&self, member: &Member, interval: Duration) -> bool {
         member.link.and_then(|link| self.links.get(&link)).is_some_and(|link| {
             link.open

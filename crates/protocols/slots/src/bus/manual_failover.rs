@@ -1,4 +1,5 @@
-//! `CLUSTER FAILOVER`: a replica replaces a working primary. The primary first pauses writes, so that nothing is lost.
+//! `CLUSTER FAILOVER`: a replica replaces a working primary. The primary first pauses writes, so
+//! that nothing is lost.
 
 use super::{Bus, Output, StoreReport};
 use crate::StoreId;
@@ -101,8 +102,8 @@ impl Bus {
         }
     }
 
-    /// Whether a manual failover is in progress. The bus then needs a `StoreReport`, with the replication offset, at
-    /// every tick.
+    /// Whether a manual failover is in progress. The bus then needs a `StoreReport`, with the
+    /// replication offset, at every tick.
     #[must_use]
     pub fn needs_report(&self) -> bool {
         self.manual_failover.is_active()
@@ -123,8 +124,8 @@ impl Bus {
         }
     }
 
-    /// Whether this primary pauses writes for `replica`. Each tick then pings the replica, which waits for the final
-    /// offset.
+    /// Whether this primary pauses writes for `replica`. Each tick then pings the replica, which
+    /// waits for the final offset.
     pub(super) fn awaits_failover_by(&self, replica: StoreId) -> bool {
         self.manual_failover.replica == Some(replica) && self.members[replica].link.is_some()
     }
@@ -141,7 +142,8 @@ impl Bus {
         let failover = core::mem::take(&mut self.manual_failover);
         if failover.replica.is_some() {
             self.output(Output::ResumeWrites);
-            // The replica may already have won, so answers to earlier pings must not extend the lease.
+            // The replica may already have won, so answers to earlier pings must not extend the
+            // lease.
             self.restart_lease();
         }
     }

@@ -9,14 +9,16 @@ use base::Instant;
 pub struct Member {
     pub id: StoreId,
     pub created: Instant,
-    /// Whether the member has joined through this store, and must still receive the list of members.
+    /// Whether the member has joined through this store, and must still receive the list of
+    /// members.
     pub needs_members: bool,
-    /// Whether this store has completed a handshake with the member, but has no proof yet that the member has completed
-    /// its own handshake.
+    /// Whether this store has completed a handshake with the member, but has no proof yet that the
+    /// member has completed its own handshake.
     pub may_not_know_me: bool,
     /// Whether this store acts on the claims of the member, see `trust`.
     pub is_trusted: bool,
-    /// Set if the member has taken slots of this shard without being trusted. Contains the slots whose keys this store has kept.
+    /// Set if the member has taken slots of this shard without being trusted. Contains the slots
+    /// whose keys this store has kept.
     pub refused_claim: Option<SlotSet>,
     /// Whether the member lists only replicas that it trusts, as stores of Trine do.
     pub checks_replicas: bool,

@@ -146,7 +146,8 @@ impl Members {
         true
     }
 
-    /// Makes a store a replica, of `primary` if that is known. Returns whether this changes anything.
+    /// Makes a store a replica, of `primary` if that is known. Returns whether this changes
+    /// anything.
     pub fn demote(&mut self, id: StoreId, primary: Option<StoreId>) -> bool {
         let primary = primary.filter(|primary| self.map.contains_key(primary) && *primary != id);
         let member = &mut self[id];

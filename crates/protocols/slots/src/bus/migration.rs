@@ -1,5 +1,5 @@
-//! Replica migration: a replica of a primary with several replicas moves to a primary without one, if it trusts that
-//! primary.
+//! Replica migration: a replica of a primary with several replicas moves to a primary without one,
+//! if it trusts that primary.
 
 use super::Bus;
 use crate::{NodeFlags, StoreId};
@@ -53,7 +53,8 @@ impl Bus {
         reachable.count() > self.settings.migration_barrier
     }
 
-    /// Records which primaries have no replicas, and returns one that has had none for longer than [`DELAY`].
+    /// Records which primaries have no replicas, and returns one that has had none for longer than
+    /// [`DELAY`].
     fn find_orphan(&mut self, replicas: &BTreeMap<StoreId, usize>) -> Option<StoreId> {
         let now = self.now.instant;
         let mut target = None;

@@ -32,7 +32,8 @@ impl Bus {
         self.finish();
     }
 
-    /// Updates the entry of the sender from the header. Returns `None` if the sender is not a member.
+    /// Updates the entry of the sender from the header. Returns `None` if the sender is not a
+    /// member.
     fn identify_sender(&mut self, link: LinkId, header: &Header) -> Option<StoreId> {
         let id = self.members.get(header.sender).filter(|member| !member.in_handshake())?.id;
         if id == self.id() {
@@ -89,7 +90,8 @@ impl Bus {
             if !self.precedes_promotion(sender, header) {
                 self.update_role(sender, header);
                 self.compare_slots(sender, header);
-                // The primary of this store may have followed a claimer that this store has refused.
+                // The primary of this store may have followed a claimer that this store has
+                // refused.
                 let next = header.primary.and_then(|next| self.members.get(next));
                 if next.is_some_and(|next| next.refused_claim.is_some()) {
                     self.leave_sub_replica();

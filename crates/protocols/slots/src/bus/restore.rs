@@ -68,7 +68,8 @@ impl Bus {
         self.follow_primary();
     }
 
-    /// Content of the nodes file: all stores except those in handshake, whose ids are not known yet.
+    /// Content of the nodes file: all stores except those in handshake, whose ids are not known
+    /// yet.
     pub(super) fn nodes_file(&self) -> NodesFile {
         let members = self.members.iter().filter(|member| !member.in_handshake());
         let others = self.members.iter().filter(|it| it.id != self.id() && !it.in_handshake());

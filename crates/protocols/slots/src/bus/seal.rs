@@ -1,12 +1,14 @@
-//! A *sealed* bus has handed its store over to another owner of the slots. It has no connections and changes nothing, also
-//! after a restart. To the other stores it looks like a process that has stopped, so the protocol needs no rule for it.
+//! A *sealed* bus has handed its store over to another owner of the slots. It has no connections
+//! and changes nothing, also after a restart. To the other stores it looks like a process that has
+//! stopped, so the protocol needs no rule for it.
 
 use super::{Bus, Output};
 use crate::NodesFile;
 use base::Now;
 
 impl Bus {
-    /// Seals the bus. [`Output::Sealed`] follows when that is durable. The nodes file keeps `label` for the caller.
+    /// Seals the bus. [`Output::Sealed`] follows when that is durable. The nodes file keeps `label`
+    /// for the caller.
     pub fn seal(&mut self, now: Now, label: u64) {
         self.begin(now);
         self.sealed = Some(label);
@@ -22,7 +24,8 @@ impl Bus {
         self.sealed
     }
 
-    /// Starts a sealed bus anew, from `file` or else from its own view. [`Output::Reopened`] follows when that is durable.
+    /// Starts a sealed bus anew, from `file` or else from its own view. [`Output::Reopened`]
+    /// follows when that is durable.
     ///
     /// # Panics
     /// Like [`Self::new`].

@@ -1,8 +1,9 @@
 //! Finds stores whose addresses have changed.
 //!
-//! A store that has moved tells the others with its next ping. If all have moved, no ping arrives. The host then supplies the
-//! addresses of the machines, and this store sends a *probe* to each: a ping on a connection of its own. A member that receives
-//! the probe learns the address of this store, and its answer shows its own. Other stores ignore the probe.
+//! A store that has moved tells the others with its next ping. If all have moved, no ping arrives.
+//! The host then supplies the addresses of the machines, and this store sends a *probe* to each: a
+//! ping on a connection of its own. A member that receives the probe learns the address of this
+//! store, and its answer shows its own. Other stores ignore the probe.
 
 use super::member::Member;
 use super::{Bus, LinkId};
@@ -15,8 +16,8 @@ use core::net::{IpAddr, SocketAddr};
 #[derive(Debug, Default)]
 pub(super) struct Search {
     probes: BTreeMap<LinkId, SocketAddr>,
-    /// Addresses that have answered since a store was lost. They get no second probe, because a probe replaces the connection
-    /// that its receiver has from this store.
+    /// Addresses that have answered since a store was lost. They get no second probe, because a
+    /// probe replaces the connection that its receiver has from this store.
     answered: BTreeSet<SocketAddr>,
 }
 
@@ -27,7 +28,8 @@ impl Search {
 }
 
 impl Bus {
-    /// Whether some store does not answer at its known address. The host should then call [`Self::search`] every few seconds.
+    /// Whether some store does not answer at its known address. The host should then call
+    /// [`Self::search`] every few seconds.
     #[must_use]
     pub fn has_lost_stores(&self) -> bool {
         self.members.iter().any(|member| self.is_lost(member))
@@ -39,7 +41,8 @@ impl Bus {
         is_silent && member.id != self.id() && !member.in_handshake()
     }
 
-    /// Looks for lost stores on these machines, at the bus ports that stores have had so far. Ends the previous search.
+    /// Looks for lost stores on these machines, at the bus ports that stores have had so far. Ends
+    /// the previous search.
     pub fn search(&mut self, now: Now, machines: &[IpAddr]) {
         if self.sealed.is_some() {
             return;

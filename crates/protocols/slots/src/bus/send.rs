@@ -16,8 +16,8 @@ pub(super) const GOSSIP_FLAGS: u16 =
     NodeFlags::PRIMARY.0 | NodeFlags::REPLICA.0 | NodeFlags::FAILING.0 | NodeFlags::NO_FAILOVER.0;
 
 impl Bus {
-    /// Sends a message for subscribers to all other stores or, for a sharded channel, to the other stores of this
-    /// shard.
+    /// Sends a message for subscribers to all other stores or, for a sharded channel, to the other
+    /// stores of this shard.
     pub fn publish(&mut self, now: Now, publication: Publication, sharded: bool) {
         self.begin(now);
         let me = self.members.me();
@@ -87,7 +87,8 @@ impl Bus {
         }
     }
 
-    /// Sends the present slots of `owner` to a store that has claimed some of them with an old epoch.
+    /// Sends the present slots of `owner` to a store that has claimed some of them with an old
+    /// epoch.
     pub(super) fn send_update(&mut self, receiver: StoreId, owner: StoreId) {
         let owner = &self.members[owner];
         let update = SlotUpdate {

@@ -2,13 +2,14 @@ use crate::NodeAddress;
 use alloc::string::String;
 use base::Duration;
 
-/// Settings of the cluster bus. Names and defaults are those of Redis, without the prefix `cluster-`.
+/// Settings of the cluster bus. Names and defaults are those of Redis, without the prefix
+/// `cluster-`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// A store that does not answer for this long is suspected.
     pub node_timeout: Duration,
-    /// A replica does not start a failover by itself if its last contact with the primary is older than `factor + 1`
-    /// node timeouts plus 10 s. 0: no limit.
+    /// A replica does not start a failover by itself if its last contact with the primary is older
+    /// than `factor + 1` node timeouts plus 10 s. 0: no limit.
     pub replica_validity_factor: u32,
     /// Number of replicas that must stay with a primary when one of its replicas migrates to a
     /// primary without replicas.

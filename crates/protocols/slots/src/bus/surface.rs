@@ -34,8 +34,8 @@ pub enum Output {
     Save {
         /// New content.
         text: String,
-        /// Whether the file must be durable before any later output is carried out, because later messages contain
-        /// votes or epochs that a restarted store must remember.
+        /// Whether the file must be durable before any later output is carried out, because later
+        /// messages contain votes or epochs that a restarted store must remember.
         sync: bool,
     },
     /// Open a connection, then call `link_opened` or `link_closed`.
@@ -54,7 +54,8 @@ pub enum Output {
         /// A whole message.
         frame: Arc<[u8]>,
     },
-    /// Slots, roles, addresses or the availability of the cluster changed. Read them with `slot_map`.
+    /// Slots, roles, addresses or the availability of the cluster changed. Read them with
+    /// `slot_map`.
     SlotMapChanged,
     /// Replicate this primary from now on. Repeated if the address of the primary changes.
     Follow {
@@ -67,8 +68,8 @@ pub enum Output {
     Lead,
     /// Delete the keys of these slots, because another store owns them.
     DeleteKeys(SlotSet),
-    /// Do not accept writes until this time, or until `ResumeWrites`. The store confirms the pause in
-    /// [`StoreReport::paused_until`].
+    /// Do not accept writes until this time, or until `ResumeWrites`. The store confirms the pause
+    /// in [`StoreReport::paused_until`].
     PauseWrites(Instant),
     /// Accept writes again, after `PauseWrites`.
     ResumeWrites,

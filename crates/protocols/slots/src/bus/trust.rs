@@ -1,14 +1,16 @@
-//! The stores for which this store deletes its keys, and to which it sends the password for its primary.
+//! The stores for which this store deletes its keys, and to which it sends the password for its
+//! primary.
 //!
-//! Any server that reaches the bus can join the cluster and claim slots. This store accepts the claim, but acts on it only if it
-//! *trusts* the claimer. It trusts a store
+//! Any server that reaches the bus can join the cluster and claim slots. This store accepts the
+//! claim, but acts on it only if it *trusts* the claimer. It trusts a store
 //!
 //! - that an administrator has named, with `CLUSTER MEET`, `REPLICATE` or `SETSLOT`;
 //! - that has logged in to it as a replica;
-//! - that its primary has listed as a replica. A store of Trine lists only replicas that it trusts. Other servers list every
-//!   replica in their gossip.
+//! - that its primary has listed as a replica. A store of Trine lists only replicas that it trusts.
+//!   Other servers list every replica in their gossip.
 //!
-//! This stops unchanged servers of Redis. It does not stop a program that forges ids, because the bus has no authentication.
+//! This stops unchanged servers of Redis. It does not stop a program that forges ids, because the
+//! bus has no authentication.
 
 use super::member::Member;
 use super::{Bus, Output};
@@ -95,7 +97,8 @@ impl Bus {
         }
     }
 
-    /// Acts on a claim that has taken slots of this shard: follows the claimer, or deletes the keys of the `lost` slots.
+    /// Acts on a claim that has taken slots of this shard: follows the claimer, or deletes the keys
+    /// of the `lost` slots.
     pub(super) fn yield_to(&mut self, claimer: StoreId, lost: SlotSet, follows: bool) {
         if !follows && lost.is_empty() {
             return;
@@ -120,7 +123,8 @@ impl Bus {
         }
     }
 
-    /// Whether this store has lost a slot to a store that it does not trust, and has therefore kept its keys.
+    /// Whether this store has lost a slot to a store that it does not trust, and has therefore kept
+    /// its keys.
     #[must_use]
     pub fn keeps_keys_of(&self, slot: u16) -> bool {
         let mut claims = self.members.iter().filter_map(|member| member.refused_claim.as_ref());
@@ -134,7 +138,8 @@ impl Bus {
         }
     }
 
-    /// Tells each replica of this store about the others, because one of them may become its primary.
+    /// Tells each replica of this store about the others, because one of them may become its
+    /// primary.
     pub(super) fn list_replicas(&mut self) {
         let trusted = || self.members.replicas(self.id()).filter(|member| member.is_trusted);
         let entries: Vec<_> = trusted().map(|member| self.gossip_entry(member.id)).collect();

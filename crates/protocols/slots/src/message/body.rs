@@ -20,13 +20,15 @@ pub enum Body {
     FailoverAuthRequest,
     /// A vote for the receiver.
     FailoverAuthAck,
-    /// Present slots of another store, for a receiver that has claimed some of them with an old epoch.
+    /// Present slots of another store, for a receiver that has claimed some of them with an old
+    /// epoch.
     Update(SlotUpdate),
     /// A replica requests that its primary pauses writes for a manual failover.
     ManualFailoverStart,
     /// As `Publish`, for sharded channels.
     PublishShard(Publication),
-    /// A type that this implementation does not know, such as messages of modules. It must be ignored.
+    /// A type that this implementation does not know, such as messages of modules. It must be
+    /// ignored.
     Unknown(u16),
 }
 

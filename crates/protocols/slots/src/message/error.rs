@@ -34,7 +34,8 @@ pub enum MessageError {
     /// The length of an extension is below 8, or not a multiple of 8.
     #[error("invalid length {0} of an extension")]
     ExtensionLength(u32),
-    /// A name is not terminated, is too long, or contains characters other than letters, digits, `.`, `-` and `_`.
+    /// A name is not terminated, is too long, or contains characters other than letters, digits,
+    /// `.`, `-` and `_`.
     #[error("invalid host name")]
     Name,
 }

@@ -61,7 +61,8 @@ impl Extension {
     }
 }
 
-/// Whether a name can be written to the nodes file, whose fields are separated by blanks and commas.
+/// Whether a name can be written to the nodes file, whose fields are separated by blanks and
+/// commas.
 pub fn is_valid_name(name: &str) -> bool {
     let valid = |byte: u8| byte.is_ascii_alphanumeric() || b".-_".contains(&byte);
     name.len() <= NAME_BYTES_MAX && name.bytes().all(valid)

@@ -12,8 +12,8 @@ pub const PUBLISH_BYTES_MAX: usize = 16 << 20;
 /// Number of bytes at the start of a frame that are needed to read its length and its type.
 const HEAD_BYTES: usize = 14;
 
-/// Buffer for the received bytes of one connection. Its size depends only on the bytes received, not on the length that
-/// a frame declares.
+/// Buffer for the received bytes of one connection. Its size depends only on the bytes received,
+/// not on the length that a frame declares.
 #[derive(Clone, Debug, Default)]
 pub struct FrameReader {
     buffer: Vec<u8>,

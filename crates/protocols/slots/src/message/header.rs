@@ -39,8 +39,8 @@ impl MessageFlags {
     pub const PAUSED: Self = Self([1, 0, 0]);
     /// Voters may grant the vote although the primary has not failed.
     pub const FORCE_ACK: Self = Self([2, 0, 0]);
-    /// Extensions follow the gossip entries. Some releases also set the flag only to announce that they understand
-    /// extensions.
+    /// Extensions follow the gossip entries. Some releases also set the flag only to announce that
+    /// they understand extensions.
     pub const EXTENSIONS: Self = Self([4, 0, 0]);
     /// Set in the answer to a ping if the receiver may have lost its slots to another store. The
     /// answer then does not extend the receiver's write lease. Only Trine uses this flag; other
@@ -50,9 +50,11 @@ impl MessageFlags {
     /// its slots. The sender may have been replaced, so the answer does not extend the receiver's
     /// write lease. Only Trine uses this flag; other implementations ignore it.
     pub const UNCONFIRMED: Self = Self([0, 0, 64]);
-    /// Set in every heartbeat of Trine: a replica in the gossip may not have logged in to the sender.
+    /// Set in every heartbeat of Trine: a replica in the gossip may not have logged in to the
+    /// sender.
     pub const CHECKS_REPLICAS: Self = Self([0, 0, 32]);
-    /// The gossip consists of the replicas that the sender trusts. Only stores of Trine receive this flag.
+    /// The gossip consists of the replicas that the sender trusts. Only stores of Trine receive
+    /// this flag.
     pub const LISTS_REPLICAS: Self = Self([0, 0, 16]);
 
     /// Whether all of `flags` are set.

@@ -73,7 +73,8 @@ impl<'a> Reader<'a> {
         self.array().map(SlotSet::from_bytes)
     }
 
-    /// Reads an IP address, or `None` if the text is not an address: old releases can announce a host name here.
+    /// Reads an IP address, or `None` if the text is not an address: old releases can announce a
+    /// host name here.
     pub fn ip(&mut self) -> Result<Option<IpAddr>, MessageError> {
         let text = self.take(IP_BYTES)?.split(|byte| *byte == 0).next().unwrap_or_default();
         Ok(core::str::from_utf8(text).ok().and_then(|text| text.parse().ok()))

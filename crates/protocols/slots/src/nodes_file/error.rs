@@ -1,7 +1,8 @@
 use crate::StoreId;
 use thiserror::Error;
 
-/// Error in a nodes file. The store must not start, because it would forget its slots and its votes.
+/// Error in a nodes file. The store must not start, because it would forget its slots and its
+/// votes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("line {line} of the nodes file: {problem}")]
 pub struct NodesFileError {
@@ -32,7 +33,8 @@ pub enum NodesFileProblem {
     /// A time or an epoch is not a number, or the epoch is too high.
     #[error("invalid number")]
     Number,
-    /// A slot is not a number from 0 to 16383, or a migration is not written as `[5->-id]` or `[5-<-id]`.
+    /// A slot is not a number from 0 to 16383, or a migration is not written as `[5->-id]` or
+    /// `[5-<-id]`.
     #[error("invalid slot")]
     Slot,
     /// The line `vars` does not consist of pairs of names and values.

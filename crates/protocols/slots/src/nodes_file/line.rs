@@ -7,7 +7,8 @@ use alloc::borrow::ToOwned;
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 
-/// Difference between the bus port and the client port, for files that contain only the client port.
+/// Difference between the bus port and the client port, for files that contain only the client
+/// port.
 const BUS_PORT_DISTANCE: u16 = 10000;
 
 pub fn parse(fields: &[&str]) -> Result<NodeDescription, Problem> {

@@ -17,7 +17,8 @@ fn bus(file: Option<&str>) -> Bus {
     Bus::new(settings, file.as_ref(), Now::START, Rng::from_seed([0; 32]))
 }
 
-/// Slots 0 to 9 belong to this store, 10 to 99 to another primary, whose replica is the third store.
+/// Slots 0 to 9 belong to this store, 10 to 99 to another primary, whose replica is the third
+/// store.
 fn member(role: &str) -> Bus {
     let (slots, primary) = if role == "master" { ("0-9", "-") } else { ("", PRIMARY) };
     bus(Some(&format!(

@@ -100,7 +100,8 @@ fn other_protocol_is_refused_by_first_bytes() {
     assert_eq!(reader.next_message(), Err(MessageError::Signature));
 }
 
-/// Fields outside the bitmap are damaged byte by byte. A message that is still accepted must survive a round trip.
+/// Fields outside the bitmap are damaged byte by byte. A message that is still accepted must
+/// survive a round trip.
 #[test]
 fn damaged_messages_are_refused_or_consistent() {
     for (name, frame) in recorded() {

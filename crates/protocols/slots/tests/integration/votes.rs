@@ -24,7 +24,8 @@ fn first_file() -> String {
     )
 }
 
-/// Starts a voter with a nodes file, and passes it the request of a candidate for epoch 4. Returns its outputs.
+/// Starts a voter with a nodes file, and passes it the request of a candidate for epoch 4. Returns
+/// its outputs.
 fn request_vote(file: &str, candidate: usize) -> Vec<Output> {
     let file = NodesFile::parse(file.as_bytes()).unwrap();
     let settings = Settings::new(NodeAddress { ip: None, port: 1, plain_port: 0, bus_port: 2 });

@@ -1,5 +1,5 @@
-//! The cluster bus in one cluster with real Redis servers. `REDIS_SERVER=/path/to/valkey-server` selects another
-//! program.
+//! The cluster bus in one cluster with real Redis servers. `REDIS_SERVER=/path/to/valkey-server`
+//! selects another program.
 #![allow(clippy::disallowed_methods)] // real sockets and processes need real time
 
 mod process;
@@ -106,7 +106,8 @@ fn failovers_beside_real_servers_need_both_sides() {
     });
     println!("our replica promoted after {time:?}:\n{}", a2.run("CLUSTER NODES"));
 
-    // We can read the nodes file of a real server from this cluster, and the server can start with it again.
+    // We can read the nodes file of a real server from this cluster, and the server can start with
+    // it again.
     a2.kill();
     let file = a2.nodes_file();
     assert_eq!(NodesFile::parse(file.as_bytes()).unwrap().nodes.len(), 5);
@@ -135,7 +136,8 @@ fn exchange_publications(server: &Server, ours: &mut [&mut Process]) {
     wait(ours, 5, |_| receives("hello"));
 }
 
-/// `CLUSTER FAILOVER` on our replica: the real primary pauses, sends its offset, votes, and becomes a replica.
+/// `CLUSTER FAILOVER` on our replica: the real primary pauses, sends its offset, votes, and becomes
+/// a replica.
 #[test]
 fn planned_failover_replaces_real_primary() {
     let server = Server::start();

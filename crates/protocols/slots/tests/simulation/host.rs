@@ -147,7 +147,8 @@ impl Host {
         }
     }
 
-    /// Checks that the published slot map equals one built from scratch. Offsets are left out, because clients do not see them.
+    /// Checks that the published slot map equals one built from scratch. Offsets are left out,
+    /// because clients do not see them.
     pub fn check_slot_map(&mut self) {
         self.ticks += 1;
         let Some(bus) = self.bus.as_ref().filter(|_| self.ticks.is_multiple_of(50)) else { return };

@@ -150,7 +150,8 @@ fn same_seed_gives_same_trace() {
     assert_eq!(trace(), trace());
 }
 
-/// Replicas that reach no majority of the primaries are never promoted. The primaries on the other side continue.
+/// Replicas that reach no majority of the primaries are never promoted. The primaries on the other
+/// side continue.
 #[test]
 fn replicas_without_majority_stay_replicas() {
     let mut world = World::new(5, 6);
@@ -181,9 +182,9 @@ fn returning_primary_gets_no_lease_from_open_vote() {
     world.pass_until(Duration::from_secs(10), World::is_settled);
 }
 
-/// Host 6 has replaced host 1, but hosts 0 and 1 do not know this. Host 0 reaches hosts 1 and 2, so it seems to have a
-/// majority of the five voters. Meanwhile, host 5 replaces host 0. The answers of host 1 must not extend the lease of
-/// host 0.
+/// Host 6 has replaced host 1, but hosts 0 and 1 do not know this. Host 0 reaches hosts 1 and 2, so
+/// it seems to have a majority of the five voters. Meanwhile, host 5 replaces host 0. The answers
+/// of host 1 must not extend the lease of host 0.
 #[test]
 fn replaced_voter_extends_no_lease() {
     let mut world = World::new(7, 10);
@@ -290,7 +291,8 @@ fn imported_slot_follows_failover_of_its_source() {
     assert!(map.importing.contains(7), "the keys that have moved are still served");
 }
 
-/// A primary that loses its last slot becomes a replica of the new owner, together with its replica.
+/// A primary that loses its last slot becomes a replica of the new owner, together with its
+/// replica.
 #[test]
 fn primary_without_slots_follows_new_owner() {
     let mut world = World::new(11, 6);
@@ -334,7 +336,8 @@ fn forgotten_store_is_not_added_by_gossip() {
     assert!((0..5).all(|host| world.bus(host).nodes().len() == 5));
 }
 
-/// Some messages are changed at random on their way. No store may panic, and none may list two owners for a slot.
+/// Some messages are changed at random on their way. No store may panic, and none may list two
+/// owners for a slot.
 #[test]
 fn forged_messages_leave_consistent_views() {
     for seed in testkit::seeds(0..3) {

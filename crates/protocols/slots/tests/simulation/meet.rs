@@ -64,7 +64,8 @@ fn store_stays_alone_after_reset() {
     assert_eq!((world.known(0), world.known(1)), (1, 3));
 }
 
-/// All stores meet the first one, as with `redis-cli --cluster create`. For ten seconds, they stall at random.
+/// All stores meet the first one, as with `redis-cli --cluster create`. For ten seconds, they stall
+/// at random.
 #[test]
 fn cluster_forms_on_overloaded_machine() {
     for seed in testkit::seeds(0..10) {

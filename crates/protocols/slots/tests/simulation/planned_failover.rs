@@ -8,8 +8,8 @@ use slots::{Command, FailoverMode, SlotChange};
 /// A slot of host 1, whose replica is host 4.
 const SLOT: u16 = 6000;
 
-/// Promotes a replica, and checks after every event that all stores are available. Returns when the observers know the
-/// new owner.
+/// Promotes a replica, and checks after every event that all stores are available. Returns when the
+/// observers know the new owner.
 fn fail_over(world: &mut World, replica: usize, observers: &[usize]) {
     world.run(replica, Command::Failover(FailoverMode::Coordinated)).unwrap();
     world.pass_until(Duration::from_millis(1500), |world| {
@@ -56,7 +56,8 @@ fn demoted_primary_does_not_defend_its_slots() {
     world.pass_until(Duration::from_millis(500), |world| owns(world, 2, 1));
 }
 
-/// The old primary redirects clients at once, but the new one needs a round trip for its first lease.
+/// The old primary redirects clients at once, but the new one needs a round trip for its first
+/// lease.
 #[test]
 fn new_primary_delays_writes_until_it_has_a_lease() {
     let mut world = World::new(22, 6);

@@ -186,7 +186,8 @@ impl World {
         self.schedule(delay, Event::Tick { host, generation });
     }
 
-    /// Copies the offset of the primary, if the primary can be reached. On a primary, executes a write.
+    /// Copies the offset of the primary, if the primary can be reached. On a primary, executes a
+    /// write.
     fn replicate(&mut self, index: usize) {
         let host = &mut self.hosts[index];
         let Some(primary) = host.following else {

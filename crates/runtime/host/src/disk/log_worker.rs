@@ -1,6 +1,7 @@
 //! The worker for which acknowledgements wait. It writes nothing but the log.
 //!
-//! Consensus issues one write at a time, and merges all changes meanwhile into the next. So each job is a group commit already.
+//! Consensus issues one write at a time, and merges all changes meanwhile into the next. So each
+//! job is a group commit already.
 
 use super::{CLOCK_VALUE, DiskDone, QueuedJob, space::Space, take_reclaim};
 use base::{HybridTime, LogWrite};
@@ -29,8 +30,8 @@ impl LogWorker {
         self.store.set_identity(identity)
     }
 
-    /// Persists an upper bound of the hybrid times of this run of the node, so that the clock starts above this bound after
-    /// a restart.
+    /// Persists an upper bound of the hybrid times of this run of the node, so that the clock
+    /// starts above this bound after a restart.
     ///
     /// # Errors
     /// If the disk cannot store it.

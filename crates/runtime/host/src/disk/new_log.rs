@@ -1,8 +1,10 @@
-//! The first log index of a cluster that continues the state of another one, after a restore or a recovery.
+//! The first log index of a cluster that continues the state of another one, after a restore or a
+//! recovery.
 //!
-//! Log indexes are also fencing tokens and revisions, so they must never repeat. But the surviving state does not tell how far
-//! the old cluster got, nor whether it was already restored or recovered elsewhere. Only time orders these clusters. So a new
-//! log starts at an index that grows with the wall clock, faster than any cluster writes.
+//! Log indexes are also fencing tokens and revisions, so they must never repeat. But the surviving
+//! state does not tell how far the old cluster got, nor whether it was already restored or
+//! recovered elsewhere. Only time orders these clusters. So a new log starts at an index that grows
+//! with the wall clock, faster than any cluster writes.
 
 use base::{LogIndex, Now};
 
@@ -11,7 +13,8 @@ const ENTRIES_PER_MS_MAX: u64 = 100;
 /// Number of indexes that are skipped if the clock is evidently wrong.
 const INDEX_GAP: u64 = 1 << 32;
 
-/// Returns a log index above all that earlier clusters can have used by now. `known` is the last index of the surviving state.
+/// Returns a log index above all that earlier clusters can have used by now. `known` is the last
+/// index of the surviving state.
 pub(super) fn index_after(known: LogIndex, now: Now) -> LogIndex {
     let by_clock = INDEX_GAP + now.unix_ms * ENTRIES_PER_MS_MAX;
     LogIndex(if by_clock > known.0 { by_clock } else { known.0 + INDEX_GAP })

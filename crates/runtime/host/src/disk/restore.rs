@@ -2,12 +2,16 @@
 //!
 //! Clients of the old cluster can continue with the new one:
 //!
-//! * Log indexes continue above those of the old cluster. So fencing tokens and revisions are never repeated. A client that
-//!   asks for data at least as new as the log index of its last response is still served.
-//! * The hybrid clock continues above that of the old cluster. So subscribers accept the new service lists.
-//! * Given the old cluster secret, the key that signs login tokens stays the same, so existing tokens remain valid.
+//! * Log indexes continue above those of the old cluster. So fencing tokens and revisions are never
+//!   repeated. A client that asks for data at least as new as the log index of its last response is
+//!   still served.
+//! * The hybrid clock continues above that of the old cluster. So subscribers accept the new
+//!   service lists.
+//! * Given the old cluster secret, the key that signs login tokens stays the same, so existing
+//!   tokens remain valid.
 //!
-//! The node has a new id and a new cluster, and no cluster secret. So nodes of the old cluster cannot connect.
+//! The node has a new id and a new cluster, and no cluster secret. So nodes of the old cluster
+//! cannot connect.
 //!
 //! A backup contains no log, so the new cluster can have any consensus engine.
 
@@ -71,12 +75,13 @@ pub fn verify_backup(source: impl Read) -> Result<BackupSummary, RestoreError> {
     backup.check(header, &mut unsealer, |_| Ok(()))
 }
 
-/// Creates the files of a node from a backup. If the restore is interrupted, a node refuses to start with the incomplete
-/// files, and the next restore replaces them. Without `secret`, the cluster secret at the time of the backup, the new
-/// cluster gets a new token key.
+/// Creates the files of a node from a backup. If the restore is interrupted, a node refuses to
+/// start with the incomplete files, and the next restore replaces them. Without `secret`, the
+/// cluster secret at the time of the backup, the new cluster gets a new token key.
 ///
 /// # Errors
-/// As [`verify_backup`], and if the secret is wrong, or the location contains other files or cannot be written.
+/// As [`verify_backup`], and if the secret is wrong, or the location contains other files or cannot
+/// be written.
 pub fn restore_backup(
     source: impl Read,
     secret: Option<&Secret>,
@@ -101,9 +106,9 @@ pub fn restore_backup(
     Ok((summary, restored))
 }
 
-/// Returns a hybrid time later than all times that the old cluster can have issued by now. If the hybrid clock of the
-/// old cluster was ahead of the wall clock at the time of the backup, it is assumed to be still ahead by the same
-/// amount.
+/// Returns a hybrid time later than all times that the old cluster can have issued by now. If the
+/// hybrid clock of the old cluster was ahead of the wall clock at the time of the backup, it is
+/// assumed to be still ahead by the same amount.
 fn clock_after(backup: &BackupHeader, now: Now) -> HybridTime {
     let ahead_ms = HybridTime(backup.clock).unix_ms().saturating_sub(backup.created_ms);
     clock_ceiling(HybridTime::from_unix_ms(now.unix_ms + ahead_ms), now)

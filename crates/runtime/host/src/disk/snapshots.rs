@@ -1,5 +1,6 @@
-//! Disk jobs of Raft snapshots. An outgoing snapshot is read in pieces from a read view of the state tables. An incoming
-//! snapshot is staged: its pieces are stored apart from the state tables until the snapshot replaces these tables.
+//! Disk jobs of Raft snapshots. An outgoing snapshot is read in pieces from a read view of the
+//! state tables. An incoming snapshot is staged: its pieces are stored apart from the state tables
+//! until the snapshot replaces these tables.
 
 use super::{DiskDone, QueuedJob, TableWorker};
 use base::{LogIndex, LogWrite};
@@ -25,7 +26,8 @@ pub enum SnapshotJob {
     Read(OutgoingSnapshotId),
     /// Close a read view that is no longer needed. No `SnapshotDone` confirms this job.
     Drop(OutgoingSnapshotId),
-    /// Start to stage a received snapshot. Success is not reported; a failure is reported by `StagingFailed`.
+    /// Start to stage a received snapshot. Success is not reported; a failure is reported by
+    /// `StagingFailed`.
     Stage {
         /// Id by which the `Put` jobs refer to this snapshot.
         id: IncomingSnapshotId,
@@ -34,7 +36,8 @@ pub enum SnapshotJob {
     },
     /// Stage the next piece; completed by `Staged` or `StagingFailed`.
     Put(IncomingSnapshotId, Bytes),
-    /// Delete the staged snapshot, unless it has already replaced the tables. No `SnapshotDone` confirms this job.
+    /// Delete the staged snapshot, unless it has already replaced the tables. No `SnapshotDone`
+    /// confirms this job.
     Forget(IncomingSnapshotId),
 }
 
@@ -47,7 +50,8 @@ pub enum SnapshotDone {
     Read(OutgoingSnapshotId, Option<Vec<u8>>),
     /// The read view was closed before all pieces were read, for example because the disk was full.
     Lost(OutgoingSnapshotId),
-    /// A piece was staged. The flag is `true` for the last piece; then the whole snapshot is durable.
+    /// A piece was staged. The flag is `true` for the last piece; then the whole snapshot is
+    /// durable.
     Staged(IncomingSnapshotId, bool),
     /// The staged snapshot was lost, for this reason.
     StagingFailed(IncomingSnapshotId, String),
@@ -129,7 +133,8 @@ impl TableWorker {
         Ok(())
     }
 
-    /// Stages a piece. Ignores pieces of a lost snapshot, because `StagingFailed` has already reported the loss.
+    /// Stages a piece. Ignores pieces of a lost snapshot, because `StagingFailed` has already
+    /// reported the loss.
     fn put(
         &mut self,
         stage: IncomingSnapshotId,
@@ -141,8 +146,8 @@ impl TableWorker {
         }
         let put = self.store.install_piece(piece).and_then(|is_last| {
             if is_last {
-                // A checkpoint makes the staged snapshot durable now. Otherwise the snapshot would be lost if the disk
-                // filled up before the Raft engine installs or rejects it.
+                // A checkpoint makes the staged snapshot durable now. Otherwise the snapshot would
+                // be lost if the disk filled up before the Raft engine installs or rejects it.
                 self.checkpoint(done)?;
             }
             Ok(is_last)
@@ -171,7 +176,8 @@ impl TableWorker {
         }
     }
 
-    /// Closes all read views and drops an incompletely staged snapshot, because the files are about to be reopened.
+    /// Closes all read views and drops an incompletely staged snapshot, because the files are about
+    /// to be reopened.
     pub(super) fn give_up_snapshots(&mut self, done: &mut Vec<DiskDone>) {
         for (transfer, _) in std::mem::take(&mut self.snapshots.readers) {
             done.push(DiskDone::Snapshot(SnapshotDone::Lost(transfer)));

@@ -1,7 +1,8 @@
 //! The free disk space, as one worker finds it.
 //!
-//! The first write that finds the disk full releases the reserve, and succeeds. The node then rejects writes of clients. If the
-//! reserve runs out too, the worker *stalls*: its jobs wait until a `Reclaim` has reopened its files.
+//! The first write that finds the disk full releases the reserve, and succeeds. The node then
+//! rejects writes of clients. If the reserve runs out too, the worker *stalls*: its jobs wait until
+//! a `Reclaim` has reopened its files.
 
 use super::DiskDone;
 use storage::{Error, Reserve};

@@ -1,16 +1,19 @@
-//! Recovery of a cluster that permanently lost its majority: turns the disk of a stopped node into a new cluster.
+//! Recovery of a cluster that permanently lost its majority: turns the disk of a stopped node into
+//! a new cluster.
 //!
-//! The node becomes the sole founder and the only voter of a new cluster. Former members that reconnect are rejected because
-//! of the new cluster id, and are notified that they were removed. Recovery cannot restore data that only the lost nodes had;
-//! the operator is warned about this first.
+//! The node becomes the sole founder and the only voter of a new cluster. Former members that
+//! reconnect are rejected because of the new cluster id, and are notified that they were removed.
+//! Recovery cannot restore data that only the lost nodes had; the operator is warned about this
+//! first.
 //!
 //! There are two durable steps:
 //!
-//! 1. The state tables receive the rest of the log and the removal of all other nodes. Their index jumps above all indexes
-//!    that the lost nodes can have used (`new_log.rs`).
+//! 1. The state tables receive the rest of the log and the removal of all other nodes. Their index
+//!    jumps above all indexes that the lost nodes can have used (`new_log.rs`).
 //! 2. The identity and the log are replaced together.
 //!
-//! Between them, the tables are ahead of the log. No node runs with such a disk, and a second recovery completes it.
+//! Between them, the tables are ahead of the log. No node runs with such a disk, and a second
+//! recovery completes it.
 
 use super::{
     new_log::index_after,
@@ -25,7 +28,8 @@ use node::{
 use std::{collections::BTreeMap, ops::Bound};
 use storage::{Disk, Location, Range};
 
-/// Disk of a stopped node that belongs to a cluster of several nodes. The disk stays locked while this value exists.
+/// Disk of a stopped node that belongs to a cluster of several nodes. The disk stays locked while
+/// this value exists.
 #[derive(Debug)]
 pub struct Survivor {
     disk: Disk,
@@ -108,7 +112,8 @@ impl Survivor {
         &self.log_summary
     }
 
-    /// All other nodes that the Raft log mentions. Recovery removes them from the cluster permanently.
+    /// All other nodes that the Raft log mentions. Recovery removes them from the cluster
+    /// permanently.
     #[must_use]
     pub fn forgotten(&self) -> Vec<NodeId> {
         self.log_summary.named.iter().copied().filter(|node| *node != self.node()).collect()
@@ -123,7 +128,8 @@ impl Survivor {
     /// Makes the node the only voter of a new cluster. Returns the id of the new cluster.
     ///
     /// # Errors
-    /// If the state is unreadable, or the disk cannot store the change. The recovery can be repeated.
+    /// If the state is unreadable, or the disk cannot store the change. The recovery can be
+    /// repeated.
     pub fn go_alone(mut self, now: Now, rng: &mut Rng) -> Result<ClusterId, RecoverError> {
         let index = index_after(self.log_summary.last.max(self.log.applied), now);
         let rows = self.final_rows(index)?;
@@ -168,7 +174,8 @@ impl Survivor {
     }
 }
 
-/// Replaces the rows with the same table and key. Thousands of short entries can each rewrite the same large config.
+/// Replaces the rows with the same table and key. Thousands of short entries can each rewrite the
+/// same large config.
 fn keep_newest(rows: &mut BTreeMap<(u8, Vec<u8>), Row>, changed: Vec<Row>) {
     for row in changed {
         rows.insert((row.table, row.key.clone()), row);

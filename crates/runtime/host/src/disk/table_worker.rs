@@ -1,5 +1,5 @@
-//! The worker of the state tables and the warm-start snapshot. No acknowledgement waits for it, so it collects many rows, and
-//! writes them in the order of their keys.
+//! The worker of the state tables and the warm-start snapshot. No acknowledgement waits for it, so
+//! it collects many rows, and writes them in the order of their keys.
 
 use super::{DiskDone, QueuedJob, snapshots::Snapshots, space::Space, take_reclaim};
 use crate::BackupJob;
@@ -16,16 +16,16 @@ use storage::{Error, Reserve, TableStore};
 pub(super) const RESTORE_ROWS_MAX: usize = 512;
 /// Size of the values at which such a piece ends. The history can have hundreds of rows of 10 MiB.
 pub(super) const RESTORE_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// Maximum size of the rows since the last checkpoint. Above it, a checkpoint is made. When the disk becomes full, these rows and
-/// those in the queue should fit into `storage::RESERVE_BYTES`.
+/// Maximum size of the rows since the last checkpoint. Above it, a checkpoint is made. When the
+/// disk becomes full, these rows and those in the queue should fit into `storage::RESERVE_BYTES`.
 const UNSETTLED_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Maximum number of buffered rows. A read of the tables waits until they are written.
 const WAITING_ROWS_MAX: usize = 4096;
-/// Number of `Reclaim` jobs for which the log keeps entries after their checkpoint, so that a follower that was away briefly
-/// needs no snapshot.
+/// Number of `Reclaim` jobs for which the log keeps entries after their checkpoint, so that a
+/// follower that was away briefly needs no snapshot.
 const KEPT_ROUNDS: usize = 5;
-/// Maximum size of the pieces of the warm-start snapshot that wait while the disk is full. Above it, the oldest pieces are
-/// dropped.
+/// Maximum size of the pieces of the warm-start snapshot that wait while the disk is full. Above
+/// it, the oldest pieces are dropped.
 pub(super) const WARM_START_PIECES_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// Amount of buffered rows, which have not been written to the state tables yet.
@@ -41,12 +41,14 @@ pub struct TableWorker {
     space: Space,
     /// Jobs that are not complete, oldest first. They remain here while the worker is stalled.
     jobs: VecDeque<QueuedJob>,
-    /// Rows applied since the last checkpoint. If the disk runs out of space, the database is reopened at that checkpoint
-    /// and loses these rows. The worker then writes them again, because the node assumes that they exist.
+    /// Rows applied since the last checkpoint. If the disk runs out of space, the database is
+    /// reopened at that checkpoint and loses these rows. The worker then writes them again, because
+    /// the node assumes that they exist.
     unsettled: Vec<(LogIndex, Vec<Row>)>,
     unsettled_bytes: usize,
-    /// Amount of rows at the end of `unsettled` that have not been written to the tables yet. The worker writes them before
-    /// any read of the tables. After a crash, they are restored from the Raft log.
+    /// Amount of rows at the end of `unsettled` that have not been written to the tables yet. The
+    /// worker writes them before any read of the tables. After a crash, they are restored from the
+    /// Raft log.
     waiting: Waiting,
     /// Pieces of the warm-start snapshot that wait to be written, oldest first.
     warm_start_pieces: VecDeque<WarmStartPiece>,
@@ -108,7 +110,8 @@ impl TableWorker {
         }
         while let Some(job) = self.jobs.pop_front() {
             match self.run_job(job, done) {
-                // The job has reported its failure, and the host learns the cause from `storage::Damage`.
+                // The job has reported its failure, and the host learns the cause from
+                // `storage::Damage`.
                 Ok(()) | Err(Error::Damaged { .. }) => {}
                 Err(error) => return Err(error),
             }
@@ -139,7 +142,8 @@ impl TableWorker {
         }
     }
 
-    /// Reopens the tables after the disk was full, and writes the rows again that this has discarded.
+    /// Reopens the tables after the disk was full, and writes the rows again that this has
+    /// discarded.
     fn reopen(&mut self) -> Result<(), Error> {
         let kept = LogIndex(self.store.reopen()?);
         self.waiting.jobs = self.unsettled.iter().filter(|(applied, _)| *applied > kept).count();
@@ -198,8 +202,8 @@ impl TableWorker {
         }
         let (mut rows, mut bytes) = (Vec::<Row>::new(), 0);
         let mut next = Some((table, after));
-        // One piece can contain rows of several tables, because most tables are small. This saves round trips to the disk
-        // thread when the node starts.
+        // One piece can contain rows of several tables, because most tables are small. This saves
+        // round trips to the disk thread when the node starts.
         while let Some((table, after)) = next.take() {
             let mut range = storage::Range::all(table, RESTORE_ROWS_MAX - rows.len());
             range.bytes = RESTORE_BYTES_MAX - bytes;
@@ -223,8 +227,8 @@ impl TableWorker {
         Ok(())
     }
 
-    /// Buffers rows, so that many of them are written together. This pays off because the fixed overhead of a write equals
-    /// the cost of about ten rows.
+    /// Buffers rows, so that many of them are written together. This pays off because the fixed
+    /// overhead of a write equals the cost of about ten rows.
     fn tables(
         &mut self,
         applied: LogIndex,
@@ -245,7 +249,8 @@ impl TableWorker {
         Ok(())
     }
 
-    /// Writes the buffered rows to the tables. If several rows have the same key, only the last row is written.
+    /// Writes the buffered rows to the tables. If several rows have the same key, only the last row
+    /// is written.
     pub(super) fn put_waiting(&mut self) -> Result<(), Error> {
         let waiting = &self.unsettled[self.unsettled.len() - self.waiting.jobs..];
         let Some((applied, _)) = waiting.last() else { return Ok(()) };
@@ -264,18 +269,21 @@ impl TableWorker {
         Ok(())
     }
 
-    /// Drops the rows in memory, because the durable tables, which have this index, include their effects.
+    /// Drops the rows in memory, because the durable tables, which have this index, include their
+    /// effects.
     pub(super) fn settle(&mut self, applied: LogIndex) {
         self.checkpoint = applied;
-        // The snapshot of a leader with another log can have a lower index than an earlier checkpoint.
+        // The snapshot of a leader with another log can have a lower index than an earlier
+        // checkpoint.
         self.rounds.retain(|round| *round <= applied);
         self.unsettled = Vec::new();
         self.unsettled_bytes = 0;
         self.waiting = Waiting::default();
     }
 
-    /// Writes the queued pieces of the warm-start snapshot. A piece that fails is dropped, because the snapshot is
-    /// optional. If the disk is full, the pieces wait for free space, because deletes and purges need the released reserve.
+    /// Writes the queued pieces of the warm-start snapshot. A piece that fails is dropped, because
+    /// the snapshot is optional. If the disk is full, the pieces wait for free space, because
+    /// deletes and purges need the released reserve.
     fn write_warm_start(&mut self) {
         while !self.space.is_full()
             && let Some(piece) = self.warm_start_pieces.pop_front()

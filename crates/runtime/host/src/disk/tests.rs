@@ -50,8 +50,8 @@ fn stored(workers: &mut DiskWorkers) -> Vec<u8> {
     }
 }
 
-/// When the disk is full, the worker reopens the databases at the last checkpoint. It must write the later rows again,
-/// because the node assumes that they exist.
+/// When the disk is full, the worker reopens the databases at the last checkpoint. It must write
+/// the later rows again, because the node assumes that they exist.
 #[test]
 fn rows_after_checkpoint_survive_a_full_disk() {
     let disk = SimDisk::new(Rng::from_seed([1; 32]));
@@ -103,8 +103,9 @@ fn failed_fsync_acknowledges_nothing() {
     assert!(matches!(&done[..], [DiskDone::Failed(_)]), "{done:?}");
 }
 
-/// A table that does not fit into one piece continues in the next piece, and small tables share a piece. Tables that only a
-/// newer build knows are read too, so that the node can detect them and halt.
+/// A table that does not fit into one piece continues in the next piece, and small tables share a
+/// piece. Tables that only a newer build knows are read too, so that the node can detect them and
+/// halt.
 #[test]
 fn small_tables_share_a_piece_when_restored() {
     let disk = SimDisk::new(Rng::from_seed([3; 32]));

@@ -14,7 +14,8 @@ use edge::HostReply;
 use node::{DiskJob, Output, ViewUpdate};
 use std::sync::Arc;
 
-/// Passes each output to the component that carries it out. It runs under the node's lock, so it steps no session.
+/// Passes each output to the component that carries it out. It runs under the node's lock, so it
+/// steps no session.
 pub(super) struct OutputRouter {
     backups: Backups,
 
@@ -99,8 +100,8 @@ impl OutputRouter {
         }
     }
 
-    /// Queues a disk job of the node. Jobs that open a snapshot or a backup are replaced by jobs of the host, because
-    /// the host limits and tracks these transfers.
+    /// Queues a disk job of the node. Jobs that open a snapshot or a backup are replaced by jobs of
+    /// the host, because the host limits and tracks these transfers.
     fn start_disk_job(&self, now: Now, job: DiskJob, ready: &mut Ready) {
         match job {
             DiskJob::OpenSnapshot { to } => self.links.open_snapshot(to),

@@ -38,7 +38,8 @@ struct Unanswered {
 #[derive(Default)]
 pub(super) struct Queue {
     new: Vec<(IdentityCall, IdentityRequest)>,
-    /// Includes the calls of closed connections, so that a client cannot evade the limits by reconnecting.
+    /// Includes the calls of closed connections, so that a client cannot evade the limits by
+    /// reconnecting.
     unanswered: BTreeMap<IdentityCall, Unanswered>,
     /// The accepted requests of the last [`RATE_WINDOW`], oldest first.
     recent: VecDeque<(Instant, Route)>,

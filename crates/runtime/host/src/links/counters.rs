@@ -17,8 +17,8 @@ pub struct LinkCounters {
 /// Values of the counters at one moment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LinkCounts {
-    /// Messages that were dropped instead of sent. Either there was no link to the receiver, or the message was a query and
-    /// too many bytes were already waiting on the link.
+    /// Messages that were dropped instead of sent. Either there was no link to the receiver, or the
+    /// message was a query and too many bytes were already waiting on the link.
     pub unsent: u64,
     /// Links that were closed because an outbox was full.
     pub overflows: u64,
@@ -28,9 +28,11 @@ pub struct LinkCounts {
     pub not_accepted: u64,
     /// Snapshots that were queued completely for another node.
     pub snapshots_sent: u64,
-    /// Snapshots for other nodes that failed, for example because the link was lost or the disk is full.
+    /// Snapshots for other nodes that failed, for example because the link was lost or the disk is
+    /// full.
     pub snapshots_failed: u64,
-    /// Snapshots from other nodes that were ignored because another one was in progress, or that could not be staged.
+    /// Snapshots from other nodes that were ignored because another one was in progress, or that
+    /// could not be staged.
     pub snapshots_refused: u64,
 }
 

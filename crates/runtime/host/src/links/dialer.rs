@@ -1,22 +1,26 @@
-//! Dialer: a state machine that decides when to dial which address, and which link leads to which node.
+//! Dialer: a state machine that decides when to dial which address, and which link leads to which
+//! node.
 //!
-//! The node sets the list of wanted addresses, which are the addresses that it needs links to. A wanted address is dialed
-//! until a node answers there, and again whenever the link is lost. The delay between attempts doubles up to a limit. It
-//! has jitter, so that nodes do not dial at the same moment. If the address leads to a node of another cluster, the
-//! delay is about `REFUSED_WAIT`.
+//! The node sets the list of wanted addresses, which are the addresses that it needs links to. A
+//! wanted address is dialed until a node answers there, and again whenever the link is lost. The
+//! delay between attempts doubles up to a limit. It has jitter, so that nodes do not dial at the
+//! same moment. If the address leads to a node of another cluster, the delay is about
+//! `REFUSED_WAIT`.
 //!
-//! There is one link per node. If a second address leads to the same node, its link is closed, and the address is
-//! dialed again only when the first link is lost. A link to a restarted node replaces the link to its earlier
-//! generation.
+//! There is one link per node. If a second address leads to the same node, its link is closed, and
+//! the address is dialed again only when the first link is lost. A link to a restarted node
+//! replaces the link to its earlier generation.
 //!
-//! DNS caches are often 30 s behind, so the name of a restarted node may lead nowhere. While dials fail, every second one goes to
-//! the IP address from which that node has last authenticated. Behind NAT or a proxy this address belongs to somebody else, so
-//! such a dial counts only if the expected node answers.
+//! DNS caches are often 30 s behind, so the name of a restarted node may lead nowhere. While dials
+//! fail, every second one goes to the IP address from which that node has last authenticated.
+//! Behind NAT or a proxy this address belongs to somebody else, so such a dial counts only if the
+//! expected node answers.
 //!
 //! Invariants
 //!
 //! * For each node, `Output::Up` and `Output::Down` alternate, starting with `Output::Up`.
-//! * `links` contains exactly the links that are being dialed or are up. Every other link is closed and forgotten.
+//! * `links` contains exactly the links that are being dialed or are up. Every other link is closed
+//!   and forgotten.
 
 use crate::links::LinkId;
 use base::{Duration, Instant, NodeId, Now, Rng};
@@ -34,11 +38,13 @@ pub(crate) const BACKOFF_MAX: Duration = Duration::from_secs(5);
 const STAYED_UP: Duration = Duration::from_secs(5);
 /// Delay before an address is dialed again after either node has refused the link.
 pub(crate) const REFUSED_WAIT: Duration = Duration::from_secs(30);
-/// Time after the loss of a link in which each dial that finds the port closed results in `Output::Ended`. One report is not
-/// enough, because the node's last messages may be read after it. They must end, because a firewall can refuse for ever.
+/// Time after the loss of a link in which each dial that finds the port closed results in
+/// `Output::Ended`. One report is not enough, because the node's last messages may be read after
+/// it. They must end, because a firewall can refuse for ever.
 const ENDED_REPORT_TIME: Duration = Duration::from_secs(1);
 
-/// Maximum number of names whose IP address is remembered. A further one takes the place of another.
+/// Maximum number of names whose IP address is remembered. A further one takes the place of
+/// another.
 const SEEN_MAX: usize = membership::LINKS_MAX;
 
 /// An event for the dialer.
@@ -103,8 +109,8 @@ struct Target {
     failures: u32,
     /// Reason for the last failure.
     why: Option<String>,
-    /// The node that last closed a link at this address, and the time. A timeout does not count: a firewall causes one, too,
-    /// and then refuses the next dial.
+    /// The node that last closed a link at this address, and the time. A timeout does not count: a
+    /// firewall causes one, too, and then refuses the next dial.
     lost: Option<(NodeId, Instant)>,
 }
 
@@ -130,7 +136,8 @@ struct OpenLink {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LinkState {
     pub address: Address,
-    /// Node at this address, if a link to it is up. The link may have been dialed at another address.
+    /// Node at this address, if a link to it is up. The link may have been dialed at another
+    /// address.
     pub node: Option<NodeId>,
     /// The link that was dialed at this address.
     pub link: Option<LinkId>,
@@ -186,9 +193,9 @@ impl Dialer {
                 if let Some(address) = self.links.get(&link).cloned() {
                     self.outputs.push_back(Output::Refused { address, why });
                 }
-                // These refusals can end soon: a joining node receives the cluster secret, a new node restarts with the
-                // right engine, and a member's name stops resolving to this node. An address that really is this node's
-                // own is no longer wanted.
+                // These refusals can end soon: a joining node receives the cluster secret, a new
+                // node restarts with the right engine, and a member's name stops resolving to this
+                // node. An address that really is this node's own is no longer wanted.
                 let is_temporary = matches!(
                     why,
                     LinkRefusal::UnknownKey | LinkRefusal::OtherEngine(..) | LinkRefusal::Itself
@@ -221,8 +228,8 @@ impl Dialer {
         waiting.min()
     }
 
-    /// Ends the backoff of an address, so that it is dialed at once. Called when the node at this address has just
-    /// connected to this node.
+    /// Ends the backoff of an address, so that it is dialed at once. Called when the node at this
+    /// address has just connected to this node.
     pub(crate) fn expect(&mut self, address: &Address) {
         if let Some(target) = self.targets.get_mut(address)
             && let State::Waiting { until } = &mut target.state
@@ -344,8 +351,8 @@ impl Dialer {
         }
     }
 
-    /// Handles a link whose address is no longer wanted. If another wanted address leads to the same node, that address
-    /// takes over the link; otherwise the link is closed.
+    /// Handles a link whose address is no longer wanted. If another wanted address leads to the
+    /// same node, that address takes over the link; otherwise the link is closed.
     fn move_link(&mut self, now: Instant, up: OpenLink, ip: Option<IpAddr>) {
         let node = up.peer.node;
         let heir = self
@@ -478,8 +485,8 @@ fn backoff(failures: u32) -> Duration {
     BACKOFF_MIN.saturating_mul(1 << doublings).min(BACKOFF_MAX)
 }
 
-/// Random duration between half of `wait` and all of it, so that two nodes that lost their links do not dial at the
-/// same moment.
+/// Random duration between half of `wait` and all of it, so that two nodes that lost their links do
+/// not dial at the same moment.
 fn jittered(wait: Duration, rng: &mut Rng) -> Duration {
     let half = wait / 2;
     let ms = u64::try_from(half.as_millis()).expect("waits are seconds");

@@ -1,4 +1,5 @@
-//! Format of the frames on a link. The first byte is the kind. The transport marks the end of a frame.
+//! Format of the frames on a link. The first byte is the kind. The transport marks the end of a
+//! frame.
 //!
 //! ```text
 //!  message      1 │ a peer message
@@ -15,11 +16,13 @@ use bytes::Bytes;
 use flate2::{Compress, Compression, Decompress, FlushCompress, FlushDecompress, Status};
 use node::{HealthReport, PeerMessage, PeerPayload};
 
-/// Maximum length of a frame, in bytes. The longest log entry fits, and so does a piece with the longest row.
+/// Maximum length of a frame, in bytes. The longest log entry fits, and so does a piece with the
+/// longest row.
 pub const FRAME_BYTES_MAX: usize = 17 << 20;
 /// Minimum length of a message that is compressed. Compressing shorter messages saves too little.
 pub(crate) const COMPRESS_BYTES_MIN: usize = 1 << 10;
-/// Maximum length of a message that is compressed. Compressing longer messages would block the thread for too long.
+/// Maximum length of a message that is compressed. Compressing longer messages would block the
+/// thread for too long.
 pub(crate) const COMPRESS_BYTES_MAX: usize = 1 << 20;
 
 const MESSAGE: u8 = 1;
@@ -76,7 +79,8 @@ pub enum BadFrame {
     /// The message in the frame is invalid.
     #[error("{0}")]
     Message(String),
-    /// The Raft message that installs a snapshot arrived without the pieces of the snapshot, or does not match them.
+    /// The Raft message that installs a snapshot arrived without the pieces of the snapshot, or
+    /// does not match them.
     #[error("a snapshot's message and its pieces belong together")]
     Snapshot,
     /// A piece of a snapshot is out of order.
@@ -97,11 +101,11 @@ pub(crate) fn of_message(message: &PeerMessage) -> Bytes {
     message.encode_onto(vec![MESSAGE]).into()
 }
 
-/// Whether a long message of this kind is worth compressing. Messages of the registry and of gossip compress well, because
-/// they repeat names, addresses and versions.
+/// Whether a long message of this kind is worth compressing. Messages of the registry and of gossip
+/// compress well, because they repeat names, addresses and versions.
 ///
-/// Raft log entries are not compressed, because that would delay publishes. In a cluster of three nodes, compression took a
-/// third to half of the total cost of a publish.
+/// Raft log entries are not compressed, because that would delay publishes. In a cluster of three
+/// nodes, compression took a third to half of the total cost of a publish.
 pub(crate) fn is_compressible(message: &PeerMessage) -> bool {
     match message.payload {
         PeerPayload::Naming(_) | PeerPayload::Cluster(_) | PeerPayload::Query(_) => true,
@@ -133,7 +137,8 @@ pub(crate) fn compressed(frame: Bytes) -> Bytes {
     packed.push(COMPRESSED);
     let len = u32::try_from(message.len()).expect("a frame has its limit");
     packed.extend(len.to_be_bytes());
-    // `compress_vec` does not grow `packed`, so it stops early if the result would be longer than the frame.
+    // `compress_vec` does not grow `packed`, so it stops early if the result would be longer than
+    // the frame.
     let mut deflate = Compress::new(Compression::fast(), false);
     match deflate.compress_vec(message, &mut packed, FlushCompress::Finish) {
         Ok(Status::StreamEnd) if packed.len() < frame.len() => packed.into(),
@@ -191,14 +196,15 @@ pub fn message_in_frame(frame: &Bytes) -> Option<PeerMessage> {
     }
 }
 
-/// If `message` is the Raft message that installs a snapshot, returns the last log index of that snapshot.
+/// If `message` is the Raft message that installs a snapshot, returns the last log index of that
+/// snapshot.
 pub(crate) fn snapshot_index(message: &PeerMessage) -> Option<LogIndex> {
     let PeerPayload::Consensus(message) = &message.payload else { return None };
     message.snapshot_index()
 }
 
-/// Decodes an ordinary message. Rejects a Raft message that installs a snapshot, because that message is valid only in an
-/// end frame, after the pieces of the snapshot.
+/// Decodes an ordinary message. Rejects a Raft message that installs a snapshot, because that
+/// message is valid only in an end frame, after the pieces of the snapshot.
 fn plain_message(bytes: &[u8]) -> Result<Frame, BadFrame> {
     let message = read_message(bytes)?;
     if snapshot_index(&message).is_some() {
@@ -217,7 +223,8 @@ fn numbers(bytes: &[u8]) -> Result<(LogIndex, u64, &[u8]), BadFrame> {
     Ok((LogIndex(u64::from_be_bytes(*through)), u64::from_be_bytes(*number), rest))
 }
 
-/// Inflates a message. Allocates no more than the stated length, and no more than the maximum length of a frame.
+/// Inflates a message. Allocates no more than the stated length, and no more than the maximum
+/// length of a frame.
 fn inflate(bytes: &[u8]) -> Result<Vec<u8>, BadFrame> {
     let (len, packed) = bytes.split_first_chunk().ok_or(BadFrame::Head)?;
     let len = u32::from_be_bytes(*len) as usize;

@@ -6,8 +6,8 @@ use bytes::Bytes;
 use membership::{Introduction, LinkRefusal};
 use std::{collections::BTreeMap, sync::Arc, task::Waker};
 
-/// Maximum number of accepted connections: two from each of 64 nodes. The server reserves twice this number of file
-/// descriptors, because it needs as many again for the links that it dials.
+/// Maximum number of accepted connections: two from each of 64 nodes. The server reserves twice
+/// this number of file descriptors, because it needs as many again for the links that it dials.
 pub const INBOUNDS_LEN_MAX: usize = 128;
 
 /// Identifies an accepted connection from another node. Never reused.
@@ -19,7 +19,8 @@ pub struct InboundId(pub u64);
 pub enum Flow {
     /// Continue to read.
     Go,
-    /// Stop reading until `Links::reading` allows it, because too much received data still waits to be processed.
+    /// Stop reading until `Links::reading` allows it, because too much received data still waits to
+    /// be processed.
     Pause,
 }
 
@@ -42,7 +43,8 @@ pub enum AcceptError {
     /// The cluster does not admit the other node.
     #[error("refused: {0}")]
     Refused(LinkRefusal),
-    /// The cluster is checking whether the single-use join token is still unused. Try again shortly.
+    /// The cluster is checking whether the single-use join token is still unused. Try again
+    /// shortly.
     #[error("the invitation is being checked")]
     Undecided,
     /// Another node used the join token, or the token was revoked.
@@ -57,8 +59,8 @@ pub enum AcceptError {
 pub(crate) struct Inbound {
     pub(crate) peer: Introduction,
     pub(crate) lane: Lane,
-    /// Whether snapshot pieces on this connection are ignored. Set if another incoming snapshot is being stored instead,
-    /// because the node receives only one snapshot at a time.
+    /// Whether snapshot pieces on this connection are ignored. Set if another incoming snapshot is
+    /// being stored instead, because the node receives only one snapshot at a time.
     ignores_pieces: bool,
     pub(crate) signal: Arc<Signal>,
     /// Status of this node that waits to be sent back.
@@ -74,8 +76,9 @@ pub(crate) struct Inbounds {
 }
 
 impl Inbounds {
-    /// Adds a connection, and returns its id and the connections that it replaces. It replaces a connection from the same
-    /// node if that connection has the same lane or belongs to an older generation of the node.
+    /// Adds a connection, and returns its id and the connections that it replaces. It replaces a
+    /// connection from the same node if that connection has the same lane or belongs to an older
+    /// generation of the node.
     pub(crate) fn accept(
         &mut self,
         peer: &Introduction,
@@ -167,7 +170,8 @@ impl Inbounds {
         }
     }
 
-    /// Wakes the readers of all connections, because the node's queue of peer messages has room again.
+    /// Wakes the readers of all connections, because the node's queue of peer messages has room
+    /// again.
     pub(crate) fn resume(&self) {
         self.open.values().for_each(|inbound| inbound.signal.raise());
     }

@@ -1,6 +1,7 @@
-//! Receives a snapshot from a peer. The pieces of the snapshot are staged, that is, stored on disk apart from the state
-//! tables. When all pieces are durable, the Raft engine receives the message that installs the snapshot. From then on,
-//! other snapshots are refused until the engine has rejected this snapshot or the node has loaded its rows.
+//! Receives a snapshot from a peer. The pieces of the snapshot are staged, that is, stored on disk
+//! apart from the state tables. When all pieces are durable, the Raft engine receives the message
+//! that installs the snapshot. From then on, other snapshots are refused until the engine has
+//! rejected this snapshot or the node has loaded its rows.
 
 use super::{BadFrame, Effect, InboundId, LinkTable};
 use crate::disk::{IncomingSnapshotId, QueuedJob, SnapshotJob};
@@ -8,9 +9,11 @@ use base::{Duration, Instant, LogIndex, NodeId, Now};
 use bytes::Bytes;
 use node::{Notice, PeerMessage};
 
-/// Maximum number of pieces that wait for the disk. At this limit, reading from the connection pauses.
+/// Maximum number of pieces that wait for the disk. At this limit, reading from the connection
+/// pauses.
 const WAITING_MAX: usize = 4;
-/// If no piece of the current snapshot arrives for this long, a snapshot from another connection may replace it.
+/// If no piece of the current snapshot arrives for this long, a snapshot from another connection
+/// may replace it.
 const SILENCE: Duration = Duration::from_secs(10);
 /// Interval of the log lines about the progress.
 const NOTICE_INTERVAL: Duration = Duration::from_secs(5);
@@ -38,8 +41,8 @@ pub(super) struct IncomingSnapshot {
 #[derive(Debug)]
 enum Progress {
     Receiving,
-    /// The Raft message that follows the last piece has arrived. It is kept here, with its size, until all pieces are
-    /// on disk.
+    /// The Raft message that follows the last piece has arrived. It is kept here, with its size,
+    /// until all pieces are on disk.
     Ended(Box<PeerMessage>, usize),
     /// The Raft engine has received the message.
     Offered,
@@ -56,8 +59,8 @@ impl IncomingSnapshot {
 }
 
 impl LinkTable {
-    /// Whether senders should wait for the staged snapshot. A silent one counts only if it is from the leader, whose link
-    /// may just be slow.
+    /// Whether senders should wait for the staged snapshot. A silent one counts only if it is from
+    /// the leader, whose link may just be slow.
     pub(super) fn is_receiving_snapshot(&self, now: Instant, leader: Option<NodeId>) -> bool {
         self.incoming
             .as_ref()
@@ -70,8 +73,9 @@ impl LinkTable {
             .is_some_and(|snapshot| snapshot.inbound == inbound && snapshot.waiting >= WAITING_MAX)
     }
 
-    /// Counts the bulk lane of a live node as active while its snapshot waits for this node's disk. The leader would take the
-    /// silence for a broken link and hand over, and each new leader would begin the snapshot again.
+    /// Counts the bulk lane of a live node as active while its snapshot waits for this node's disk.
+    /// The leader would take the silence for a broken link and hand over, and each new leader would
+    /// begin the snapshot again.
     pub(super) fn note_paused_sender(&mut self, from: NodeId) {
         if let Some(snapshot) = &self.incoming
             && snapshot.from == from
@@ -115,8 +119,8 @@ impl LinkTable {
         Ok(())
     }
 
-    /// Starts to stage a new snapshot. Returns `false` if another snapshot is in progress and may not be replaced; all
-    /// pieces of the new snapshot are then ignored.
+    /// Starts to stage a new snapshot. Returns `false` if another snapshot is in progress and may
+    /// not be replaced; all pieces of the new snapshot are then ignored.
     fn begin_incoming(
         &mut self,
         now: Now,
@@ -194,7 +198,8 @@ impl LinkTable {
     pub(super) fn staging_failed(&mut self, id: IncomingSnapshotId) {
         if let Some(snapshot) = self.incoming.take_if(|snapshot| snapshot.id == id) {
             self.counters.snapshot_refused();
-            // The remaining pieces are useless, so the connection is closed and the sender starts again.
+            // The remaining pieces are useless, so the connection is closed and the sender starts
+            // again.
             self.close_inbound(snapshot.inbound);
         }
     }
@@ -221,8 +226,8 @@ impl LinkTable {
         }
     }
 
-    /// Discards the staged snapshot after the Raft engine has decided on it. Either the engine has installed the snapshot
-    /// and the planes have loaded its rows, or the engine has rejected it.
+    /// Discards the staged snapshot after the Raft engine has decided on it. Either the engine has
+    /// installed the snapshot and the planes have loaded its rows, or the engine has rejected it.
     pub(super) fn snapshot_decided(&mut self) {
         if self
             .incoming

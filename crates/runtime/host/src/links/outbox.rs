@@ -7,11 +7,11 @@ use bytes::Bytes;
 use node::PeerMessage;
 use std::{collections::VecDeque, sync::Arc};
 
-/// Maximum size of the frames that wait on the urgent lane. Its messages are short, so a peer that falls this far
-/// behind is considered lost.
+/// Maximum size of the frames that wait on the urgent lane. Its messages are short, so a peer that
+/// falls this far behind is considered lost.
 pub const URGENT_BYTES_MAX: usize = 4 << 20;
-/// Default of `Limits::link_bytes_max`. The frames that wait on the bulk lane may take that many bytes plus
-/// `Limits::log_bytes_max`, because a leader can queue its whole log for a follower.
+/// Default of `Limits::link_bytes_max`. The frames that wait on the bulk lane may take that many
+/// bytes plus `Limits::log_bytes_max`, because a leader can queue its whole log for a follower.
 pub const BULK_BYTES_MAX: usize = 32 << 20;
 
 /// A frame that waits to be sent.

@@ -1,9 +1,10 @@
-//! Sends snapshots to peers. The rows come from a read view of the state tables. The disk reads the next piece only when
-//! the link has sent most of the previous pieces. So a slow link keeps the read view open for longer, but uses little
-//! memory.
+//! Sends snapshots to peers. The rows come from a read view of the state tables. The disk reads the
+//! next piece only when the link has sent most of the previous pieces. So a slow link keeps the
+//! read view open for longer, but uses little memory.
 //!
-//! A transfer ends when its receiver is done with it, not when the last piece is queued. Buffers hold many seconds of a slow
-//! link, and consensus would take the snapshot for lost, and send another one.
+//! A transfer ends when its receiver is done with it, not when the last piece is queued. Buffers
+//! hold many seconds of a slow link, and consensus would take the snapshot for lost, and send
+//! another one.
 
 use super::{Effect, FRAME_BYTES_MAX, LinkId, LinkTable, frame, outbox::QueuedFrame};
 use crate::disk::{OutgoingSnapshotId, QueuedJob, SnapshotJob};
@@ -11,8 +12,8 @@ use base::{Duration, Instant, Lane, LogIndex, NodeId, Now};
 use node::{Input, PeerMessage};
 use std::collections::BTreeMap;
 
-/// Maximum number of snapshots that are sent at the same time. Further ones are refused, and the Raft engine tries
-/// again.
+/// Maximum number of snapshots that are sent at the same time. Further ones are refused, and the
+/// Raft engine tries again.
 pub const SNAPSHOTS_SENT_MAX: usize = 2;
 /// The next piece is read when fewer bytes than this wait on the bulk lane.
 const ROOM_BYTES: usize = 1 << 20;
@@ -139,8 +140,8 @@ impl LinkTable {
         }
     }
 
-    /// Sends a piece that was read from the disk. If `piece` is `None`, all pieces have been read, and the Raft message
-    /// that installs the snapshot is sent instead.
+    /// Sends a piece that was read from the disk. If `piece` is `None`, all pieces have been read,
+    /// and the Raft message that installs the snapshot is sent instead.
     pub(super) fn piece_read(&mut self, now: Now, id: OutgoingSnapshotId, piece: Option<Vec<u8>>) {
         let Some(transfer) = self.outgoing.in_progress.get_mut(&id) else { return };
         let State::Sending { through, message, sent, is_reading } = &mut transfer.state else {
@@ -167,7 +168,8 @@ impl LinkTable {
         self.read_pieces();
     }
 
-    /// Notes whether a node is busy with a snapshot. If it is not, and everything is queued, its transfer ends.
+    /// Notes whether a node is busy with a snapshot. If it is not, and everything is queued, its
+    /// transfer ends.
     pub(super) fn note_receiver(&mut self, to: NodeId, is_receiving: bool) {
         let mut transfers = self.outgoing.in_progress.iter_mut();
         let Some((&id, transfer)) = transfers.find(|(_, it)| it.to == to) else { return };

@@ -1,5 +1,5 @@
-//! The status of a node travels both ways on the urgent lane. So a node that can dial but cannot be dialed still learns that the
-//! others have a leader, and that it falls behind.
+//! The status of a node travels both ways on the urgent lane. So a node that can dial but cannot be
+//! dialed still learns that the others have a leader, and that it falls behind.
 
 use super::{
     BadFrame, Effect, InboundId, LinkId, LinkTable, Links,

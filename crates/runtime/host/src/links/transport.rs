@@ -1,4 +1,5 @@
-//! Methods for the owner of the peer sockets (`server` or `sim`). `crate::links` describes the order of the calls.
+//! Methods for the owner of the peer sockets (`server` or `sim`). `crate::links` describes the
+//! order of the calls.
 
 use super::{
     AcceptError, BadFrame, Dial, InboundId, KeyName, LinkId, LinkState, LinkTable, Links, Reading,
@@ -18,14 +19,15 @@ impl Links {
         std::mem::take(&mut lock(&self.table).dials)
     }
 
-    /// Takes the links to close. The host has already forgotten them, and some may never have been connected.
+    /// Takes the links to close. The host has already forgotten them, and some may never have been
+    /// connected.
     #[must_use]
     pub fn take_hangups(&self) -> Vec<LinkId> {
         std::mem::take(&mut lock(&self.table).hangups)
     }
 
-    /// Returns the shared key with this name, or `None` if this node does not know it. Both ends of a link prove that
-    /// they know the key.
+    /// Returns the shared key with this name, or `None` if this node does not know it. Both ends of
+    /// a link prove that they know the key.
     #[must_use]
     pub fn peer_key(&self, now: Now, name: KeyName) -> Option<Secret> {
         let view = self.views.cluster();
@@ -43,8 +45,8 @@ impl Links {
         }
     }
 
-    /// Returns [`Self::peer_key`], followed by the next cluster secret during a rotation. Two nodes can link if they have
-    /// one of these keys in common.
+    /// Returns [`Self::peer_key`], followed by the next cluster secret during a rotation. Two nodes
+    /// can link if they have one of these keys in common.
     #[must_use]
     pub fn peer_keys(&self, now: Now, name: KeyName) -> Vec<Secret> {
         let Some(current) = self.peer_key(now, name) else { return Vec::new() };
@@ -81,8 +83,8 @@ impl Links {
         self.step_dialer(now, input);
     }
 
-    /// Whether this link is up. It can be `false` right after `Host::link_opened`, because the host closes a second link to the
-    /// same node.
+    /// Whether this link is up. It can be `false` right after `Host::link_opened`, because the host
+    /// closes a second link to the same node.
     #[must_use]
     pub fn is_up(&self, link: LinkId) -> bool {
         lock(&self.table).outboxes.contains_key(&link)
@@ -102,8 +104,8 @@ impl Links {
         Some(queued.frame.into_value())
     }
 
-    /// Registers a waker that is called when `take_frame` has a frame. Call `take_frame` once more after registering,
-    /// because a frame may have been queued just before.
+    /// Registers a waker that is called when `take_frame` has a frame. Call `take_frame` once more
+    /// after registering, because a frame may have been queued just before.
     pub fn listen_link(&self, link: LinkId, lane: Lane, waker: Waker) {
         if let Some(lanes) = lock(&self.table).outboxes.get_mut(&link) {
             lanes.of(lane).signal.listen(waker);
@@ -136,7 +138,8 @@ impl Links {
         accepted
     }
 
-    /// Reports the IP address from which an accepted peer has connected. It is dialed if the peer's name leads nowhere.
+    /// Reports the IP address from which an accepted peer has connected. It is dialed if the peer's
+    /// name leads nowhere.
     pub fn peer_seen_at(&self, now: Now, peer: &Introduction, ip: IpAddr) {
         let input = dialer::Input::SeenAt { address: peer.address.clone(), ip: ip.to_canonical() };
         self.step_dialer(now, input);
@@ -154,7 +157,8 @@ impl Links {
         self.with_table(|links| links.note_activity(inbound));
     }
 
-    /// If the connecting `node` authenticated with a join token, checks whether the token admits that node.
+    /// If the connecting `node` authenticated with a join token, checks whether the token admits
+    /// that node.
     fn check_invitation(
         &self,
         view: &membership::View,
@@ -180,7 +184,8 @@ impl Links {
         inbound: InboundId,
         frame: Bytes,
     ) -> Result<(), BadFrame> {
-        // Before another thread can take the message: a voter must not date a lease earlier than its request.
+        // Before another thread can take the message: a voter must not date a lease earlier than
+        // its request.
         self.lanes.advance(now);
         if let Err(bad) = self.dispatch_frame(now, inbound, frame) {
             if bad != BadFrame::Closed {
@@ -213,14 +218,14 @@ impl Links {
         if !is_crowded() {
             return Reading::Go;
         }
-        // The flag is set before the second check. So a thread that makes room after this check sees the flag and
-        // resumes the readers.
+        // The flag is set before the second check. So a thread that makes room after this check
+        // sees the flag and resumes the readers.
         self.inbounds_paused.store(true, Ordering::Relaxed);
         if is_crowded() { Reading::Pause } else { Reading::Go }
     }
 
-    /// Registers a waker that is called when the result of `reading` may have changed. Call `reading` once more after
-    /// registering, because the result may have changed just before.
+    /// Registers a waker that is called when the result of `reading` may have changed. Call
+    /// `reading` once more after registering, because the result may have changed just before.
     pub fn listen_inbound(&self, inbound: InboundId, waker: Waker) {
         lock(&self.table).inbounds.listen(inbound, waker);
     }
@@ -246,7 +251,8 @@ impl AcceptError {
     }
 }
 
-/// Whether the refused node belongs to another cluster or runs another engine, which operators should learn.
+/// Whether the refused node belongs to another cluster or runs another engine, which operators
+/// should learn.
 fn is_stranger(why: LinkRefusal) -> bool {
     matches!(why, LinkRefusal::OtherCluster | LinkRefusal::OtherEngine(..))
 }

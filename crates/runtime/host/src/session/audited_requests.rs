@@ -1,4 +1,5 @@
-//! Audited requests whose replies come from the host, such as exports and backups. The node records all others.
+//! Audited requests whose replies come from the host, such as exports and backups. The node records
+//! all others.
 
 use crate::{
     Auditor,

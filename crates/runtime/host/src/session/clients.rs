@@ -1,10 +1,11 @@
-//! Tasks that concern the clients of all connections: list them, count them, and move some of them to other nodes. These
-//! tasks are queued and run when no session is locked, because a session that is being stepped must not lock another
-//! session.
+//! Tasks that concern the clients of all connections: list them, count them, and move some of them
+//! to other nodes. These tasks are queued and run when no session is locked, because a session that
+//! is being stepped must not lock another session.
 //!
-//! Clients are moved in batches with random pauses, to spread the load: each client registers all its instances again at
-//! its new node, and several nodes may move clients to the same target. A new request to move clients replaces an
-//! unfinished request, because the older request was based on outdated client counts.
+//! Clients are moved in batches with random pauses, to spread the load: each client registers all
+//! its instances again at its new node, and several nodes may move clients to the same target. A
+//! new request to move clients replaces an unfinished request, because the older request was based
+//! on outdated client counts.
 
 use super::{
     Connections, Slots, Udp,
@@ -30,7 +31,8 @@ use std::{
 
 /// Maximum number of clients in a batch.
 const MOVED_CLIENTS_MAX: usize = 50;
-/// Minimum interval between two batches. The actual interval is random, between this value and twice this value.
+/// Minimum interval between two batches. The actual interval is random, between this value and
+/// twice this value.
 const MOVES_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A task that concerns all clients, with the session or node that receives its result.
@@ -57,8 +59,8 @@ struct PendingMove {
 enum Destination {
     /// This address, or any other node if `None`.
     Address(Option<HostPort>),
-    /// The node with this id. Its address is looked up when the client moves. If the node is not alive at that time, the
-    /// client chooses another node itself.
+    /// The node with this id. Its address is looked up when the client moves. If the node is not
+    /// alive at that time, the client chooses another node itself.
     Node(NodeId),
 }
 
@@ -114,7 +116,8 @@ impl Clients {
     /// Runs the queued tasks. No session may be locked.
     pub(super) fn run_tasks(&self, now: Now, ready: &mut Ready) {
         loop {
-            // The task is taken in a separate statement, because `while let` would hold the lock for the whole loop body.
+            // The task is taken in a separate statement, because `while let` would hold the lock
+            // for the whole loop body.
             let task = lock(&self.tasks).pop_front();
             let Some(task) = task else { return };
             let clients = match &task {
@@ -176,7 +179,8 @@ impl Clients {
         slots.filter(|slot| selected(slot.id())).filter_map(connected).collect()
     }
 
-    /// Number of distinct addresses of HTTP clients that wait for changes, by long polling or by a UDP subscription.
+    /// Number of distinct addresses of HTTP clients that wait for changes, by long polling or by a
+    /// UDP subscription.
     fn http_clients_count(&self) -> usize {
         let mut addresses = self.udp.clients();
         for session in self.connections.nacos_sessions() {
@@ -185,7 +189,8 @@ impl Clients {
         addresses.len()
     }
 
-    /// Replaces the list of clients to move, and moves the first batch. Returns the length of the list.
+    /// Replaces the list of clients to move, and moves the first batch. Returns the length of the
+    /// list.
     fn begin_moves(&self, now: Now, moves: VecDeque<PendingMove>, ready: &mut Ready) -> usize {
         let count = moves.len();
         *lock(&self.moves) = moves;
@@ -261,7 +266,8 @@ fn move_one(clients: &[Client], name: &str, to: Option<HostPort>, ready: &mut Re
     1
 }
 
-/// Assigns the newest clients to target nodes. Each node gets the number of clients that `moves` specifies.
+/// Assigns the newest clients to target nodes. Each node gets the number of clients that `moves`
+/// specifies.
 fn newest(clients: Vec<Client>, moves: &[ClientMove]) -> VecDeque<PendingMove> {
     let nodes = moves.iter().flat_map(|to| std::iter::repeat_n(to.to, to.clients as usize));
     let newest = clients.into_iter().rev().zip(nodes);

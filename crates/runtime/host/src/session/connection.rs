@@ -49,7 +49,8 @@ pub enum Sending {
     Http { call: CallId, response: http::Response<Bytes> },
     /// Reply to a unary gRPC call.
     Unary { call: CallId, payload: Payload },
-    /// Head of an event stream that answers an HTTP request. `Host::poll_stream` returns its chunks.
+    /// Head of an event stream that answers an HTTP request. `Host::poll_stream` returns its
+    /// chunks.
     Events {
         call: CallId,
         /// The head of the response.
@@ -70,13 +71,14 @@ pub(crate) struct ConnectionFacts {
     pub(crate) remote: SocketAddr,
     pub(crate) local: SocketAddr,
     pub(crate) login: Login,
-    /// Whether the connection belongs to a client. `false` for the internal connection of a cache store, and for a read
-    /// that another node has forwarded.
+    /// Whether the connection belongs to a client. `false` for the internal connection of a cache
+    /// store, and for a read that another node has forwarded.
     pub(crate) is_client: bool,
 }
 
 impl ConnectionFacts {
-    /// IP address of the client. Worker jobs are queued per address, and the queues are served round-robin.
+    /// IP address of the client. Worker jobs are queued per address, and the queues are served
+    /// round-robin.
     pub(crate) fn source(&self) -> IpAddr {
         self.remote.ip().to_canonical()
     }
@@ -94,7 +96,8 @@ pub(crate) struct Connection {
     closing: AtomicBool,
     /// Reason why a session closed the connection, for the journal.
     close_reason: OnceLock<&'static str>,
-    /// Ids of the forwarding node and of its query, if this connection exists only to answer a forwarded read.
+    /// Ids of the forwarding node and of its query, if this connection exists only to answer a
+    /// forwarded read.
     pub(crate) answers: Option<(NodeId, QueryId)>,
 }
 
@@ -112,8 +115,8 @@ impl Connection {
         }
     }
 
-    /// Creates a connection without a socket, to answer a read that another node has forwarded. The connection ends once
-    /// the response is produced.
+    /// Creates a connection without a socket, to answer a read that another node has forwarded. The
+    /// connection ends once the response is produced.
     pub(crate) fn of_node_read(facts: ConnectionFacts, query: (NodeId, QueryId)) -> Self {
         Self { answers: Some(query), ..Self::new(facts, StreamLimits::default()) }
     }
@@ -177,7 +180,8 @@ impl Connection {
     }
 }
 
-/// Takes the next item. An empty queue releases its memory, because most connections are idle most of the time.
+/// Takes the next item. An empty queue releases its memory, because most connections are idle most
+/// of the time.
 pub(super) fn take<T>(queue: &mut VecDeque<T>) -> Option<T> {
     let item = queue.pop_front();
     if item.is_none() {

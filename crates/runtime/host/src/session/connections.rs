@@ -30,7 +30,8 @@ pub(crate) struct OpenConnection {
 }
 
 impl OpenConnection {
-    /// Closes the connection after its pending requests are answered, unless its client is an SDK, which moves by itself.
+    /// Closes the connection after its pending requests are answered, unless its client is an SDK,
+    /// which moves by itself.
     pub(crate) fn retire_unless_sdk(&self) {
         if self.sessions.nacos.as_ref().is_none_or(|slot| !slot.state().is_sdk()) {
             self.connection.retire();
@@ -61,8 +62,8 @@ impl Connections {
         }
     }
 
-    /// Registers a new connection. It has no sessions yet: the session of an edge is created at the first request for that
-    /// edge.
+    /// Registers a new connection. It has no sessions yet: the session of an edge is created at the
+    /// first request for that edge.
     pub fn open(
         &self,
         now: Now,
@@ -79,8 +80,8 @@ impl Connections {
         })
     }
 
-    /// Registers an internal connection of the cache, for example to check a password. It does not count as a client
-    /// connection.
+    /// Registers an internal connection of the cache, for example to check a password. It does not
+    /// count as a client connection.
     pub fn open_for_store(&self, now: Now, remote: SocketAddr, local: SocketAddr) -> TransportId {
         let login = Login::Required;
         self.open_connection(ConnectionFacts {
@@ -116,7 +117,8 @@ impl Connections {
         }
     }
 
-    /// Records that the transport has sent `bytes` more bytes of the chunk that `Host::poll_stream` returned last.
+    /// Records that the transport has sent `bytes` more bytes of the chunk that `Host::poll_stream`
+    /// returned last.
     pub fn sent_part(&self, now: Now, transport: TransportId, stream: StreamId, bytes: usize) {
         if let Some(connection) = self.connection(transport) {
             connection.streams().accept(now.instant, stream, bytes);
@@ -180,7 +182,8 @@ impl Connections {
         lock(&self.by_id).get(&transport).cloned()
     }
 
-    /// Session of an edge on a connection, created at its first use. `None` if the connection accepts no further data.
+    /// Session of an edge on a connection, created at its first use. `None` if the connection
+    /// accepts no further data.
     pub(super) fn session<S: HostedSession>(&self, transport: TransportId) -> Option<Arc<Slot<S>>> {
         let mut connections = lock(&self.by_id);
         let open = connections.get_mut(&transport).filter(|open| !open.connection.is_closing())?;

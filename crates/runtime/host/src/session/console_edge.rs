@@ -68,8 +68,8 @@ impl HostedSession for Session {
                 }
                 Output::WatchAccess(true) => {
                     sessions.slots.watch_access(slot.id());
-                    // Notifies the session once, because the access tables may have changed just before the session was
-                    // added to the watchers.
+                    // Notifies the session once, because the access tables may have changed just
+                    // before the session was added to the watchers.
                     slot.post(SessionEvent::AccessChanged);
                 }
                 Output::WatchAccess(false) => {

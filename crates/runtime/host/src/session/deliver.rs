@@ -47,7 +47,8 @@ pub enum Arrival {
 }
 
 impl Sessions {
-    /// Steps the session that something has arrived for. Returns `false` if the connection accepts no further data.
+    /// Steps the session that something has arrived for. Returns `false` if the connection accepts
+    /// no further data.
     #[must_use]
     pub(crate) fn deliver(&self, now: Now, transport: TransportId, arrival: Arrival) -> bool {
         let to_api = |input| self.receive::<api::Session>(now, transport, input);
@@ -72,7 +73,8 @@ impl Sessions {
         }
     }
 
-    /// Tells a session that a chunk of its event stream was sent. Returns `false` if the connection is closing.
+    /// Tells a session that a chunk of its event stream was sent. Returns `false` if the connection
+    /// is closing.
     #[must_use]
     pub(crate) fn chunk_sent(&self, now: Now, transport: TransportId, call: CallId) -> bool {
         self.receive::<api::Session>(now, transport, api::Input::Sent(call))
@@ -122,7 +124,8 @@ impl Sessions {
         true
     }
 
-    /// Lets the sessions of these connections send their clients to another node. Returns the connections that are still open.
+    /// Lets the sessions of these connections send their clients to another node. Returns the
+    /// connections that are still open.
     pub(crate) fn ask_to_move(&self, now: Now, transports: &[TransportId]) -> Vec<OpenConnection> {
         let open: Vec<_> =
             transports.iter().filter_map(|transport| self.connections.get(*transport)).collect();

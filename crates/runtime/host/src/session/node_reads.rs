@@ -1,5 +1,5 @@
-//! Answers requests that another node has forwarded on behalf of its clients. Each one has its own session, which ends with
-//! the response.
+//! Answers requests that another node has forwarded on behalf of its clients. Each one has its own
+//! session, which ends with the response.
 
 use super::{
     Sessions,
@@ -14,7 +14,8 @@ use node::{Forwarded, Input, QueryId, QueryReply};
 use std::{net::Ipv4Addr, sync::Arc};
 
 impl Sessions {
-    /// Runs a session that answers the read. Its response is passed to `end_node_read`. Returns `false` if it is too late.
+    /// Runs a session that answers the read. Its response is passed to `end_node_read`. Returns
+    /// `false` if it is too late.
     #[must_use]
     pub(crate) fn answer_node_read(&self, now: Now, requested: ForwardedRequest) -> bool {
         let ForwardedRequest { query, request, received } = requested;

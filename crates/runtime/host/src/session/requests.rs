@@ -58,8 +58,8 @@ impl RequestRouter {
         }
     }
 
-    /// Passes a request to the node, or handles it in the host if it is a `Request::Host`. The session receives exactly one
-    /// reply.
+    /// Passes a request to the node, or handles it in the host if it is a `Request::Host`. The
+    /// session receives exactly one reply.
     pub(super) fn route(
         &self,
         now: Now,
@@ -84,8 +84,8 @@ impl RequestRouter {
         }
     }
 
-    /// A node without `auth = on` lets anybody write configs, so it names no user for such a write. The config plane then
-    /// rejects the write if its namespace is protected.
+    /// A node without `auth = on` lets anybody write configs, so it names no user for such a write.
+    /// The config plane then rejects the write if its namespace is protected.
     fn vouches_for_user(&self, request: &Request) -> bool {
         let Request::Config(request) = request else { return true };
         if self.views.requires_login() {
@@ -156,7 +156,8 @@ impl RequestRouter {
                 return self.clients.queue(ClientsTask::Move { session, id, clients });
             }
         };
-        // If too many worker jobs from the client's address are already queued, the request is rejected immediately.
+        // If too many worker jobs from the client's address are already queued, the request is
+        // rejected immediately.
         let owner = WorkOwner::Sessions(vec![(slot.id(), id)]);
         let source = slot.connection().facts.source();
         if self.work.push(Some(source), Work { owner, task }).is_err() {
@@ -188,8 +189,8 @@ impl RequestRouter {
         Task::Hash { password: password.0, cost: self.bcrypt_cost, salt, current }
     }
 
-    /// Queues a request for the node. If its lane is full, the request is rejected immediately, without taking the node's
-    /// lock.
+    /// Queues a request for the node. If its lane is full, the request is rejected immediately,
+    /// without taking the node's lock.
     fn request_node(
         &self,
         slot: &dyn AnySlot,

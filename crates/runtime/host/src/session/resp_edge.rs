@@ -1,5 +1,6 @@
-//! Sessions through which the stores of the cache check logins, change users, and receive the users and permissions. Redis
-//! clients have no session in the host, because they connect directly to a store.
+//! Sessions through which the stores of the cache check logins, change users, and receive the users
+//! and permissions. Redis clients have no session in the host, because they connect directly to a
+//! store.
 
 use super::{
     Connection, Sending, Sessions, StoreMail,

@@ -1,8 +1,10 @@
-//! A node asks its clients to use other nodes, gradually, as in a graceful shutdown. It has two reasons:
+//! A node asks its clients to use other nodes, gradually, as in a graceful shutdown. It has two
+//! reasons:
 //!
-//! * It lags while a peer serves. Load balancers avoid it, so it asks all its clients, once a minute.
-//! * It is in a minority. It stays ready, because the other nodes may be dead, so new clients keep arriving. It asks its gRPC
-//!   clients as they come, with a [`Backoff`] for those that return.
+//! * It lags while a peer serves. Load balancers avoid it, so it asks all its clients, once a
+//!   minute.
+//! * It is in a minority. It stays ready, because the other nodes may be dead, so new clients keep
+//!   arriving. It asks its gRPC clients as they come, with a [`Backoff`] for those that return.
 //!
 //! It rejects nobody, because a client may know no other address.
 
@@ -56,7 +58,8 @@ impl Shedding {
         }
     }
 
-    /// The next clients to ask; `None` if the node has no reason to move them any more. No session may be locked.
+    /// The next clients to ask; `None` if the node has no reason to move them any more. No session
+    /// may be locked.
     pub(super) fn next_batch(&self, now: Now) -> Option<Vec<TransportId>> {
         let mut round = lock(&self.round);
         let health = self.views.health();

@@ -1,4 +1,5 @@
-//! Slots. A slot holds one session together with its queued inputs; it is unrelated to the hash slots of Redis.
+//! Slots. A slot holds one session together with its queued inputs; it is unrelated to the hash
+//! slots of Redis.
 
 use super::{
     Sessions,
@@ -22,7 +23,8 @@ pub(crate) trait HostedSession: Session<Input: Send> + Sized + Send + 'static {
     /// Values of a session that are included in the metrics.
     type Metrics: Default + Send;
 
-    /// Creates the session. Called when the client uses this edge for the first time on a connection.
+    /// Creates the session. Called when the client uses this edge for the first time on a
+    /// connection.
     fn begin(limits: &Limits, connection: &Connection, id: ConnectionId) -> Self;
 
     /// Returns the field of `sessions` that holds the session of this edge.
@@ -31,7 +33,8 @@ pub(crate) trait HostedSession: Session<Input: Send> + Sized + Send + 'static {
     /// Carries out the outputs of a session.
     fn carry_out(sessions: &Sessions, now: Now, slot: &Slot<Self>, state: &mut SessionState<Self>);
 
-    /// Updates the metrics after the session was stepped or has ended. In the latter case, `state.closed` is set.
+    /// Updates the metrics after the session was stepped or has ended. In the latter case,
+    /// `state.closed` is set.
     fn update_metrics(counters: &HostCounters, state: &mut SessionState<Self>);
 }
 
@@ -79,8 +82,8 @@ pub(crate) trait AnySlot: Send + Sync {
     fn audited(&self) -> &AuditedRequests;
     /// Queues an event for the session.
     fn post(&self, event: SessionEvent);
-    /// Queues `SessionEvent::Wake`. Called after the session's deadline has passed and has been removed from the host's
-    /// timers.
+    /// Queues `SessionEvent::Wake`. Called after the session's deadline has passed and has been
+    /// removed from the host's timers.
     fn wake(&self);
     /// Steps the session with its queued inputs, and carries out its outputs.
     fn step(&self, sessions: &Sessions, now: Now);
@@ -118,7 +121,8 @@ impl<S: HostedSession> Slot<S> {
         inbox.push_back(input);
     }
 
-    /// Takes the next input. The inbox has its own lock, so that inputs can be queued while the session is stepped.
+    /// Takes the next input. The inbox has its own lock, so that inputs can be queued while the
+    /// session is stepped.
     fn take_input(&self) -> Option<S::Input> {
         take(&mut lock(&self.inbox))
     }
@@ -164,14 +168,14 @@ impl<S: HostedSession> AnySlot for Slot<S> {
             let stepped =
                 catch_unwind(AssertUnwindSafe(|| session.step(agreed, &*sessions.views, input)));
             if stepped.is_err() {
-                // The session has panicked. Closing its connection is enough, because a session holds only the state of its
-                // own client.
+                // The session has panicked. Closing its connection is enough, because a session
+                // holds only the state of its own client.
                 sessions.broken_count.fetch_add(1, Ordering::Relaxed);
                 state.closed = true;
                 self.connection.close();
                 if self.connection.answers.is_some() {
-                    // Removes the slot here. A session that answers a peer's query has no client socket, so no call of
-                    // `Host::close` would remove it.
+                    // Removes the slot here. A session that answers a peer's query has no client
+                    // socket, so no call of `Host::close` would remove it.
                     sessions.slots.remove(self.id);
                 }
                 continue;

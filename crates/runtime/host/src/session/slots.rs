@@ -77,8 +77,8 @@ impl Slots {
         lock(&self.by_id).remove(&session);
     }
 
-    /// Passes a reply to the session that sent the request. If no session has the id `to`, the reply goes to the UDP
-    /// session, because `to` may identify a UDP subscriber.
+    /// Passes a reply to the session that sent the request. If no session has the id `to`, the
+    /// reply goes to the UDP session, because `to` may identify a UDP subscriber.
     pub(crate) fn reply(&self, to: ConnectionId, id: RequestId, reply: Reply, ready: &mut Ready) {
         if let Some(slot) = self.get(to) {
             slot.post(SessionEvent::Reply { id, reply });
@@ -88,8 +88,8 @@ impl Slots {
         }
     }
 
-    /// Passes a notification to a session. If no session has the id `to`, a changed service list goes to the UDP
-    /// session, because `to` may identify a UDP subscriber.
+    /// Passes a notification to a session. If no session has the id `to`, a changed service list
+    /// goes to the UDP session, because `to` may identify a UDP subscriber.
     pub(crate) fn notify(&self, to: ConnectionId, notification: Notification, ready: &mut Ready) {
         if let Some(slot) = self.get(to) {
             slot.post(SessionEvent::Notification(notification));

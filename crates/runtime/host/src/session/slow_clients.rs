@@ -10,7 +10,8 @@ use base::{Instant, Now};
 use edge::SLOW_CHECK_INTERVAL;
 use std::sync::Arc;
 
-/// Watches the unsent data of all connections. A search is scheduled only while a limit is exceeded.
+/// Watches the unsent data of all connections. A search is scheduled only while a limit is
+/// exceeded.
 pub(super) struct SlowClients {
     connections: Arc<Connections>,
     views: Arc<ViewStore>,
@@ -51,8 +52,8 @@ impl SlowClients {
         }
     }
 
-    /// Disconnects the clients whose unsent data has been above the limit per client for too long. If the output budget is
-    /// short, also disconnects the slowest clients.
+    /// Disconnects the clients whose unsent data has been above the limit per client for too long.
+    /// If the output budget is short, also disconnects the slowest clients.
     pub(super) fn disconnect(&self, now: Now) {
         let (mut next_check, mut holders) = (None, Vec::new());
         for connection in self.connections.all() {

@@ -1,7 +1,8 @@
 //! Unsent data of the long-lived streams of a connection, limited in bytes.
 //!
-//! A chunk still counts against the limits after the transport has taken it from the queue. It stops counting only when the
-//! transport has sent it, because the chunk occupies memory until a slow client has read it.
+//! A chunk still counts against the limits after the transport has taken it from the queue. It
+//! stops counting only when the transport has sent it, because the chunk occupies memory until a
+//! slow client has read it.
 
 use base::{Duration, Instant};
 use bytes::Bytes;
@@ -12,11 +13,13 @@ use std::{
     task::{Poll, Waker},
 };
 
-/// Soft limit for the unsent data of one client. The data may exceed it, because one event can change many service lists,
-/// and a single config can be larger than the limit. While above the limit, the client must read at least this many bytes
-/// per `STREAM_PATIENCE`, or it is disconnected.
+/// Soft limit for the unsent data of one client. The data may exceed it, because one event can
+/// change many service lists, and a single config can be larger than the limit. While above the
+/// limit, the client must read at least this many bytes per `STREAM_PATIENCE`, or it is
+/// disconnected.
 pub const STREAM_BYTES_MAX: usize = 1024 * 1024;
-/// Time within which a client must read `STREAM_BYTES_MAX` bytes while its unsent data is above that limit.
+/// Time within which a client must read `STREAM_BYTES_MAX` bytes while its unsent data is above
+/// that limit.
 pub const STREAM_PATIENCE: Duration = Duration::from_secs(10);
 /// Default size of the `edge::OutputBudget`: the unsent data of all clients together.
 pub const ALL_STREAMS_BYTES_MAX: usize = 256 * 1024 * 1024;
@@ -26,8 +29,8 @@ pub const ALL_STREAMS_BYTES_MAX: usize = 256 * 1024 * 1024;
 pub struct StreamLimits {
     /// Maximum per client; see `STREAM_BYTES_MAX`.
     pub bytes_max: usize,
-    /// Time within which a client must read `bytes_max` bytes while its unsent data is above that limit; see
-    /// `STREAM_PATIENCE`.
+    /// Time within which a client must read `bytes_max` bytes while its unsent data is above that
+    /// limit; see `STREAM_PATIENCE`.
     pub patience: Duration,
     /// Maximum for all clients together; see `ALL_STREAMS_BYTES_MAX`.
     pub all_bytes_max: usize,
@@ -119,8 +122,9 @@ impl Streams {
         }
     }
 
-    /// Queues a chunk. Drops it if the stream does not exist or has been removed. If the unsent data then exceeds a
-    /// limit and a new check for slow clients is needed, returns the time of that check.
+    /// Queues a chunk. Drops it if the stream does not exist or has been removed. If the unsent
+    /// data then exceeds a limit and a new check for slow clients is needed, returns the time of
+    /// that check.
     pub(crate) fn push(&mut self, now: Instant, id: StreamId, chunk: Chunk) -> Option<Instant> {
         let queue = self.queues.get_mut(&id)?;
         self.bytes += chunk.len();
@@ -129,7 +133,8 @@ impl Streams {
         self.begin_excess(now)
     }
 
-    /// Ends a stream after its unsent data. If the client must read that data in time, returns the time of the check.
+    /// Ends a stream after its unsent data. If the client must read that data in time, returns the
+    /// time of the check.
     pub(crate) fn end(&mut self, now: Instant, id: StreamId) -> Option<Instant> {
         let queue = self.queues.get_mut(&id)?;
         queue.ended = true;
@@ -191,7 +196,8 @@ impl Streams {
         self.give_back(now, bytes);
     }
 
-    /// Records that the transport has sent all chunks that it has taken. Returns `false` if no chunk was in transit.
+    /// Records that the transport has sent all chunks that it has taken. Returns `false` if no
+    /// chunk was in transit.
     pub(crate) fn accept_rest(&mut self, now: Instant, id: StreamId) -> bool {
         let taken = self.queues.get_mut(&id).and_then(|queue| queue.in_transit.take());
         self.give_back(now, taken.unwrap_or_default());

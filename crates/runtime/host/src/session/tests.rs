@@ -44,7 +44,8 @@ impl Scene {
         self.host.deliver(self.net.now, self.transport, arrival);
     }
 
-    /// Chunks of the watch that were not read yet, and the body of the reply to the long poll, if it has ended.
+    /// Chunks of the watch that were not read yet, and the body of the reply to the long poll, if
+    /// it has ended.
     fn received(&self) -> (String, Option<String>) {
         let (mut watched, mut polled) = (String::new(), None);
         while let Some(sending) = self.host.connections.take_sending(self.transport) {
@@ -159,7 +160,8 @@ fn agreement_shows_when_a_node_was_cut_off() {
     assert_eq!(differed, 3, "one of n3, and one of each pair with it: {after}");
 }
 
-/// Each response has almost 1 MB. A client that requests many of them must not break the link between the nodes.
+/// Each response has almost 1 MB. A client that requests many of them must not break the link
+/// between the nodes.
 #[test]
 fn flood_of_long_answers_never_closes_a_link() {
     let mut net = Net::new(2, crate::LOG_BYTES_MAX);
@@ -198,7 +200,8 @@ fn busy_node_has_the_newest_time_and_frees_its_thread() {
     assert!(host.lanes.is_empty());
 }
 
-/// The status request waits in the lanes meanwhile, so this thread tries to take the node, and fails.
+/// The status request waits in the lanes meanwhile, so this thread tries to take the node, and
+/// fails.
 #[test]
 fn host_replies_while_another_thread_holds_the_node() {
     let scene = Scene::new();

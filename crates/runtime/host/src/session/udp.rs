@@ -19,8 +19,8 @@ use std::{
     sync::Arc,
 };
 
-/// Default maximum number of datagrams that wait to be sent. Further datagrams are dropped, as a congested network would
-/// drop them.
+/// Default maximum number of datagrams that wait to be sent. Further datagrams are dropped, as a
+/// congested network would drop them.
 pub const DATAGRAMS_LEN_MAX: usize = 4_096;
 
 /// A datagram to send.
@@ -97,7 +97,8 @@ impl Udp {
         !lock(&self.inbox).is_empty()
     }
 
-    /// Takes the next input. Uses its own lock, so that inputs can be queued while the session is locked.
+    /// Takes the next input. Uses its own lock, so that inputs can be queued while the session is
+    /// locked.
     fn take_input(&self) -> Option<UdpInput> {
         lock(&self.inbox).pop_front()
     }

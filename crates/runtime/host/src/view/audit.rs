@@ -6,7 +6,8 @@ use node::ViewUpdate;
 use std::{collections::BTreeMap, sync::Arc};
 
 impl ViewStore {
-    /// Describes each difference to the result of `Node::views_from_scratch`, and each index that does not fit the views.
+    /// Describes each difference to the result of `Node::views_from_scratch`, and each index that
+    /// does not fit the views.
     pub(crate) fn differences(&self, expected: &[ViewUpdate]) -> Vec<String> {
         let published = self.planes.all();
         let mut found = self.planes.wrong_indexes();

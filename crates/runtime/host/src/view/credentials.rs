@@ -1,7 +1,7 @@
 //! Digests by which the access plane recognizes a password that it has seen before.
 //!
-//! They are useless without the HMAC key, which exists only in memory. Each digest also covers the user's stored bcrypt hash,
-//! so changing a password invalidates the digests of that user only.
+//! They are useless without the HMAC key, which exists only in memory. Each digest also covers the
+//! user's stored bcrypt hash, so changing a password invalidates the digests of that user only.
 
 use access::PasswordDigest;
 use hmac::{Hmac, KeyInit, Mac};
@@ -16,8 +16,9 @@ impl Credentials {
         Self { key }
     }
 
-    /// Digest of a user name and password. `hash` is the user's stored bcrypt hash, or `None` if the user does not exist.
-    /// The digest covers the length of each text, so that ("ab", "c") and ("a", "bc") differ.
+    /// Digest of a user name and password. `hash` is the user's stored bcrypt hash, or `None` if
+    /// the user does not exist. The digest covers the length of each text, so that ("ab", "c") and
+    /// ("a", "bc") differ.
     pub(crate) fn digest(&self, hash: Option<&str>, user: &str, password: &str) -> PasswordDigest {
         let mut mac = Hmac::<Sha256>::new_from_slice(&self.key).expect("HMAC takes any key length");
         for text in [hash.unwrap_or_default(), user, password] {

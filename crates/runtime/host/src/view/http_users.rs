@@ -1,4 +1,5 @@
-//! The users of the HTTP instances whose requests have reached this node. The registry itself knows no users.
+//! The users of the HTTP instances whose requests have reached this node. The registry itself knows
+//! no users.
 
 use crate::mutex::{Mutex, lock, rank};
 use edge::{HttpRegistration, Views};
@@ -8,7 +9,8 @@ use std::{
     sync::Arc,
 };
 
-/// Entries of instances that are not listed are removed when there are this many more than twice the listed ones.
+/// Entries of instances that are not listed are removed when there are this many more than twice
+/// the listed ones.
 const SURPLUS_MAX: usize = 1024;
 
 /// Users by the IP address and port of their instances.

@@ -1,4 +1,5 @@
-//! Recent versions of the service lists, which show the instances that a service had at a past time.
+//! Recent versions of the service lists, which show the instances that a service had at a past
+//! time.
 
 use naming::{ServiceKey, ServiceView, Size};
 use std::{
@@ -9,13 +10,15 @@ use std::{
 /// Maximum size of the changes of all services in bytes, estimated. The oldest ones are dropped.
 const CHANGES_BYTES_MAX: usize = 4 << 20;
 
-/// Estimated size of a change without its instances. It covers the former view and the entries in `by_service` and `order`.
+/// Estimated size of a change without its instances. It covers the former view and the entries in
+/// `by_service` and `order`.
 const CHANGE_BYTES: usize = 320;
 
 /// Newest changes of all service lists.
 #[derive(Debug, Default)]
 pub(super) struct PastLists {
-    /// All changes after this time are recorded. In Unix milliseconds; `None` until the node serves clients.
+    /// All changes after this time are recorded. In Unix milliseconds; `None` until the node serves
+    /// clients.
     since_ms: Option<u64>,
     /// Changes of each service, oldest first.
     by_service: BTreeMap<ServiceKey, VecDeque<ListChange>>,
@@ -80,8 +83,8 @@ impl PastLists {
         Some(dropped)
     }
 
-    /// Returns the list at a past time. If the recorded changes do not reach back that far, the error contains the earliest
-    /// time for which the list is known.
+    /// Returns the list at a past time. If the recorded changes do not reach back that far, the
+    /// error contains the earliest time for which the list is known.
     pub(super) fn find(
         &self,
         key: &ServiceKey,
@@ -90,9 +93,9 @@ impl PastLists {
     ) -> Result<Option<Arc<ServiceView>>, u64> {
         let mut changes = self.by_service.get(key).into_iter().flatten();
         let view = changes.find(|it| it.at_ms > at_ms).map_or(current, |it| it.former.clone());
-        // The version of a list is a time in milliseconds, at or after the change that created the list. So a list whose
-        // version is at most `at_ms` was already valid at `at_ms`. This holds even if `since_ms` is later, because changes
-        // of other services have been dropped.
+        // The version of a list is a time in milliseconds, at or after the change that created the
+        // list. So a list whose version is at most `at_ms` was already valid at `at_ms`. This holds
+        // even if `since_ms` is later, because changes of other services have been dropped.
         let version = view.as_ref().map_or(u64::MAX, |view| view.version);
         let oldest_ms = self.since_ms.unwrap_or(u64::MAX).min(version);
         if oldest_ms <= at_ms { Ok(view) } else { Err(oldest_ms) }

@@ -11,9 +11,10 @@ type Key = (ServiceKey, Format, ClusterNames);
 /// Estimated size of an entry without its content.
 const ENTRY_BYTES: usize = 192;
 
-/// A cache with a limited size and two generations of entries. New entries and entries that are read go into the young
-/// generation. When the young generation reaches half of the limit, it becomes the old generation, and the previous old
-/// generation is dropped. So a scan that reads every service once does not evict the entries in regular use.
+/// A cache with a limited size and two generations of entries. New entries and entries that are
+/// read go into the young generation. When the young generation reaches half of the limit, it
+/// becomes the old generation, and the previous old generation is dropped. So a scan that reads
+/// every service once does not evict the entries in regular use.
 pub(crate) struct RenderedBytes {
     generation_bytes_max: usize,
     cache: Mutex<Cache>,

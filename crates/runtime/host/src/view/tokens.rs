@@ -7,7 +7,8 @@ use edge::Views;
 use std::sync::Arc;
 
 impl ViewStore {
-    /// Whether this access token allows reading the metrics. The token needs read permission on `Resource::Server`.
+    /// Whether this access token allows reading the metrics. The token needs read permission on
+    /// `Resource::Server`.
     #[must_use]
     pub fn may_scrape(&self, now: Now, token: &str) -> bool {
         let access = self.access();

@@ -1,4 +1,5 @@
-//! Tests of what requests cost and record. They have a binary of their own, because its allocator counts.
+//! Tests of what requests cost and record. They have a binary of their own, because its allocator
+//! counts.
 
 mod audit_log;
 mod encrypted_configs;

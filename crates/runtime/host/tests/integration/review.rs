@@ -12,7 +12,8 @@ use std::collections::BTreeMap;
 const ADMIN: &str = "nacos";
 const PASSWORD: &str = "a-long-password";
 
-/// A server whose namespace `public` is protected, and has the configs `app` and `db` with the content `old`.
+/// A server whose namespace `public` is protected, and has the configs `app` and `db` with the
+/// content `old`.
 ///
 /// `ann` and `bob` may write and approve everything in it. Each user has a role with the same name.
 struct Team {

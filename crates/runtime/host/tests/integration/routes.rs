@@ -1,5 +1,5 @@
-//! The routes that handle many items in one call. The generations of the Nacos API share their operations, so each operation
-//! appears once.
+//! The routes that handle many items in one call. The generations of the Nacos API share their
+//! operations, so each operation appears once.
 
 use crate::server::{Call, Server};
 use serde_json::{Map, Value, json};

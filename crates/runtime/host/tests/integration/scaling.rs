@@ -1,8 +1,10 @@
-//! Small requests stay small: no cost of a batch route grows with the product of two dimensions, unless a limit stops it.
+//! Small requests stay small: no cost of a batch route grows with the product of two dimensions,
+//! unless a limit stops it.
 //!
-//! Each route runs with all dimensions small, with each one large, and with each pair large. If a cost is a sum, then
-//! `both - first - second + neither` is zero. What remains is the share of the product. A client may pay for that share with
-//! the size of its request. Otherwise the route must reject the pair at its extreme, or be in [`EXCEPTIONS`].
+//! Each route runs with all dimensions small, with each one large, and with each pair large. If a
+//! cost is a sum, then `both - first - second + neither` is zero. What remains is the share of the
+//! product. A client may pay for that share with the size of its request. Otherwise the route must
+//! reject the pair at its extreme, or be in [`EXCEPTIONS`].
 
 use crate::{
     routes::{ROUTES, Route, Shape},
@@ -33,14 +35,17 @@ const DIMENSIONS: [Dimension; 5] = [
     ("waiting", |shape| &mut shape.waiting),
 ];
 
-/// Pairs and the routes that may grow with their product. An exception that is not needed fails the test, too.
+/// Pairs and the routes that may grow with their product. An exception that is not needed fails the
+/// test, too.
 const EXCEPTIONS: &[(&str, &[&str])] = &[
-    // Each subscriber gets its own copy of the list. Pushes wait for room in the output budget, `push_size_all`.
+    // Each subscriber gets its own copy of the list. Pushes wait for room in the output budget,
+    // `push_size_all`.
     ("name × waiting", &["add metadata", "remove metadata", "register"]),
     ("count × waiting", &["add metadata", "remove metadata", "register"]),
     ("argument × waiting", &["add metadata", "register"]),
     ("stored × waiting", &["add metadata", "remove metadata"]),
-    // Rows, events and responses name each item. The fixed limits of both factors keep the product at a few MB.
+    // Rows, events and responses name each item. The fixed limits of both factors keep the product
+    // at a few MB.
     (
         "name × count",
         &["add metadata", "remove metadata", "register", "export", "clone", "delete by id"],
@@ -51,14 +56,16 @@ const EXCEPTIONS: &[(&str, &[&str])] = &[
     ("count × stored", &["clone"]),
     // A plan compares at most 8 MiB, and only reports the rest as changed.
     ("count × stored", &["plan"]),
-    // These share the 8 MiB of a plan. `argument` is the size of the configs in the source namespace.
+    // These share the 8 MiB of a plan. `argument` is the size of the configs in the source
+    // namespace.
     ("count × stored", &["compare", "promote"]),
     ("count × argument", &["compare", "promote"]),
     // A search reads every content, but holds the lower-case copy of only one at a time.
     ("count × stored", &["search"]),
     // A page has at most 100 items.
     ("name × count", &["search", "compare"]),
-    // The request is compressed. The crate `archive` limits and tests the ratio and the unpacked size.
+    // The request is compressed. The crate `archive` limits and tests the ratio and the unpacked
+    // size.
     ("count × argument", &["import"]),
 ];
 

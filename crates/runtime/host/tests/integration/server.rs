@@ -269,7 +269,8 @@ impl Server {
         }
     }
 
-    /// Runs one batch of disk jobs, one job of a worker, or the timers. Returns whether there was anything to do.
+    /// Runs one batch of disk jobs, one job of a worker, or the timers. Returns whether there was
+    /// anything to do.
     pub fn step(&mut self) -> bool {
         let take =
             |lane| Some((lane, self.host.disk.take(lane))).filter(|(_, jobs)| !jobs.is_empty());
@@ -288,7 +289,8 @@ impl Server {
         true
     }
 
-    /// Counts the bytes of disk jobs. Rows are then dropped to save time, because no test reads them.
+    /// Counts the bytes of disk jobs. Rows are then dropped to save time, because no test reads
+    /// them.
     fn count(&mut self, jobs: &mut [QueuedJob]) {
         let mut row_bytes = 0;
         for job in jobs {

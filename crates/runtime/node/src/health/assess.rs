@@ -46,7 +46,8 @@ pub(super) struct Evidence {
     pub(super) startup: Option<Startup>,
     /// A lag that has lasted, and from which the node has not recovered yet.
     pub(super) lag: Option<Lag>,
-    /// Time for which neither this node nor a reachable peer has known a leader; `None` while one does.
+    /// Time for which neither this node nor a reachable peer has known a leader; `None` while one
+    /// does.
     pub(super) without_leader: Option<Duration>,
     /// Time for which no peer has been serving.
     pub(super) without_serving_peer: Duration,
@@ -75,7 +76,8 @@ pub(super) fn assess(evidence: Evidence) -> Health {
         HealthState::Serving | HealthState::NoQuorum => true,
         HealthState::Lagging => evidence.serving_peers.is_empty(),
     };
-    // A starting node may just be the first one after an outage. A stopping one moves its clients anyway.
+    // A starting node may just be the first one after an outage. A stopping one moves its clients
+    // anyway.
     let is_in_minority = is_ready
         && evidence.without_leader.is_some()
         && evidence.without_majority.is_some_and(|time| time >= MINORITY_TIME);

@@ -1,7 +1,8 @@
 //! Keeps clients away from a node that has started with an expired peer certificate.
 //!
-//! An isolated node normally serves, because the other nodes may be dead. This one knows that the fault is its own. Providers
-//! that moved to it would vanish from the lists of all other nodes. SDKs ignore `/readyz`, so it must not serve at all.
+//! An isolated node normally serves, because the other nodes may be dead. This one knows that the
+//! fault is its own. Providers that moved to it would vanish from the lists of all other nodes.
+//! SDKs ignore `/readyz`, so it must not serve at all.
 
 use base::{Duration, Instant, Now};
 use edge::{Certificate, CertificateUse};
@@ -12,7 +13,8 @@ const RECONNECT_TIME: Duration = Duration::from_secs(15);
 #[derive(Debug, Default)]
 pub(crate) struct Certificates {
     all: Vec<Certificate>,
-    /// Time of the last report that found the peer certificate expired, and so may have replaced it.
+    /// Time of the last report that found the peer certificate expired, and so may have replaced
+    /// it.
     renewed_at: Option<Instant>,
 }
 

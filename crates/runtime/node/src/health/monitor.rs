@@ -1,4 +1,5 @@
-//! Collects the evidence for [`assess`]: the recent reports of peers, and for how long each kind of trouble has lasted.
+//! Collects the evidence for [`assess`]: the recent reports of peers, and for how long each kind of
+//! trouble has lasted.
 
 use super::{
     HealthReport,
@@ -21,9 +22,11 @@ const REPORT_AGE_MAX: Duration = Duration::from_secs(5);
 const LAG_TIME: Duration = Duration::from_secs(10);
 /// A lagging node serves again after this time without lag.
 const RECOVERY_TIME: Duration = Duration::from_secs(5);
-/// During the recovery, trouble already counts after this time. Otherwise a very slow disk would make the node flap.
+/// During the recovery, trouble already counts after this time. Otherwise a very slow disk would
+/// make the node flap.
 const RELAPSE_TIME: Duration = Duration::from_secs(3);
-/// Longest wait of a starting node for a match with the registry of a peer. A lasting difference must not keep it unready.
+/// Longest wait of a starting node for a match with the registry of a peer. A lasting difference
+/// must not keep it unready.
 const REGISTRY_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// State of the node at one moment.
@@ -50,8 +53,8 @@ impl Since {
     }
 }
 
-/// Commit indexes that are not applied yet, each with the time at which it became known, oldest first. There is at most one
-/// for each second of [`LAG_TIME`], and one that is older.
+/// Commit indexes that are not applied yet, each with the time at which it became known, oldest
+/// first. There is at most one for each second of [`LAG_TIME`], and one that is older.
 #[derive(Debug, Default)]
 struct Backlog(VecDeque<(LogIndex, Instant)>);
 
@@ -218,7 +221,8 @@ impl Monitor {
         self.reports.iter().filter(|(_, (report, _))| report.serves_registry).map(|(peer, _)| *peer)
     }
 
-    /// Highest commit index in the recent reports. Unlike the local one, it keeps moving when the disk hangs.
+    /// Highest commit index in the recent reports. Unlike the local one, it keeps moving when the
+    /// disk hangs.
     pub(crate) fn reported_commit(&self) -> LogIndex {
         self.reports.values().map(|(report, _)| report.commit).max().unwrap_or_default()
     }
@@ -241,7 +245,8 @@ impl Monitor {
         self.has_news = false;
         self.provider_wait.update(now, node.startup.serves_registry);
         self.reports.retain(|_, (_, arrived)| now.since(*arrived) < REPORT_AGE_MAX);
-        // A learner, or a voter that waits for its disk, never campaigns. So its engine remembers a lost leader for ever.
+        // A learner, or a voter that waits for its disk, never campaigns. So its engine remembers a
+        // lost leader for ever.
         let leader = node.leader.filter(|leader| self.is_leading(*leader));
         let health = assess(self.collect(now, node, leader.is_some()));
         let state = health.state;
@@ -305,7 +310,8 @@ impl Monitor {
         let Conditions { tables_damaged, disk_full, leader_unheard, log_missing, backlog, .. } =
             &mut self.conditions;
         let troubles = [
-            // Damage does not pass, but the backup that found it must report it before its connection is closed.
+            // Damage does not pass, but the backup that found it must report it before its
+            // connection is closed.
             (Lag::TablesDamaged, tables_damaged.update(now, node.has_damaged_tables)),
             (Lag::DiskFull, disk_full.update(now, node.is_disk_full)),
             (Lag::DiskStalled, self.disk_pending_since.map(|since| now.since(since))),

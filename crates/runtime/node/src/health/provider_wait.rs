@@ -1,7 +1,8 @@
 //! The time after a restore in which providers register again.
 //!
-//! A backup has no ephemeral instances, so an empty list proves nothing at first, and the edges withhold it. Only the restored
-//! node can tell when the cluster began to serve. The nodes that join it follow its health reports.
+//! A backup has no ephemeral instances, so an empty list proves nothing at first, and the edges
+//! withhold it. Only the restored node can tell when the cluster began to serve. The nodes that
+//! join it follow its health reports.
 
 use base::{Duration, Instant};
 

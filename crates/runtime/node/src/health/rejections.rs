@@ -1,13 +1,15 @@
 //! Detects that this node has started with a wrong cluster secret.
 //!
-//! An isolated node becomes ready after a minute, because the other nodes may be dead. Members that reject its proof are
-//! running, so it must not take clients from them. Only the node's own dials count, because anybody can connect with a wrong secret.
+//! An isolated node becomes ready after a minute, because the other nodes may be dead. Members that
+//! reject its proof are running, so it must not take clients from them. Only the node's own dials
+//! count, because anybody can connect with a wrong secret.
 
 use base::{Duration, Instant};
 use membership::{Address, View};
 use std::collections::BTreeMap;
 
-/// A rejection counts for this long. The next one follows within 10 s: the longest backoff, plus the handshake timeout.
+/// A rejection counts for this long. The next one follows within 10 s: the longest backoff, plus
+/// the handshake timeout.
 const REJECTION_AGE_MAX: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Default)]

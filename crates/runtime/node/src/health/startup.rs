@@ -1,5 +1,5 @@
-//! The startup checks. A rolling restart stops the next node as soon as this one is ready, so the first "ready" must mean that
-//! redundancy is restored.
+//! The startup checks. A rolling restart stops the next node as soon as this one is ready, so the
+//! first "ready" must mean that redundancy is restored.
 
 use super::assess::check;
 use crate::{Node, lifecycle::Phase};
@@ -7,7 +7,8 @@ use base::Duration;
 use edge::HealthCheck;
 use membership::{EMPTY_CLUSTER_REFUSAL, Formation, InitialData, Role, Stranger, VOTERS_MAX, View};
 
-/// Longest wait for links to live members. It outlasts DNS caches; a link that stays broken must not keep the node unready.
+/// Longest wait for links to live members. It outlasts DNS caches; a link that stays broken must
+/// not keep the node unready.
 const LINKS_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// Progress of a starting node.
@@ -20,9 +21,11 @@ pub(super) struct Startup {
     pub(super) is_secret_rejected: bool,
     /// Whether it turns clients away, because its peer certificate has expired.
     pub(super) is_certificate_expired: bool,
-    /// Whether it has the replicated state of some moment, and has synchronized the registry with the peers that it reaches.
+    /// Whether it has the replicated state of some moment, and has synchronized the registry with
+    /// the peers that it reaches.
     pub(super) serves_registry: bool,
-    /// Whether it still lacks the instances of serving peers. A node that was isolated at first serves without them.
+    /// Whether it still lacks the instances of serving peers. A node that was isolated at first
+    /// serves without them.
     pub(super) awaits_registry: bool,
     /// Whether it has applied everything that was committed before its start.
     pub(super) has_log: bool,

@@ -1,4 +1,5 @@
-//! Each test describes a node and its one peer for every second, and compares the changes of health.
+//! Each test describes a node and its one peer for every second, and compares the changes of
+//! health.
 
 use super::*;
 use base::Duration;

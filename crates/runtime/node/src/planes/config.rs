@@ -66,17 +66,18 @@ impl Plane for Config {
 }
 
 impl Node {
-    /// Steps the config plane with an input that can change a config. The change is dated by the cluster time, because the
-    /// retention of the history counts from that date.
+    /// Steps the config plane with an input that can change a config. The change is dated by the
+    /// cluster time, because the retention of the history counts from that date.
     pub(crate) fn step_config(&mut self, input: Input) {
         let unix_ms = self.planes.membership.time(self.now).stamp_ms;
         self.planes.config.step(Now { unix_ms, ..self.now }, input);
     }
 
-    /// Lets the leader keep the history within its limits. This needs no timer of its own: it follows each change of a
-    /// config, and a late expiry does no harm.
+    /// Lets the leader keep the history within its limits. This needs no timer of its own: it
+    /// follows each change of a config, and a late expiry does no harm.
     pub(crate) fn maintain_history(&mut self) {
-        // Until a restarted node has caught up, its log may hold a longer retention than the one that it knows.
+        // Until a restarted node has caught up, its log may hold a longer retention than the one
+        // that it knows.
         if self.log.is_leader() && self.lifecycle.is_caught_up() {
             let reached_ms = self.planes.membership.time(self.now).reached_ms;
             let disks = self.health.voter_disks(self.log.voters());

@@ -6,7 +6,8 @@ use base::{LogIndex, Now, Row};
 use edge::Reply;
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Defines everything that has one field, variant or match arm for each plane. The list is at the end of this file.
+/// Defines everything that has one field, variant or match arm for each plane. The list is at the
+/// end of this file.
 macro_rules! planes {
     ($($number:literal: $name:ident::$Type:ident, $View:ty;)*) => {
         /// All planes of a node. Each field is named after its crate.
@@ -26,7 +27,8 @@ macro_rules! planes {
             }
         }
 
-        /// Rows of the state tables, as one input for each plane. [`Input::restore`](crate::Input::restore) creates it.
+        /// Rows of the state tables, as one input for each plane.
+        /// [`Input::restore`](crate::Input::restore) creates it.
         #[derive(Clone, Debug, PartialEq)]
         pub struct RestoredPiece {
             $($name: $name::Input,)*

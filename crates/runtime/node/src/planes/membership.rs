@@ -95,7 +95,8 @@ impl Planes {
 }
 
 impl Node {
-    /// Proposes a membership change. No reply is needed: the cluster plane observes the members and tries again.
+    /// Proposes a membership change. No reply is needed: the cluster plane observes the members and
+    /// tries again.
     fn change_members(&mut self, changes: Vec<MemberChange>) {
         let id = self.proposals.next_id();
         self.step_consensus(consensus::Input::ChangeMembers { id, changes });

@@ -42,8 +42,9 @@ impl Plane for Naming {
     fn input_for(event: NodeEvent) -> Option<Input> {
         match event {
             NodeEvent::Restored => Some(Input::Restored),
-            // Not forwarded here, because the registry tracks only connections from `Input::Opened`. `Node::closed`
-            // notifies the registry directly when such a connection closes.
+            // Not forwarded here, because the registry tracks only connections from
+            // `Input::Opened`. `Node::closed` notifies the registry directly when such a connection
+            // closes.
             NodeEvent::Closed(_) => None,
             NodeEvent::Leader { .. } | NodeEvent::Applied(_) | NodeEvent::Unanswered { .. } => None,
         }

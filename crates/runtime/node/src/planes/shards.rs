@@ -116,7 +116,8 @@ impl Node {
     }
 }
 
-/// A member succeeds the removed nodes that had its name. Until a lost member is removed, the node at its address does.
+/// A member succeeds the removed nodes that had its name. Until a lost member is removed, the node
+/// at its address does.
 fn successors(view: &membership::View) -> BTreeMap<NodeId, NodeId> {
     let names = view.names.unambiguous();
     let named = view.members.iter().filter_map(|it| Some((*names.get(&it.node)?, it.node)));

@@ -51,7 +51,8 @@ impl Node {
         self.planes.webhook.step(self.now, input);
     }
 
-    /// Empty until the node has caught up. Counters that rise while it loads them would look like new losses.
+    /// Empty until the node has caught up. Counters that rise while it loads them would look like
+    /// new losses.
     pub(crate) fn webhook_status(&self) -> Vec<Status> {
         let is_current = self.lifecycle.is_caught_up() && self.is_whole();
         if is_current { self.planes.webhook.status(self.now) } else { Vec::new() }

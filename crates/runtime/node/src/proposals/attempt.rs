@@ -21,7 +21,8 @@ pub struct LargeWrite {
 }
 
 impl LargeWrite {
-    /// Encodes the write. The node must receive the result at once, because the write has no timeout meanwhile.
+    /// Encodes the write. The node must receive the result at once, because the write has no
+    /// timeout meanwhile.
     #[must_use]
     pub fn encode(self, published: PublishedContent<'_>) -> Input {
         let entry = LargeEntry::new(self.entry.encode().into(), self.entry, published);

@@ -6,11 +6,12 @@
 //! sender waits at least that long before it answers "outcome unknown". So the write cannot enter
 //! the log after the reply.
 //!
-//! The age is measured without comparing clocks. The write carries the newest hybrid time that its sender has received
-//! from the leader, and the leader remembers when it sent that timestamp. The write was created after that moment, so
-//! the time since that moment is an upper bound of its age. If the sender has received nothing from the leader for a
-//! while, the write looks older than it is. The leader refuses such a write, and the sender repeats it with the hybrid
-//! time of the refusal.
+//! The age is measured without comparing clocks. The write carries the newest hybrid time that its
+//! sender has received from the leader, and the leader remembers when it sent that timestamp. The
+//! write was created after that moment, so the time since that moment is an upper bound of its age.
+//! If the sender has received nothing from the leader for a while, the write looks older than it
+//! is. The leader refuses such a write, and the sender repeats it with the hybrid time of the
+//! refusal.
 
 use base::{Duration, HybridTime, Instant};
 use std::collections::VecDeque;
@@ -20,8 +21,8 @@ pub(super) const FORWARD_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Resolution of the stored times. The measured age of a write can be too great by this much.
 const RESOLUTION: Duration = Duration::from_millis(50);
 
-/// Hybrid times of sent messages and when they were sent, for the last [`FORWARD_TIMEOUT`]. Both values increase from
-/// front to back.
+/// Hybrid times of sent messages and when they were sent, for the last [`FORWARD_TIMEOUT`]. Both
+/// values increase from front to back.
 #[derive(Debug, Default)]
 pub(super) struct SentTimes(VecDeque<(Instant, HybridTime)>);
 

@@ -17,8 +17,8 @@ pub enum ProposalMessage {
         /// knows that a pending proposal has failed, and can send it again without causing a
         /// duplicate write.
         term: Term,
-        /// Newest hybrid time that the sender has received from the leader. The leader knows when it sent this
-        /// timestamp, and uses that to refuse writes that were delayed for too long.
+        /// Newest hybrid time that the sender has received from the leader. The leader knows when
+        /// it sent this timestamp, and uses that to refuse writes that were delayed for too long.
         leader_time: HybridTime,
         /// The encoded entry.
         entry: Data,
@@ -29,7 +29,8 @@ pub enum ProposalMessage {
         proposal: ProposalId,
         why: ProposalRefusal,
     },
-    /// The outcome is unknown: the entry may have been committed, but a snapshot replaced that part of the log.
+    /// The outcome is unknown: the entry may have been committed, but a snapshot replaced that part
+    /// of the log.
     Unknown {
         /// Id from `Propose`.
         proposal: ProposalId,
@@ -41,7 +42,8 @@ pub enum ProposalMessage {
 pub enum ProposalRefusal {
     /// The receiver is not the leader, or not any more.
     NotLeader,
-    /// The write was delayed for too long, or its sender had received nothing from the leader for a while.
+    /// The write was delayed for too long, or its sender had received nothing from the leader for a
+    /// while.
     Late,
     /// The leader has reached a limit.
     Overloaded,

@@ -11,14 +11,16 @@ use std::collections::{BTreeMap, BTreeSet};
 const OUTCOME_TIMEOUT: Duration = Duration::from_millis(4_500);
 /// Maximum wait for a leader. It is shorter than the 3 s after which SDKs give up.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
-/// A write is sent to a leader only within this time after its request, because the last attempt must end before the
-/// reply is due.
+/// A write is sent to a leader only within this time after its request, because the last attempt
+/// must end before the reply is due.
 const SEND_TIMEOUT: Duration = OUTCOME_TIMEOUT.saturating_sub(FORWARD_TIMEOUT);
 /// Default for the maximum number of waiting writes. Further ones are answered "overloaded".
 pub const PROPOSALS_MAX: usize = 65_536;
-/// Maximum size of all writes that wait for a leader, in bytes. Further ones are answered "overloaded".
+/// Maximum size of all writes that wait for a leader, in bytes. Further ones are answered
+/// "overloaded".
 const HELD_BYTES_MAX: usize = 64 << 20;
-/// Maximum size of all kept copies of sent writes, in bytes. A write without a copy is not sent again.
+/// Maximum size of all kept copies of sent writes, in bytes. A write without a copy is not sent
+/// again.
 const KEPT_BYTES_MAX: usize = 64 << 20;
 
 /// Proposal that has timed out.
@@ -39,7 +41,8 @@ pub(super) struct SentProposal {
     pub(super) sent_at: Instant,
     /// Term of the leader that received it.
     pub(super) term: Term,
-    /// Whether the leader is another node. If so, the local consensus reports nothing about the proposal.
+    /// Whether the leader is another node. If so, the local consensus reports nothing about the
+    /// proposal.
     pub(super) remote: bool,
     /// Copy of the entry. It is sent again only if the log certainly does not contain the proposal.
     pub(super) entry: Option<Data>,
@@ -49,11 +52,12 @@ pub(super) struct SentProposal {
 pub(super) struct Pending {
     len_max: usize,
     last: ProposalId,
-    /// Newest proposal that had been sent when a snapshot was installed. Sent proposals up to this id may be in that
-    /// snapshot.
+    /// Newest proposal that had been sent when a snapshot was installed. Sent proposals up to this
+    /// id may be in that snapshot.
     last_before_snapshot: ProposalId,
     sent: BTreeMap<ProposalId, SentProposal>,
-    /// Sent proposals by the time of their request. A proposal that is sent again has a new id, but keeps this time.
+    /// Sent proposals by the time of their request. A proposal that is sent again has a new id, but
+    /// keeps this time.
     sent_since: BTreeSet<(Instant, ProposalId)>,
     kept_bytes: usize,
     /// Proposals that wait for a leader, with their entries.
@@ -125,7 +129,8 @@ impl Pending {
         std::mem::take(&mut self.held)
     }
 
-    /// Removes a proposal whose outcome is known, or can no longer be known. Returns its waiter, if it still waits.
+    /// Removes a proposal whose outcome is known, or can no longer be known. Returns its waiter, if
+    /// it still waits.
     pub(super) fn settle(&mut self, id: ProposalId) -> Option<Waiter> {
         self.take_sent(id).map(|sent| sent.waiter)
     }
@@ -138,14 +143,16 @@ impl Pending {
         Some(sent)
     }
 
-    /// Proposals sent to other nodes in terms before `term`, except those that a snapshot may contain.
+    /// Proposals sent to other nodes in terms before `term`, except those that a snapshot may
+    /// contain.
     pub(super) fn sent_before(&self, term: Term) -> Vec<ProposalId> {
         let after_snapshot = self.sent.range(self.last_before_snapshot.next()..);
         let before = after_snapshot.filter(|(_, sent)| sent.remote && sent.term < term);
         before.map(|(id, _)| *id).collect()
     }
 
-    /// Records that a snapshot may contain any of the sent proposals. Deletes their copies, so that none is sent again.
+    /// Records that a snapshot may contain any of the sent proposals. Deletes their copies, so that
+    /// none is sent again.
     pub(super) fn snapshot_installed(&mut self) {
         self.last_before_snapshot = self.sent.last_key_value().map_or(ProposalId(0), |(id, _)| *id);
         self.sent.values_mut().for_each(|sent| sent.entry = None);
@@ -168,7 +175,8 @@ impl Pending {
         Some(ExpiredProposal::Held(waiter))
     }
 
-    /// The oldest sent write, and the time of its "outcome unknown" reply. Newer ones are never answered earlier.
+    /// The oldest sent write, and the time of its "outcome unknown" reply. Newer ones are never
+    /// answered earlier.
     fn oldest_sent(&self, led: bool) -> Option<(Instant, ProposalId)> {
         let &(began, id) = self.sent_since.first()?;
         let appended_until = self.sent[&id].sent_at.after(FORWARD_TIMEOUT);
@@ -191,7 +199,8 @@ pub(super) fn may_be_sent(now: Instant, began: Instant) -> bool {
     now.since(began) < SEND_TIMEOUT
 }
 
-/// Maximum wait for an outcome. It is shorter without a leader, because then no outcome can be expected soon.
+/// Maximum wait for an outcome. It is shorter without a leader, because then no outcome can be
+/// expected soon.
 fn timeout(led: bool) -> Duration {
     if led { OUTCOME_TIMEOUT } else { LEADER_TIMEOUT }
 }

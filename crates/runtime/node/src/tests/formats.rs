@@ -21,7 +21,8 @@ fn log_entries_keep_their_encoding() {
     format.check(DIRECTORY, &entries);
 }
 
-/// Covers only one Raft and one cluster message, because the crates `consensus` and `membership` test their own encodings.
+/// Covers only one Raft and one cluster message, because the crates `consensus` and `membership`
+/// test their own encodings.
 #[test]
 fn peer_messages_keep_their_encoding() {
     let format: Format<PeerMessage> = Format {

@@ -290,7 +290,8 @@ fn invalid_change_of_members_is_in_the_journal() {
     assert_eq!(one.node.recorder.journal().select(9, |event| is_refusal(&event.kind)).len(), 1);
 }
 
-/// One batch of inputs can both apply entries and install a snapshot. Rows that followed its log write would overwrite it.
+/// One batch of inputs can both apply entries and install a snapshot. Rows that followed its log
+/// write would overwrite it.
 #[test]
 fn rows_are_issued_before_the_next_log_write() {
     let mut one = OneNode::new();

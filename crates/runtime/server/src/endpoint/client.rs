@@ -111,8 +111,8 @@ impl Endpoint {
         None
     }
 
-    /// Offers the client until a store accepts it, or returns its error reply. No command has been read yet, so it is safe
-    /// to abandon or repeat an offer.
+    /// Offers the client until a store accepts it, or returns its error reply. No command has been
+    /// read yet, so it is safe to abandon or repeat an offer.
     async fn find_primary(&self, addresses: Addresses) -> Result<Upstream, Vec<u8>> {
         let arrived = self.clock.instant();
         let mut router = self.router.subscribe();

@@ -1,4 +1,5 @@
-//! The way of relayed clients into this node's stores. Every node has one, even without an endpoint of its own.
+//! The way of relayed clients into this node's stores. Every node has one, even without an endpoint
+//! of its own.
 
 use super::{Duplex, pump};
 use crate::{
@@ -21,10 +22,12 @@ use std::{
 };
 use tokio::sync::{oneshot, watch};
 
-/// A relayed client needs a TCP socket and a socket pair, and the connection limit exists to save file descriptors.
+/// A relayed client needs a TCP socket and a socket pair, and the connection limit exists to save
+/// file descriptors.
 const DESCRIPTORS: u32 = 3;
-/// Time for a client to accept more of its replies. It is long, because some libraries read nothing until their pipeline is
-/// complete, and because TCP reports the progress of a slow subscriber only in large steps.
+/// Time for a client to accept more of its replies. It is long, because some libraries read nothing
+/// until their pipeline is complete, and because TCP reports the progress of a slow subscriber only
+/// in large steps.
 const STALL_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The two ends of a client's connection to an endpoint.
@@ -34,7 +37,8 @@ pub(crate) struct Addresses {
     pub(crate) local: SocketAddr,
 }
 
-/// Why a probe or a client did not get through. Clients without a login see the text, so it names no address.
+/// Why a probe or a client did not get through. Clients without a login see the text, so it names
+/// no address.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Declined {
     #[error("the primary has no lease, or is handing over")]
@@ -52,7 +56,8 @@ pub(crate) struct Gate {
     clock: Clock,
     stores: Arc<LocalStores>,
     permits: Arc<ConnectionPermits>,
-    /// Whether the node shuts down. Each running relay holds a receiver, so the sender also knows when all have ended.
+    /// Whether the node shuts down. Each running relay holds a receiver, so the sender also knows
+    /// when all have ended.
     is_closing: watch::Sender<bool>,
 }
 

@@ -1,7 +1,8 @@
 //! Copies the bytes of one client across one hop, and closes without losing a reply.
 //!
-//! Only the store knows which commands have run. So a relay that wants to end closes just the direction of the commands.
-//! The store then answers what it has executed, and closes the other direction.
+//! Only the store knows which commands have run. So a relay that wants to end closes just the
+//! direction of the commands. The store then answers what it has executed, and closes the other
+//! direction.
 
 use std::{convert::Infallible, future::pending, time::Duration};
 use tokio::{
@@ -22,8 +23,8 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
 /// Relays until the store closes the connection. No more commands are passed on after `must_leave`.
 ///
 /// # Errors
-/// If the client has accepted no replies for `stall_timeout`. The store's own limits cannot end such a connection, because
-/// its close waits behind those replies.
+/// If the client has accepted no replies for `stall_timeout`. The store's own limits cannot end
+/// such a connection, because its close waits behind those replies.
 pub(super) async fn run(
     mut client: Box<dyn Duplex>,
     store: Box<dyn Duplex>,
@@ -89,7 +90,8 @@ async fn send(sink: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> io::Result<
     sink.flush().await
 }
 
-/// Closes a connection after `last_reply`. Unread commands would turn the close into a reset, which destroys replies in transit.
+/// Closes a connection after `last_reply`. Unread commands would turn the close into a reset, which
+/// destroys replies in transit.
 pub(super) async fn close(mut client: Box<dyn Duplex>, last_reply: &[u8]) {
     let linger = async {
         client.write_all(last_reply).await?;

@@ -20,8 +20,8 @@ pub(crate) struct Activity {
 
 struct RequestTable {
     last_number: u64,
-    /// Requests in progress: the number of each request, and the time at which its response was ready.
-    /// The time is `None` until then. It stays `None` if the response is a stream.
+    /// Requests in progress: the number of each request, and the time at which its response was
+    /// ready. The time is `None` until then. It stays `None` if the response is a stream.
     requests: Vec<(u64, Option<Instant>)>,
     /// Time since which no request is in progress.
     idle_since: Instant,
@@ -82,8 +82,9 @@ impl Activity {
         self.table().count_abandoned();
     }
 
-    /// Whether the client has abandoned too many requests: more than `abandoned_max`, and more than half the number of
-    /// responses. Returns `true` only once. A request with an aborted body counts as abandoned, and its response counts too.
+    /// Whether the client has abandoned too many requests: more than `abandoned_max`, and more than
+    /// half the number of responses. Returns `true` only once. A request with an aborted body
+    /// counts as abandoned, and its response counts too.
     pub(crate) fn is_abusive(&self, limits: &Limits) -> bool {
         let mut table = self.table();
         let is_abusive = table.abandoned_count > limits.abandoned_max
@@ -149,7 +150,8 @@ impl ActiveRequest {
         self.has_response = true;
         let mut table = self.activity.table();
         table.responses_count = table.responses_count.saturating_add(1);
-        // The answer timeout does not apply to streams. Their clients are disconnected if too much unsent data is queued.
+        // The answer timeout does not apply to streams. Their clients are disconnected if too much
+        // unsent data is queued.
         if !matches!(body, ResponseBody::Stream(_)) {
             let own = table.requests.iter_mut().find(|(number, _)| *number == self.number);
             own.expect("in the table until it is dropped").1 = Some(Instant::now());

@@ -1,8 +1,8 @@
 //! Budgets for request bodies that are still arriving.
 //!
-//! Senders that have not shown a valid token have a small budget of their own, so they cannot take the memory of those who
-//! have. If a budget is full, the body that has made no progress for the longest time is dropped, not the new one. So bodies
-//! that stall keep nobody else from sending.
+//! Senders that have not shown a valid token have a small budget of their own, so they cannot take
+//! the memory of those who have. If a budget is full, the body that has made no progress for the
+//! longest time is dropped, not the new one. So bodies that stall keep nobody else from sending.
 
 use crate::{limits, settings::limits::Limits};
 use base::Limit;
@@ -13,7 +13,8 @@ use std::{
 };
 use tokio::sync::oneshot;
 
-/// A body has made progress whenever it has grown by this size. Single bytes must not keep a large body alive.
+/// A body has made progress whenever it has grown by this size. Single bytes must not keep a large
+/// body alive.
 const PROGRESS_BYTES: usize = 64 * 1024;
 
 /// The sender of a body.
@@ -135,7 +136,8 @@ impl Table {
 }
 
 impl BodyBudget {
-    /// Adds an empty body. The receiver gets the limit for which the body was dropped. Its reader must then free the memory.
+    /// Adds an empty body. The receiver gets the limit for which the body was dropped. Its reader
+    /// must then free the memory.
     pub(crate) fn add(self: &Arc<Self>, sender: Sender) -> (BodyShare, oneshot::Receiver<Limit>) {
         let (notice, dropped) = oneshot::channel();
         let mut table = self.table();

@@ -150,8 +150,8 @@ impl HttpConnection {
         self.shared.host.deliver(self.shared.clock.now(), self.id, arrival);
     }
 
-    /// Delivers a call of this size and waits for its reply. Returns `None` if the connection ends first. Dropping the future
-    /// notifies `Host` that the call was abandoned.
+    /// Delivers a call of this size and waits for its reply. Returns `None` if the connection ends
+    /// first. Dropping the future notifies `Host` that the call was abandoned.
     pub(crate) async fn call(
         self: &Arc<Self>,
         bytes: usize,

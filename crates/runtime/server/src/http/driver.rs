@@ -294,8 +294,8 @@ impl Driver {
 pub(crate) struct ConnectionError;
 
 impl Drop for Driver {
-    /// Drops the futures that are still in the executor's queue. They hold a reference to that queue, and this cycle would leak
-    /// memory.
+    /// Drops the futures that are still in the executor's queue. They hold a reference to that
+    /// queue, and this cycle would leak memory.
     fn drop(&mut self) {
         drop(self.connection.executor.take_spawned());
     }

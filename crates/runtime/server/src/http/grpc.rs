@@ -1,7 +1,7 @@
 //! gRPC over HTTP/2, reduced to the needs of Nacos: two methods, one message type, no compression.
 //!
-//! Each message consists of a flag byte, its length in four bytes, and the protobuf (gRPC over HTTP/2,
-//! "Length-Prefixed-Message").
+//! Each message consists of a flag byte, its length in four bytes, and the protobuf (gRPC over
+//! HTTP/2, "Length-Prefixed-Message").
 
 use super::{
     body_budget::BodyShare,
@@ -55,8 +55,9 @@ pub(crate) fn is_grpc(request: &Request<Incoming>) -> bool {
     headers.get(CONTENT_TYPE).is_some_and(is_grpc_type) && !headers.contains_key(ORIGIN)
 }
 
-/// Encodes a message with its prefix. A body that counts against the output budget becomes the content of the result. It is
-/// the last field of the message, so only its keys and lengths precede it.
+/// Encodes a message with its prefix. A body that counts against the output budget becomes the
+/// content of the result. It is the last field of the message, so only its keys and lengths precede
+/// it.
 pub(crate) fn frame(mut payload: Payload) -> Parts {
     let length = payload.encoded_len();
     let body = payload.body.take_if(|body| body.value.len() >= edge::COUNTED_BYTES_MIN);
@@ -157,8 +158,8 @@ fn stream(
     forwarded: Option<IpAddr>,
     incoming: Incoming,
 ) -> Response<ResponseBody> {
-    // Increments the stream number before `Host` ends the previous stream. Ending that stream wakes its `StreamBody`, which
-    // compares the numbers to detect that it was replaced.
+    // Increments the stream number before `Host` ends the previous stream. Ending that stream wakes
+    // its `StreamBody`, which compares the numbers to detect that it was replaced.
     let number = connection.grpc_streams.fetch_add(1, Ordering::AcqRel) + 1;
     connection.deliver(Arrival::StreamOpened);
     let (end_sender, request_end) = oneshot::channel();
@@ -167,8 +168,8 @@ fn stream(
         clock: connection.shared.clock,
         connection: connection.id,
         id: StreamId::Grpc,
-        // Only the client ends a stream with `Ok`. The Python SDK would take that status from the server for a healthy
-        // connection, and never reconnect.
+        // Only the client ends a stream with `Ok`. The Python SDK would take that status from the
+        // server for a healthy connection, and never reconnect.
         trailers: Some(trailers(Status::Unavailable, "the server ended the stream: connect again")),
         number: Some((number, connection.grpc_streams.clone())),
         request_end: Some(request_end),
@@ -287,7 +288,8 @@ impl MessageReader {
                 let room = self.request_body.usage.finish();
                 return Ok(Some((self.decode(message)?, room)));
             }
-            // A started message must arrive in time. Between messages, a stream may be idle for any time.
+            // A started message must arrive in time. Between messages, a stream may be idle for any
+            // time.
             if !self.buffer.is_empty() {
                 self.request_body.usage.start();
             }
@@ -300,7 +302,8 @@ impl MessageReader {
         }
     }
 
-    /// Decodes a message. Its metadata has the limit of headers, because a map takes many times the memory of its encoding.
+    /// Decodes a message. Its metadata has the limit of headers, because a map takes many times the
+    /// memory of its encoding.
     fn decode(&mut self, message: Bytes) -> Result<Payload, CallError> {
         let invalid = |_| CallError(Status::InvalidArgument, "not a Payload");
         if message.len() > self.metadata_bytes_max {
@@ -312,7 +315,8 @@ impl MessageReader {
                     .reject(limits::HEADER_SIZE, BodyError::TooLarge)
                     .into());
             }
-            // The rest of the buffer would keep the memory of this message while the stream is idle.
+            // The rest of the buffer would keep the memory of this message while the stream is
+            // idle.
             self.buffer = BytesMut::from(&self.buffer[..]);
         }
         Payload::decode(message).map_err(invalid)

@@ -93,8 +93,8 @@ impl HttpListener {
                         Err(limit) => {
                             let shared = self.shared_state(&shared);
                             spawn_in(&mut connections, reserve.admit(shared, socket, from.ip(), limit));
-                            // Pauses only for the total limit. A client that reaches the limit per address must not delay other
-                            // clients.
+                            // Pauses only for the total limit. A client that reaches the limit per
+                            // address must not delay other clients.
                             (limit == limits::CONNECTIONS).then_some(REJECTION_BACKOFF)
                         }
                     },

@@ -1,9 +1,10 @@
 //! Requests whose request line is too long for hyper.
 //!
-//! Some clients publish a config with the whole content in the query string, but hyper rejects targets above 64 KiB.
-//! The hyper connection then ends without having processed the request head. This module reads the query from the socket, and
-//! applies the limits for bodies to it. A new hyper connection then serves the request without the query. The query is prepended
-//! to the body, because the Nacos API treats query and form as one list of parameters.
+//! Some clients publish a config with the whole content in the query string, but hyper rejects
+//! targets above 64 KiB. The hyper connection then ends without having processed the request head.
+//! This module reads the query from the socket, and applies the limits for bodies to it. A new
+//! hyper connection then serves the request without the query. The query is prepended to the body,
+//! because the Nacos API treats query and form as one list of parameters.
 
 use super::{
     connection::HttpConnection,
@@ -22,7 +23,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 const CHUNK_BYTES: usize = 64 * 1024;
 const FORM: &str = "application/x-www-form-urlencoded";
 
-/// A query string that was removed from its request. It counts against the body budgets while the rest of the head arrives.
+/// A query string that was removed from its request. It counts against the body budgets while the
+/// rest of the head arrives.
 #[derive(Clone)]
 pub(crate) struct LongQuery {
     bytes: Bytes,
@@ -89,13 +91,14 @@ pub(crate) async fn extract(
             None
         }
     };
-    // Marks the request as answered, so that it does not count as abandoned. Either a new hyper connection serves it, or it was
-    // rejected above.
+    // Marks the request as answered, so that it does not count as abandoned. Either a new hyper
+    // connection serves it, or it was rejected above.
     drop(request.respond(ResponseBody::Full(None)));
     query
 }
 
-/// Closes the connection if its query is dropped from the budget while hyper waits for the rest of the head.
+/// Closes the connection if its query is dropped from the budget while hyper waits for the rest of
+/// the head.
 fn close_when_dropped(connection: &Arc<HttpConnection>, usage: &mut BodyUsage) {
     let Some(dropped) = usage.take_notice() else { return };
     let closed = connection.clone();
@@ -147,8 +150,8 @@ async fn read(
     Ok(query.into())
 }
 
-/// Writes the rejection directly to the socket, then reads and discards further data for a while. Closing the connection while
-/// the client still sends could make the client lose the response.
+/// Writes the rejection directly to the socket, then reads and discards further data for a while.
+/// Closing the connection while the client still sends could make the client lose the response.
 async fn reject(socket: &mut Socket, connection: &HttpConnection, rejection: &Rejection) {
     let (status, text) = (rejection.status, rejection.text());
     let response = format!(

@@ -5,8 +5,9 @@
 //! unsafe methods such as `POST`. SDKs and curl do not send this header, so the rules do not affect
 //! them. Forwarding headers are ignored, because a page can set them.
 //!
-//! Some calls change state or open a snapshot although they are `GET` requests. A page can send them without `Origin`, for example
-//! as the address of an image. Browsers then send `Sec-Fetch-Site`, but only over HTTPS and to loopback addresses.
+//! Some calls change state or open a snapshot although they are `GET` requests. A page can send
+//! them without `Origin`, for example as the address of an image. Browsers then send
+//! `Sec-Fetch-Site`, but only over HTTPS and to loopback addresses.
 
 use super::{plain::text_response, response_body::ResponseBody};
 use http::{
@@ -83,7 +84,8 @@ impl fmt::Display for Origin {
 }
 
 impl OriginPolicy {
-    /// Answers preflights, and rejects writes of pages that are not allowed. Returns `None` for all other requests.
+    /// Answers preflights, and rejects writes of pages that are not allowed. Returns `None` for all
+    /// other requests.
     pub(crate) fn intercept(&self, head: &request::Parts) -> Option<Response<ResponseBody>> {
         let origin = head.headers.get(header::ORIGIN);
         let preflight = head.headers.get(header::ACCESS_CONTROL_REQUEST_METHOD);
@@ -121,7 +123,8 @@ impl OriginPolicy {
         origin.is_some_and(|origin| self.allowed.contains(origin))
     }
 
-    /// Checks a write without `Origin`. The sender is an SDK, curl, or a browser that does not name the page.
+    /// Checks a write without `Origin`. The sender is an SDK, curl, or a browser that does not name
+    /// the page.
     fn check_without_origin(&self, head: &request::Parts) -> Result<(), String> {
         let value = |name: &str| head.headers.get(name).map(HeaderValue::as_bytes);
         match value("sec-fetch-site") {
@@ -164,8 +167,9 @@ impl OriginPolicy {
     }
 }
 
-/// Whether a browser sent the request. The `User-Agent` of all browsers begins with `Mozilla/`. After DNS rebinding, a
-/// page can change its `User-Agent` without a preflight, but it cannot remove `Accept-Language`.
+/// Whether a browser sent the request. The `User-Agent` of all browsers begins with `Mozilla/`.
+/// After DNS rebinding, a page can change its `User-Agent` without a preflight, but it cannot
+/// remove `Accept-Language`.
 fn is_browser(headers: &HeaderMap) -> bool {
     let agent = headers.get(header::USER_AGENT);
     headers.contains_key(header::ACCEPT_LANGUAGE)
@@ -178,8 +182,8 @@ fn parse(origin: &HeaderValue) -> Option<Origin> {
     origin.to_str().ok()?.parse().ok()
 }
 
-/// Origin under which the client reached this server. `scheme` is taken from the page's origin, because a proxy may receive
-/// HTTPS and forward HTTP.
+/// Origin under which the client reached this server. `scheme` is taken from the page's origin,
+/// because a proxy may receive HTTPS and forward HTTP.
 fn own_origin(scheme: &str, head: &request::Parts) -> Option<Origin> {
     let host = || head.headers.get(header::HOST)?.to_str().ok()?.parse().ok();
     let authority = head.uri.authority().cloned().or_else(host)?;

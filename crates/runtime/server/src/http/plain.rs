@@ -1,4 +1,5 @@
-//! Plain HTTP calls: the complete request body is read, then a complete response or an event stream is returned.
+//! Plain HTTP calls: the complete request body is read, then a complete response or an event stream
+//! is returned.
 
 use super::{
     body_budget::BodyShare,
@@ -23,7 +24,8 @@ use http::{HeaderValue, Method, Request, Response, StatusCode, Version, header};
 use hyper::body::{Body as _, Incoming};
 use std::{net::IpAddr, sync::Arc};
 
-/// Extra bytes that a request body for Trine's own API may have, in addition to the size limit for a config.
+/// Extra bytes that a request body for Trine's own API may have, in addition to the size limit for
+/// a config.
 const CONFIG_MARGIN_BYTES: usize = 1 << 20;
 
 /// Maximum number of header fields. Hyper has this limit only for HTTP/1.
@@ -82,7 +84,8 @@ fn check_head(connection: &HttpConnection, request: &Request<Incoming>) -> Resul
     Ok(())
 }
 
-/// Serves metrics, `/primaryz` and the files of the consoles, and refuses paths that this listener does not serve.
+/// Serves metrics, `/primaryz` and the files of the consoles, and refuses paths that this listener
+/// does not serve.
 fn respond_without_session(
     connection: &Arc<HttpConnection>,
     request: &Request<Incoming>,
@@ -206,16 +209,17 @@ async fn read_body(
         Err(error @ BodyError::TooLarge) => body.usage.reject(limit, error),
         Err(error) => error,
     };
-    // Discards the rest of the body, unless the client waits for permission to send it (`Expect`). In that case, reading
-    // would make hyper send `100 Continue`.
+    // Discards the rest of the body, unless the client waits for permission to send it (`Expect`).
+    // In that case, reading would make hyper send `100 Continue`.
     if !head.headers.contains_key(header::EXPECT) {
         body.linger();
     }
     Err(Rejection::of_body(error, bytes_max, limit))
 }
 
-/// Returns the maximum body length for this path, and the `Limit` under which the metrics count a rejection. Trine's own API
-/// allows the size of a config plus a margin. The config plane checks the size of the config itself.
+/// Returns the maximum body length for this path, and the `Limit` under which the metrics count a
+/// rejection. Trine's own API allows the size of a config plus a margin. The config plane checks
+/// the size of the config itself.
 pub(crate) fn body_limit(limits: &Limits, path: &str) -> (usize, Limit) {
     if lab::serves(path) {
         return (limits.request_body_bytes_max, nacos::limits::REQUEST_BODY);
@@ -231,8 +235,8 @@ pub(crate) fn body_limit(limits: &Limits, path: &str) -> (usize, Limit) {
     (limits.for_nacos().of_body(path), limit)
 }
 
-/// Size of all header names and values. Over HTTP/1, hyper limits only its buffer, which grows in large steps. So hyper can
-/// accept headers that exceed the configured limit.
+/// Size of all header names and values. Over HTTP/1, hyper limits only its buffer, which grows in
+/// large steps. So hyper can accept headers that exceed the configured limit.
 fn header_bytes(request: &Request<Incoming>) -> usize {
     let headers = request.headers().iter();
     headers.map(|(name, value)| name.as_str().len() + value.len()).sum()

@@ -1,7 +1,7 @@
 //! Detection of the protocol of a client, and configuration of hyper.
 //!
-//! HTTP/2 starts with a preface that no HTTP/1 request can start with (RFC 9113, 3.4). A connection allocates no
-//! protocol buffers before these bytes have arrived.
+//! HTTP/2 starts with a preface that no HTTP/1 request can start with (RFC 9113, 3.4). A connection
+//! allocates no protocol buffers before these bytes have arrived.
 
 use super::{
     activity::TrackedBody,
@@ -30,9 +30,11 @@ use std::{
 
 /// First bytes of every HTTP/2 connection.
 pub(crate) const PREFACE: &[u8; 24] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-/// Interval of HTTP/2 pings, and timeout for the reply. A client that does not reply is disconnected.
+/// Interval of HTTP/2 pings, and timeout for the reply. A client that does not reply is
+/// disconnected.
 const PING_INTERVAL: Duration = Duration::from_secs(20);
-/// HTTP/2 flow-control window of a stream: a client can send this many bytes that the server has not read yet.
+/// HTTP/2 flow-control window of a stream: a client can send this many bytes that the server has
+/// not read yet.
 const STREAM_WINDOW_BYTES: u32 = 1 << 20;
 /// HTTP/2 window of a connection, for all its streams.
 const CONNECTION_WINDOW_BYTES: u32 = 4 << 20;

@@ -1,5 +1,6 @@
-//! Detection of the client address behind reverse proxies: the rightmost address in the forwarding header that is not a
-//! trusted proxy. Addresses to the left of it are not trustworthy, because the client may have sent them.
+//! Detection of the client address behind reverse proxies: the rightmost address in the forwarding
+//! header that is not a trusted proxy. Addresses to the left of it are not trustworthy, because the
+//! client may have sent them.
 
 use base::Network;
 use http::{HeaderMap, HeaderName, header};
@@ -15,8 +16,8 @@ static FORWARDING: [HeaderName; 5] = [
     HeaderName::from_static("x-real-ip"),
 ];
 
-/// Header in which trusted proxies send the client address. Only the chosen header is read. A proxy may pass the other header on
-/// unchanged, so a client could forge it.
+/// Header in which trusted proxies send the client address. Only the chosen header is read. A proxy
+/// may pass the other header on unchanged, so a client could forge it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, clap::ValueEnum)]
 pub enum ForwardedHeader {
     /// `X-Forwarded-For: client, proxy`.
@@ -36,8 +37,8 @@ pub struct Proxies {
     pub trusted: Vec<Network>,
     /// Header in which they send the client address.
     pub header: ForwardedHeader,
-    /// Whether forwarded requests are rejected. Needed if the server trusts local clients without a login, because a local proxy
-    /// makes remote clients look local.
+    /// Whether forwarded requests are rejected. Needed if the server trusts local clients without a
+    /// login, because a local proxy makes remote clients look local.
     pub reject_forwarded: bool,
 }
 

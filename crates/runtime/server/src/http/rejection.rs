@@ -6,7 +6,8 @@ use base::Limit;
 use http::{HeaderValue, Method, Response, StatusCode, header};
 use std::fmt::Display;
 
-/// Reason to refuse a request. The connection cannot be used again, because the rest of the request is not read.
+/// Reason to refuse a request. The connection cannot be used again, because the rest of the request
+/// is not read.
 #[derive(Debug)]
 pub(crate) struct Rejection {
     pub(crate) status: StatusCode,

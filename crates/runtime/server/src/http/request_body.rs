@@ -1,4 +1,5 @@
-//! Request bodies, with limits on their size, their transfer time and the memory that they use together.
+//! Request bodies, with limits on their size, their transfer time and the memory that they use
+//! together.
 
 use super::{
     body_budget::{BodyShare, Sender},
@@ -21,9 +22,11 @@ use std::{
 };
 use tokio::{sync::oneshot, time::Instant};
 
-/// A token makes the sender known if it is within this many bytes at the start of a body or a query.
+/// A token makes the sender known if it is within this many bytes at the start of a body or a
+/// query.
 const TOKEN_SEARCH_BYTES: usize = 16 * 1024;
-/// From this size on, the body of an unknown sender counts until its request is answered. It may wait for a password check.
+/// From this size on, the body of an unknown sender counts until its request is answered. It may
+/// wait for a password check.
 const KEPT_BYTES_MIN: usize = 256 * 1024;
 /// Memory of an HTTP/2 stream and its task, and of a header field besides its text.
 const STREAM_BYTES: usize = 4096;
@@ -36,7 +39,8 @@ pub(crate) enum BodyError {
     TooLarge,
     /// The body arrived too slowly.
     TooSlow,
-    /// The incomplete bodies of this connection, or of all connections, are too large together, and this one was dropped.
+    /// The incomplete bodies of this connection, or of all connections, are too large together, and
+    /// this one was dropped.
     OverBudget,
     /// The client ended the body early.
     Aborted,
@@ -46,13 +50,15 @@ pub(crate) enum BodyError {
 pub(crate) struct BodyUsage {
     connection: Arc<HttpConnection>,
     sender: Sender,
-    /// Whether a trusted proxy has forwarded the request. Its connection also carries the requests of other clients.
+    /// Whether a trusted proxy has forwarded the request. Its connection also carries the requests
+    /// of other clients.
     is_forwarded: bool,
     /// Length of the start of the body in which no token was found.
     searched_bytes: usize,
     /// Memory of the request besides its body. It counts while the body has to wait for data.
     head_bytes: usize,
-    /// `None` until the body has to wait for more data. Most bodies arrive at once, and so take no lock.
+    /// `None` until the body has to wait for more data. Most bodies arrive at once, and so take no
+    /// lock.
     room: Option<Room>,
     deadline: Option<Instant>,
 }
@@ -88,8 +94,8 @@ impl BodyUsage {
         }
     }
 
-    /// Counts an HTTP/2 stream, and the headers that it keeps, as a part of its body. A few bytes on the wire open a stream,
-    /// and a connection has hundreds of them.
+    /// Counts an HTTP/2 stream, and the headers that it keeps, as a part of its body. A few bytes
+    /// on the wire open a stream, and a connection has hundreds of them.
     pub(crate) fn count_stream(&mut self, headers: &HeaderMap) {
         let fields =
             headers.iter().map(|(name, value)| FIELD_BYTES + name.as_str().len() + value.len());
@@ -103,7 +109,8 @@ impl BodyUsage {
         self.search(&query[..query.len().min(TOKEN_SEARCH_BYTES)]);
     }
 
-    /// Makes the sender known if the start of the body contains a valid token. `body` is all that has arrived.
+    /// Makes the sender known if the start of the body contains a valid token. `body` is all that
+    /// has arrived.
     pub(crate) fn search_body(&mut self, body: &[u8]) {
         let bytes = body.len().min(TOKEN_SEARCH_BYTES);
         // Doubling keeps the cost linear, if the body arrives in single bytes.
@@ -128,8 +135,8 @@ impl BodyUsage {
         self.deadline.get_or_insert(deadline);
     }
 
-    /// Releases the budgets and stops the timeout, because the data received so far is complete. The result holds the room
-    /// that the data keeps while its request runs.
+    /// Releases the budgets and stops the timeout, because the data received so far is complete.
+    /// The result holds the room that the data keeps while its request runs.
     pub(crate) fn finish(&mut self) -> Option<BodyShare> {
         (self.deadline, self.searched_bytes, self.head_bytes) = (None, 0, 0);
         let Room { of_connection, share, .. } = self.room.take()?;
@@ -137,7 +144,8 @@ impl BodyUsage {
         is_kept.then_some(share).inspect(BodyShare::keep)
     }
 
-    /// Waits for the next chunk until the timeout, or until the body is dropped to make room for another one.
+    /// Waits for the next chunk until the timeout, or until the body is dropped to make room for
+    /// another one.
     pub(crate) async fn wait<T>(&mut self, chunk: impl Future<Output = T>) -> Result<T, BodyError> {
         let dropped = self.room.as_mut().and_then(|room| room.dropped.as_mut());
         let arrival = async {
@@ -155,7 +163,8 @@ impl BodyUsage {
         result.map_err(|(limit, error)| self.reject(limit, error))
     }
 
-    /// Takes the notice that the body was dropped, for a caller that does not call [`Self::wait`] any more.
+    /// Takes the notice that the body was dropped, for a caller that does not call [`Self::wait`]
+    /// any more.
     pub(crate) fn take_notice(&mut self) -> Option<oneshot::Receiver<Limit>> {
         self.room.as_mut()?.dropped.take()
     }
@@ -167,7 +176,8 @@ impl BodyUsage {
         error
     }
 
-    /// Counts a body of which `bytes` bytes have arrived against the budgets. Its growth extends the timeout.
+    /// Counts a body of which `bytes` bytes have arrived against the budgets. Its growth extends
+    /// the timeout.
     pub(crate) fn reserve(&mut self, bytes: usize) -> Result<(), BodyError> {
         let HttpConnection { shared, body_budget, .. } = &*self.connection;
         let room = self.room.get_or_insert_with(|| {
@@ -192,7 +202,8 @@ impl RequestBody {
         Self { incoming, usage }
     }
 
-    /// Reads the next chunk; `None` at the end. `held_bytes` is the size of the data that waits for it.
+    /// Reads the next chunk; `None` at the end. `held_bytes` is the size of the data that waits for
+    /// it.
     pub(crate) async fn next_chunk(
         &mut self,
         held_bytes: usize,
@@ -253,8 +264,8 @@ impl RequestBody {
         Ok(body.freeze())
     }
 
-    /// Reads and discards further data for a while. If a connection is closed while data arrives, the client gets a
-    /// reset and may lose the response.
+    /// Reads and discards further data for a while. If a connection is closed while data arrives,
+    /// the client gets a reset and may lose the response.
     pub(crate) fn linger(self) {
         let (mut incoming, timeout) =
             (self.incoming, self.usage.connection.shared.limits.linger_timeout);

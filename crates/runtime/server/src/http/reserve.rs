@@ -1,5 +1,5 @@
-//! A few connections beyond the limits, for probes and metrics only. Otherwise a client that holds all connections would get a
-//! healthy node restarted, and hide the reason from the operator.
+//! A few connections beyond the limits, for probes and metrics only. Otherwise a client that holds
+//! all connections would get a healthy node restarted, and hide the reason from the operator.
 
 use super::connection::{self, SharedState};
 use crate::metrics;
@@ -28,7 +28,8 @@ pub(super) fn serves(path: &str) -> bool {
         || nacos::serves(path) && nacos_probes.iter().any(|probe| path.ends_with(probe))
 }
 
-/// The connections of one listener that exceed a limit, oldest first. Dropping a sender ends its connection.
+/// The connections of one listener that exceed a limit, oldest first. Dropping a sender ends its
+/// connection.
 #[derive(Default)]
 pub(super) struct Reserve(Vec<(IpAddr, oneshot::Sender<()>)>);
 
@@ -68,7 +69,8 @@ async fn serve(
     };
     if !may_be_probe(&start[..len], shared.tls.is_some()) {
         shared.host.counters.reject(limit);
-        // Unread data would turn the close into a reset. A client that does not get the response has lost nothing.
+        // Unread data would turn the close into a reset. A client that does not get the response
+        // has lost nothing.
         let _ = socket.try_read(&mut start);
         let _ = socket.try_write(REJECTION);
         return;

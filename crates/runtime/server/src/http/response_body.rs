@@ -40,8 +40,8 @@ pub(crate) struct LongBody {
     rest: Parts,
 }
 
-/// Unsent bytes of a message. The content is not copied behind its head, because it carries its reservation in the output
-/// budget, and other clients may share it.
+/// Unsent bytes of a message. The content is not copied behind its head, because it carries its
+/// reservation in the output budget, and other clients may share it.
 #[derive(Default)]
 pub(crate) struct Parts {
     pub(crate) head: Bytes,
@@ -55,7 +55,8 @@ impl Parts {
 
     fn next(&mut self) -> Option<Bytes> {
         let rest = [&mut self.head, &mut self.content].into_iter().find(|it| !it.is_empty())?;
-        // Taking the last part as a whole leaves no empty slice behind, which would keep the memory.
+        // Taking the last part as a whole leaves no empty slice behind, which would keep the
+        // memory.
         Some(if rest.len() > PART_BYTES { rest.split_to(PART_BYTES) } else { std::mem::take(rest) })
     }
 }
@@ -67,8 +68,8 @@ pub(crate) struct StreamBody {
     pub(crate) connection: TransportId,
     pub(crate) id: StreamId,
     pub(crate) trailers: Option<HeaderMap>,
-    /// Number of this gRPC stream on its connection, and the number of the newest one. Only the newest stream receives
-    /// data.
+    /// Number of this gRPC stream on its connection, and the number of the newest one. Only the
+    /// newest stream receives data.
     pub(crate) number: Option<(u64, Arc<AtomicU64>)>,
     /// Receives the trailers when the client has ended its side of a gRPC stream.
     pub(crate) request_end: Option<oneshot::Receiver<HeaderMap>>,
@@ -162,7 +163,8 @@ impl StreamBody {
     ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
         let now = self.clock.now();
         if let Some(part) = self.rest.next() {
-            // The previous part counts as sent, because hyper polls again only when it has sent almost all of its data.
+            // The previous part counts as sent, because hyper polls again only when it has sent
+            // almost all of its data.
             self.host.connections.sent_part(now, self.connection, self.id, self.last_part_bytes);
             self.last_part_bytes = part.len();
             return Poll::Ready(Some(Ok(Frame::data(part))));

@@ -21,8 +21,8 @@ use tokio::{
 };
 use tokio_rustls::TlsAcceptor;
 
-/// Maximum size of the collected writes. If a new write does not fit, the collected data is sent first. A single write above
-/// this size goes directly to the socket.
+/// Maximum size of the collected writes. If a new write does not fit, the collected data is sent
+/// first. A single write above this size goes directly to the socket.
 const OUTGOING_BYTES_MAX: usize = 64 * 1024;
 
 /// Shared handle of a socket. Hyper uses one clone to read and to buffer its writes. The driver of
@@ -49,7 +49,8 @@ impl Socket {
         Self(Arc::new(Mutex::new(state)))
     }
 
-    /// Detects the protocol from the first bytes of the client. Must be called before anything else is read.
+    /// Detects the protocol from the first bytes of the client. Must be called before anything else
+    /// is read.
     pub(crate) fn poll_version(&self, context: &mut Context<'_>) -> Poll<io::Result<Version>> {
         let state = &mut *self.state();
         while PREFACE.starts_with(&state.unread) {
@@ -67,7 +68,8 @@ impl Socket {
         Poll::Ready(Ok(Version::Http1))
     }
 
-    /// Whether the client has begun a TLS handshake, according to the bytes that `poll_version` has read.
+    /// Whether the client has begun a TLS handshake, according to the bytes that `poll_version` has
+    /// read.
     pub(crate) fn begins_tls(&self) -> bool {
         let state = self.state();
         !state.stream.is_tls() && state.unread.first() == Some(&TLS_HANDSHAKE)
@@ -88,7 +90,8 @@ impl Socket {
         self.state().unread.splice(..0, bytes);
     }
 
-    /// Removes the newest write from the outgoing data. Returns `false` if a part of it may already be sent.
+    /// Removes the newest write from the outgoing data. Returns `false` if a part of it may already
+    /// be sent.
     pub(crate) fn discard_newest_write(&self) -> bool {
         let state = &mut *self.state();
         let is_unsent =
@@ -156,8 +159,8 @@ impl AsyncRead for Socket {
         let taken = state.unread.len().min(buffer.remaining());
         buffer.put_slice(&state.unread[..taken]);
         state.unread = state.unread.split_off(taken);
-        // Also reads from the socket in this call. Otherwise hyper could get an incomplete request head, and would enlarge its
-        // buffer.
+        // Also reads from the socket in this call. Otherwise hyper could get an incomplete request
+        // head, and would enlarge its buffer.
         if state.unread.is_empty()
             && let Poll::Ready(Err(error)) = Pin::new(&mut state.stream).poll_read(context, buffer)
         {
@@ -199,13 +202,14 @@ impl AsyncWrite for Socket {
         true
     }
 
-    /// Does nothing, because hyper flushes after each frame. The driver sends the data at the end of each poll.
+    /// Does nothing, because hyper flushes after each frame. The driver sends the data at the end
+    /// of each poll.
     fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
         Poll::Ready(Ok(()))
     }
 
-    /// Does nothing. The driver sends the remaining data and closes the socket, or continues to use it with another
-    /// hyper connection.
+    /// Does nothing. The driver sends the remaining data and closes the socket, or continues to use
+    /// it with another hyper connection.
     fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
         Poll::Ready(Ok(()))
     }

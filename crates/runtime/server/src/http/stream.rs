@@ -11,7 +11,8 @@ use tokio::{
 };
 use tokio_rustls::{Accept, TlsAcceptor, server::TlsStream};
 
-/// First byte of a TLS connection: the type of a handshake record (RFC 8446, 5.1). No HTTP request starts with it.
+/// First byte of a TLS connection: the type of a handshake record (RFC 8446, 5.1). No HTTP request
+/// starts with it.
 pub(crate) const TLS_HANDSHAKE: u8 = 0x16;
 
 pub(crate) enum Stream {
@@ -66,8 +67,8 @@ impl AsyncRead for Stream {
         match &mut *self {
             Self::Plain(socket) => Pin::new(socket).poll_read(context, buffer),
             Self::Tls(stream) => match ready!(Pin::new(stream).poll_read(context, buffer)) {
-                // Many clients close the connection without a TLS `close_notify`. This is harmless: HTTP messages contain their
-                // length, so a truncated message is still detected.
+                // Many clients close the connection without a TLS `close_notify`. This is harmless:
+                // HTTP messages contain their length, so a truncated message is still detected.
                 Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Poll::Ready(Ok(())),
                 result => Poll::Ready(result),
             },

@@ -18,7 +18,8 @@ pub(super) struct Response {
 }
 
 impl Response {
-    /// The body of a successful response. The error does not quote it, because it may contain tokens.
+    /// The body of a successful response. The error does not quote it, because it may contain
+    /// tokens.
     pub(super) fn json<T: DeserializeOwned>(&self) -> Result<T, Failure> {
         if !self.status.is_success() {
             return Err(failure(&self.url, self.status));
@@ -28,7 +29,8 @@ impl Response {
     }
 }
 
-/// Parses a URL that the provider has named. Browsers open some of them, so no other scheme is safe.
+/// Parses a URL that the provider has named. Browsers open some of them, so no other scheme is
+/// safe.
 pub(super) fn parse_url(text: &str) -> Result<Url, Failure> {
     let url = Url::parse(text).ok().filter(|url| url.scheme() == "https");
     url.ok_or_else(|| Failure::Provider(format!("{text:?} is not an https URL")))

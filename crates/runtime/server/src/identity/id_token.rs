@@ -1,4 +1,5 @@
-//! Validation of ID tokens (OpenID Connect Core, section 3.1.3.7). Errors are fixed texts, which clients may read.
+//! Validation of ID tokens (OpenID Connect Core, section 3.1.3.7). Errors are fixed texts, which
+//! clients may read.
 
 #[cfg(test)]
 mod tests;
@@ -15,7 +16,8 @@ const CLOCK_SKEW_S: u64 = 60;
 const NOT_SIGNED: &str = "the ID token is not signed with a key of the provider";
 const WRONG_AUDIENCE: &str = "the ID token has a wrong audience";
 
-/// The provider's public keys. They are parsed one by one, so that a key of an unknown kind does not spoil the others.
+/// The provider's public keys. They are parsed one by one, so that a key of an unknown kind does
+/// not spoil the others.
 #[derive(Deserialize)]
 pub(super) struct KeySet {
     keys: Vec<Value>,
@@ -44,7 +46,8 @@ pub(super) fn verify(
 ) -> Result<Claims, &'static str> {
     ring_verifier::install();
     let header = jsonwebtoken::decode_header(token).map_err(|_| NOT_SIGNED)?;
-    // The token may choose the algorithm, because `ring_verifier` offers only asymmetric ones that fit the key.
+    // The token may choose the algorithm, because `ring_verifier` offers only asymmetric ones that
+    // fit the key.
     let mut validation = Validation::new(header.alg);
     validation.set_required_spec_claims(&["iss", "aud", "exp", "sub"]);
     validation.set_issuer(&[expected.issuer]);
@@ -133,7 +136,8 @@ impl Claims {
         }
     }
 
-    /// Says for the log whether a claim was sent. It contains no values, because they may be personal data.
+    /// Says for the log whether a claim was sent. It contains no values, because they may be
+    /// personal data.
     pub(super) fn describe(&self, claim: &str) -> String {
         let state = match self.get(claim) {
             Some(Value::String(_)) => return format!("the claim {claim}"),
@@ -155,7 +159,8 @@ impl Claims {
     }
 }
 
-/// The value at a path such as `realm_access.roles`. A name may itself contain dots, like a URL, and the longest one wins.
+/// The value at a path such as `realm_access.roles`. A name may itself contain dots, like a URL,
+/// and the longest one wins.
 fn find<'a>(claims: &'a Map<String, Value>, path: &str) -> Option<&'a Value> {
     claims.get(path).or_else(|| {
         path.rmatch_indices('.')

@@ -1,7 +1,8 @@
-//! Checks a password with an LDAP directory: finds the user's entry and groups, and then binds as that entry.
+//! Checks a password with an LDAP directory: finds the user's entry and groups, and then binds as
+//! that entry.
 //!
-//! The search fails over between the directory's servers. The password goes only to the one that has answered, so that a
-//! wrong one counts once toward the directory's own lockout.
+//! The search fails over between the directory's servers. The password goes only to the one that
+//! has answered, so that a wrong one counts once toward the directory's own lockout.
 
 mod connection;
 mod entry;
@@ -21,7 +22,8 @@ use std::{
 use tls::{TlsClient, TlsError};
 use tokio::task::JoinSet;
 
-/// Time within which a search reaches all servers if none answers. Each gets an equal head start on the next.
+/// Time within which a search reaches all servers if none answers. Each gets an equal head start on
+/// the next.
 const FAILOVER_TIME: Duration = Duration::from_secs(2);
 
 pub(super) struct Directory {
@@ -45,8 +47,8 @@ impl Directory {
         name: Arc<str>,
         password: &str,
     ) -> Result<ExternalUser, Failure> {
-        // A bind without a password is anonymous, and many directories report success (RFC 4513, section 5.1.2). Some end
-        // the password at a zero byte.
+        // A bind without a password is anonymous, and many directories report success (RFC 4513,
+        // section 5.1.2). Some end the password at a zero byte.
         if password.is_empty() || password.contains('\0') {
             return Err(Failure::Login(IdentityError::WrongPassword));
         }
@@ -64,7 +66,8 @@ impl Directory {
         Ok(user)
     }
 
-    /// Checks that at least one server is reachable, and accepts the account for searches. Logs the others.
+    /// Checks that at least one server is reachable, and accepts the account for searches. Logs the
+    /// others.
     pub(super) async fn probe(&self) -> Result<(), Failure> {
         let mut errors = Vec::new();
         for server in &self.servers {
@@ -83,7 +86,8 @@ impl Directory {
         Ok(())
     }
 
-    /// Asks the preferred server, and one more after each failure or head start. A slow server may still answer first.
+    /// Asks the preferred server, and one more after each failure or head start. A slow server may
+    /// still answer first.
     async fn find(&self, name: &Arc<str>) -> Result<(Connection, Person), Failure> {
         let count = self.servers.len();
         let head_start = FAILOVER_TIME / u32::try_from(count).unwrap_or(u32::MAX);

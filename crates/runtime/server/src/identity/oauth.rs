@@ -63,8 +63,8 @@ pub(super) struct OauthRequest<'a> {
 }
 
 impl OauthRequest<'_> {
-    /// Sends the secret in the other way if the provider rejects the first. Its metadata does not say which one is registered
-    /// for this client, and a request must not use both.
+    /// Sends the secret in the other way if the provider rejects the first. Its metadata does not
+    /// say which one is registered for this client, and a request must not use both.
     pub(super) async fn send<T: DeserializeOwned>(
         &self,
         first: SecretIn,

@@ -1,9 +1,11 @@
-//! An OIDC client: the authorization code flow and the device flow (RFC 8628), both with PKCE (RFC 7636).
+//! An OIDC client: the authorization code flow and the device flow (RFC 8628), both with PKCE (RFC
+//! 7636).
 //!
-//! The node stores nothing about a login in progress, so a load balancer may send each step to another node. The browser tab
-//! keeps a random secret instead. `state`, `nonce` and the PKCE verifier are hashes of it. An attacker who reads the redirects
-//! cannot compute the secret, and one who sends a victim to the console with a foreign code cannot match the victim's.
-//! In the device flow, the secret travels as a part of the client's device code.
+//! The node stores nothing about a login in progress, so a load balancer may send each step to
+//! another node. The browser tab keeps a random secret instead. `state`, `nonce` and the PKCE
+//! verifier are hashes of it. An attacker who reads the redirects cannot compute the secret, and
+//! one who sends a victim to the console with a foreign code cannot match the victim's. In the
+//! device flow, the secret travels as a part of the client's device code.
 //!
 //! Metadata and keys are fetched for each login, so the provider can rotate its keys at any time.
 
@@ -120,7 +122,8 @@ impl OidcClient {
             ("code_challenge", &challenge),
             ("code_challenge_method", "S256"),
         ];
-        // The form comes first, because Dex ignores the header here, and fails only later in the browser.
+        // The form comes first, because Dex ignores the header here, and fails only later in the
+        // browser.
         let device: DeviceAuthorization = self
             .request(&endpoint, &form)
             .send(SecretIn::Form)

@@ -1,5 +1,6 @@
-//! Lets `jsonwebtoken` verify signatures with `ring`, which TLS already uses. Its own back ends need crates that `deny.toml`
-//! bans. HMAC is left out on purpose, so that a public key can never serve as a shared secret.
+//! Lets `jsonwebtoken` verify signatures with `ring`, which TLS already uses. Its own back ends
+//! need crates that `deny.toml` bans. HMAC is left out on purpose, so that a public key can never
+//! serve as a shared secret.
 
 use jsonwebtoken::{
     Algorithm, DecodingKey, DecodingKeyKind,

@@ -63,7 +63,8 @@ impl Budget {
     }
 }
 
-/// Logs the groups of an authenticated user who gets no role. `source` says where they were looked for.
+/// Logs the groups of an authenticated user who gets no role. `source` says where they were looked
+/// for.
 pub(super) fn no_mapped_group(user: &ExternalUser, groups: &[String], source: &str) {
     tracing::warn!(
         provider = user.provider.label(),

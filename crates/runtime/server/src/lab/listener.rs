@@ -36,8 +36,8 @@ pub struct LabListener {
     pub address: SocketAddr,
 }
 
-/// The node behind a [`LabListener`]. Its users and its rules for web pages apply to the lab, even after it has stopped. It
-/// answers the rest of `/v1`.
+/// The node behind a [`LabListener`]. Its users and its rules for web pages apply to the lab, even
+/// after it has stopped. It answers the rest of `/v1`.
 #[derive(Clone)]
 pub struct LabNode {
     pub(crate) shared: watch::Receiver<SharedState>,
@@ -91,7 +91,8 @@ impl LabService {
     async fn serve_connection(self: Arc<Self>, socket: TcpStream, client: IpAddr) {
         let _ = socket.set_nodelay(true);
         let respond = |request| async { Ok::<_, Infallible>(self.respond(client, request).await) };
-        // An error means that the client is gone, or has received a response about its invalid request.
+        // An error means that the client is gone, or has received a response about its invalid
+        // request.
         let _ = hyper::server::conn::http1::Builder::new()
             .timer(TokioTimer::new())
             .header_read_timeout(self.limits.idle_timeout)
@@ -171,7 +172,8 @@ impl LabService {
     }
 }
 
-/// Passes a request to a node. The headers stay as they are, so the node checks origin and token itself.
+/// Passes a request to a node. The headers stay as they are, so the node checks origin and token
+/// itself.
 async fn forward(
     api: SocketAddr,
     request: Request<Incoming>,

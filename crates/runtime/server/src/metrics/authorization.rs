@@ -5,8 +5,9 @@ use access::Denial;
 use http::{HeaderMap, header};
 use std::{net::IpAddr, sync::Arc};
 
-/// Checks access to the metrics. Local clients need no token. A metrics-only listener is open to all clients, unless a metrics
-/// token is configured. All other clients need the metrics token, or the access token of a user who can read the server status.
+/// Checks access to the metrics. Local clients need no token. A metrics-only listener is open to
+/// all clients, unless a metrics token is configured. All other clients need the metrics token, or
+/// the access token of a user who can read the server status.
 pub(super) fn check(connection: &HttpConnection, headers: &HeaderMap) -> Result<(), Denial> {
     let is_local =
         is_loopback(connection.remote.ip()) && connection.forwarded_address(headers).is_none();
@@ -22,7 +23,8 @@ pub(super) fn check(connection: &HttpConnection, headers: &HeaderMap) -> Result<
     if is_allowed { Ok(()) } else { Err(Denial::TokenInvalid) }
 }
 
-/// Whether the address belongs to this machine. IPv6 sockets report IPv4 clients as `::ffff:127.0.0.1`.
+/// Whether the address belongs to this machine. IPv6 sockets report IPv4 clients as
+/// `::ffff:127.0.0.1`.
 fn is_loopback(address: IpAddr) -> bool {
     address.to_canonical().is_loopback()
 }
@@ -54,8 +56,8 @@ impl MetricsAccess {
         self.is_exclusive && self.token.is_none()
     }
 
-    /// Whether this is the metrics token. The comparison always reads all bytes, so its duration does not reveal the
-    /// first wrong one.
+    /// Whether this is the metrics token. The comparison always reads all bytes, so its duration
+    /// does not reveal the first wrong one.
     fn accepts(&self, given: &str) -> bool {
         let Some(token) = &self.token else { return false };
         let difference =

@@ -1,4 +1,5 @@
-//! `/nacos/actuator/prometheus`: the metric names that Nacos dashboards expect, as far as Trine has equivalent values.
+//! `/nacos/actuator/prometheus`: the metric names that Nacos dashboards expect, as far as Trine has
+//! equivalent values.
 
 use super::page::Page;
 use super::requests::RequestCounters;

@@ -1,5 +1,5 @@
-//! Page of metrics. It is built from plain numbers, and `prometheus-client` writes it in the text format of
-//! OpenMetrics.
+//! Page of metrics. It is built from plain numbers, and `prometheus-client` writes it in the text
+//! format of OpenMetrics.
 
 use host::{BUCKETS_US, HistogramCounts};
 use prometheus_client::{

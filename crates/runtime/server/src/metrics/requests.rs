@@ -1,5 +1,6 @@
-//! Request counters, divided into shards. Each thread uses one shard, so its lock is rarely contended. A request costs one lock,
-//! one binary search among a few hundred paths, and two clock readings.
+//! Request counters, divided into shards. Each thread uses one shard, so its lock is rarely
+//! contended. A request costs one lock, one binary search among a few hundred paths, and two clock
+//! readings.
 
 use host::HistogramCounts;
 use http::Method;
@@ -18,8 +19,8 @@ const SHARDS: usize = 16;
 const OTHER: &str = "other";
 /// HTTP methods with their own label.
 const METHODS: [&str; 7] = ["GET", "POST", "PUT", "DELETE", "PATCH", "HEAD", OTHER];
-/// Paths with their own label, besides those of the Nacos API. A longer path under `/v1` gets the label of its prefix:
-/// `/v1/configs/a` counts as `/v1/configs`.
+/// Paths with their own label, besides those of the Nacos API. A longer path under `/v1` gets the
+/// label of its prefix: `/v1/configs/a` counts as `/v1/configs`.
 const OWN_PATHS: [&str; 12] = [
     "/livez",
     "/readyz",

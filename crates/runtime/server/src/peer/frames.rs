@@ -8,8 +8,8 @@ use tokio::{
     sync::Notify,
 };
 
-/// Maximum buffer space that is reserved ahead of the received data. So a large length prefix alone cannot cause a
-/// large allocation.
+/// Maximum buffer space that is reserved ahead of the received data. So a large length prefix alone
+/// cannot cause a large allocation.
 const READ_AHEAD_BYTES: usize = 64 * 1024;
 /// Frames up to this size are copied into a batch and sent together. Larger frames are written
 /// directly.
@@ -32,8 +32,8 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
         Self { source, buffer: BytesMut::new(), frame_bytes_max }
     }
 
-    /// Reads the next frame; `None` if the other side closed the connection between two frames. The future can be
-    /// dropped without loss of data.
+    /// Reads the next frame; `None` if the other side closed the connection between two frames. The
+    /// future can be dropped without loss of data.
     pub(crate) async fn next(&mut self) -> Result<Option<Bytes>, PeerError> {
         self.next_with_progress(|| {}).await
     }
@@ -149,7 +149,8 @@ async fn write_chunks<W: AsyncWrite + Unpin>(
             return Err(PeerError::ClosedByPeer);
         }
         bytes = &bytes[written..];
-        // Encrypting a large entry for each follower would otherwise occupy all threads, and delay requests and heartbeats.
+        // Encrypting a large entry for each follower would otherwise occupy all threads, and delay
+        // requests and heartbeats.
         if bytes.len() > CHUNK_BYTES {
             tokio::task::yield_now().await;
         }

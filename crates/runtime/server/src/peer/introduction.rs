@@ -15,8 +15,8 @@ const REFUSED: u8 = 1;
 /// Reply of the acceptor to an introduction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Reply {
-    /// If accepted: the cluster secret for a dialer with a join token, and no bytes for any other dialer.
-    /// If refused: the reason.
+    /// If accepted: the cluster secret for a dialer with a join token, and no bytes for any other
+    /// dialer. If refused: the reason.
     pub(super) result: Result<Vec<u8>, Refusal>,
     /// Introduction of the acceptor.
     pub(super) introduction: Vec<u8>,
@@ -32,8 +32,8 @@ pub(crate) struct Refusal {
 }
 
 impl Refusal {
-    /// Encodes the kind, its values and the reason. An older release shows only the reason, because the values are
-    /// control characters.
+    /// Encodes the kind, its values and the reason. An older release shows only the reason, because
+    /// the values are control characters.
     fn encode(&self) -> Vec<u8> {
         let kind: &[u8] = match self.kind {
             None => &[0],

@@ -32,8 +32,9 @@ type Stream = TlsStream<TcpStream>;
 /// Maximum size of a frame from the accepting side, which only sends its status.
 const STATUS_BYTES_MAX: usize = 1024;
 
-/// Opens and closes links at the request of `Host`, until the server has stopped. Signals `secret_known` once this node
-/// knows the cluster secret and can therefore authenticate other nodes.
+/// Opens and closes links at the request of `Host`, until the server has stopped. Signals
+/// `secret_known` once this node knows the cluster secret and can therefore authenticate other
+/// nodes.
 pub(crate) async fn run(
     peers: PeerContext,
     secret_known: oneshot::Sender<()>,
@@ -216,7 +217,8 @@ async fn connect(
     }
 }
 
-/// Connects, and exchanges the proofs of a key. `step` shows the progress, for a caller that gives up.
+/// Connects, and exchanges the proofs of a key. `step` shows the progress, for a caller that gives
+/// up.
 pub(super) async fn authenticate(
     peers: &PeerContext,
     target: (&Address, Option<IpAddr>),
@@ -229,7 +231,8 @@ pub(super) async fn authenticate(
         match authenticate_with(peers, target, key_name, &key, purpose, step).await {
             // The result is a rejection only if all keys were rejected.
             Err(PeerError::KeyRefused) => error = error.or(Some(PeerError::KeyRefused)),
-            // A proxy may turn the close after a rejection into a reset, so the next key is still worth a try.
+            // A proxy may turn the close after a rejection into a reset, so the next key is still
+            // worth a try.
             Err(broken @ PeerError::Io { step: Step::Proof, .. }) => error = Some(broken),
             result => return result,
         }

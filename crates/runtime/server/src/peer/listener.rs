@@ -1,4 +1,5 @@
-//! Listener for other nodes: the socket, handshakes in progress, and the frames of accepted connections.
+//! Listener for other nodes: the socket, handshakes in progress, and the frames of accepted
+//! connections.
 
 use super::{
     PeerContext, PeerError, Step,
@@ -56,9 +57,10 @@ const STRANGER_WATCH: Duration = Duration::from_secs(60);
 /// connecting to it.
 const STRANGER_WATCHES_MAX: u32 = 60;
 
-/// Accepts other nodes until the server has stopped. Accepting starts when this node knows the cluster secret, because no
-/// node can be authenticated earlier. Until then, an `Open` listener leaves connections in the socket's queue, and a
-/// `Closed` listener opens its port only for [`watch_strangers`].
+/// Accepts other nodes until the server has stopped. Accepting starts when this node knows the
+/// cluster secret, because no node can be authenticated earlier. Until then, an `Open` listener
+/// leaves connections in the socket's queue, and a `Closed` listener opens its port only for
+/// [`watch_strangers`].
 pub(crate) async fn run(
     peers: PeerContext,
     listener: PeerListener,
@@ -95,10 +97,12 @@ pub(crate) async fn run(
     accept(peers, socket, phase).await;
 }
 
-/// Refuses all nodes, but reports those whose cluster expects a member at this address. Such nodes connect if this node
-/// has lost its disk and then formed a new cluster, because its settings lack `join`.
+/// Refuses all nodes, but reports those whose cluster expects a member at this address. Such nodes
+/// connect if this node has lost its disk and then formed a new cluster, because its settings lack
+/// `join`.
 async fn watch_strangers(peers: &PeerContext, address: SocketAddr, phase: watch::Receiver<Phase>) {
-    // If another server already uses the port, no connection can reach this node, so there is nothing to watch.
+    // If another server already uses the port, no connection can reach this node, so there is
+    // nothing to watch.
     let Ok(socket) = TcpListener::bind(address).await else { return };
     let mut accepting = Box::pin(accept(peers.clone(), socket, phase));
     let are_known = || peers.host.views.cluster().is_some_and(|view| !view.strangers.is_empty());
@@ -305,8 +309,8 @@ fn refusal(not_accepted: &AcceptError) -> Refusal {
     Refusal { kind, reason: not_accepted.to_string() }
 }
 
-/// Writes the status of this node back to the dialer. A failure does not end the connection, because frames that have
-/// arrived must still be read.
+/// Writes the status of this node back to the dialer. A failure does not end the connection,
+/// because frames that have arrived must still be read.
 async fn send_statuses(peers: &PeerContext, id: InboundId, sink: WriteHalf<Stream>) -> Infallible {
     let (status_ready, waker) = waker::notify_one();
     peers.host.links.listen_status(id, waker);

@@ -1,4 +1,5 @@
-//! Log lines and metrics about links and rejected connections. Everything is counted, but repetitions are not logged.
+//! Log lines and metrics about links and rejected connections. Everything is counted, but
+//! repetitions are not logged.
 
 use super::PeerError;
 use base::NodeId;
@@ -11,7 +12,8 @@ use std::{
 };
 use tokio::time::Instant;
 
-/// Minimum interval between log lines for the same kind of rejection, so that an attacker cannot fill the log.
+/// Minimum interval between log lines for the same kind of rejection, so that an attacker cannot
+/// fill the log.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A network failure is logged as a warning only after it has lasted this long. A restarting node
@@ -77,8 +79,9 @@ impl PeerLog {
         let rejections = counts.rejections.entry(error.label()).or_default();
         rejections.count += 1;
         if is_network_failure(error) || matches!(error, PeerError::NoSecret) {
-            // A network failure is normal when a node stops, or when something probes the port. `NoSecret` needs no warning
-            // either: the cluster plane already reports that another node takes this one for a member of its cluster.
+            // A network failure is normal when a node stops, or when something probes the port.
+            // `NoSecret` needs no warning either: the cluster plane already reports that another
+            // node takes this one for a member of its cluster.
             tracing::debug!(%from, %error, "connection of an unknown node ended");
             return;
         }

@@ -12,7 +12,8 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 /// Size of the keying material that TLS exports. Only the two ends of the connection can compute
 /// this material.
 pub(super) const BINDING_BYTES: usize = 32;
-/// Label at the start of the HMAC input. It ensures that an HMAC made for another purpose is never a valid proof.
+/// Label at the start of the HMAC input. It ensures that an HMAC made for another purpose is never
+/// a valid proof.
 const PURPOSE: &[u8] = b"trine peer proof 1";
 const PROOF_BYTES: usize = 32;
 
@@ -40,14 +41,16 @@ pub(super) async fn dial<S: AsyncRead + AsyncWrite + Unpin>(
     send(stream, &dialer, Step::Hello).await?;
     let acceptor = receive(stream, Step::Hello).await?;
     let theirs = Hello::decode(&acceptor, Role::Acceptor)?;
-    // A real acceptor uses its own nonce. An equal nonce means that this node's hello was sent back to it.
+    // A real acceptor uses its own nonce. An equal nonce means that this node's hello was sent back
+    // to it.
     if theirs.purpose != purpose || theirs.key != key_name || theirs.nonce == nonce {
         return Err(PeerError::HelloMismatch);
     }
     let transcript = Transcript { dialer, acceptor };
     let proof = transcript.proof(key, binding, Role::Dialer).finalize().into_bytes();
     send(stream, &proof, Step::Proof).await?;
-    // An acceptor that rejects the proof closes the connection without a reply. A reset or another error is no rejection.
+    // An acceptor that rejects the proof closes the connection without a reply. A reset or another
+    // error is no rejection.
     let theirs: [u8; PROOF_BYTES] = match receive(stream, Step::Proof).await {
         Err(PeerError::Io { source, .. }) if source.kind() == std::io::ErrorKind::UnexpectedEof => {
             return Err(PeerError::KeyRefused);

@@ -10,7 +10,8 @@
 //!    ◄═ the client's bytes, if it is accepted ══►
 //! ```
 //!
-//! Once a client is accepted, only the store parses the connection. So the client cannot act as a peer.
+//! Once a client is accepted, only the store parses the connection. So the client cannot act as a
+//! peer.
 
 use super::{
     PeerContext, PeerError, Step,

@@ -57,7 +57,8 @@ pub(super) fn configure(socket: &TcpStream, stall_timeout: Duration) {
     }
 }
 
-/// Lifts the stall timeout, which would also end the connection while a live peer reads nothing. Keep-alive probes stay.
+/// Lifts the stall timeout, which would also end the connection while a live peer reads nothing.
+/// Keep-alive probes stay.
 pub(super) fn allow_slow_reader(socket: &TcpStream) {
     // Zero selects the default of the operating system.
     configure(socket, Duration::ZERO);

@@ -1,8 +1,9 @@
 //! Connections between two stores of the cache, through the peer ports of their nodes.
 //!
-//! So a replica needs no account, and its stream is encrypted. After the proofs, the dialer names both stores, and the
-//! acceptor answers with a refusal or with no text. Then a task on each side copies the bytes between the TLS stream and a
-//! local socket of the store's thread, which so spends no time on encryption.
+//! So a replica needs no account, and its stream is encrypted. After the proofs, the dialer names
+//! both stores, and the acceptor answers with a refusal or with no text. Then a task on each side
+//! copies the bytes between the TLS stream and a local socket of the store's thread, which so
+//! spends no time on encryption.
 
 use super::{PeerContext, PeerError, Step, hello::Purpose, introduction, links};
 use crate::{
@@ -72,8 +73,8 @@ impl LocalStores {
     }
 }
 
-/// Connects the own store `from` to another one. Passes the store's end or the error to `opened`, and runs until the
-/// connection ends.
+/// Connects the own store `from` to another one. Passes the store's end or the error to `opened`,
+/// and runs until the connection ends.
 pub(crate) async fn dial(
     peers: &PeerContext,
     (from, to): (u8, StoreName),

@@ -1,4 +1,5 @@
-//! Tests of the handshake with attackers between two nodes. They use streams in memory, so nothing waits for a network.
+//! Tests of the handshake with attackers between two nodes. They use streams in memory, so nothing
+//! waits for a network.
 
 use super::hello::Purpose;
 use super::{
@@ -127,7 +128,8 @@ async fn broken_connection_at_the_proof_is_no_rejection() {
 #[tokio::test]
 async fn acceptor_without_secret_is_refused() {
     let ((mut near, near_binding), (mut far, far_binding)) = channel().await;
-    // The impostor does not know the secret. It skips the verification and sends the dialer's proof back.
+    // The impostor does not know the secret. It skips the verification and sends the dialer's proof
+    // back.
     let impostor = async {
         let mut hello = [0; HELLO_BYTES];
         far.read_exact(&mut hello).await.expect("a hello");
@@ -205,7 +207,8 @@ async fn replayed_handshake_is_refused() {
     dialed.expect("accepted");
     accepted.expect("accepted");
     assert_eq!(recorded.len(), HELLO_BYTES + 32);
-    // Two replays: the first with the binding of another TLS connection, the second with a new nonce of the acceptor.
+    // Two replays: the first with the binding of another TLS connection, the second with a new
+    // nonce of the acceptor.
     for (binding, nonce) in [(Binding([7; 32]), [2; 32]), (far_binding, [3; 32])] {
         let (mut near, mut far) = duplex(4096);
         near.write_all(&recorded).await.expect("room");

@@ -1,8 +1,9 @@
 //! TLS 1.3 between nodes, with temporary keys or with configured certificates.
 //!
-//! Without certificates, the acceptor sends a raw public key (RFC 7250) instead of a self-signed certificate. So there are
-//! no names that could be trusted by mistake, and no X.509 to parse. TLS then only protects against eavesdropping. The
-//! proofs, which are bound to the TLS connection, authenticate the nodes.
+//! Without certificates, the acceptor sends a raw public key (RFC 7250) instead of a self-signed
+//! certificate. So there are no names that could be trusted by mistake, and no X.509 to parse. TLS
+//! then only protects against eavesdropping. The proofs, which are bound to the TLS connection,
+//! authenticate the nodes.
 
 use super::{
     PeerError,
@@ -140,7 +141,8 @@ impl Tls {
         bind(stream.into(), exported, has_protocol)
     }
 
-    /// Connects as the TLS client. If certificates are used, `host` must match the certificate of the other side.
+    /// Connects as the TLS client. If certificates are used, `host` must match the certificate of
+    /// the other side.
     pub(super) async fn connect<S: AsyncRead + AsyncWrite + Unpin>(
         &self,
         socket: S,
@@ -182,7 +184,8 @@ impl Configs {
     fn new(mut server: ServerConfig, mut client: ClientConfig, is_certified: bool) -> Self {
         server.alpn_protocols = vec![PROTOCOL.to_vec()];
         client.alpn_protocols = vec![PROTOCOL.to_vec()];
-        // Session resumption is disabled. Links live long, so it saves little, and its stored secrets could be stolen.
+        // Session resumption is disabled. Links live long, so it saves little, and its stored
+        // secrets could be stolen.
         server.session_storage = Arc::new(NoServerSessionStorage {});
         server.send_tls13_tickets = 0;
         client.resumption = Resumption::disabled();
@@ -204,8 +207,8 @@ fn bind<S>(
     Ok((stream, Binding(exported)))
 }
 
-/// Accepts any public key, because the proofs authenticate the node. TLS still verifies that the other side has the
-/// private key.
+/// Accepts any public key, because the proofs authenticate the node. TLS still verifies that the
+/// other side has the private key.
 #[derive(Debug)]
 struct AnyKeyVerifier(WebPkiSupportedAlgorithms);
 

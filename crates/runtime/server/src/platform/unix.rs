@@ -15,17 +15,20 @@ pub(crate) type PolledLocalStream = mio::net::UnixStream;
 /// A [`LocalStream`] of a task.
 pub(crate) type AsyncLocalStream = tokio::net::UnixStream;
 
-/// Whether new input causes an event after a read that did not fill its buffer. That saves a system call per request.
+/// Whether new input causes an event after a read that did not fill its buffer. That saves a system
+/// call per request.
 pub(crate) const SHORT_READ_RESUMES_EVENTS: bool = true;
 
-/// A monotonic clock that also counts while the machine is suspended. Otherwise a store would wake up with a valid lease,
-/// long after another one has taken its slots. On macOS, the plain monotonic clock does so.
+/// A monotonic clock that also counts while the machine is suspended. Otherwise a store would wake
+/// up with a valid lease, long after another one has taken its slots. On macOS, the plain monotonic
+/// clock does so.
 #[cfg(target_os = "linux")]
 const MONOTONIC: ClockId = ClockId::Boottime;
 #[cfg(not(target_os = "linux"))]
 const MONOTONIC: ClockId = ClockId::Monotonic;
 
-/// Soft limits to try, in this order. macOS reports no hard limit, but may reject more than its `OPEN_MAX` of 10 240.
+/// Soft limits to try, in this order. macOS reports no hard limit, but may reject more than its
+/// `OPEN_MAX` of 10 240.
 const SOFT_LIMITS: [u64; 3] = [1 << 20, 65_536, 10_240];
 
 /// Opens a connection that no other process can take part in.
@@ -49,8 +52,8 @@ pub(crate) fn thread_cpu() -> Duration {
     Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default()
 }
 
-/// Raises the soft limit of open files towards the hard limit. Call it before the settings are resolved, because the
-/// default connection limit follows from it.
+/// Raises the soft limit of open files towards the hard limit. Call it before the settings are
+/// resolved, because the default connection limit follows from it.
 pub fn raise_open_files_limit() {
     let Rlimit { current: Some(current), maximum } = getrlimit(Resource::Nofile) else { return };
     for wanted in SOFT_LIMITS {

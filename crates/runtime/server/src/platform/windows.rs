@@ -1,4 +1,5 @@
-//! Windows. Nodes have no data directory there, so owners, modes and volumes are reported as unknown.
+//! Windows. Nodes have no data directory there, so owners, modes and volumes are reported as
+//! unknown.
 
 use mio::event::Event;
 use std::{
@@ -19,7 +20,8 @@ pub(crate) const SHORT_READ_RESUMES_EVENTS: bool = false;
 /// `Instant` reads the performance counter, which also counts during standby and hibernation.
 static START: LazyLock<Instant> = LazyLock::new(Instant::now);
 
-/// Connects two sockets over loopback. Fails if another process connects first, because a store trusts the other end.
+/// Connects two sockets over loopback. Fails if another process connects first, because a store
+/// trusts the other end.
 pub(crate) fn local_pair() -> io::Result<(LocalStream, LocalStream)> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let near = TcpStream::connect(listener.local_addr()?)?;
@@ -34,7 +36,8 @@ pub(crate) fn local_pair() -> io::Result<(LocalStream, LocalStream)> {
     Ok((near, far))
 }
 
-/// After each read without input, mio reports the socket as writable again. Reading on that event would loop forever.
+/// After each read without input, mio reports the socket as writable again. Reading on that event
+/// would loop forever.
 pub(crate) fn may_have_input(event: &Event) -> bool {
     event.is_readable() || event.is_read_closed() || event.is_error()
 }
@@ -43,7 +46,8 @@ pub(crate) fn monotonic_nanos() -> u64 {
     u64::try_from(START.elapsed().as_nanos()).unwrap_or(u64::MAX)
 }
 
-/// Elapsed time, as an upper bound. Windows counts CPU time in ticks that are much longer than a store's turn.
+/// Elapsed time, as an upper bound. Windows counts CPU time in ticks that are much longer than a
+/// store's turn.
 pub(crate) fn thread_cpu() -> Duration {
     START.elapsed()
 }

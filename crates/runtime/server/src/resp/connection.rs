@@ -10,13 +10,14 @@ use std::{
 };
 use store::{Part, ReplyBytes};
 
-/// Maximum size of the replies that a client has not read yet. Replies of the current turn do not count. A client that
-/// exceeds the limit is disconnected.
+/// Maximum size of the replies that a client has not read yet. Replies of the current turn do not
+/// count. A client that exceeds the limit is disconnected.
 const UNREAD_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Like `UNREAD_BYTES_MAX`, for replicas and the target of a slot move.
 const REPLICA_UNREAD_BYTES_MAX: usize = 256 * 1024 * 1024;
 
-/// Short output is appended to the last unsent part up to this size, so that it is sent with few writes.
+/// Short output is appended to the last unsent part up to this size, so that it is sent with few
+/// writes.
 const JOINED_BYTES_MAX: usize = 64 * 1024;
 
 pub(super) struct Connection {
@@ -76,7 +77,8 @@ impl Connection {
         !self.unsent.is_empty() || self.closing
     }
 
-    /// Sends output, after any earlier output that is still unsent. Returns false if the connection must be closed.
+    /// Sends output, after any earlier output that is still unsent. Returns false if the connection
+    /// must be closed.
     pub(super) fn send(&mut self, reply: ReplyBytes<'_>) -> bool {
         self.is_replica = reply.is_for_replica();
         if self.unsent.is_empty() {
@@ -93,7 +95,8 @@ impl Connection {
         true
     }
 
-    /// Sends as much of the unsent output as the socket accepts. Returns false if the connection must be closed.
+    /// Sends as much of the unsent output as the socket accepts. Returns false if the connection
+    /// must be closed.
     pub(super) fn flush(&mut self) -> bool {
         if self.has_unsent() && self.send_unsent().is_err() {
             return false;

@@ -1,4 +1,5 @@
-//! Threads that write the files of a store: one for its `store::DiskWorker`, and one for each dump or base.
+//! Threads that write the files of a store: one for its `store::DiskWorker`, and one for each dump
+//! or base.
 
 use super::notices;
 use crate::clock::Clock;
@@ -82,7 +83,8 @@ impl Drop for DiskThread {
         let _ = self.jobs.send(None);
         if let Some(thread) = self.thread.take() {
             thread.thread().unpark();
-            // A panic of the worker has already been logged. The next start restores the changes that reached the disk.
+            // A panic of the worker has already been logged. The next start restores the changes
+            // that reached the disk.
             let _ = thread.join();
         }
     }

@@ -1,4 +1,5 @@
-//! Divides the disk among the stores. Like their memory, their shares are equal, so that all can rewrite their files at once.
+//! Divides the disk among the stores. Like their memory, their shares are equal, so that all can
+//! rewrite their files at once.
 
 use super::Mailbox;
 use crate::{
@@ -127,7 +128,8 @@ pub(crate) fn shortage(settings: &Settings) -> Option<String> {
         .saturating_mul(settings.cache.stores.into())
         / MIB;
     let memory = settings.cache_memory.bytes_max as u64 / MIB;
-    // Before its first start, the node has not yet taken its reserve, nor the first space for its log and tables.
+    // Before its first start, the node has not yet taken its reserve, nor the first space for its
+    // log and tables.
     let advice = room.saturating_sub(2 * storage::RESERVE_BYTES / MIB) / DISK_PER_MEMORY;
     let needed = DISK_PER_MEMORY * memory;
     (room < needed).then(|| format!("cache.max_memory of {memory} MiB needs {needed} MiB of disk space, but the cache can have only {room} MiB, so it may reject \

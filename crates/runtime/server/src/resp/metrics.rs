@@ -17,7 +17,8 @@ pub(crate) struct CacheMetrics {
     status: Mutex<CacheStatus>,
     turns: Histogram,
     restarts: AtomicU64,
-    /// Start of the present turn, or of the turn since which clients wait for a script or the disk, in nanoseconds. 0 if the store waits.
+    /// Start of the present turn, or of the turn since which clients wait for a script or the disk,
+    /// in nanoseconds. 0 if the store waits.
     busy_since: AtomicU64,
 }
 

@@ -1,5 +1,5 @@
-//! Serves a store of the mode `auto`: passes its messages to the node, and connects it to its primary. The store's thread
-//! does neither itself, because it would then wait for the node.
+//! Serves a store of the mode `auto`: passes its messages to the node, and connects it to its
+//! primary. The store's thread does neither itself, because it would then wait for the node.
 
 use crate::{
     clock::Clock,
@@ -30,7 +30,8 @@ pub(crate) struct NodeMail {
     number: u8,
     host: Arc<Host>,
     requests: UnboundedSender<Request>,
-    /// A queue of its own, because the store loses its lease if its reports wait behind published messages.
+    /// A queue of its own, because the store loses its lease if its reports wait behind published
+    /// messages.
     publications: UnboundedSender<Request>,
     published: Budget,
 }
@@ -100,7 +101,8 @@ impl NodeMail {
     }
 }
 
-/// Prefers `urgent`. Other tasks run before each request of `bulk`, because a flood never leaves that queue empty.
+/// Prefers `urgent`. Other tasks run before each request of `bulk`, because a flood never leaves
+/// that queue empty.
 async fn next(
     urgent: &mut UnboundedReceiver<Request>,
     bulk: &mut UnboundedReceiver<Request>,

@@ -46,7 +46,8 @@ impl PrimarySocket {
         *self = Self::default();
         let ((sender, result), waker) = (mpsc::channel(), waker.clone());
         let report = move |opened: Opened| {
-            // Sending fails if the store has meanwhile switched to another primary, or stopped replicating.
+            // Sending fails if the store has meanwhile switched to another primary, or stopped
+            // replicating.
             let _ = sender.send(opened);
             let _ = waker.wake();
         };

@@ -16,7 +16,8 @@ pub(super) enum Socket {
     New(TcpStream),
     Plain(TcpStream),
     Tls(Box<StreamOwned<ServerConnection, TcpStream>>),
-    /// Leads to a task with a connection from another store, or from a client of the primary endpoint.
+    /// Leads to a task with a connection from another store, or from a client of the primary
+    /// endpoint.
     Local(PolledLocalStream),
     /// Placeholder while `New` is replaced by another variant.
     Closed,

@@ -2,8 +2,9 @@
 //!
 //! One turn: wait for events, read each ready connection once, then carry out all outputs.
 //!
-//! A panic affects only the store, because the node shares no state with it: all connections are closed, and a new store
-//! replaces the old one. It reads its keys from disk, or is empty if the cache keeps no files.
+//! A panic affects only the store, because the node shares no state with it: all connections are
+//! closed, and a new store replaces the old one. It reads its keys from disk, or is empty if the
+//! cache keeps no files.
 
 mod inputs;
 mod outputs;
@@ -103,7 +104,8 @@ pub(crate) struct StoreContext {
     pub(crate) settings: StoreSettings,
     pub(crate) tls: Option<Arc<ClientTls>>,
     pub(crate) permits: Arc<ConnectionPermits>,
-    /// Time for which the client of a closing connection may make no progress with the remaining output.
+    /// Time for which the client of a closing connection may make no progress with the remaining
+    /// output.
     pub(crate) close_timeout: base::Duration,
     pub(crate) metrics: Arc<CacheMetrics>,
     pub(crate) name: shards::StoreName,
@@ -123,8 +125,8 @@ pub(crate) struct StoreContext {
     pub(crate) state: tokio::sync::watch::Sender<CacheState>,
 }
 
-/// Channels to the tasks that handle requests for the store. These requests wait for the node or for another store, so they
-/// would block the store's thread.
+/// Channels to the tasks that handle requests for the store. These requests wait for the node or
+/// for another store, so they would block the store's thread.
 pub(crate) struct Requests {
     pub(crate) accounts: tokio::sync::mpsc::UnboundedSender<AccountRequest>,
     pub(crate) migrations: tokio::sync::mpsc::UnboundedSender<MigrationRequest>,
@@ -139,7 +141,8 @@ pub(crate) struct StoreThread {
 }
 
 impl StoreThread {
-    /// Starts a store. It begins only after `previous` has ended, because that store may still write the same files.
+    /// Starts a store. It begins only after `previous` has ended, because that store may still
+    /// write the same files.
     ///
     /// # Errors
     /// If the operating system provides no thread or no event queue.
@@ -194,8 +197,8 @@ struct Loop {
     listener: TcpListener,
     shared: Arc<Shared>,
     connections: BTreeMap<ClientId, Connection>,
-    /// Connections that may have unread data. The next turn reads them, because no new event announces this data. The value
-    /// is the `reads_all` argument for `read`.
+    /// Connections that may have unread data. The next turn reads them, because no new event
+    /// announces this data. The value is the `reads_all` argument for `read`.
     unfinished: BTreeMap<ClientId, bool>,
     buffer: Vec<u8>,
     /// Connection to the primary, if the store is a replica.
@@ -209,8 +212,8 @@ struct Loop {
     operators: BTreeMap<RequestId, oneshot::Sender<CacheReply>>,
     last_request: u64,
     accept_errors: FailureLog,
-    /// Time of the next attempt after `accept` has failed or was put off. The listener reports no new event for
-    /// clients that are already in its backlog.
+    /// Time of the next attempt after `accept` has failed or was put off. The listener reports no
+    /// new event for clients that are already in its backlog.
     accept_retry_at: Option<Instant>,
     /// Time of the next search for clients that do not read.
     slow_check_at: Option<Instant>,
@@ -219,7 +222,8 @@ struct Loop {
     requests: Requests,
 }
 
-/// Whether another turn follows. `Break` ends the thread, with an error if the operating system provides no events.
+/// Whether another turn follows. `Break` ends the thread, with an error if the operating system
+/// provides no events.
 type TurnResult = ControlFlow<io::Result<()>>;
 
 impl Loop {
@@ -278,7 +282,8 @@ impl Loop {
     /// Returns false if the store was left behind.
     fn restart(&mut self, reason: &str) -> bool {
         match &mut *self.shared.outlet() {
-            // Waits until the changes of completed turns are on disk. The new store reads them from there.
+            // Waits until the changes of completed turns are on disk. The new store reads them from
+            // there.
             Some(outlet) => outlet.disk = None,
             None => return false,
         }

@@ -1,5 +1,5 @@
-//! Starts one store when the cluster has assigned the cache to this node, and stops the store if another node runs the
-//! cache. Also reports a store that is stuck, and restarts it on request.
+//! Starts one store when the cluster has assigned the cache to this node, and stops the store if
+//! another node runs the cache. Also reports a store that is stuck, and restarts it on request.
 
 use super::{
     CacheListener, Mail, Mailbox, StoreContext, StoreSettings, StoreThread, accounts,
@@ -25,10 +25,12 @@ use tokio::{
 };
 use tracing::Instrument;
 
-/// Interval between reports that the cache is not running, and between attempts to open a port that is in use.
+/// Interval between reports that the cache is not running, and between attempts to open a port that
+/// is in use.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
-/// A store is stuck if it has served no client for this long, besides the time limit of scripts. It is checked as often.
+/// A store is stuck if it has served no client for this long, besides the time limit of scripts. It
+/// is checked as often.
 const STUCK_AFTER: Duration = Duration::from_secs(5);
 
 /// Whether this node runs the cache.

@@ -8,8 +8,8 @@
 use crate::platform::thread_cpu;
 use base::{Duration, Instant};
 
-/// A turn reuses the last reading of the CPU clock if that reading is at most this old. The measured CPU time of a turn
-/// can therefore be too high by up to this duration.
+/// A turn reuses the last reading of the CPU clock if that reading is at most this old. The
+/// measured CPU time of a turn can therefore be too high by up to this duration.
 const READING_AGE_MAX: Duration = Duration::from_micros(250);
 
 #[derive(Default)]

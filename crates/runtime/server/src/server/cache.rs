@@ -26,7 +26,8 @@ use tracing::Instrument;
 /// Redis version with which the cache is compatible. Clients use it to decide which features are
 /// available.
 const REDIS_VERSION: &str = "7.2.4";
-/// Longest time to wait until the cluster has decided which node runs the cache, or has named this node.
+/// Longest time to wait until the cluster has decided which node runs the cache, or has named this
+/// node.
 pub(super) const DECISION_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A store of a running server.
@@ -38,8 +39,8 @@ pub(super) struct StoreHandle {
 }
 
 impl RunningServer {
-    /// Starts one task per store. A task runs its store once the cluster has assigned the cache to this node.
-    /// Returns the channel that passes reloaded settings to the stores.
+    /// Starts one task per store. A task runs its store once the cluster has assigned the cache to
+    /// this node. Returns the channel that passes reloaded settings to the stores.
     pub(super) fn start_cache(
         &mut self,
         listeners: Vec<CacheListener>,
@@ -86,7 +87,8 @@ impl RunningServer {
         settings_sender
     }
 
-    /// Starts the primary endpoint, if it has a listener. The clients of other nodes' endpoints are served in any case.
+    /// Starts the primary endpoint, if it has a listener. The clients of other nodes' endpoints are
+    /// served in any case.
     pub(super) fn start_endpoint(
         &mut self,
         listener: Option<TcpListener>,
@@ -146,8 +148,8 @@ impl RunningServer {
         }
     }
 
-    /// Listen address of the first store whose port is open. `None` if there is no cache, or if another node of the
-    /// cluster runs it.
+    /// Listen address of the first store whose port is open. `None` if there is no cache, or if
+    /// another node of the cluster runs it.
     #[must_use]
     pub fn redis(&self) -> Option<SocketAddr> {
         self.store_addresses().next()

@@ -23,7 +23,8 @@ pub struct SettingsSource {
     pub flags: Flags,
     /// The settings file.
     pub file: Option<PathBuf>,
-    /// Environment variables of the process. Settings that are given under their Nacos names are read from here.
+    /// Environment variables of the process. Settings that are given under their Nacos names are
+    /// read from here.
     pub variables: BTreeMap<String, String>,
     /// Changes the level of the log.
     pub set_log_level: Box<dyn Fn(Option<LogLevel>) + Send + Sync>,

@@ -1,4 +1,5 @@
-//! End of a server. In an orderly stop, its clients move to other nodes first. Its queued data reaches the disk.
+//! End of a server. In an orderly stop, its clients move to other nodes first. Its queued data
+//! reaches the disk.
 
 use super::RunningServer;
 use crate::resp::StoreThread;
@@ -16,15 +17,17 @@ const DRAIN_TIME_PER_CLIENT: Duration = Duration::from_millis(1);
 const DRAIN_TIME_PER_INSTANCE: Duration = Duration::from_micros(100);
 
 impl RunningServer {
-    /// Stops the server within the shutdown delay plus the stop timeout. It closes the listeners, asks clients to use other nodes,
-    /// finishes requests in progress, writes queued data to disk, and ends all threads.
+    /// Stops the server within the shutdown delay plus the stop timeout. It closes the listeners,
+    /// asks clients to use other nodes, finishes requests in progress, writes queued data to disk,
+    /// and ends all threads.
     pub async fn stop(self) {
         let span = self.span.clone();
         self.announce_stop().instrument(span.clone()).await;
         self.shut_down().instrument(span).await;
     }
 
-    /// Fails the readiness probe, and gives load balancers time to notice before the listeners close.
+    /// Fails the readiness probe, and gives load balancers time to notice before the listeners
+    /// close.
     async fn announce_stop(&self) {
         self.host.announce_stop(self.clock.now());
         if !self.shutdown_delay.is_zero() {
@@ -34,8 +37,9 @@ impl RunningServer {
         }
     }
 
-    /// Ends the server as `SIGKILL` ends a process: connections close, and neither clients nor nodes are notified. Writes that
-    /// wait for the disk still reach it, as those in the page cache would. On return, ports and files are free.
+    /// Ends the server as `SIGKILL` ends a process: connections close, and neither clients nor
+    /// nodes are notified. Writes that wait for the disk still reach it, as those in the page cache
+    /// would. On return, ports and files are free.
     pub async fn kill(mut self) {
         let _ = self.phase.send(Phase::Stopped);
         for listener in self.listeners.drain(..) {
@@ -44,7 +48,8 @@ impl RunningServer {
         let (host, clock, span) = (self.host.clone(), self.clock, self.span.clone());
         let deadline = Instant::now() + self.stop_timeout;
         self.end_tasks_and_threads(deadline).instrument(span).await;
-        // Connections and `Host` refer to each other, so both would stay in memory. Nobody learns of this any more.
+        // Connections and `Host` refer to each other, so both would stay in memory. Nobody learns
+        // of this any more.
         for connection in host.connections.transports() {
             host.close(clock.now(), connection, "the node was killed");
         }
@@ -53,7 +58,8 @@ impl RunningServer {
     async fn shut_down(mut self) {
         let start = Instant::now();
         tracing::info!(timeout_s = self.stop_timeout.as_secs_f64(), "stopping");
-        // Clients and cache primaries get 70% of the timeout, and leaving the cluster 10%. The last fifth is for the disk.
+        // Clients and cache primaries get 70% of the timeout, and leaving the cluster 10%. The last
+        // fifth is for the disk.
         let clients_timeout = self.stop_timeout.mul_f32(0.7);
         self.host.hand_over_primaries(self.clock.now(), clients_timeout);
         // Sending fails only if no task is left to notify.
@@ -85,7 +91,8 @@ impl RunningServer {
             stores.extend(store.task.await.ok().flatten());
         }
         let threads = self.threads;
-        // In parallel, so that a store whose disk hangs cannot keep the node from closing its own files.
+        // In parallel, so that a store whose disk hangs cannot keep the node from closing its own
+        // files.
         let stores_end = tokio::task::spawn_blocking(move || StoreThread::stop_all(stores));
         let node_end = tokio::task::spawn_blocking(move || threads.stop());
         let threads_end = async { tokio::join!(stores_end, node_end) };
@@ -123,7 +130,8 @@ impl RunningServer {
     }
 }
 
-/// Asks clients to reconnect. Batches spread the load, because every client then registers all its instances again.
+/// Asks clients to reconnect. Batches spread the load, because every client then registers all its
+/// instances again.
 pub(super) async fn drain_in_batches(
     host: &Host,
     clock: Clock,

@@ -66,7 +66,8 @@ impl BusSettings {
         }
     }
 
-    /// Checks the settings of the bus. If the cache is not a member of a Redis Cluster, returns defaults, which are never used.
+    /// Checks the settings of the bus. If the cache is not a member of a Redis Cluster, returns
+    /// defaults, which are never used.
     ///
     /// # Errors
     /// If a value is malformed, or the port is out of range.
@@ -111,8 +112,9 @@ impl BusSettings {
     }
 }
 
-/// IP address of a specific listener. Other stores cannot learn it from the connections of this store, because the
-/// operating system chooses their source address. Only for 127.0.0.1 both are always the same.
+/// IP address of a specific listener. Other stores cannot learn it from the connections of this
+/// store, because the operating system chooses their source address. Only for 127.0.0.1 both are
+/// always the same.
 fn listen_ip(listen: SocketAddr) -> Option<IpAddr> {
     Some(listen.ip()).filter(|ip| !ip.is_unspecified() && *ip != Ipv4Addr::LOCALHOST)
 }

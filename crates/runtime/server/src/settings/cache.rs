@@ -29,12 +29,14 @@ pub enum CacheCluster {
     /// There is no cache.
     #[default]
     Off,
-    /// One store has all keys, for clients without cluster support. With --cache-replicas, other nodes can take over.
+    /// One store has all keys, for clients without cluster support. With --cache-replicas, other
+    /// nodes can take over.
     Single,
-    /// The stores of all nodes share the slots. Trine places the shards and their replicas, and fails over.
+    /// The stores of all nodes share the slots. Trine places the shards and their replicas, and
+    /// fails over.
     Auto,
-    /// This node is a member of a Redis Cluster, which may contain servers of Redis and Valkey. Operators assign the
-    /// slots, for example with `redis-cli --cluster`.
+    /// This node is a member of a Redis Cluster, which may contain servers of Redis and Valkey.
+    /// Operators assign the slots, for example with `redis-cli --cluster`.
     Manual,
 }
 
@@ -165,7 +167,8 @@ impl CachePersist {
     }
 }
 
-/// Reads the user and password with which a replica logs in to its primary. The user is `default` unless one is set.
+/// Reads the user and password with which a replica logs in to its primary. The user is `default`
+/// unless one is set.
 ///
 /// # Errors
 /// If the password file cannot be read or is empty, or if a user is set without a password file.
@@ -203,7 +206,8 @@ fn config_lines(flags: &Flags) -> Result<Vec<String>, SettingsError> {
     others.chain(events).chain(role).map(check).collect()
 }
 
-/// Refuses a setting that has no effect in the chosen mode, because the operator probably expects another mode.
+/// Refuses a setting that has no effect in the chosen mode, because the operator probably expects
+/// another mode.
 fn check_effect(mode: CacheCluster, flags: &Flags) -> Result<(), SettingsError> {
     let given = |needs| {
         let row = ROWS.iter().find(|row| row.needs == Some(needs) && (row.is_given)(flags))?;

@@ -1,4 +1,5 @@
-//! Settings for the connection to other nodes: their addresses, the credentials, and the advertised address.
+//! Settings for the connection to other nodes: their addresses, the credentials, and the advertised
+//! address.
 
 use crate::{Flags, PeerCertificates, SettingsError};
 use base::Engine;
@@ -32,7 +33,8 @@ pub struct ClusterSettings {
     pub import: Option<ImportSettings>,
     /// Number that an operator raises to let a removed node join again.
     pub join_epoch: Option<u64>,
-    /// Consensus engine that the operator has chosen. With `None`, a member of a cluster uses the one on its disk.
+    /// Consensus engine that the operator has chosen. With `None`, a member of a cluster uses the
+    /// one on its disk.
     pub engine: Option<Engine>,
     /// Shared secret with which the nodes of the cluster authenticate each other.
     pub secret: Option<Secret>,
@@ -73,7 +75,8 @@ impl ClusterSettings {
     }
 }
 
-/// Checks the given values. `restarted` means that the data directory is not empty, so it may contain the secret.
+/// Checks the given values. `restarted` means that the data directory is not empty, so it may
+/// contain the secret.
 pub(crate) fn resolve(flags: &Flags, restarted: bool) -> Result<ClusterSettings, SettingsError> {
     let certificates = certificates(flags)?;
     let secret = match (&flags.cluster_secret_file, &flags.cluster_secret) {
@@ -247,8 +250,8 @@ fn advertise(text: &str) -> Result<Advertise, SettingsError> {
         );
         return Err(invalid(problem));
     }
-    // The address is sent to every peer, so it must be a valid `Address`. If the port is not known yet, the check uses
-    // 65535, which gives the longest text.
+    // The address is sent to every peer, so it must be a valid `Address`. If the port is not known
+    // yet, the check uses 65535, which gives the longest text.
     Address::new(&format_address(&host, port.unwrap_or(u16::MAX)))
         .map_err(|error| invalid(format!("`{text}`: {error}")))?;
     Ok(Advertise { host, port })

@@ -86,7 +86,8 @@ impl<'de> Visitor<'de> for Section<'_> {
     }
 }
 
-/// Reads a key of this section. An unknown key fails here, so that the error has its line and column.
+/// Reads a key of this section. An unknown key fails here, so that the error has its line and
+/// column.
 struct KeyOf(&'static str);
 
 impl<'de> DeserializeSeed<'de> for KeyOf {
@@ -96,7 +97,8 @@ impl<'de> DeserializeSeed<'de> for KeyOf {
         let (key, known) = (String::deserialize(source)?, &KEYS[self.0]);
         let found = known.iter().copied().find(|known| *known == key);
         found.ok_or_else(|| match self.0 {
-            // The message begins like that of serde, because `unknown_key` extracts the key from it.
+            // The message begins like that of serde, because `unknown_key` extracts the key from
+            // it.
             "limits" => de::Error::custom(format!(
                 "unknown field `{key}`: docs/reference/limits.md lists all limits"
             )),
@@ -105,8 +107,8 @@ impl<'de> DeserializeSeed<'de> for KeyOf {
     }
 }
 
-/// Value of a setting. Where an enum is expected, other types are read as text, so the error for `auth = true` lists the
-/// valid names.
+/// Value of a setting. Where an enum is expected, other types are read as text, so the error for
+/// `auth = true` lists the valid names.
 pub(super) struct FileValue<T>(pub(super) T);
 
 impl<'de, T: Deserialize<'de>> Deserialize<'de> for FileValue<T> {
@@ -222,7 +224,8 @@ mod tests {
         assert!(error.contains("must end with `.properties`"), "{error}");
     }
 
-    /// In TOML, a key that is appended to the file lands in the last section, so this mistake is easy to make.
+    /// In TOML, a key that is appended to the file lands in the last section, so this mistake is
+    /// easy to make.
     #[test]
     fn key_in_wrong_section_is_reported_with_right_one() {
         let error = file("[tls]\ncert = \"c\"\nauth = \"warn\"\n").expect_err("unknown key");

@@ -1,5 +1,5 @@
-//! Settings under `[limits]`. One table defines the flags, environment variables, file keys, checks and
-//! `docs/reference/limits.md`.
+//! Settings under `[limits]`. One table defines the flags, environment variables, file keys, checks
+//! and `docs/reference/limits.md`.
 
 use super::limits::DESCRIPTORS_RESERVED;
 use crate::{Limits, SettingsError};
@@ -170,7 +170,8 @@ const LIMIT_SETTINGS: &[LimitSetting] = &[
     row!("config-content" config_content_bytes_max Size 1 * 1, 10 * MIB;
         "Size of a config";
         "413, nothing is stored"; [config::limits::CONFIG_CONTENT]; "oversized_config_is_refused_over_http_and_grpc"),
-    // A character takes up to six bytes, and a message with 64 instances must fit into `host::FRAME_BYTES_MAX`.
+    // A character takes up to six bytes, and a message with 64 instances must fit into
+    // `host::FRAME_BYTES_MAX`.
     row!("instance-metadata" metadata_chars_max Count 0 * 1, 32_768 * 1;
         "Length of the metadata of an instance, in characters";
         "400 with the message of Nacos"; [naming::limits::INSTANCE_METADATA]; "oversized_instance_metadata_is_refused"),

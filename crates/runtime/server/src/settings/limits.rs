@@ -1,9 +1,10 @@
-//! Limits on the resources that clients can use, all in one place. The table in `limit_table`, and `docs/reference/limits.md`,
-//! list the response at each limit and its metric.
+//! Limits on the resources that clients can use, all in one place. The table in `limit_table`, and
+//! `docs/reference/limits.md`, list the response at each limit and its metric.
 
 use std::time::Duration;
 
-/// File descriptors for the disk, the listeners, unauthenticated peer connections, and rejected clients.
+/// File descriptors for the disk, the listeners, unauthenticated peer connections, and rejected
+/// clients.
 const DESCRIPTORS_OF_SERVER: usize = 192;
 /// File descriptors that are not available for client connections. They are reserved for the server
 /// itself, for incoming and outgoing peer links, and for health checks.
@@ -14,73 +15,86 @@ const CONNECTIONS_ASSUMED: u64 = 10_000;
 /// Lower bound for the default connection limit, even if the limit of open files is too low for it.
 const CONNECTIONS_MIN: u64 = 64;
 
-/// Limits of a server. The defaults are for production, and equal to those of Nacos where it has the same limit. Tests
-/// use shorter times and lower counts.
+/// Limits of a server. The defaults are for production, and equal to those of Nacos where it has
+/// the same limit. Tests use shorter times and lower counts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Connections on all listeners. Further ones receive status 503 and are closed, and the listener pauses.
+    /// Connections on all listeners. Further ones receive status 503 and are closed, and the
+    /// listener pauses.
     pub connections_max: usize,
-    /// Connections per client address; 0 means unlimited. Further ones receive status 503 and are closed.
+    /// Connections per client address; 0 means unlimited. Further ones receive status 503 and are
+    /// closed.
     pub connections_per_address_max: usize,
-    /// Time from the start of a connection to the end of the first request head. Then the connection is closed.
+    /// Time from the start of a connection to the end of the first request head. Then the
+    /// connection is closed.
     pub head_timeout: Duration,
-    /// Maximum size of the request line (status 414 if exceeded), and of the header lines (status 431).
+    /// Maximum size of the request line (status 414 if exceeded), and of the header lines (status
+    /// 431).
     pub header_bytes_max: u32,
-    /// Maximum size of a request body on Nacos routes that accept no configs. A larger body gets status 413.
+    /// Maximum size of a request body on Nacos routes that accept no configs. A larger body gets
+    /// status 413.
     pub request_body_bytes_max: usize,
-    /// Maximum size of a request body on Nacos routes that accept configs. A larger body gets status 413.
-    /// All routes of Trine's own API allow this size plus 1 MiB.
+    /// Maximum size of a request body on Nacos routes that accept configs. A larger body gets
+    /// status 413. All routes of Trine's own API allow this size plus 1 MiB.
     pub config_body_bytes_max: usize,
     /// Maximum size of a gRPC message. A larger message gets `RESOURCE_EXHAUSTED`.
     pub grpc_message_bytes_max: usize,
-    /// Time for a client to send a request body. A slower client gets status 408 or `DEADLINE_EXCEEDED`. Received data
-    /// extends the time, see `body_rate_min`.
+    /// Time for a client to send a request body. A slower client gets status 408 or
+    /// `DEADLINE_EXCEEDED`. Received data extends the time, see `body_rate_min`.
     pub body_timeout: Duration,
-    /// Minimum upload rate, in bytes per second. Each time this many bytes arrive, `body_timeout` is extended by one second.
+    /// Minimum upload rate, in bytes per second. Each time this many bytes arrive, `body_timeout`
+    /// is extended by one second.
     pub body_rate_min: u32,
-    /// Maximum total size of the bodies that one connection sends at the same time. Further requests get status 503 or
-    /// `RESOURCE_EXHAUSTED`. The largest allowed body must fit.
+    /// Maximum total size of the bodies that one connection sends at the same time. Further
+    /// requests get status 503 or `RESOURCE_EXHAUSTED`. The largest allowed body must fit.
     pub connection_body_bytes_max: usize,
-    /// Like the limit per connection, but for the bodies of all known senders together. At the limit, the body that has
-    /// stalled longest is dropped.
+    /// Like the limit per connection, but for the bodies of all known senders together. At the
+    /// limit, the body that has stalled longest is dropped.
     pub body_bytes_max: usize,
-    /// Like `body_bytes_max`, for senders that have shown no valid token. One address may take half of it.
+    /// Like `body_bytes_max`, for senders that have shown no valid token. One address may take half
+    /// of it.
     pub anonymous_body_bytes_max: usize,
-    /// Time for which the rest of a rejected body is read and discarded, so that the client receives the response.
+    /// Time for which the rest of a rejected body is read and discarded, so that the client
+    /// receives the response.
     pub linger_timeout: Duration,
     /// Time for a client to read a response. Then its connection is closed.
     pub answer_timeout: Duration,
     /// Maximum time without a request in progress. Then the connection is closed.
     pub idle_timeout: Duration,
-    /// Time to send the remaining data of a connection that this node closes. Then the rest is lost.
+    /// Time to send the remaining data of a connection that this node closes. Then the rest is
+    /// lost.
     pub close_timeout: Duration,
     /// Concurrent HTTP/2 streams per connection. Further ones are refused with `REFUSED_STREAM`.
     pub streams_max: u32,
-    /// Maximum number of HTTP/2 streams that a client resets before they are processed. If there are more, the connection is
-    /// closed with `GOAWAY` (rapid reset, CVE-2023-44487).
+    /// Maximum number of HTTP/2 streams that a client resets before they are processed. If there
+    /// are more, the connection is closed with `GOAWAY` (rapid reset, CVE-2023-44487).
     pub resets_max: usize,
-    /// Maximum number of HTTP/2 streams per connection that this node resets because of client errors. If there are more,
-    /// it closes the connection with `GOAWAY` (CVE-2025-8671).
+    /// Maximum number of HTTP/2 streams per connection that this node resets because of client
+    /// errors. If there are more, it closes the connection with `GOAWAY` (CVE-2025-8671).
     pub faults_max: usize,
-    /// Requests that a client may abandon. The connection is closed when the client has abandoned more than this number, and
-    /// also more than a third of its requests.
+    /// Requests that a client may abandon. The connection is closed when the client has abandoned
+    /// more than this number, and also more than a third of its requests.
     pub abandoned_max: u32,
     /// Unanswered requests per connection. Further ones are rejected as overloaded.
     pub calls_max: usize,
-    /// Size of the unsent pushes, events and downloads of one client. It may only be exceeded for `stream_patience`.
+    /// Size of the unsent pushes, events and downloads of one client. It may only be exceeded for
+    /// `stream_patience`.
     pub stream_bytes_max: usize,
     /// Size of the output that the clients of all ports have not read; see `edge::OutputBudget`.
     pub all_streams_bytes_max: usize,
-    /// If more than `stream_bytes_max` bytes are queued for a client, it must read `stream_bytes_max` bytes within this time.
-    /// Otherwise it is disconnected.
+    /// If more than `stream_bytes_max` bytes are queued for a client, it must read
+    /// `stream_bytes_max` bytes within this time. Otherwise it is disconnected.
     pub stream_patience: Duration,
-    /// Inputs that wait in one lane, which is the node's queue for one priority. Further requests are rejected as overloaded.
+    /// Inputs that wait in one lane, which is the node's queue for one priority. Further requests
+    /// are rejected as overloaded.
     pub lane_len_max: usize,
     /// Writes that still wait for their result. Further ones are rejected as overloaded.
     pub writes_pending_max: usize,
-    /// Passwords per client address that wait for verification. Further ones are rejected as overloaded.
+    /// Passwords per client address that wait for verification. Further ones are rejected as
+    /// overloaded.
     pub password_checks_max: usize,
-    /// Wrong passwords per minute for one user from one address. The other limits on guesses are multiples of it.
+    /// Wrong passwords per minute for one user from one address. The other limits on guesses are
+    /// multiples of it.
     pub login_failures_max: u32,
     /// Minimum length of a new password, in characters. A shorter password gets status 400. The
     /// value is configured outside of `[limits]`, because it does not limit load.
@@ -93,15 +107,19 @@ pub struct Limits {
     pub udp_subscribers_max: usize,
     /// Maximum size of a config. A larger config gets status 413, or an error response over gRPC.
     pub config_content_bytes_max: usize,
-    /// Maximum length of the metadata of an instance, in characters. Longer metadata gets status 400.
+    /// Maximum length of the metadata of an instance, in characters. Longer metadata gets
+    /// status 400.
     pub metadata_chars_max: usize,
-    /// Maximum number of configs that one connection or one poll listens to. A request for more gets status 400.
+    /// Maximum number of configs that one connection or one poll listens to. A request for more
+    /// gets status 400.
     pub listeners_max: usize,
     /// Maximum duration of a long poll. Then the response is "nothing changed".
     pub long_poll_timeout: Duration,
-    /// Maximum number of services that one gRPC connection subscribes to. Further subscriptions are refused.
+    /// Maximum number of services that one gRPC connection subscribes to. Further subscriptions are
+    /// refused.
     pub subscriptions_max: usize,
-    /// Maximum number of instances that one gRPC connection registers. Further registrations are refused.
+    /// Maximum number of instances that one gRPC connection registers. Further registrations are
+    /// refused.
     pub instances_max: usize,
     /// Maximum number of subscriptions of all connections.
     pub all_subscriptions_max: usize,
@@ -114,11 +132,13 @@ pub struct Limits {
     /// Maximum size of the Raft log since the last checkpoint. Above it, writes are rejected as
     /// overloaded.
     pub log_bytes_max: usize,
-    /// Size of the cache of serialized service lists. Unused lists are dropped and serialized again when needed.
+    /// Size of the cache of serialized service lists. Unused lists are dropped and serialized again
+    /// when needed.
     pub rendered_bytes_max: usize,
     /// Unauthenticated connections of other nodes. Above it, the oldest one is closed.
     pub peer_handshakes_max: usize,
-    /// Time for two nodes to complete the handshake on a new connection. If they take longer, the connection is closed.
+    /// Time for two nodes to complete the handshake on a new connection. If they take longer, the
+    /// connection is closed.
     pub peer_handshake_timeout: Duration,
     /// Maximum time during which another node reads nothing from a link. Then the link is closed.
     pub peer_stall_timeout: Duration,

@@ -1,4 +1,5 @@
-//! Settings that a reload applies while the server runs. `docs/operate/change-settings.md` has the same table.
+//! Settings that a reload applies while the server runs. `docs/operate/change-settings.md` has the
+//! same table.
 
 use crate::Settings;
 use edge::Reloaded;
@@ -86,7 +87,8 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
 const DEPENDENT: &[(&str, &str)] =
     &[("tls.plaintext", "tls.cert, tls.key, tls.client_ca"), ("metrics_token_file", "listen")];
 
-/// Copies the settings that need no restart from `new` to `current`. Returns which changes were applied and which need a restart.
+/// Copies the settings that need no restart from `new` to `current`. Returns which changes were
+/// applied and which need a restart.
 pub(crate) fn apply(new: &Settings, current: &mut Settings) -> Reloaded {
     let mut reloaded = Reloaded::default();
     let changed: Vec<_> = ROWS.iter().filter(|row| !(row.is_equal)(new, current)).collect();
@@ -193,8 +195,8 @@ mod tests {
         assert_eq!(again.need_restart, reloaded.need_restart);
     }
 
-    /// `tls.plaintext` must wait for the restart, because its default depends on `tls.client_ca`. The metrics token must wait
-    /// too, because the metrics port stays open until then.
+    /// `tls.plaintext` must wait for the restart, because its default depends on `tls.client_ca`.
+    /// The metrics token must wait too, because the metrics port stays open until then.
     #[test]
     fn reload_of_empty_file_opens_nothing() {
         let directory = tempfile::tempdir().expect("a directory");

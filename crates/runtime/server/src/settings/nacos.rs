@@ -1,8 +1,10 @@
-//! Nacos settings: the environment variables of the Nacos container image, and the keys of `application.properties`.
+//! Nacos settings: the environment variables of the Nacos container image, and the keys of
+//! `application.properties`.
 //!
-//! The module `names` has a table of all setting names. The matching row parses a value and stores it in `NacosSettings`.
-//! `NacosSettings` then sets the fields of `Flags` that are still unset. So Trine's own flags and variables override
-//! Nacos settings, and Nacos settings override Trine's settings file.
+//! The module `names` has a table of all setting names. The matching row parses a value and stores
+//! it in `NacosSettings`. `NacosSettings` then sets the fields of `Flags` that are still unset. So
+//! Trine's own flags and variables override Nacos settings, and Nacos settings override Trine's
+//! settings file.
 
 mod names;
 mod properties;
@@ -34,7 +36,8 @@ struct NacosSettings {
     api_port: Option<u16>,
     address: Option<String>,
     auth: Option<Auth>,
-    /// Key with which Nacos signs tokens. Trine uses it as the cluster secret, and signs its own tokens with a different key.
+    /// Key with which Nacos signs tokens. Trine uses it as the cluster secret, and signs its own
+    /// tokens with a different key.
     token_key: Option<String>,
     metadata_length: Option<String>,
     dns: NacosDns,
@@ -83,7 +86,8 @@ pub(super) fn fill(
             }
         }
     }
-    // Variables are applied after the file, because they override it. Unknown variables belong to other programs: skip them.
+    // Variables are applied after the file, because they override it. Unknown variables belong to
+    // other programs: skip them.
     for (name, value) in variables.iter().filter(|(name, _)| names::find(name).is_some()) {
         if is_service_link(name, variables) || !settings.apply(name, value)? {
             unused.push(name.clone());
@@ -93,8 +97,8 @@ pub(super) fn fill(
     Ok(unused)
 }
 
-/// Kubernetes sets `MYSQL_SERVICE_HOST` in every pod whose namespace has a Service named `mysql`. It then also sets
-/// `MYSQL_PORT` to a URL.
+/// Kubernetes sets `MYSQL_SERVICE_HOST` in every pod whose namespace has a Service named `mysql`.
+/// It then also sets `MYSQL_PORT` to a URL.
 fn is_service_link(name: &str, variables: &BTreeMap<String, String>) -> bool {
     name == "MYSQL_SERVICE_HOST"
         && variables.get("MYSQL_PORT").is_some_and(|port| port.starts_with("tcp://"))
@@ -140,7 +144,8 @@ impl NacosSettings {
     }
 }
 
-/// Prefixes of the example keys in the Nacos manuals. These keys are refused, because anyone could use them to join the cluster.
+/// Prefixes of the example keys in the Nacos manuals. These keys are refused, because anyone could
+/// use them to join the cluster.
 const PUBLIC_KEYS: [&str; 2] = ["SecretKey0123456789", "VGhpc0lzTXlDdXN0b21TZWNyZXRLZXkw"];
 
 fn cluster_secret(key: &str) -> Result<Secret, SettingsError> {

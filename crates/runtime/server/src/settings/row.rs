@@ -63,7 +63,8 @@ macro_rules! settings {
     )*) => {
         use super::{file::FileValue, row::{self, Needs, Row}};
 
-        /// Unchecked settings from flags and environment variables. `None` means that a setting is missing.
+        /// Unchecked settings from flags and environment variables. `None` means that a setting is
+        /// missing.
         #[derive(Clone, Debug, Default, clap::Args)]
         pub struct Flags {
             $(
@@ -73,7 +74,8 @@ macro_rules! settings {
                 $(#[arg $options])?
                 pub $name: Option<$type>,
             )*
-            /// Cluster secret taken from the token key in the Nacos settings. It has no flag and no key.
+            /// Cluster secret taken from the token key in the Nacos settings. It has no flag and no
+            /// key.
             #[arg(skip)]
             pub cluster_secret: Option<membership::Secret>,
             /// Whether the Nacos settings name an external database. It has no flag and no key.
@@ -100,7 +102,8 @@ macro_rules! settings {
                 self.$name.clone().unwrap_or_else(|| row::parse_default(stringify!($default)))
             })?)*
 
-            /// Reads the next value of the file into the setting of this row, unless that setting is given already.
+            /// Reads the next value of the file into the setting of this row, unless that setting
+            /// is given already.
             pub(super) fn fill<'de, A: serde::de::MapAccess<'de>>(
                 &mut self,
                 row: &Row,

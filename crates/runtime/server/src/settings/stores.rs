@@ -28,12 +28,14 @@ impl StoreNumber {
         u8::try_from(self.0).expect("a node has few stores")
     }
 
-    /// Port of this store, where `first` is the port of the first store. If `first` is 0, each store takes a free port.
+    /// Port of this store, where `first` is the port of the first store. If `first` is 0, each
+    /// store takes a free port.
     pub(crate) fn port(self, first: u16) -> u16 {
         if first == 0 { 0 } else { first + (self.0 - 1) }
     }
 
-    /// Directory for the keys and the nodes file of this store. The first store always uses `cache`, even if there are several.
+    /// Directory for the keys and the nodes file of this store. The first store always uses
+    /// `cache`, even if there are several.
     pub(crate) fn directory(self, data: &Path) -> PathBuf {
         if self.0 == 1 { data.join("cache") } else { data.join(format!("cache-{self}")) }
     }
@@ -73,7 +75,8 @@ pub(super) fn check(cache: &CacheSettings, data: Option<&Path>) -> Result<(), Se
         .map_or(Ok(()), |data| check_files(cache, data))
 }
 
-/// Refuses settings that would leave keys in the data directory unread. The node later compares the settings with the cluster.
+/// Refuses settings that would leave keys in the data directory unread. The node later compares the
+/// settings with the cluster.
 fn check_files(cache: &CacheSettings, data: &Path) -> Result<(), SettingsError> {
     let refuse = |name, problem: String| {
         Err(SettingsError::Value { name, problem: format!("{problem}. {SEE_MANUAL}") })

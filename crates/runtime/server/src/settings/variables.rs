@@ -1,7 +1,7 @@
 //! Finds environment variables that look like settings, but have no effect.
 //!
-//! Not every unknown `TRINE_` variable is a mistake: the client commands have their own, and Kubernetes adds several for each
-//! service whose name begins with `trine`.
+//! Not every unknown `TRINE_` variable is a mistake: the client commands have their own, and
+//! Kubernetes adds several for each service whose name begins with `trine`.
 
 use super::{Flags, row::SECTIONS};
 use clap::Args;
@@ -59,7 +59,8 @@ fn without_section(name: &str) -> Option<&str> {
     SECTIONS.iter().any(|known| known.eq_ignore_ascii_case(section)).then_some(key)
 }
 
-/// Whether Kubernetes may have set it, as in `TRINE_CACHE_SERVICE_HOST` or `TRINE_CACHE_PORT_6379_TCP`.
+/// Whether Kubernetes may have set it, as in `TRINE_CACHE_SERVICE_HOST` or
+/// `TRINE_CACHE_PORT_6379_TCP`.
 fn is_service_link(name: &str) -> bool {
     let rest = without_section(name).unwrap_or(name);
     rest == "PORT"

@@ -25,7 +25,8 @@ pub struct TlsSettings {
     pub certificate: PathBuf,
     /// PEM file with the private key.
     pub key: PathBuf,
-    /// PEM file with the authority of the client certificates. `None` if clients need no certificate.
+    /// PEM file with the authority of the client certificates. `None` if clients need no
+    /// certificate.
     pub client_authority: Option<PathBuf>,
 }
 

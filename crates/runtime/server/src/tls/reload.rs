@@ -16,7 +16,8 @@ use std::{
 };
 use tokio::sync::watch;
 
-/// Interval between two checks of the files. Changed files are loaded when two consecutive checks find the same contents.
+/// Interval between two checks of the files. Changed files are loaded when two consecutive checks
+/// find the same contents.
 const INTERVAL: Duration = Duration::from_secs(5);
 
 const DAY_S: u64 = 86_400;
@@ -41,9 +42,11 @@ struct State<T> {
     loaded: FilesDigest,
     /// Digest of the files at the last attempt to load them, successful or not.
     tried: FilesDigest,
-    /// Digest of the files at the last check, if it differed from `tried`. The files are loaded if the next check finds it again.
+    /// Digest of the files at the last check, if it differed from `tried`. The files are loaded if
+    /// the next check finds it again.
     changed: Option<FilesDigest>,
-    /// Days until the certificate expires, as reported in the last log line. Prevents more than one such line per day.
+    /// Days until the certificate expires, as reported in the last log line. Prevents more than one
+    /// such line per day.
     logged_days: Option<u64>,
 }
 
@@ -58,8 +61,8 @@ pub(crate) trait Reload: Send + Sync {
     /// # Errors
     /// If the files are invalid. The previous configuration remains.
     fn reload(&self) -> Result<bool, TlsError>;
-    /// Loads changed files once two consecutive calls find the same contents. The delay is needed because the files may be
-    /// replaced one after the other.
+    /// Loads changed files once two consecutive calls find the same contents. The delay is needed
+    /// because the files may be replaced one after the other.
     ///
     /// # Errors
     /// As for `reload`. Further calls return no error until the files change again.

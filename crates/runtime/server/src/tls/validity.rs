@@ -1,7 +1,8 @@
 //! Validity period of a certificate.
 //!
-//! rustls has no accessor for the period, but it checks the period first and reports the violated bound in its error.
-//! So verifying a certificate at the Unix epoch reveals its start, and verifying it in the year 9999 reveals its end.
+//! rustls has no accessor for the period, but it checks the period first and reports the violated
+//! bound in its error. So verifying a certificate at the Unix epoch reveals its start, and
+//! verifying it in the year 9999 reveals its end.
 
 use rustls::{
     CertificateError, Error, RootCertStore,
@@ -50,8 +51,8 @@ impl Validity {
         Ok(Self { start, end })
     }
 
-    /// Whether the certificate expires so soon that it should have been renewed. The threshold is two weeks, or a fifth of the
-    /// validity period if that is shorter.
+    /// Whether the certificate expires so soon that it should have been renewed. The threshold is
+    /// two weeks, or a fifth of the validity period if that is shorter.
     pub(crate) fn needs_renewal(&self, now: Duration) -> bool {
         now >= self.renewal()
     }

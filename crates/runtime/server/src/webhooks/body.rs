@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 use std::str::FromStr;
 use webhook::Event;
 
-/// Maximum length of a value in a template. Chat tools reject long messages, which would hold up all later events.
+/// Maximum length of a value in a template. Chat tools reject long messages, which would hold up
+/// all later events.
 const VALUE_CHARS_MAX: usize = 500;
 
 const FIELDS: [(&str, Field); 7] = [
@@ -64,7 +65,8 @@ impl Field {
     }
 }
 
-/// JSON with placeholders such as `{{actor}}`. All are inside strings, so no value can change its structure.
+/// JSON with placeholders such as `{{actor}}`. All are inside strings, so no value can change its
+/// structure.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Template {
     /// Each placeholder, with the text before it.

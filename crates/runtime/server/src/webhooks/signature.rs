@@ -1,4 +1,5 @@
-//! Symmetric signatures of the Standard Webhooks specification. `tests/webhooks` verifies them with its Python library.
+//! Symmetric signatures of the Standard Webhooks specification. `tests/webhooks` verifies them with
+//! its Python library.
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use ring::hmac;

@@ -1,5 +1,5 @@
-//! Attacks on a running server. After each one, the node is alive, a normal client is served, and no resources are
-//! leaked.
+//! Attacks on a running server. After each one, the node is alive, a normal client is served, and
+//! no resources are leaked.
 #![allow(clippy::disallowed_methods)]
 
 mod archives;

@@ -1,4 +1,5 @@
-//! Several servers in one process, linked over loopback. Changes at one node must appear at the others.
+//! Several servers in one process, linked over loopback. Changes at one node must appear at the
+//! others.
 #![allow(clippy::disallowed_methods)]
 
 mod admin_api;

@@ -46,12 +46,14 @@ async fn service_change_is_pushed_by_udp() {
     let socket = UdpSocket::bind("127.0.0.1:0").await.expect("a free port");
     let port = socket.local_addr().expect("bound").port();
 
-    // `clientIP` is the address of another machine. Some SDKs send one if they do not know their own address.
+    // `clientIP` is the address of another machine. Some SDKs send one if they do not know their
+    // own address.
     let poll = format!("instance/list?serviceName=s&clientIP=10.9.9.9&udpPort={port}");
     let list = http(server, "GET", &poll).await;
     assert!(list.contains(r#""hosts":[]"#), "{list}");
     http(server, "POST", "instance?serviceName=s&ip=10.0.0.1&port=80").await;
-    // The server delays a push briefly to merge changes. If the registration took longer, the empty list may be pushed first.
+    // The server delays a push briefly to merge changes. If the registration took longer, the empty
+    // list may be pushed first.
     let (mut first, mut from) = push(&socket).await;
     if first.contains(r#"\"hosts\":[]"#) {
         (first, from) = push(&socket).await;

@@ -1,5 +1,6 @@
-//! The keys of the cache in a backup. A *section* has the keys of some slots at one moment. One that lacks its end was
-//! abandoned, and does not count. The others have each slot of each cache exactly once.
+//! The keys of the cache in a backup. A *section* has the keys of some slots at one moment. One
+//! that lacks its end was abandoned, and does not count. The others have each slot of each cache
+//! exactly once.
 //!
 //! | bytes | content of a record |
 //! |---|---|
@@ -84,8 +85,8 @@ pub struct KeyWriter {
 }
 
 impl KeyWriter {
-    /// Announces the keys in the first bytes of the backup, so that a file without them counts as incomplete. `position` is
-    /// that of `chunk` in the file.
+    /// Announces the keys in the first bytes of the backup, so that a file without them counts as
+    /// incomplete. `position` is that of `chunk` in the file.
     pub fn announce(chunk: &mut [u8], position: u64) {
         for (at, byte) in (MAGIC.len() as u64..).zip(BACKUP_VERSION.to_le_bytes()) {
             if let Some(place) = at.checked_sub(position).and_then(|at| chunk.get_mut(at as usize))

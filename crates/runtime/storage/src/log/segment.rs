@@ -1,17 +1,20 @@
 //! One file of the log: numbered groups of bytes, followed by zeros.
 //!
-//! A power failure keeps any subset of the sectors of the last group. That group was not acknowledged, and must be cut off. A
-//! flipped bit in the last group must be an error, because that group may have been acknowledged. One checksum for a group
-//! cannot tell the two apart. So each group starts at a new sector, and each sector stands for itself:
+//! A power failure keeps any subset of the sectors of the last group. That group was not
+//! acknowledged, and must be cut off. A flipped bit in the last group must be an error, because
+//! that group may have been acknowledged. One checksum for a group cannot tell the two apart. So
+//! each group starts at a new sector, and each sector stands for itself:
 //!
 //! ```text
 //!  checksum, 4 bytes │ number of the group, 8 bytes │ bytes of the group from here on, 4 bytes │ up to 496 of them
 //! ```
 //!
-//! A sector of zeros was never written. Any other sector with a wrong checksum is damaged. No single flip turns a written sector
-//! into zeros, because its two numbers are never 0. The checksum includes the position, and so reveals a misplaced sector.
+//! A sector of zeros was never written. Any other sector with a wrong checksum is damaged. No
+//! single flip turns a written sector into zeros, because its two numbers are never 0. The checksum
+//! includes the position, and so reveals a misplaced sector.
 //!
-//! This relies on the disk writing a sector completely or not at all. If it does not, the result is an error, not a loss.
+//! This relies on the disk writing a sector completely or not at all. If it does not, the result is
+//! an error, not a loss.
 
 use super::FRESH_FILE;
 use crate::{
@@ -23,10 +26,11 @@ use crate::{
 
 const HEAD_BYTES: usize = 16;
 const BODY_BYTES: usize = SECTOR_BYTES - HEAD_BYTES;
-/// The file grows by its own size, but by at most this many zeros. An fsync within them needs no change of the file system's
-/// metadata, which would be a second write to the device.
+/// The file grows by its own size, but by at most this many zeros. An fsync within them needs no
+/// change of the file system's metadata, which would be a second write to the device.
 const GROWTH_BYTES_MAX: u64 = 256 << 10;
-/// No zeros follow a group of this size. Among such groups, they would save few metadata changes and double the bytes written.
+/// No zeros follow a group of this size. Among such groups, they would save few metadata changes
+/// and double the bytes written.
 const LARGE_GROUP_BYTES: usize = 64 << 10;
 const READ_BYTES: usize = 1 << 20;
 
@@ -82,8 +86,8 @@ impl Segment {
     }
 }
 
-/// Encodes a group for this position. The checksum of the whole group reveals sectors of two attempts to write it, which a
-/// disk that ignores fsyncs can mix.
+/// Encodes a group for this position. The checksum of the whole group reveals sectors of two
+/// attempts to write it, which a disk that ignores fsyncs can mix.
 fn sectors_of(number: u64, mut group: Vec<u8>, position: u64) -> Vec<u8> {
     group.splice(..0, checksum(b"group", &group));
     let mut sectors = vec![0; group.len().div_ceil(BODY_BYTES) * SECTOR_BYTES];
@@ -104,7 +108,8 @@ fn sectors_of(number: u64, mut group: Vec<u8>, position: u64) -> Vec<u8> {
     sectors
 }
 
-/// Decodes a sector: the number of its group, whether it ends the group, and its part of the group. `None` if it is damaged.
+/// Decodes a sector: the number of its group, whether it ends the group, and its part of the group.
+/// `None` if it is damaged.
 fn parse_sector(sector: &[u8], position: u64) -> Option<(u64, bool, &[u8])> {
     let (sum, content) = sector.split_first_chunk()?;
     let (number, rest) = content.split_first_chunk()?;
@@ -163,7 +168,8 @@ impl StoredSegment {
         if position == 0 {
             self.first = number;
         }
-        // A group is written only after the one before is durable. So a torn group has no successor.
+        // A group is written only after the one before is durable. So a torn group has no
+        // successor.
         if number != self.next() {
             return Err(corrupt("sectors are missing before"));
         }
@@ -184,8 +190,8 @@ impl StoredSegment {
 
     /// Cuts off a torn group, whose sectors would mix with those of the next.
     ///
-    /// Also writes the last group again. If its fsync was not reached or has failed, it is only in the kernel's cache, but the
-    /// node will now take it for durable.
+    /// Also writes the last group again. If its fsync was not reached or has failed, it is only in
+    /// the kernel's cache, but the node will now take it for durable.
     pub(super) fn resume(mut self, area: &Area) -> Result<Segment, Error> {
         let (name, next, file) = (self.name, self.next() - 1, area.file(self.name)?);
         let (end, len) = (self.last.start, self.last.end);

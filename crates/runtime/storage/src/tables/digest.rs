@@ -1,8 +1,9 @@
 //! The row count and checksum of the tables.
 //!
-//! The checksum of a row cannot reveal that the row is missing or outdated, as after a flipped bit in a page pointer. So each
-//! write also updates a digest of all rows, and whoever reads all rows compares them with it. A write changes the digest and the
-//! readable rows by the same amount, so it cannot hide a difference between them.
+//! The checksum of a row cannot reveal that the row is missing or outdated, as after a flipped bit
+//! in a page pointer. So each write also updates a digest of all rows, and whoever reads all rows
+//! compares them with it. A write changes the digest and the readable rows by the same amount, so
+//! it cannot hide a difference between them.
 
 use super::FILE;
 use crate::{Error, record::CHECKSUM_BYTES};
@@ -60,12 +61,14 @@ impl Digest {
 #[derive(Debug, Default)]
 pub(crate) struct Scan {
     digest: Digest,
-    /// Empty before the first row. No key is empty, because each begins with the number of its table.
+    /// Empty before the first row. No key is empty, because each begins with the number of its
+    /// table.
     last_key: Vec<u8>,
 }
 
 impl Scan {
-    /// Counts the next row. Fails if it is out of order, because a read that resumes after it might never end.
+    /// Counts the next row. Fails if it is out of order, because a read that resumes after it might
+    /// never end.
     pub(crate) fn count(
         &mut self,
         key: &[u8],

@@ -1,7 +1,8 @@
 //! Layout of the rows in redb.
 //!
-//! redb rounds the page of a large value up to a power of two, which can double its size. So such a value is cut into *chunks*
-//! that fill their pages. They are in a table of their own, under the row's key followed by their number. The row holds a [`Stub`].
+//! redb rounds the page of a large value up to a power of two, which can double its size. So such a
+//! value is cut into *chunks* that fill their pages. They are in a table of their own, under the
+//! row's key followed by their number. The row holds a [`Stub`].
 
 use super::{Digest, FILE, KeyValue, Scan, full_key};
 use crate::{
@@ -39,7 +40,8 @@ pub(super) const GENERATIONS: [Generation; 2] = [
 ];
 
 impl Generation {
-    /// Writes and deletes rows, and updates their digest. Returns the size of those that were replaced or deleted, in bytes.
+    /// Writes and deletes rows, and updates their digest. Returns the size of those that were
+    /// replaced or deleted, in bytes.
     pub(super) fn put<'a>(
         self,
         write: &WriteTransaction,
@@ -134,7 +136,8 @@ impl View {
         }))
     }
 
-    /// Computes the digest, and checks that a lookup finds every row. Values are verified only when they are read.
+    /// Computes the digest, and checks that a lookup finds every row. Values are verified only when
+    /// they are read.
     pub(super) fn scan(&self) -> Result<Digest, Error> {
         let Some(rows) = &self.rows else { return Ok(Digest::default()) };
         let convert = |error| self.convert_error(error);
@@ -149,7 +152,8 @@ impl View {
                     return Err(Error::corrupt(FILE, format_args!("index of the record {key}")));
                 }
             }
-            // This also covers tables without a stored digest, because redb has always counted their rows.
+            // This also covers tables without a stored digest, because redb has always counted
+            // their rows.
             scan.digest().check_count(rows.len().map_err(convert)?)?;
             Ok(scan.digest())
         })
@@ -180,8 +184,8 @@ impl View {
     }
 }
 
-/// Stands for a value that is stored in chunks. It is sealed like a value, but with the bits of the seal inverted, so that no
-/// value can be taken for a stub.
+/// Stands for a value that is stored in chunks. It is sealed like a value, but with the bits of the
+/// seal inverted, so that no value can be taken for a stub.
 struct Stub {
     /// Checksum of the key and the whole value.
     checksum: [u8; CHECKSUM_BYTES],

@@ -47,7 +47,8 @@ fn read(bytes: &[u8], chunk: usize) -> Result<(BackupHeader, Vec<Row>), BackupEr
     Ok((found.expect("a complete backup has a header"), rows))
 }
 
-/// Also covers the snapshots that nodes send to each other, because a backup contains the same pieces.
+/// Also covers the snapshots that nodes send to each other, because a backup contains the same
+/// pieces.
 #[test]
 fn backups_keep_their_encoding() {
     let format: Format<(BackupHeader, Vec<Row>)> = Format {

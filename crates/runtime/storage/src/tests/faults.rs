@@ -149,7 +149,8 @@ fn file_with_unknown_format_version_is_rejected() {
     assert!(error.to_string().contains("start the version that wrote it"));
 }
 
-/// Replaying the log of an older build would make nodes diverge, because each begins at another checkpoint.
+/// Replaying the log of an older build would make nodes diverge, because each begins at another
+/// checkpoint.
 #[test]
 fn directory_of_older_build_is_refused_untouched() {
     let directory = tempfile::tempdir().unwrap();

@@ -3,8 +3,8 @@
 use super::*;
 
 const FLIPS: u64 = 400;
-/// Length of the header of a redb file in bytes. The header selects the newest tree, so its bytes are the most critical
-/// ones.
+/// Length of the header of a redb file in bytes. The header selects the newest tree, so its bytes
+/// are the most critical ones.
 const HEAD_BYTES: u64 = 320;
 
 fn filled(closed: bool) -> (SimDisk, Recovered, Vec<KeyValue>) {

@@ -36,7 +36,8 @@ pub fn count_ones(bytes: &[u8], bits: Range<usize>) -> usize {
         + others.map(|byte| byte.count_ones() as usize).sum::<usize>()
 }
 
-/// Position of the first bit in this range that has the wanted value: 1 if `one` is true, otherwise 0.
+/// Position of the first bit in this range that has the wanted value: 1 if `one` is true,
+/// otherwise 0.
 pub fn find(bytes: &[u8], mut bits: Range<usize>, one: bool) -> Option<usize> {
     let skipped = if one { 0 } else { 0xFF };
     while !bits.is_empty() {

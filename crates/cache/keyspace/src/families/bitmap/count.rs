@@ -4,8 +4,8 @@ use super::{bits, parse_unit};
 use crate::{call::Call, error::CommandError};
 use std::ops::Range;
 
-/// Converts the inclusive range `start..=end` to a range of bits. The positions count bits if `in_bits` is true, otherwise bytes.
-/// Negative positions count from the end of the string.
+/// Converts the inclusive range `start..=end` to a range of bits. The positions count bits if
+/// `in_bits` is true, otherwise bytes. Negative positions count from the end of the string.
 fn resolve(len: usize, start: i64, end: i64, in_bits: bool) -> Range<usize> {
     let (unit, total) = if in_bits { (1, len as i64 * 8) } else { (8, len as i64) };
     let from_start = |index: i64| if index < 0 { (total + index).max(0) } else { index };
@@ -50,7 +50,8 @@ pub fn bitpos(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     }
     let bytes = call.keyspace.string(call.at, &call.args[1])?.unwrap_or_default();
     let range = resolve(bytes.len(), start, end, in_bits);
-    // If the client searches for a 0 and gives no end, the bits after the string count as zeros, as in Redis.
+    // If the client searches for a 0 and gives no end, the bits after the string count as zeros, as
+    // in Redis.
     let after = (!one && count <= 4 && !range.is_empty()).then_some(range.end);
     let found = bits::find(bytes, range, one).or(after);
     call.reply.integer(found.map_or(-1, |found| found as i64));

@@ -85,7 +85,8 @@ struct Operation {
 }
 
 impl Operation {
-    /// Runs one `GET`, `SET` or `INCRBY`. Returns the number for the reply, or `None` on an overflow with `OVERFLOW FAIL`.
+    /// Runs one `GET`, `SET` or `INCRBY`. Returns the number for the reply, or `None` on an
+    /// overflow with `OVERFLOW FAIL`.
     fn run(self, bytes: &mut [u8], is_changed: &mut bool) -> Option<i64> {
         let old = self.kind.read(bytes, self.offset);
         let (new, result) = match self.action {

@@ -1,7 +1,8 @@
-//! Counts the set bits of long strings with the Harley-Seal method. Source: Muła, Kurz and Lemire, arXiv:1611.07612.
+//! Counts the set bits of long strings with the Harley-Seal method. Source: Muła, Kurz and Lemire,
+//! arXiv:1611.07612.
 //!
-//! Carry-save adders reduce sixteen words to one that must be counted. That needs no special instructions, and the compiler
-//! processes several lanes at once.
+//! Carry-save adders reduce sixteen words to one that must be counted. That needs no special
+//! instructions, and the compiler processes several lanes at once.
 
 use std::array::from_fn;
 

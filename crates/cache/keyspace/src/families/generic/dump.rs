@@ -97,8 +97,8 @@ pub fn restore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Decodes the value in a `DUMP` payload. The value can be much larger than the payload, so it is decoded in parts.
-/// The memory limit is checked after each part.
+/// Decodes the value in a `DUMP` payload. The value can be much larger than the payload, so it is
+/// decoded in parts. The memory limit is checked after each part.
 fn read(call: &mut Call<'_, '_>, payload: &[u8]) -> Result<Value, CommandError> {
     let Some((reader, input)) = rdb::read_payload(payload) else {
         return Err("ERR DUMP payload version or checksum are wrong".into());
@@ -110,7 +110,8 @@ fn read(call: &mut Call<'_, '_>, payload: &[u8]) -> Result<Value, CommandError> 
     let hasher = call.keyspace.keys.hasher();
     let mut value = Value::empty(reader.kind());
     loop {
-        // One part can grow to many times its size. `ensure_result` then refuses the incomplete value.
+        // One part can grow to many times its size. `ensure_result` then refuses the incomplete
+        // value.
         let has_more = reader.read(&mut input, &mut |element| {
             if value.heap_size() > bytes_max {
                 Err(Error::Truncated)
@@ -129,8 +130,8 @@ fn read(call: &mut Call<'_, '_>, payload: &[u8]) -> Result<Value, CommandError> 
     Ok(value)
 }
 
-/// Converts a decoding error to a reply. For a damaged payload, clients expect the same error text as from Redis.
-/// For an unsupported type, the reply also names the type and the key.
+/// Converts a decoding error to a reply. For a damaged payload, clients expect the same error text
+/// as from Redis. For an unsupported type, the reply also names the type and the key.
 fn refuse(call: &Call<'_, '_>, error: Error) -> CommandError {
     let Error::Unsupported(_) = error else { return "ERR Bad data format".into() };
     let key = call.args[1].escape_ascii();

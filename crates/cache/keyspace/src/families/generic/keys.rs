@@ -65,7 +65,8 @@ pub fn dbsize(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `FLUSHALL` and `FLUSHDB`. The keys are removed at once, but their memory is freed later, even with `SYNC`.
+/// `FLUSHALL` and `FLUSHDB`. The keys are removed at once, but their memory is freed later, even
+/// with `SYNC`.
 pub fn flush(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let is_valid = match call.args.len() {
         1 => true,

@@ -15,7 +15,8 @@ const COMPACT_FIELDS_MAX: usize = 512;
 /// Redis uses the encoding `listpack` for sorted sets with up to this many members.
 const COMPACT_MEMBERS_MAX: usize = 128;
 
-/// `OBJECT ENCODING`: the encoding that Redis would probably use. Trine encodes values in its own way.
+/// `OBJECT ENCODING`: the encoding that Redis would probably use. Trine encodes values in its own
+/// way.
 pub fn encoding(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let key = &call.args[2];
     let encoding =

@@ -31,7 +31,8 @@ fn rename_if(call: &mut Call<'_, '_>, replaces: bool) -> Result<bool, CommandErr
     transfer(call, to, replaces, ["rename_from", "rename_to"]).ok_or(CommandError::NoSuchKey)
 }
 
-/// Gives the value of the first argument to another key. Returns whether it has moved, or `None` if there is none.
+/// Gives the value of the first argument to another key. Returns whether it has moved, or `None` if
+/// there is none.
 fn transfer(
     call: &mut Call<'_, '_>,
     (database, to): (Database, &[u8]),
@@ -43,7 +44,8 @@ fn transfer(
     let keyspace = &mut *call.keyspace;
     let entry = keyspace.entry(call.at, from)?;
     let expires_at = entry.expires_at;
-    // A short string is copied. A long string has its own allocation, which is moved to the new key.
+    // A short string is copied. A long string has its own allocation, which is moved to the new
+    // key.
     let short = match entry.value {
         Stored::Bytes(value) if value.len() <= INLINE_MAX => value.to_vec(),
         _ => Vec::new(),

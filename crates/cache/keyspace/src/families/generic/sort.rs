@@ -1,4 +1,5 @@
-//! `SORT`: sorts the elements of a collection. With `GET`, each element is replaced by values that are read from other keys.
+//! `SORT`: sorts the elements of a collection. With `GET`, each element is replaced by values that
+//! are read from other keys.
 
 use crate::{
     arguments::Arguments,
@@ -18,9 +19,11 @@ struct Options<'a> {
     /// Whether elements are compared as bytes instead of numbers.
     is_alphabetic: bool,
     limit: Option<(i64, i64)>,
-    /// `BY`: a pattern that maps each element to a key. The elements are sorted by the values found there.
+    /// `BY`: a pattern that maps each element to a key. The elements are sorted by the values found
+    /// there.
     by: Option<&'a [u8]>,
-    /// `GET`: patterns that map each element to keys. The values found there replace the element in the result.
+    /// `GET`: patterns that map each element to keys. The values found there replace the element in
+    /// the result.
     get: Vec<&'a [u8]>,
     target: Option<&'a [u8]>,
 }
@@ -55,8 +58,8 @@ impl<'a> Options<'a> {
     }
 }
 
-/// Returns the position of the argument after `STORE`, which is the destination key.
-/// The position depends on the other options, so the key specifications of Redis cannot describe it.
+/// Returns the position of the argument after `STORE`, which is the destination key. The position
+/// depends on the other options, so the key specifications of Redis cannot describe it.
 pub fn target(args: Arguments<'_>) -> Option<usize> {
     let (mut found, mut number) = (None, 2);
     while let Some(word) = args.get(number) {
@@ -101,7 +104,8 @@ pub fn sort(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         Class::List,
         "sortstore",
     );
-    // Replicas receive the result instead of the command, because a replica may iterate over a set in a different order.
+    // Replicas receive the result instead of the command, because a replica may iterate over a set
+    // in a different order.
     call.keyspace.effects.name([&b"DEL"[..], target]);
     call.keyspace.effects.name_in_parts(&[b"RPUSH", target], results.iter().map(|it| [it]), &[]);
     call.reply.integer(results.len() as i64);
@@ -172,7 +176,8 @@ fn sorted(
     Ok(results)
 }
 
-/// Returns the elements of the collection to sort. The flag is true for a set, whose elements have no defined order.
+/// Returns the elements of the collection to sort. The flag is true for a set, whose elements have
+/// no defined order.
 fn elements(call: &mut Call<'_, '_>) -> Result<(Vec<Vec<u8>>, bool), CommandError> {
     let value = match call.keyspace.entry(call.at, &call.args[1]) {
         None => return Ok((Vec::new(), false)),
@@ -224,7 +229,8 @@ fn sort_elements(
     Ok(weighted.into_iter().map(|(_, element)| element).collect())
 }
 
-/// Like `look_up`. Adds the cost to `bytes`, which has the limit of a reply, because a client chooses the number of lookups.
+/// Like `look_up`. Adds the cost to `bytes`, which has the limit of a reply, because a client
+/// chooses the number of lookups.
 fn look_up_counted(
     call: &mut Call<'_, '_>,
     pattern: &[u8],
@@ -238,8 +244,9 @@ fn look_up_counted(
     Ok(found)
 }
 
-/// Looks up a `BY` or `GET` pattern for an element. The pattern `#` returns the element itself.
-/// In other patterns, the element replaces the first `*`: `a*b` reads a string key, and `a*b->field` reads a field of a hash.
+/// Looks up a `BY` or `GET` pattern for an element. The pattern `#` returns the element itself. In
+/// other patterns, the element replaces the first `*`: `a*b` reads a string key, and `a*b->field`
+/// reads a field of a hash.
 fn look_up(keyspace: &mut Keyspace, pattern: &[u8], element: &[u8]) -> Option<Vec<u8>> {
     if pattern == b"#" {
         return Some(element.to_vec());

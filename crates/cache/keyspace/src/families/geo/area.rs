@@ -7,7 +7,8 @@
 use super::point::{EARTH_RADIUS, LATITUDE, LONGITUDE, Point, interleave};
 use std::{collections::BTreeSet, f64::consts::FRAC_PI_2, ops::Range};
 
-/// Added to each side of a bounding box, in degrees, so that rounding cannot exclude a member on its edge.
+/// Added to each side of a bounding box, in degrees, so that rounding cannot exclude a member on
+/// its edge.
 const MARGIN: f64 = 1e-5;
 
 /// Shape of a search area. Lengths are in metres.
@@ -42,8 +43,8 @@ impl Area {
     pub fn score_ranges(self) -> impl Iterator<Item = Range<f64>> {
         let Point { longitude, latitude } = self.centre;
         let (east, north) = self.half_extent();
-        // Drops the lowest `shift` bits of each coordinate, so that the rectangles get larger. The bounding box is then at
-        // most five rectangles wide and five high.
+        // Drops the lowest `shift` bits of each coordinate, so that the rectangles get larger. The
+        // bounding box is then at most five rectangles wide and five high.
         let cells = LONGITUDE.cell(2.0 * east - LONGITUDE.limit);
         let cells = cells.max(LATITUDE.cell(2.0 * north - LATITUDE.limit));
         let shift = cells.max(2).ilog2() - 1;
@@ -71,7 +72,8 @@ impl Area {
             Shape::Box { width, height } => (width / 2.0, height / 2.0),
         };
         let north = (north / EARTH_RADIUS).to_degrees() + MARGIN;
-        // Degrees of longitude get shorter towards the poles, so the width is computed at the latitude closest to a pole.
+        // Degrees of longitude get shorter towards the poles, so the width is computed at the
+        // latitude closest to a pole.
         let polar = (self.centre.latitude.abs() + north).min(LATITUDE.limit);
         let sine = (east / EARTH_RADIUS / 2.0).min(FRAC_PI_2).sin() / polar.to_radians().cos();
         (2.0 * sine.min(1.0).asin().to_degrees() + MARGIN, north)
@@ -83,7 +85,8 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// Generates coordinates from `-limit` to `limit`. The two limits themselves are generated often.
+    /// Generates coordinates from `-limit` to `limit`. The two limits themselves are generated
+    /// often.
     fn degrees(limit: f64) -> impl Strategy<Value = f64> {
         (-1.1..1.1_f64).prop_map(move |share| share.clamp(-1.0, 1.0) * limit)
     }

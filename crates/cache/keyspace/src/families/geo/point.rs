@@ -14,17 +14,20 @@ const CELLS: f64 = (1_u32 << BITS) as f64;
 pub(super) const LONGITUDE: Axis = Axis { limit: 180.0 };
 /// Range of valid latitudes. Like the Web Mercator projection (EPSG:3857), it excludes the poles.
 pub(super) const LATITUDE: Axis = Axis { limit: 85.051_128_78 };
-/// Latitude range of standard geohashes, which includes the poles. Only the `GEOHASH` command uses it.
+/// Latitude range of standard geohashes, which includes the poles. Only the `GEOHASH` command uses
+/// it.
 const STANDARD_LATITUDE: Axis = Axis { limit: 90.0 };
 
-/// The longitude or latitude axis. It runs from `-limit` to `limit` degrees, and is divided into cells of equal size.
+/// The longitude or latitude axis. It runs from `-limit` to `limit` degrees, and is divided into
+/// cells of equal size.
 #[derive(Clone, Copy)]
 pub(super) struct Axis {
     pub limit: f64,
 }
 
 impl Axis {
-    /// Index of the cell that contains a coordinate. A coordinate equal to `limit` gets the extra index `CELLS`.
+    /// Index of the cell that contains a coordinate. A coordinate equal to `limit` gets the extra
+    /// index `CELLS`.
     pub fn cell(self, degrees: f64) -> u32 {
         ((self.clamp(degrees) + self.limit) / (2.0 * self.limit) * CELLS) as u32
     }
@@ -58,7 +61,8 @@ impl Point {
         Ok(Self { longitude, latitude })
     }
 
-    /// Decodes a score as a geohash. Returns the centre of the map cell that the geohash identifies.
+    /// Decodes a score as a geohash. Returns the centre of the map cell that the geohash
+    /// identifies.
     pub fn from_score(score: f64) -> Self {
         let hash = score as u64;
         let every_other_bit = |bits: u64| {
@@ -98,8 +102,8 @@ impl Point {
     }
 }
 
-/// Builds the geohash of a cell by interleaving the bits of its column and its row. In each pair, the column's bit is the
-/// higher one.
+/// Builds the geohash of a cell by interleaving the bits of its column and its row. In each pair,
+/// the column's bit is the higher one.
 pub(super) fn interleave(column: u32, row: u32) -> u64 {
     let spread =
         |cell: u32| (0..32).fold(0, |bits, bit| bits | u64::from((cell >> bit) & 1) << (2 * bit));

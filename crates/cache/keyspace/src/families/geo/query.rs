@@ -73,11 +73,13 @@ impl<'a> Query<'a> {
         self.check(call)
     }
 
-    /// Parses one option. Returns how many arguments it takes after its name, such as 1 for `COUNT 5`.
+    /// Parses one option. Returns how many arguments it takes after its name, such as 1 for
+    /// `COUNT 5`.
     fn parse_option(&mut self, call: &Call<'_, 'a>, number: usize) -> Result<usize, CommandError> {
         let is = |word, values| call.is_word(number, word) && number + values < call.args.len();
         let is_geosearch = call.name.starts_with("geosearch");
-        // A second `STORE` or `STOREDIST` is refused, because the permission check could miss its key.
+        // A second `STORE` or `STOREDIST` is refused, because the permission check could miss its
+        // key.
         let may_store =
             matches!(call.name, "georadius" | "georadiusbymember") && self.destination.is_none();
         match () {
@@ -106,7 +108,8 @@ impl<'a> Query<'a> {
         Ok(0)
     }
 
-    /// Parses a `GEOSEARCH` option that sets the centre or the shape. Returns how many arguments it takes after its name.
+    /// Parses a `GEOSEARCH` option that sets the centre or the shape. Returns how many arguments it
+    /// takes after its name.
     fn parse_area_option(
         &mut self,
         call: &Call<'_, 'a>,
@@ -150,7 +153,8 @@ impl<'a> Query<'a> {
         Err(CommandError::Other(format!("ERR {problem}").into()))
     }
 
-    /// Number of extra values per member in the reply: one each for `WITHDIST`, `WITHHASH` and `WITHCOORD`.
+    /// Number of extra values per member in the reply: one each for `WITHDIST`, `WITHHASH` and
+    /// `WITHCOORD`.
     pub fn details(&self) -> usize {
         [self.with_distance, self.with_hash, self.with_point].into_iter().map(usize::from).sum()
     }

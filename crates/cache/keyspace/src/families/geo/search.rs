@@ -49,7 +49,8 @@ pub(super) fn geosearchstore(call: &mut Call<'_, '_>) -> Result<(), CommandError
     })
 }
 
-/// Runs a search command and writes the reply. `source` is the position of the argument that names the sorted set.
+/// Runs a search command and writes the reply. `source` is the position of the argument that names
+/// the sorted set.
 fn run<'a>(
     call: &mut Call<'_, 'a>,
     source: usize,
@@ -67,7 +68,8 @@ fn run<'a>(
         )),
         _ => None,
     };
-    // Parse errors are returned only now, because Redis reports a wrong key type or a missing member first.
+    // Parse errors are returned only now, because Redis reports a wrong key type or a missing
+    // member first.
     parsed?;
     let matches = match (set, centre, query.shape) {
         (Some(set), Some(centre), Some(shape)) => search(set, Area { centre, shape }, &query),
@@ -127,8 +129,8 @@ fn reply_matches(reply: &mut ReplyWriter<'_>, matches: &[Match<'_>], query: &Que
     }
 }
 
-/// Stores the result in the destination key. The log gets the result instead of the search command, because rounding or search
-/// order could give a replica a different result.
+/// Stores the result in the destination key. The log gets the result instead of the search command,
+/// because rounding or search order could give a replica a different result.
 fn store(call: &mut Call<'_, '_>, key: &[u8], result: SortedSet) {
     call.keyspace.effects.name([b"DEL", key]);
     let pairs =

@@ -3,7 +3,8 @@
 use crate::{call::Call, error::CommandError};
 use std::ops::Range;
 
-/// Maximum expiry time of a field, as Unix time in milliseconds. Redis 8 stores this time in 46 bits.
+/// Maximum expiry time of a field, as Unix time in milliseconds. Redis 8 stores this time in 46
+/// bits.
 const EXPIRY_MAX: u64 = (1 << 46) - 1;
 
 pub(super) const INVALID_NUMBER: &str = "ERR Number of fields must be a positive integer";
@@ -45,7 +46,8 @@ pub(super) fn expiry_option(
     unit.map(|(_, unit)| expiry(call, number + 1, *unit)).transpose()
 }
 
-/// Reads `FIELDS number field …`, which must be the last arguments. Returns the positions of the fields.
+/// Reads `FIELDS number field …`, which must be the last arguments. Returns the positions of the
+/// fields.
 pub(super) fn fields(
     call: &Call<'_, '_>,
     position: usize,

@@ -35,7 +35,8 @@ pub(super) fn hpexpireat(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     expire(call, Unit::PXAT)
 }
 
-/// Check for `NX`, `XX`, `GT` or `LT`. Takes the old and the new expiry, and returns true if the new one may be set.
+/// Check for `NX`, `XX`, `GT` or `LT`. Takes the old and the new expiry, and returns true if the
+/// new one may be set.
 type Condition = fn(u64, u64) -> bool;
 
 fn condition(call: &Call<'_, '_>, number: usize) -> Option<Condition> {
@@ -80,8 +81,9 @@ pub(super) fn hpersist(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     })
 }
 
-/// Calls `answer` for each field in the arguments. `answer` writes the reply for the field, and returns true if the field gets
-/// the new expiry. If that expiry is in the past, the field is removed.
+/// Calls `answer` for each field in the arguments. `answer` writes the reply for the field, and
+/// returns true if the field gets the new expiry. If that expiry is in the past, the field is
+/// removed.
 pub(super) fn change(
     call: &mut Call<'_, '_>,
     names: Range<usize>,
@@ -112,7 +114,8 @@ pub(super) fn change(
     Ok(())
 }
 
-/// Reports that the expiry of fields has changed. If `expires_at` is in the past, reports their removal instead.
+/// Reports that the expiry of fields has changed. If `expires_at` is in the past, reports their
+/// removal instead.
 pub(super) fn report(call: &mut Call<'_, '_>, names: &[&[u8]], expires_at: u64) {
     if names.is_empty() {
         return;

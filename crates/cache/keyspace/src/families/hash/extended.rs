@@ -31,7 +31,8 @@ pub(super) fn hgetex(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         (new, if new.is_some() { 4 } else { 2 })
     };
     let names = arguments::fields(call, position, INVALID_NUMBER)?;
-    // The size is checked first, because the command cannot be refused once it has changed an expiry.
+    // The size is checked first, because the command cannot be refused once it has changed an
+    // expiry.
     let fields = call.keyspace.fields(call.at, &call.args[1])?;
     let values = names.clone().filter_map(|name| fields.get(&call.args[name]));
     call.reply.check_repeated(values.map(|field| field.value.len()).sum())?;
@@ -147,7 +148,8 @@ pub(super) fn hsetex(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Writes `HSETEX` to the log without `FNX` and `FXX`, and with an absolute expiry. Replicas then get the same result.
+/// Writes `HSETEX` to the log without `FNX` and `FXX`, and with an absolute expiry. Replicas then
+/// get the same result.
 fn name_effect(call: &mut Call<'_, '_>, options: SetOptions, expires_at: u64) {
     let time = expires_at.to_string();
     let expiry: &[&[u8]] = match options.expiry {

@@ -49,7 +49,8 @@ fn several(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Begins the reply. With values, RESP3 clients receive an array of pairs, and RESP2 clients a flat array.
+/// Begins the reply. With values, RESP3 clients receive an array of pairs, and RESP2 clients a flat
+/// array.
 fn start(reply: &mut ReplyWriter<'_>, len: usize, with_values: bool) {
     let is_flat = with_values && reply.protocol() == Protocol::V2;
     reply.array(if is_flat { len * 2 } else { len });

@@ -30,7 +30,8 @@ pub(super) fn hstrlen(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `HLEN`. For a large hash, the count includes expired fields that have not been removed yet, as in Redis and Valkey.
+/// `HLEN`. For a large hash, the count includes expired fields that have not been removed yet, as
+/// in Redis and Valkey.
 pub(super) fn hlen(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let fields = call.keyspace.fields(call.at, &call.args[1])?;
     call.reply.integer(fields.hash.map_or(0, |hash| hash.len() as i64));

@@ -35,7 +35,8 @@ pub fn pfadd(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     if is_changed {
         call.keyspace.changed(key, Class::String, "pfadd");
     }
-    // A corrupt value can take some elements before it fails. The command itself would fail in the log, too.
+    // A corrupt value can take some elements before it fails. The command itself would fail in the
+    // log, too.
     if is_changed && result.is_err() {
         let value = call.keyspace.string(call.at, key)?.unwrap_or_default().to_vec();
         call.keyspace.effects.name([&b"SET"[..], key, &value, b"KEEPTTL"]);

@@ -1,4 +1,5 @@
-//! The dense form of a HyperLogLog: six bits per register, packed from the lowest bit of each byte upwards.
+//! The dense form of a HyperLogLog: six bits per register, packed from the lowest bit of each byte
+//! upwards.
 
 use super::registers::{REGISTERS, Registers};
 
@@ -12,7 +13,8 @@ fn get(bytes: &[u8], register: usize) -> u8 {
     (u16::from_le_bytes([bytes[byte], next]) >> shift) as u8 & 63
 }
 
-/// Sets a register if `value` is greater than its present value. Returns whether the register has changed.
+/// Sets a register if `value` is greater than its present value. Returns whether the register has
+/// changed.
 pub fn raise(bytes: &mut [u8], register: usize, value: u8) -> bool {
     let old = get(bytes, register);
     if value <= old {
@@ -51,7 +53,8 @@ pub fn store(bytes: &mut [u8], registers: &Registers) {
     }
 }
 
-/// Raises each of `registers` to its packed counterpart. Works in batches, so that the compiler can use vector instructions.
+/// Raises each of `registers` to its packed counterpart. Works in batches, so that the compiler can
+/// use vector instructions.
 pub fn merge_into(bytes: &[u8], registers: &mut Registers) {
     const WORDS: usize = 32;
     let (batches, _) = bytes.as_chunks::<{ WORDS * BITS }>();

@@ -10,7 +10,8 @@ pub type Histogram = [u32; 64];
 const VALUE_MAX: usize = 64 - REGISTERS.trailing_zeros() as usize + 1;
 
 pub fn from_registers(registers: &Registers) -> u64 {
-    /// Neighbours often have equal values. With a histogram for each, an increment need not wait for the one before.
+    /// Neighbours often have equal values. With a histogram for each, an increment need not wait
+    /// for the one before.
     const LANES: usize = 8;
     let mut lanes: [Histogram; LANES] = [[0; _]; _];
     for values in registers.0.as_chunks::<LANES>().0 {

@@ -5,7 +5,8 @@ use super::registers::REGISTERS;
 const INDEX_BITS: u32 = REGISTERS.trailing_zeros();
 const SEED: u64 = 0xadc8_3b19;
 
-/// Hashes an element to a register index and a value. Adding the element raises that register to at least this value.
+/// Hashes an element to a register index and a value. Adding the element raises that register to at
+/// least this value.
 pub fn register(element: &[u8]) -> (usize, u8) {
     let hash = murmur(element);
     let rest = hash >> INDEX_BITS | 1 << (64 - INDEX_BITS);

@@ -24,7 +24,8 @@ pub fn empty() -> Vec<u8> {
     bytes
 }
 
-/// Whether a string has a valid HyperLogLog header. For the dense form, the total length is checked too.
+/// Whether a string has a valid HyperLogLog header. For the dense form, the total length is checked
+/// too.
 pub fn is_sketch(bytes: &[u8]) -> bool {
     bytes.len() >= HEAD
         && bytes.starts_with(b"HYLL")
@@ -41,7 +42,8 @@ pub fn add(bytes: &mut Vec<u8>, element: &[u8]) -> Result<bool, Corrupt> {
     raise(bytes, register, value)
 }
 
-/// Sets a register if `value` is greater than its present value. Returns whether the register has changed.
+/// Sets a register if `value` is greater than its present value. Returns whether the register has
+/// changed.
 pub fn raise(bytes: &mut Vec<u8>, register: usize, value: u8) -> Result<bool, Corrupt> {
     if !is_dense(bytes) {
         match sparse::raise(bytes, HEAD, register, value)? {

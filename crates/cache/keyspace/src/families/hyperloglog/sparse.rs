@@ -1,7 +1,8 @@
 //! The sparse form of a HyperLogLog: registers are run-length encoded.
 //!
-//! `00llllll` stands for up to 64 zeros, `01llllll llllllll` for up to 16384 zeros, and `1vvvvvll` for up to 4
-//! registers with a value of up to 32. The stored lengths `l` and values `v` are one less than the real ones.
+//! `00llllll` stands for up to 64 zeros, `01llllll llllllll` for up to 16384 zeros, and `1vvvvvll`
+//! for up to 4 registers with a value of up to 32. The stored lengths `l` and values `v` are one
+//! less than the real ones.
 
 use super::registers::{REGISTERS, Registers};
 
@@ -122,7 +123,8 @@ fn merge(bytes: &mut Vec<u8>, mut at: usize) {
     }
 }
 
-/// Calls `accept` for each run with three arguments: the index of the run's first register, its length, and its value.
+/// Calls `accept` for each run with three arguments: the index of the run's first register, its
+/// length, and its value.
 pub fn for_each_run(
     mut bytes: &[u8],
     mut accept: impl FnMut(usize, usize, u8),

@@ -87,7 +87,8 @@ pub(super) fn lrem(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let at_most = if count == 0 { usize::MAX } else { count.unsigned_abs() as usize };
     let matches = |(index, element): (usize, Item<'_>)| (*element == *wanted).then_some(index);
     let elements = list.iter().enumerate();
-    // The indexes are in descending order, because removing an element changes the indexes of all later elements.
+    // The indexes are in descending order, because removing an element changes the indexes of all
+    // later elements.
     let found: Vec<usize> = if count < 0 {
         elements.rev().filter_map(matches).take(at_most).collect()
     } else {

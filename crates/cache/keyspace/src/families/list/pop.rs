@@ -74,7 +74,8 @@ pub(super) fn take_many(
     Ok(())
 }
 
-/// Removes elements from the first list that is not empty, and replies with them. Returns whether there is such a list.
+/// Removes elements from the first list that is not empty, and replies with them. Returns whether
+/// there is such a list.
 pub(super) fn pop_many(
     call: &mut Call<'_, '_>,
     lists: &ManyKeys<Side>,

@@ -40,7 +40,8 @@ pub(super) fn lrange(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 struct Search {
-    /// `RANK`: the result starts with the n-th match, counted from 1. A negative rank searches from the end of the list.
+    /// `RANK`: the result starts with the n-th match, counted from 1. A negative rank searches from
+    /// the end of the list.
     rank: i64,
     /// Number of matches to return, 0 for all.
     count: Option<usize>,

@@ -9,7 +9,8 @@ use crate::{
 };
 use base::Duration;
 
-/// Sides of a move: where the element leaves the source list, and where it enters the destination list.
+/// Sides of a move: where the element leaves the source list, and where it enters the destination
+/// list.
 #[derive(Clone, Copy)]
 struct Sides {
     from: Side,
@@ -78,7 +79,8 @@ fn transfer(call: &mut Call<'_, '_>, sides: Sides) -> Result<bool, CommandError>
         return Ok(false);
     };
     if source == destination {
-        // Pops and pushes in one update. Otherwise a list with one element would be removed in between, and lose its expiry.
+        // Pops and pushes in one update. Otherwise a list with one element would be removed in
+        // between, and lose its expiry.
         call.keyspace.update(call.at, source, |list: &mut List| {
             list.pop(sides.from, 1);
             list.push(sides.to, &element);

@@ -21,8 +21,8 @@ fn sets<'a>(
     .collect()
 }
 
-/// Members that are in any set. Starts with a clone of the largest set, and adds the members of the others.
-/// The clone is cheap, because only the parts that change are copied.
+/// Members that are in any set. Starts with a clone of the largest set, and adds the members of the
+/// others. The clone is cheap, because only the parts that change are copied.
 fn union(mut sets: Vec<Set>, hasher: &KeyHasher) -> Set {
     sets.sort_by_key(Set::len);
     let mut union = sets.pop().unwrap_or_default();
@@ -37,7 +37,8 @@ fn difference(mut sets: Vec<Set>, hasher: &KeyHasher) -> Set {
     let mut others = sets.split_off(1);
     let mut first = sets.pop().unwrap_or_default();
     let members: usize = others.iter().map(Set::len).sum();
-    // Chooses the way with fewer lookups. Either of them can be slower than the other by any factor.
+    // Chooses the way with fewer lookups. Either of them can be slower than the other by any
+    // factor.
     if members < first.len().saturating_mul(others.len()) {
         for member in others.iter().flat_map(Set::iter) {
             first.remove(hasher, &member);

@@ -13,7 +13,8 @@ pub(super) fn spop(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let count =
         usize::try_from(count).map_err(|_| "ERR value is out of range, must be positive")?;
     let key = &call.args[1];
-    // Clones the set, because drawing random numbers needs mutable access to the store. The clone does not copy the members.
+    // Clones the set, because drawing random numbers needs mutable access to the store. The clone
+    // does not copy the members.
     let Some(set) = call.keyspace.collection::<Set>(call.at, key)?.cloned() else {
         if has_count {
             call.reply.set(0)

@@ -125,7 +125,8 @@ fn add(call: &mut Call<'_, '_>, options: AddOptions, first: usize) -> Result<(),
     add_members(call, options, members.zip(scores))
 }
 
-/// Adds members with their scores to the sorted set at the command's first key, and replies like `ZADD`.
+/// Adds members with their scores to the sorted set at the command's first key, and replies like
+/// `ZADD`.
 pub(crate) fn add_members<'a>(
     call: &mut Call<'_, 'a>,
     options: AddOptions,

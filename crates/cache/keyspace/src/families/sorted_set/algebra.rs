@@ -50,7 +50,8 @@ impl Aggregate {
     }
 }
 
-/// Replaces NaN by 0. NaN results from adding opposite infinities, or from multiplying infinity by 0.
+/// Replaces NaN by 0. NaN results from adding opposite infinities, or from multiplying infinity
+/// by 0.
 fn zero_if_nan(score: f64) -> f64 {
     if score.is_nan() { 0.0 } else { score }
 }
@@ -74,7 +75,8 @@ impl Source {
         }
     }
 
-    /// Weighted score of a member. The result can be NaN. As in Redis, `SUM` turns NaN into 0, and `MIN` and `MAX` ignore it.
+    /// Weighted score of a member. The result can be NaN. As in Redis, `SUM` turns NaN into 0, and
+    /// `MIN` and `MAX` ignore it.
     fn score(&self, hasher: KeyHasher, member: &[u8]) -> Option<f64> {
         let score = match &self.members {
             Members::Plain(set) => set.contains(&hasher, member).then_some(1.0),
@@ -113,7 +115,8 @@ enum Accepted {
 }
 
 impl Request {
-    /// Parses the key count, the keys and the options. `numkeys` is the position of the key count among the arguments.
+    /// Parses the key count, the keys and the options. `numkeys` is the position of the key count
+    /// among the arguments.
     fn parse(
         call: &mut Call<'_, '_>,
         numkeys: usize,
@@ -174,7 +177,8 @@ impl Request {
 
     /// Members that are in any source.
     fn union(&mut self, hasher: KeyHasher) -> SortedSet {
-        // Starts with the smallest source, as Redis does, because the order of additions affects the rounding of the sum.
+        // Starts with the smallest source, as Redis does, because the order of additions affects
+        // the rounding of the sum.
         self.sources.sort_by_key(Source::len);
         let mut scores: BTreeMap<Item<'_>, f64> = BTreeMap::new();
         for (member, score) in self.sources.iter().flat_map(Source::iter) {
@@ -184,7 +188,8 @@ impl Request {
         collect(hasher, scores)
     }
 
-    /// Members that are in all sources. Iterates over the smallest source, and looks up each member in the other sources.
+    /// Members that are in all sources. Iterates over the smallest source, and looks up each member
+    /// in the other sources.
     fn intersection(&mut self, hasher: KeyHasher) -> impl Iterator<Item = (Item<'_>, f64)> {
         self.sources.sort_by_key(Source::len);
         let aggregate = self.aggregate;
@@ -201,7 +206,8 @@ impl Request {
     fn difference(&self, hasher: KeyHasher) -> SortedSet {
         let (first, others) = self.sources.split_at(1);
         let members = first.iter().flat_map(Source::iter);
-        // Chooses the way with fewer lookups. Either of them can be slower than the other by any factor.
+        // Chooses the way with fewer lookups. Either of them can be slower than the other by any
+        // factor.
         if others.iter().map(Source::len).sum::<usize>()
             < first[0].len().saturating_mul(others.len())
         {

@@ -64,8 +64,8 @@ impl<'a> Bound<Name<'a>> {
         Ok(Self { value, is_included })
     }
 
-    /// Counts the members whose name is less than this bound. With `with_equal`, an equal name counts too. As in Redis, the
-    /// result is correct only if all members have the same score.
+    /// Counts the members whose name is less than this bound. With `with_equal`, an equal name
+    /// counts too. As in Redis, the result is correct only if all members have the same score.
     fn count_below(&self, set: &SortedSet, with_equal: bool) -> usize {
         let wanted = match self.value {
             Name::Least => return 0,

@@ -1,4 +1,5 @@
-//! Commands that remove the members with the lowest or highest scores. Blocking commands wait until there is a member.
+//! Commands that remove the members with the lowest or highest scores. Blocking commands wait until
+//! there is a member.
 
 use crate::{
     call::Call, compact::Item, error::CommandError, families::keys::ManyKeys, key_map::KeyLocation,

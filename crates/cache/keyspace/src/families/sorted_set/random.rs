@@ -18,7 +18,8 @@ pub(super) fn zrandmember(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     {
         return Err("ERR value is out of range".into());
     }
-    // Clones the set, because drawing random numbers needs mutable access to the store. The clone does not copy the members.
+    // Clones the set, because drawing random numbers needs mutable access to the store. The clone
+    // does not copy the members.
     let set = call.keyspace.collection::<SortedSet>(call.at, &call.args[1])?.cloned();
     let Some(set) = set else {
         if count.is_some() {

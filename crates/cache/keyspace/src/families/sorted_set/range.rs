@@ -7,8 +7,8 @@ use super::{
 use crate::{call::Call, error::CommandError, observers::Class, value::SortedSet};
 use std::ops::Range;
 
-/// Options that follow from the command name. For example, `ZREVRANGEBYSCORE` selects by score, in reverse order. `None` means
-/// that the client sets the option in the arguments, as with `ZRANGE`.
+/// Options that follow from the command name. For example, `ZREVRANGEBYSCORE` selects by score, in
+/// reverse order. `None` means that the client sets the option in the arguments, as with `ZRANGE`.
 #[derive(Clone, Copy)]
 struct Form {
     kind: Option<RangeKind>,
@@ -72,7 +72,8 @@ impl<'a> Request<'a> {
     fn resolve(&self, set: &SortedSet) -> Range<usize> {
         let range = self.bounds.resolve(set);
         if matches!(self.bounds, Bounds::Rank(..)) {
-            // In reverse order, the client's rank 0 is the last member. Converts such ranks to ascending ranks.
+            // In reverse order, the client's rank 0 is the last member. Converts such ranks to
+            // ascending ranks.
             let from_end = |rank| set.len() - rank;
             return if self.is_reversed {
                 from_end(range.end)..from_end(range.start)

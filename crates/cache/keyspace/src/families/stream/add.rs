@@ -1,6 +1,7 @@
 //! `XADD`, `XTRIM`, `XDEL` and `XSETID`.
 //!
-//! Trimming is logged as the exact length that remains, because the nodes of a replica can have other borders.
+//! Trimming is logged as the exact length that remains, because the nodes of a replica can have
+//! other borders.
 
 use super::ids::{self, NewId};
 use crate::{

@@ -122,7 +122,8 @@ fn begin<'a>(call: &mut Call<'_, 'a>) -> Result<Handout<'a>, CommandError> {
     Ok(Handout::new(key, group, call.arg(3)?, call.clock_ms()))
 }
 
-/// A client can name one entry many times. Checked first, because an error must not hide entries that were claimed.
+/// A client can name one entry many times. Checked first, because an error must not hide entries
+/// that were claimed.
 fn check_repeats(call: &mut Call<'_, '_>, ids: &[StreamId]) -> Result<(), CommandError> {
     let Some(stream) = call.keyspace.stream(call.at, &call.args[1])? else { return Ok(()) };
     let (mut seen, mut bytes) = (BTreeSet::new(), 0);

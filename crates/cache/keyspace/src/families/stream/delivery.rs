@@ -1,7 +1,7 @@
 //! Delivers entries to a consumer, for `XREADGROUP`, `XCLAIM` and `XAUTOCLAIM`.
 //!
-//! These commands depend on the time, so the log gets their results: `XGROUP CREATECONSUMER`, `XCLAIM` with `TIME`, `XACK` for
-//! pending entries that were found deleted, and `XGROUP SETID`.
+//! These commands depend on the time, so the log gets their results: `XGROUP CREATECONSUMER`,
+//! `XCLAIM` with `TIME`, `XACK` for pending entries that were found deleted, and `XGROUP SETID`.
 
 use super::{check_name, no_group};
 use crate::{
@@ -14,7 +14,8 @@ use crate::{
 };
 use rdb::StreamId;
 
-/// Consumers and pending entries may exceed the memory limit by this size, so that workers can drain a full store.
+/// Consumers and pending entries may exceed the memory limit by this size, so that workers can
+/// drain a full store.
 const OVERDRAFT_BYTES: usize = 64 << 20;
 /// Estimated memory of a pending entry.
 const PENDING_BYTES: usize = 72;
@@ -48,7 +49,8 @@ pub(super) struct Handout<'a> {
     pub consumer: &'a [u8],
     pub time: i64,
     pub counting: Counting,
-    /// Whether the consumer only reads its own pending entries again, which does not make it active.
+    /// Whether the consumer only reads its own pending entries again, which does not make it
+    /// active.
     pub is_history: bool,
     pub assigned: Vec<StreamId>,
     pub dropped: Vec<StreamId>,

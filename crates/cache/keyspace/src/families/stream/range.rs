@@ -18,7 +18,8 @@ pub(super) fn write_entry(reply: &mut ReplyWriter<'_>, (id, fields): StreamEntry
     fields.scalars().for_each(|scalar| reply.bulk(scalar.text(&mut itoa::Buffer::new())));
 }
 
-/// Inserts a header at the position `start` of the output, once the number of its elements is known.
+/// Inserts a header at the position `start` of the output, once the number of its elements is
+/// known.
 pub(super) fn insert_head(
     reply: &mut ReplyWriter<'_>,
     start: usize,

@@ -18,13 +18,15 @@ use base::Duration;
 use rdb::StreamId;
 use std::{iter, ops::Range};
 
-/// Maximum number of keys of a read that waits or has a group. A group writes its names to the log for each.
+/// Maximum number of keys of a read that waits or has a group. A group writes its names to the log
+/// for each.
 const KEYS_MAX: usize = 1024;
 
 const LAST_IN_GROUP: &str = "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.";
 const NEW_WITHOUT_GROUP: &str = "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.";
 
-/// Positions of the keys of `XREADGROUP`. Its key specification would mistake a group named `streams` for the keyword.
+/// Positions of the keys of `XREADGROUP`. Its key specification would mistake a group named
+/// `streams` for the keyword.
 pub(crate) fn group_read_keys(args: Arguments<'_>) -> Range<usize> {
     let mut number = 1;
     while let Some(word) = args.get(number) {
@@ -91,7 +93,8 @@ impl<'a> Options<'a> {
         args.iter_from(self.keys.start).zip(args.iter_from(self.keys.end))
     }
 
-    /// Completes a reply that has the entries of `found` streams from the position `start` on, or makes the client wait.
+    /// Completes a reply that has the entries of `found` streams from the position `start` on, or
+    /// makes the client wait.
     fn finish(
         &self,
         call: &mut Call<'_, 'a>,
@@ -216,7 +219,8 @@ pub(super) fn xreadgroup(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Writes undelivered entries, and returns their number. A long reply ends early, because an error would lose its entries.
+/// Writes undelivered entries, and returns their number. A long reply ends early, because an error
+/// would lose its entries.
 fn read_new(
     handout: &mut Handout<'_>,
     entries: &StreamEntries,

@@ -94,8 +94,8 @@ struct Match {
     second: Range<usize>,
 }
 
-/// Dynamic programming table for `LCS`. Cell `(i, j)` compares the first `i` bytes of one string with the first `j` bytes
-/// of the other. It holds the length of their longest common subsequence.
+/// Dynamic programming table for `LCS`. Cell `(i, j)` compares the first `i` bytes of one string
+/// with the first `j` bytes of the other. It holds the length of their longest common subsequence.
 struct Lengths {
     columns: usize,
     cells: Vec<u32>,
@@ -127,7 +127,8 @@ impl Lengths {
         self.cells[first * self.columns + second]
     }
 
-    /// Returns the longest common subsequence, and the positions of its parts in both strings. The last part is listed first.
+    /// Returns the longest common subsequence, and the positions of its parts in both strings. The
+    /// last part is listed first.
     fn trace_back(&self, first: &[u8], second: &[u8]) -> (Vec<u8>, Vec<Match>) {
         let (mut common, mut matches) = (Vec::new(), Vec::<Match>::new());
         let (mut row, mut column) = (first.len(), second.len());

@@ -41,7 +41,8 @@ pub enum Expiry<'a> {
 }
 
 impl Expiry<'_> {
-    /// Returns the expiry as Unix time in milliseconds, or `None` if the client has specified no time.
+    /// Returns the expiry as Unix time in milliseconds, or `None` if the client has specified no
+    /// time.
     pub fn resolve(self, call: &Call<'_, '_>) -> Result<Option<u64>, CommandError> {
         let (number, unit, base) = match self {
             Self::After(number, unit) => (number, unit, call.keyspace.clock_ms as i64),

@@ -28,7 +28,8 @@ pub fn setrange(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Overwrites a part of a string. A string that is too short is extended with zeros. Returns the new length.
+/// Overwrites a part of a string. A string that is too short is extended with zeros. Returns the
+/// new length.
 fn write_at(
     call: &mut Call<'_, '_>,
     key: &[u8],

@@ -49,8 +49,9 @@ pub fn getset(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     set_with(call, 2, Options { returns_old: true, ..Options::default() }).map(|_| ())
 }
 
-/// Runs `SET`. `value` is the position of the new value among the arguments. Returns false if the condition in `options`
-/// prevents the write. With the option `GET`, also replies with the former value.
+/// Runs `SET`. `value` is the position of the new value among the arguments. Returns false if the
+/// condition in `options` prevents the write. With the option `GET`, also replies with the former
+/// value.
 fn set_with(
     call: &mut Call<'_, '_>,
     value: usize,
@@ -71,7 +72,8 @@ fn set_with(
     Ok(is_met)
 }
 
-/// Sets one key, and logs that as a `SET` without a condition. `expires_at` is the resolved time of `expiry`.
+/// Sets one key, and logs that as a `SET` without a condition. `expires_at` is the resolved time of
+/// `expiry`.
 fn store(
     call: &mut Call<'_, '_>,
     at: KeyLocation,

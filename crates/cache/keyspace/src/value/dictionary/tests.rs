@@ -58,7 +58,8 @@ fn run(dictionary: &mut Dictionary<Text>, model: &mut Model, hasher: &KeyHasher,
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
-    /// Without expiries, a dictionary stays packed until it exceeds a limit: of entries, of one length, or of all bytes.
+    /// Without expiries, a dictionary stays packed until it exceeds a limit: of entries, of one
+    /// length, or of all bytes.
     #[test]
     fn outgrowing_the_packed_form_keeps_elements_and_snapshots(
         changes in proptest::collection::vec((0..200_u8, 0..20_usize, 0..10_u8), 0..400),

@@ -10,15 +10,16 @@ const POSITION: usize = 5;
 /// Members with their scores, ordered by score and then by member.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Tree {
-    /// The members in their sorted order. Each element is an encoded score ([`encode_score`]) followed by the member, so
-    /// comparing bytes gives the right order.
+    /// The members in their sorted order. Each element is an encoded score ([`encode_score`])
+    /// followed by the member, so comparing bytes gives the right order.
     ordered: Sequence,
-    /// Index from member to score. Each element contains the member's hash position, its score and the member. A small set has
-    /// no index, and is searched linearly.
+    /// Index from member to score. Each element contains the member's hash position, its score and
+    /// the member. A small set has no index, and is searched linearly.
     by_member: Option<Box<Sequence>>,
 }
 
-/// Encodes a score in eight bytes, so that encodings sort in the same order as scores. `-0` and `0` have the same encoding.
+/// Encodes a score in eight bytes, so that encodings sort in the same order as scores. `-0` and `0`
+/// have the same encoding.
 fn encode_score(score: f64) -> [u8; SCORE] {
     let bits = (score + 0.0).to_bits();
     let is_negative = bits >> 63 == 1;
@@ -88,7 +89,8 @@ impl Tree {
     }
 
     pub fn heap_size(&self) -> usize {
-        /// Bytes that the `Box` of the index takes: the `Sequence` struct, plus 8 of allocator overhead.
+        /// Bytes that the `Box` of the index takes: the `Sequence` struct, plus 8 of allocator
+        /// overhead.
         const BOX: usize = size_of::<Sequence>() + 8;
         let index = self.by_member.as_ref();
         self.ordered.heap_size() + index.map_or(0, |index| BOX + index.heap_size())
@@ -128,7 +130,8 @@ impl Tree {
         former
     }
 
-    /// Creates the index `by_member` when the set is no longer small (`Sequence::is_small`). Removes it when the set is small.
+    /// Creates the index `by_member` when the set is no longer small (`Sequence::is_small`).
+    /// Removes it when the set is small.
     fn update_index(&mut self, hasher: KeyHasher) {
         if self.ordered.is_small() {
             self.by_member = None;
@@ -211,7 +214,8 @@ impl Tree {
         let mut last = cursor;
         for (number, entry) in by_member.range(first..by_member.len()).enumerate() {
             let position = decode_position(entry);
-            // Members with equal positions are passed together, because a cursor cannot separate them.
+            // Members with equal positions are passed together, because a cursor cannot separate
+            // them.
             if number >= count && position != last {
                 return position;
             }

@@ -7,7 +7,8 @@ use super::{
 };
 use rdb::{EntryFields, StreamId};
 
-/// A new entry begins a new node if the last one has this many entries, or its listpack would have this many bytes.
+/// A new entry begins a new node if the last one has this many entries, or its listpack would have
+/// this many bytes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct NodeLimits {
     pub entries: usize,

@@ -26,7 +26,8 @@ pub(crate) struct StreamNode {
     names_len: u32,
     names_count: u32,
     len: u16,
-    /// Entries and bytes of the same node in Redis, which only marks deleted entries. They decide where the node ends.
+    /// Entries and bytes of the same node in Redis, which only marks deleted entries. They decide
+    /// where the node ends.
     pub added: u16,
     pub listpack_bytes: u32,
 }

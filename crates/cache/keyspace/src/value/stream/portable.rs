@@ -85,7 +85,8 @@ impl Stream {
         Some(next)
     }
 
-    /// Adds a part that was read. The result is a stream that commands can create, because slots move as commands.
+    /// Adds a part that was read. The result is a stream that commands can create, because slots
+    /// move as commands.
     pub fn load(&mut self, part: StreamPart<'_>) -> Result<(), Error> {
         match part {
             StreamPart::Group { name, .. } | StreamPart::Consumer { name, .. }

@@ -1,4 +1,5 @@
-//! A B-tree whose clones share their parts. A part is removed when it is empty; parts are never merged.
+//! A B-tree whose clones share their parts. A part is removed when it is empty; parts are never
+//! merged.
 
 use crate::trash::{Part, Trash};
 use std::{borrow::Borrow, fmt::Debug, mem};

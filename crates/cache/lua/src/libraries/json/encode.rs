@@ -15,7 +15,8 @@ const TEXT_PART_BYTES: usize = 4096;
 const ESCAPE_BYTES_MAX: usize = 6;
 /// Upper bound for the length of a number.
 const NUMBER_BYTES_MAX: usize = 32;
-/// Numbers with up to four decimals, such as prices, become integers when they are multiplied by this.
+/// Numbers with up to four decimals, such as prices, become integers when they are multiplied by
+/// this.
 const DECIMAL_SCALE: u64 = 10_000;
 
 struct Encoder<'l> {

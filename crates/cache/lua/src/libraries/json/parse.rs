@@ -1,4 +1,5 @@
-//! Reads JSON. Also accepts numbers that JSON does not allow, such as hexadecimal ones, unless a script forbids them.
+//! Reads JSON. Also accepts numbers that JSON does not allow, such as hexadecimal ones, unless a
+//! script forbids them.
 
 use super::Settings;
 use crate::{
@@ -144,8 +145,8 @@ impl<'t> Parser<'_, 't> {
         Token::Number(number)
     }
 
-    /// Reads a string. The position must be at the opening quote. After an error, the position is at the invalid
-    /// character.
+    /// Reads a string. The position must be at the opening quote. After an error, the position is
+    /// at the invalid character.
     fn string(&mut self) -> Result<Cow<'t, [u8]>, &'static str> {
         let rest = &self.text[self.at + 1..];
         let plain = &rest[..memchr::memchr3(b'"', b'\\', 0, rest).unwrap_or(rest.len())];
@@ -294,8 +295,8 @@ fn is_json_number(text: &[u8]) -> bool {
     }
 }
 
-/// Reads a number like `strtod` in C. Returns the number and its length in bytes. The length is 0 if there is no
-/// number.
+/// Reads a number like `strtod` in C. Returns the number and its length in bytes. The length is 0
+/// if there is no number.
 fn read_number(text: &[u8]) -> (f64, usize) {
     let sign = usize::from(matches!(text.first(), Some(b'-' | b'+')));
     let factor = if text.first() == Some(&b'-') { -1.0 } else { 1.0 };

@@ -1,13 +1,15 @@
 //! Matches the patterns of Lua 5.1 (reference manual, section 5.4.1) by backtracking.
 //!
-//! A pattern is interpreted while it is matched, as in Lua. So a malformed part is an error only if the match reaches it.
+//! A pattern is interpreted while it is matched, as in Lua. So a malformed part is an error only if
+//! the match reaches it.
 
 use crate::{error::raise, libraries::parameters::Parameters};
 use mlua::Value;
 use std::ops::Range;
 
 const CAPTURES_MAX: usize = 32;
-/// Maximum depth of the recursion. Each capture and each item with `?`, `*`, `+` or `-` adds a level.
+/// Maximum depth of the recursion. Each capture and each item with `?`, `*`, `+` or `-` adds a
+/// level.
 const DEPTH_MAX: usize = 5000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,7 +58,8 @@ impl<'m> Matcher<'m> {
         self.captures.len()
     }
 
-    /// A capture of the last match, from 0. In a pattern without captures, the first one is the whole match.
+    /// A capture of the last match, from 0. In a pattern without captures, the first one is the
+    /// whole match.
     pub fn capture(&self, index: usize, whole: &Range<usize>) -> mlua::Result<Value> {
         let bytes = match self.captures.get(index) {
             None if index == 0 => &self.text[whole.clone()],

@@ -76,13 +76,15 @@ pub(super) fn first_match(parameters: &Parameters<'_>) -> mlua::Result<MultiValu
     matcher.find(starts)?.map_or_else(|| Ok(no_match()), |found| captures(&matcher, &found))
 }
 
-/// `string.gmatch(text, pattern)`. The iterator is a function in Lua, because Rust can refer to only a few thousand strings.
+/// `string.gmatch(text, pattern)`. The iterator is a function in Lua, because Rust can refer to
+/// only a few thousand strings.
 pub(super) fn all_matches(parameters: &Parameters<'_>) -> mlua::Result<Function> {
     let (lua, text, pattern) = (parameters.lua, parameters.string(1)?, parameters.string(2)?);
     Registered::Iterator.get(lua)?.call((Registered::NextMatch.get(lua)?, text, pattern))
 }
 
-/// A step of `string.gmatch`: takes text, pattern and offset. Returns the next offset and the captures, or nothing.
+/// A step of `string.gmatch`: takes text, pattern and offset. Returns the next offset and the
+/// captures, or nothing.
 pub(super) fn next_match(parameters: &Parameters<'_>) -> mlua::Result<MultiValue> {
     let (text, wanted) = (parameters.text(1)?, parameters.text(2)?);
     let mut matcher = Matcher::new(parameters, &text, pattern(parameters, &wanted)?);

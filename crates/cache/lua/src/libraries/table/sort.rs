@@ -1,4 +1,5 @@
-//! `table.sort`: the quicksort of Lua 5.1, step by step, so that equal elements end in the same order as in Redis.
+//! `table.sort`: the quicksort of Lua 5.1, step by step, so that equal elements end in the same
+//! order as in Redis.
 
 use crate::{
     error::{ScriptError, raise},

@@ -12,13 +12,16 @@ pub(crate) const CHECK: &str = "#check\n";
 pub(super) const END: &str = "#end\n";
 /// The pause begins when the target has no more than this left to confirm.
 const UNCONFIRMED_BYTES_MAX: usize = 256 << 10;
-/// After this many checks it begins anyway, so that a move ends even if clients write as fast as the target applies.
+/// After this many checks it begins anyway, so that a move ends even if clients write as fast as
+/// the target applies.
 const CHECKS_MAX: u8 = 8;
 /// Maximum size of the effects that wait behind the snapshot.
 const WAITING_BYTES_MAX: usize = 256 << 20;
-/// Rate of a snapshot. At full speed, it delays the clients of the source, of the target and beside its replicas.
+/// Rate of a snapshot. At full speed, it delays the clients of the source, of the target and beside
+/// its replicas.
 const SNAPSHOT_BYTES_PER_SECOND: u64 = 16 << 20;
-/// With more waiting effects, the snapshot is sent at full speed. So its rate does not make a busy move fail.
+/// With more waiting effects, the snapshot is sent at full speed. So its rate does not make a busy
+/// move fail.
 const PACED_WAITING_BYTES_MAX: usize = WAITING_BYTES_MAX / 32;
 
 #[derive(Default)]
@@ -92,7 +95,8 @@ impl MoveHandler<'_> {
         self.export()
     }
 
-    /// `REPLCONF IMPORT ID`. Only the primary of the target shard may send it, and only once. Returns the size of the slots.
+    /// `REPLCONF IMPORT ID`. Only the primary of the target shard may send it, and only once.
+    /// Returns the size of the slots.
     pub fn accept_import(
         &mut self,
         (client, store): (ClientId, StoreName),
@@ -121,7 +125,8 @@ impl MoveHandler<'_> {
         }
     }
 
-    /// Time between a piece of this size and the next one. Zero for a replica, because its shard lacks a copy meanwhile.
+    /// Time between a piece of this size and the next one. Zero for a replica, because its shard
+    /// lacks a copy meanwhile.
     pub fn export_delay(&mut self, client: ClientId, bytes: usize) -> Duration {
         let waiting = self.keyspace.exported().map_or(0, |effects| effects.len());
         if !self.moves.exports_to(client) || waiting > PACED_WAITING_BYTES_MAX {
@@ -130,14 +135,16 @@ impl MoveHandler<'_> {
         Duration::from_micros(bytes as u64 * 1_000_000 / SNAPSHOT_BYTES_PER_SECOND)
     }
 
-    /// Handles the end of a connection. After the last effect, the target closes it as soon as it owns the slots.
+    /// Handles the end of a connection. After the last effect, the target closes it as soon as it
+    /// owns the slots.
     pub fn forget_importer(&mut self, client: ClientId) {
         if self.export().is_some_and(|it| it.client == Some(client) && it.phase != Phase::Ended) {
             self.fail_transfer(Obstacle::Connection);
         }
     }
 
-    /// A script or `MIGRATE` may still change the slots. Without a leader, no entry could end the pause.
+    /// A script or `MIGRATE` may still change the slots. Without a leader, no entry could end the
+    /// pause.
     fn may_pause(&self) -> bool {
         self.role.leading().is_some_and(|leading| leading.has_leader)
             && !self.scripts.is_running()
@@ -156,7 +163,8 @@ impl MoveHandler<'_> {
         Some((client, self.keyspace.begin_export(&slots)))
     }
 
-    /// Returns the effects of this turn for the target, and begins the pause when the target has almost caught up.
+    /// Returns the effects of this turn for the target, and begins the pause when the target has
+    /// almost caught up.
     pub fn take_effects(&mut self) -> Option<(ClientId, Vec<u8>)> {
         let waiting = self.keyspace.exported()?.len();
         let flushes = self.keyspace.flushes();
@@ -180,15 +188,17 @@ impl MoveHandler<'_> {
         let paused = (marker == END).then(|| transfer.slots.clone());
         let mut bytes = mem::take(self.keyspace.exported().expect("the export is still open"));
         if marker == END {
-            // No library changes during the pause, so these stay current until the target owns the slots.
+            // No library changes during the pause, so these stay current until the target owns the
+            // slots.
             self.keyspace.libraries().write_offer(&mut bytes);
         }
         bytes.extend_from_slice(marker.as_bytes());
         if paused.is_some() {
             self.keyspace.end_export();
             self.pause_slots(paused);
-            // The end leaves like the reply to a write, behind all earlier ones. So the two stores never acknowledge
-            // writes of a slot at the same time. Without the replica that writes need, none is acknowledged anyway.
+            // The end leaves like the reply to a write, behind all earlier ones. So the two stores
+            // never acknowledge writes of a slot at the same time. Without the replica that writes
+            // need, none is acknowledged anyway.
             if !self.role.lacks_replica() {
                 self.writers.add(client);
             }

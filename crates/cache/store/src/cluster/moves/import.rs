@@ -21,7 +21,8 @@ pub(super) struct Import {
     input: Vec<u8>,
     output: Vec<u8>,
     check: Option<Check>,
-    /// Reason why the connection last ended. It is kept so that a repeated failure is reported only once.
+    /// Reason why the connection last ended. It is kept so that a repeated failure is reported only
+    /// once.
     last_failure: Option<String>,
 }
 
@@ -76,7 +77,8 @@ impl Import {
         if let Phase::Waiting(until) = self.phase { Some(until) } else { None }
     }
 
-    /// Removes the source's answer, which is the size of the slots. Fails if the source has refused.
+    /// Removes the source's answer, which is the size of the slots. Fails if the source has
+    /// refused.
     fn take_size(&mut self) -> Result<Option<usize>, ()> {
         let Some(end) = memchr::memchr(b'\n', &self.input) else {
             return if self.input.len() < ACCEPTANCE_BYTES_MAX { Ok(None) } else { Err(()) };
@@ -142,7 +144,8 @@ impl MoveHandler<'_> {
         }
     }
 
-    /// Returns the source if the import still needs the connection, and it has not ended for this reason before.
+    /// Returns the source if the import still needs the connection, and it has not ended for this
+    /// reason before.
     fn note_import_failure(&mut self, reason: &str) -> Option<StoreName> {
         let import =
             self.import().filter(|it| matches!(it.phase, Phase::Asking | Phase::Receiving(_)))?;
@@ -215,7 +218,8 @@ impl MoveHandler<'_> {
         }
     }
 
-    /// The memory that an import may take. One that does not fit would evict all other keys before it fails.
+    /// The memory that an import may take. One that does not fit would evict all other keys before
+    /// it fails.
     fn room(&self) -> usize {
         let limit = self.keyspace.memory_limit().0.unwrap_or(usize::MAX);
         let evictable = if self.keyspace.evicts_any_key() { limit / 2 } else { 0 };
@@ -260,7 +264,8 @@ impl MoveHandler<'_> {
         Some(mem::take(&mut self.import()?.output))
     }
 
-    /// If a marker has arrived in this turn, calls `sync`, which must make the log durable and return its end.
+    /// If a marker has arrived in this turn, calls `sync`, which must make the log durable and
+    /// return its end.
     pub fn sync_import(&mut self, sync: impl FnOnce() -> u64) {
         let has_new_marker =
             self.import().is_some_and(|import| matches!(import.check, Some(Check::New)));
@@ -272,8 +277,8 @@ impl MoveHandler<'_> {
         }
     }
 
-    /// Answers a marker once the disk and the replicas have everything before it. The log is durable up to `durable`, which
-    /// is `None` if the disk has failed.
+    /// Answers a marker once the disk and the replicas have everything before it. The log is
+    /// durable up to `durable`, which is `None` if the disk has failed.
     pub fn confirm_import(&mut self, durable: Option<u64>) {
         let check = self.import().and_then(|import| import.check);
         let Some(Check::Awaiting(end, position)) = check else { return };

@@ -1,8 +1,9 @@
 //! Keeps moves from undoing or missing a change of the function libraries.
 //!
-//! As in Redis Cluster, each shard has its own libraries, and clients send a change to every shard that has slots. A move
-//! never merges two sets, because it cannot tell which one is newer. Only a shard without slots takes the source's set, at
-//! the beginning of the pause. Changes that this copy would overwrite or miss are rejected.
+//! As in Redis Cluster, each shard has its own libraries, and clients send a change to every shard
+//! that has slots. A move never merges two sets, because it cannot tell which one is newer. Only a
+//! shard without slots takes the source's set, at the beginning of the pause. Changes that this
+//! copy would overwrite or miss are rejected.
 
 use crate::{
     cluster::{Redirect, shard::ShardMember},

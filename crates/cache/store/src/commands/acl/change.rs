@@ -1,4 +1,5 @@
-//! `ACL SETUSER`, `ACL DELUSER` and `ACL SAVE`. The store validates the arguments, and the node commits the change.
+//! `ACL SETUSER`, `ACL DELUSER` and `ACL SAVE`. The store validates the arguments, and the node
+//! commits the change.
 
 use crate::{
     accounts::{AccountOperation, DEFAULT_USER},
@@ -71,7 +72,8 @@ pub(super) fn remove_users(context: &mut Context<'_, '_>) -> Result<(), CommandE
     send_to_node(context, AccountOperation::RemoveUsers(names), Waits::RemoveUsers)
 }
 
-/// `ACL SAVE` has nothing to do, because each change of a user is already durable when its reply is sent.
+/// `ACL SAVE` has nothing to do, because each change of a user is already durable when its reply is
+/// sent.
 pub(super) fn save(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     context.reply.ok();
     Ok(())

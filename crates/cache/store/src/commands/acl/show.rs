@@ -1,4 +1,5 @@
-//! The read-only subcommands of `ACL`. Their replies also show a user's `cache/PATTERN` permissions, converted to ACL rules.
+//! The read-only subcommands of `ACL`. Their replies also show a user's `cache/PATTERN`
+//! permissions, converted to ACL rules.
 
 use crate::{
     accounts::{self, DEFAULT_USER},
@@ -59,7 +60,8 @@ pub(super) fn users(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `ACL LIST` returns one line for each user. Unlike in Redis, the lines contain no password hashes.
+/// `ACL LIST` returns one line for each user. Unlike in Redis, the lines contain no password
+/// hashes.
 pub(super) fn list(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let view = read_accounts(context)?;
     context.reply.array(view.users.len());
@@ -72,7 +74,8 @@ pub(super) fn list(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `ACL GETUSER NAME`. The field `passwords` contains a fingerprint, which changes with the password but does not help to guess it.
+/// `ACL GETUSER NAME`. The field `passwords` contains a fingerprint, which changes with the
+/// password but does not help to guess it.
 pub(super) fn user(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let view = read_accounts(context)?;
     let name = context.text(2);
@@ -102,7 +105,8 @@ pub(super) fn user(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `ACL DRYRUN NAME COMMAND [ARGUMENT...]` returns `OK`, or the reason why the user may not run the command.
+/// `ACL DRYRUN NAME COMMAND [ARGUMENT...]` returns `OK`, or the reason why the user may not run the
+/// command.
 pub(super) fn dry_run(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let view = read_accounts(context)?;
     let name = context.text(2);
@@ -130,7 +134,8 @@ pub(super) fn dry_run(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     Ok(())
 }
 
-/// As in Redis, `ACL DRYRUN` ignores `off`, so that rules can be tested before their user is enabled.
+/// As in Redis, `ACL DRYRUN` ignores `off`, so that rules can be tested before their user is
+/// enabled.
 fn rights_if_enabled(view: &View, name: &str) -> Arc<Rights> {
     edge::cache_rights(view, name).unwrap_or_else(|| {
         let rules = view.cache_permissions(name).rules;
@@ -169,7 +174,8 @@ fn describe(view: &View, name: &str) -> (UserAcl, Vec<Selector>) {
     }
 }
 
-/// Writes a selector's rules as the map entries `commands`, `keys` and `channels`. The caller writes the header of the map.
+/// Writes a selector's rules as the map entries `commands`, `keys` and `channels`. The caller
+/// writes the header of the map.
 fn write_rules(selector: &Selector, reply: &mut ReplyWriter<'_>) {
     for (field, rules) in ["commands", "keys", "channels"].into_iter().zip(selector.rules()) {
         reply.bulk(field.as_bytes());

@@ -1,5 +1,5 @@
-//! `CLUSTER` commands that change the cluster. A change takes effect at once, but the client receives its reply only when the
-//! change is durable.
+//! `CLUSTER` commands that change the cluster. A change takes effect at once, but the client
+//! receives its reply only when the change is durable.
 
 use super::{Context, member, parse_id, parse_slot};
 use crate::state::StoreState;
@@ -10,7 +10,8 @@ use std::{net::IpAddr, ops::Range};
 /// If `CLUSTER MEET` gives no bus port, the bus port is the client port plus this offset.
 const BUS_PORT_OFFSET: u16 = 10_000;
 
-/// Runs a command. For `BumpEpoch`, returns whether the epoch was raised. Other commands return `true`.
+/// Runs a command. For `BumpEpoch`, returns whether the epoch was raised. Other commands return
+/// `true`.
 fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandError> {
     member(context)?;
     let StoreState { cluster, keyspace, now, .. } = &mut *context.state;
@@ -33,7 +34,8 @@ fn read_slots(args: Arguments<'_>) -> Result<SlotSet, CommandError> {
     Ok(slots)
 }
 
-/// Reads the slot ranges of `ADDSLOTSRANGE` and `DELSLOTSRANGE`. Each range is two arguments: its first and its last slot.
+/// Reads the slot ranges of `ADDSLOTSRANGE` and `DELSLOTSRANGE`. Each range is two arguments: its
+/// first and its last slot.
 fn read_ranges(args: Arguments<'_>, name: &'static str) -> Result<SlotSet, CommandError> {
     if !args.len().is_multiple_of(2) {
         return Err(CommandError::Arity(name));

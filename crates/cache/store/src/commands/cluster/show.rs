@@ -130,7 +130,8 @@ pub(super) fn slots(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Writes one store for `CLUSTER SLOTS`: its preferred address, its port, its id, and its other addresses as metadata.
+/// Writes one store for `CLUSTER SLOTS`: its preferred address, its port, its id, and its other
+/// addresses as metadata.
 fn show_endpoint(node: &ShardNode, preferred: PreferredEndpoint, reply: &mut ReplyWriter<'_>) {
     reply.array(4);
     reply.optional(preferred.host(node).as_deref().map(str::as_bytes));

@@ -1,4 +1,5 @@
-//! `CLUSTER` replies of a store that is not in a cluster. They describe a cluster of one node that owns all slots.
+//! `CLUSTER` replies of a store that is not in a cluster. They describe a cluster of one node that
+//! owns all slots.
 
 use super::Context;
 use keyspace::{CommandError, SLOTS};
@@ -10,7 +11,8 @@ pub(super) fn info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// IP address at which the client has reached this store. The client can use it for further connections.
+/// IP address at which the client has reached this store. The client can use it for further
+/// connections.
 fn host(context: &Context<'_, '_>) -> String {
     let address = &context.session.local_address;
     address

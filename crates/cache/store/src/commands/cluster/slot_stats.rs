@@ -1,7 +1,7 @@
 //! `CLUSTER SLOT-STATS` of Valkey 8 and Redis 8.2.
 //!
-//! The only statistic is `key-count`, as in the default settings of Valkey and Redis. Collecting the other statistics
-//! would slow down every command.
+//! The only statistic is `key-count`, as in the default settings of Valkey and Redis. Collecting
+//! the other statistics would slow down every command.
 
 use super::{Context, parse_slot};
 use keyspace::{CommandError, SLOTS};
@@ -10,7 +10,8 @@ use std::cmp::Reverse;
 const UNKNOWN_FORM: &str =
     "ERR unknown subcommand or wrong number of arguments for 'slot-stats'. Try CLUSTER HELP.";
 
-/// `CLUSTER SLOT-STATS SLOTSRANGE FIRST LAST` and `CLUSTER SLOT-STATS ORDERBY key-count [LIMIT COUNT] [ASC|DESC]`
+/// `CLUSTER SLOT-STATS SLOTSRANGE FIRST LAST` and
+/// `CLUSTER SLOT-STATS ORDERBY key-count [LIMIT COUNT] [ASC|DESC]`
 pub(super) fn run(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let Context { state, args, reply, .. } = context;
     let slots = state.cluster.shard_slots();

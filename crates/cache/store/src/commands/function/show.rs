@@ -1,4 +1,5 @@
-//! The subcommands of `FUNCTION` that describe libraries. Users see those that they can call, and administrators see all.
+//! The subcommands of `FUNCTION` that describe libraries. Users see those that they can call, and
+//! administrators see all.
 
 use super::{identity, may_change};
 use crate::{

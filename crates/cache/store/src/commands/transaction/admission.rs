@@ -39,8 +39,9 @@ impl Transaction {
         forecast.make_room()
     }
 
-    /// Whether the commands may exceed the memory limit once they are admitted. A script that is the only writer does not
-    /// need that. It is checked at its first write, so it can still read and delete keys in a full store.
+    /// Whether the commands may exceed the memory limit once they are admitted. A script that is
+    /// the only writer does not need that. It is checked at its first write, so it can still read
+    /// and delete keys in a full store.
     pub(super) fn may_overdraw(&self, state: &StoreState) -> bool {
         self.iter().any(|(command, _)| command.is_write)
             || self.iter().filter(|(it, args)| is_writing_script(it, *args, state)).count() > 1

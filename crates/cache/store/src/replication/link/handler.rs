@@ -88,9 +88,11 @@ impl LinkHandler<'_> {
         match question {
             Question::Sync => return self.begin_sync(line),
             Question::Option => {}
-            // The reply has two lines. Skips the first line, which contains only the length of the id.
+            // The reply has two lines. Skips the first line, which contains only the length of the
+            // id.
             Question::Id(_) if line.starts_with('$') => return Ok(()),
-            // `NOPERM` is accepted, because the replication user may lack the permission for `CLUSTER MYID`.
+            // `NOPERM` is accepted, because the replication user may lack the permission for
+            // `CLUSTER MYID`.
             Question::Id(id) if line == id.to_string() || line.starts_with("-NOPERM") => {}
             Question::Id(id) => return Err(format!("it is not the store {id}, but {line}").into()),
             Question::Login if line.starts_with('+') => {}
@@ -98,7 +100,8 @@ impl LinkHandler<'_> {
             Question::Ping if line.starts_with("-NOAUTH") => {
                 return Err("it needs a login: set `primary_user` and `primary_password_file` in the section `cache`".into());
             }
-            // `NOPERM` is accepted, because the replication user may lack the permission for `PING`.
+            // `NOPERM` is accepted, because the replication user may lack the permission for
+            // `PING`.
             Question::Ping if line.starts_with('+') || line.starts_with("-NOPERM") => {}
             // A primary with a failed disk rejects `PING`, but needs its replica to hand over.
             Question::Ping
@@ -129,7 +132,8 @@ impl LinkHandler<'_> {
             (Some("+FULLRESYNC"), Some(id), Some(offset)) if id.len() == 40 => {
                 let offset = offset.parse().map_err(|_| "it has sent a malformed offset")?;
                 link.state = State::Receiving(Box::new(Transfer::new(id, offset)));
-                // A full sync starts a new replication stream. Disconnects this store's replicas, so that they sync again.
+                // A full sync starts a new replication stream. Disconnects this store's replicas,
+                // so that they sync again.
                 self.clients.hang_up(mem::take(&mut self.replication.replicas).into_keys());
             }
             (Some("+CONTINUE"), id, start) if link.can_continue => {
@@ -168,11 +172,13 @@ impl LinkHandler<'_> {
             let Some(line) = take_line(&mut link.input)? else { return Ok(false) };
             transfer.begin(&line)?;
             keyspace.reset();
-            // The old keys are deleted, so most commands must be refused until a complete RDB file is loaded. The flag is set
-            // before parsing, so that it also applies if the file is invalid.
+            // The old keys are deleted, so most commands must be refused until a complete RDB file
+            // is loaded. The flag is set before parsing, so that it also applies if the file is
+            // invalid.
             persistence.note_loading(Some(transfer.progress()), keyspace);
             replication.detach_files();
-            // Drops a pending `BGREWRITEAOF`, because the store's files are rewritten anyway after the full synchronisation.
+            // Drops a pending `BGREWRITEAOF`, because the store's files are rewritten anyway after
+            // the full synchronisation.
             persistence.cancel_rewrite();
             // Marks the store as not synchronised, because a failover must not promote it while it
             // has only a part of the keys.
@@ -257,7 +263,8 @@ impl LinkHandler<'_> {
     }
 }
 
-/// Removes the next line from the input and returns it. Skips empty lines, which a primary sends while it prepares the RDB file.
+/// Removes the next line from the input and returns it. Skips empty lines, which a primary sends
+/// while it prepares the RDB file.
 fn take_line(input: &mut Vec<u8>) -> Result<Option<String>, Failure> {
     let blanks = input.iter().take_while(|byte| **byte == b'\n').count();
     input.drain(..blanks);

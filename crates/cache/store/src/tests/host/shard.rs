@@ -240,7 +240,8 @@ fn replica_is_down_without_primary_or_most_voters() {
     for (id, node) in &mut isolated.nodes {
         node.is_up = *id == SECOND.node;
     }
-    // Clients refuse to start with the state `fail`, and the other shards still work after a failure.
+    // Clients refuse to start with the state `fail`, and the other shards still work after a
+    // failure.
     for (view, state) in [(failed, "cluster_state:ok"), (isolated, "cluster_state:fail")] {
         machine.order(view, AssignedRole::Follow(FIRST, LogIndex(2)));
         assert!(machine.host.status().cache.is_cluster_down);

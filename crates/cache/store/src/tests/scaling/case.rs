@@ -1,4 +1,5 @@
-//! Reads `tests/scaling.txt`, whose head explains the notation, and expands its templates to commands.
+//! Reads `tests/scaling.txt`, whose head explains the notation, and expands its templates to
+//! commands.
 
 use crate::commands;
 use keyspace::OwnedArguments;

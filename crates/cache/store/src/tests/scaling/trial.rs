@@ -68,7 +68,8 @@ impl Trial {
         let mut trial =
             Self { store, client, requests: Vec::new(), input: 0, log: Vec::new(), error: None };
         trial.send(client, &requests(case.setup));
-        // The setup repeats names, and the memory has overhead, so the smaller size is closer to that of the data.
+        // The setup repeats names, and the memory has overhead, so the smaller size is closer to
+        // that of the data.
         trial.input = trial.input.min(trial.store.state.keyspace.heap_size() - empty);
         for command in case.expand(case.measured, sizes) {
             let request = encode(&trial.insert_payload(&command));

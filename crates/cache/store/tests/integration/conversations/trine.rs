@@ -47,7 +47,8 @@ impl Server for Trine {
         let connect = || self.store.connect(self.now, "127.0.0.1:50000", "127.0.0.1:7010");
         let id = *self.ids.entry(client).or_insert_with(connect);
         self.turn(Input::Received(id, format!("{line}\r\n").as_bytes()));
-        // Runs further turns, because even a Lua script that takes a few milliseconds needs several turns.
+        // Runs further turns, because even a Lua script that takes a few milliseconds needs several
+        // turns.
         for _ in 0..10 {
             if self.store.status().is_busy {
                 self.turn(Input::Wake);

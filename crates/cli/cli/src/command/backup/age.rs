@@ -23,7 +23,8 @@ impl Recipients {
         if self.encrypt_to.is_empty() { "" } else { SUFFIX }
     }
 
-    /// Fails if `age` is missing or rejects a key, so that this is not mistaken for a disk error later.
+    /// Fails if `age` is missing or rejects a key, so that this is not mistaken for a disk error
+    /// later.
     pub(super) fn check(&self) -> Result<(), Failure> {
         let trial = self.encrypt(Stdio::null()).and_then(|age| age.map_or(Ok(()), Age::finish));
         trial.map_err(|error| {

@@ -39,7 +39,8 @@ impl<'a> Backup<'a> {
         Self { client, file, target, decoder, key_writer, header, bytes: 0 }
     }
 
-    /// Saves the response to `state`, and the keys of `caches`. Returns header, keys and size of the backup.
+    /// Saves the response to `state`, and the keys of `caches`. Returns header, keys and size of
+    /// the backup.
     pub(super) async fn save(
         mut self,
         state: Call,

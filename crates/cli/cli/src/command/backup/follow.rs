@@ -1,8 +1,8 @@
 //! `trine backup create DIR --follow`: a continuous backup of the replicated state.
 //!
-//! Each round asks the cluster for its last change, saves a complete backup if that is newer than the previous one, reports
-//! the progress, and thins the directory. No failure ends the command. The cluster raises the alert when reports stop, which
-//! also covers the loss of this machine.
+//! Each round asks the cluster for its last change, saves a complete backup if that is newer than
+//! the previous one, reports the progress, and thins the directory. No failure ends the command.
+//! The cluster raises the alert when reports stop, which also covers the loss of this machine.
 
 use super::{
     age::Recipients,
@@ -32,7 +32,8 @@ use tokio::time::sleep;
 
 pub(super) const ROUTE: &[&str] = &["v1", "backup", "follow"];
 const NOT_WRITTEN: &str = "no backup was written";
-/// Time until an unavailable cluster is asked again, so that an election does not cost a whole interval.
+/// Time until an unavailable cluster is asked again, so that an election does not cost a whole
+/// interval.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Follows the cluster until a signal arrives.
@@ -77,7 +78,8 @@ struct Newest {
 }
 
 impl Newest {
-    /// The log goes back if all nodes return to snapshots of their disks, which is a change as well.
+    /// The log goes back if all nodes return to snapshots of their disks, which is a change as
+    /// well.
     fn is_current(&self, position: &BackupPosition) -> bool {
         (position.last_change..=position.applied).contains(&self.saved) && self.file.exists()
     }
@@ -120,10 +122,12 @@ impl Follower<'_> {
         };
         let progress = BackupProgress { cluster, saved: newest.saved };
         self.newest = Some(newest);
-        // Also without a new file, because a node that has restarted counts its whole state as unsaved.
+        // Also without a new file, because a node that has restarted counts its whole state as
+        // unsaved.
         let report = Call::new(Method::PUT, ROUTE).json(&progress);
         let reported = self.client.call::<WriteResult>(report).await;
-        // The backup was a linearizable read, so it may displace older ones even if the report has failed.
+        // The backup was a linearizable read, so it may displace older ones even if the report has
+        // failed.
         self.remove(Series::new(&self.list()?).surplus())?;
         reported.map(drop).map_err(|failure| {
             failure.with_what("the backup is current, but the cluster has not recorded that")

@@ -30,7 +30,8 @@ const PASSES_MAX: u32 = 3;
 /// Keys to restore, and their destination.
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
-    /// Backup to restore; `-` for standard input. That and a decrypted backup are buffered in TMPDIR
+    /// Backup to restore; `-` for standard input. That and a decrypted backup are buffered in
+    /// TMPDIR
     file: PathBuf,
     /// Restore into a cache that has keys: those of the backup replace them, and the others stay
     #[arg(long)]
@@ -169,7 +170,8 @@ fn open_rewindable(path: &Path, identity: &Identity) -> Result<File, Failure> {
     if size(&file).is_some() { Ok(file) } else { buffer(file) }
 }
 
-/// Copies a stream to a file without a name, so that even a killed command leaves no decrypted backup behind.
+/// Copies a stream to a file without a name, so that even a killed command leaves no decrypted
+/// backup behind.
 fn buffer(mut stream: impl Read) -> Result<File, Failure> {
     let directory = env::temp_dir();
     let path = directory.join(format!("trine-{:016x}", u64::from_le_bytes(random()?)));

@@ -9,7 +9,8 @@ use std::{collections::BTreeSet, time::Duration};
 use tokio::time::{Instant, sleep};
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
-/// Time without progress after which a command gives up. It covers a failover, and the end of an abandoned snapshot.
+/// Time without progress after which a command gives up. It covers a failover, and the end of an
+/// abandoned snapshot.
 const STALL_MAX: Duration = Duration::from_secs(60);
 
 pub(super) async fn list(client: &Client) -> Result<CacheOwners, Failure> {

@@ -1,4 +1,5 @@
-//! Names of scheduled backups, and deletion of the old ones. Files with other names are never touched.
+//! Names of scheduled backups, and deletion of the old ones. Files with other names are never
+//! touched.
 
 use super::age;
 use std::{fs, io, num::NonZeroUsize, path::Path};
@@ -23,8 +24,8 @@ pub(super) fn prune(directory: &Path, written: &str, keep: NonZeroUsize) -> io::
     obsolete(names, written, keep).iter().try_for_each(|name| fs::remove_file(directory.join(name)))
 }
 
-/// Selects the surplus backups, and the temporary files of killed commands. Only names before `written` count, so a
-/// clock that was set back cannot delete the latest backups.
+/// Selects the surplus backups, and the temporary files of killed commands. Only names before
+/// `written` count, so a clock that was set back cannot delete the latest backups.
 fn obsolete(mut names: Vec<String>, written: &str, keep: NonZeroUsize) -> Vec<String> {
     names.retain(|name| name.as_str() < written);
     names.sort();

@@ -1,7 +1,9 @@
-//! Turns the commands of a backup, which expect an empty store, into *changes* that replace keys in a running one.
+//! Turns the commands of a backup, which expect an empty store, into *changes* that replace keys in
+//! a running one.
 //!
-//! A store runs each change in one turn. A large value grows under a temporary key of the same slot, which is renamed at the
-//! end. So clients never see half a value, even if the restore is interrupted.
+//! A store runs each change in one turn. A large value grows under a temporary key of the same
+//! slot, which is renamed at the end. So clients never see half a value, even if the restore is
+//! interrupted.
 
 use keyspace::{Arguments, Library, LogError, OwnedArguments, read_command, slot, write_command};
 use std::{collections::BTreeMap, mem, sync::Arc};
@@ -27,7 +29,8 @@ pub(super) struct Rewriter {
     /// Number of the database, unless it is 0.
     database: Option<Vec<u8>>,
     changes: Vec<Change>,
-    /// The function libraries by name. Each section has those of its shard; if they differ, the later snapshot wins.
+    /// The function libraries by name. Each section has those of its shard; if they differ, the
+    /// later snapshot wins.
     pub libraries: BTreeMap<Arc<str>, Library>,
 }
 

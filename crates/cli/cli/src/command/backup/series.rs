@@ -1,14 +1,16 @@
 //! The files of a continuous backup, and which of them to keep.
 //!
-//! A file is named `state-CLUSTER-TIME.backup`, with `.age` if it is encrypted. The names are all the bookkeeping that a
-//! directory has, so they cannot disagree with it after a crash, and need no private key. Other files are never touched.
+//! A file is named `state-CLUSTER-TIME.backup`, with `.age` if it is encrypted. The names are all
+//! the bookkeeping that a directory has, so they cannot disagree with it after a crash, and need no
+//! private key. Other files are never touched.
 
 use super::{age, retention::final_name};
 use std::collections::BTreeSet;
 
 const HOUR_MS: u64 = 3_600_000;
-/// Length of a period in milliseconds, and the number of periods whose last file is kept: the newest 15 files, 24 hours and
-/// 14 days. Only periods with a file count, so neither a quiet month nor a jump of the clock empties the directory.
+/// Length of a period in milliseconds, and the number of periods whose last file is kept: the
+/// newest 15 files, 24 hours and 14 days. Only periods with a file count, so neither a quiet month
+/// nor a jump of the clock empties the directory.
 const KEPT: [(u64, usize); 3] = [(1, 15), (HOUR_MS, 24), (24 * HOUR_MS, 14)];
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -47,7 +49,8 @@ impl Series {
         self.0.iter().map(|file| file.cluster.as_str()).find(|other| *other != cluster)
     }
 
-    /// Name of the next backup. It sorts last even if the clock was set back, because people restore the last file.
+    /// Name of the next backup. It sorts last even if the clock was set back, because people
+    /// restore the last file.
     pub(super) fn next_name(&self, cluster: &str, now_ms: u64) -> String {
         let unix_ms = self.0.last().map_or(now_ms, |newest| now_ms.max(newest.unix_ms + 1));
         format!("state-{cluster}-{}.backup", api_types::rfc3339(unix_ms).replace(':', "-"))

@@ -1,4 +1,5 @@
-//! Sends changes to the stores that serve their slots. Nodes do not forward writes, so each batch goes to the node of its store.
+//! Sends changes to the stores that serve their slots. Nodes do not forward writes, so each batch
+//! goes to the node of its store.
 
 use super::{
     owners::{self, Retries, not_serving},
@@ -23,7 +24,8 @@ pub(super) struct Target<'a> {
     /// Random number that names the restore.
     id: u64,
     owners: CacheOwners,
-    /// The stores that have run a batch, each with a client for its node and its history at that time.
+    /// The stores that have run a batch, each with a client for its node and its history at that
+    /// time.
     written: BTreeMap<String, (Client, String)>,
     /// Changes that no store has run, in order, and their size.
     waiting: Vec<Change>,
@@ -117,7 +119,8 @@ impl<'a> Target<'a> {
         Ok(())
     }
 
-    /// Sends a function library to every shard. A shard that gets its first slots later receives it with them.
+    /// Sends a function library to every shard. A shard that gets its first slots later receives it
+    /// with them.
     pub(super) async fn add_library(&mut self, library: &Library) -> Result<(), Failure> {
         let mut commands = Vec::new();
         write_command(&mut commands, library.load_command().into_iter());
@@ -125,7 +128,8 @@ impl<'a> Target<'a> {
         while let Some(&slot) = lacking.first() {
             self.waiting.push(Change { slot, commands: commands.clone() });
             let store = self.flush_owner(slot).await?;
-            // The store may have just given slots to a new shard. Other nodes may not know that yet.
+            // The store may have just given slots to a new shard. Other nodes may not know that
+            // yet.
             let (node, _) = &self.written[&store];
             self.owners.owners = owners::list(node).await?.owners;
             for owner in self.owners.owners.iter().filter(|it| it.store.as_ref() == Some(&store)) {
@@ -145,7 +149,8 @@ impl<'a> Target<'a> {
 
     /// Gets the owner of a slot to run its waiting changes, and returns the name of its store.
     ///
-    /// Repeats only a batch that a store has refused as a whole. Any other failure leaves its outcome unknown.
+    /// Repeats only a batch that a store has refused as a whole. Any other failure leaves its
+    /// outcome unknown.
     async fn flush_owner(&mut self, slot: u16) -> Result<String, Failure> {
         let mut retries = Retries::default();
         loop {
@@ -169,7 +174,8 @@ impl<'a> Target<'a> {
         }
     }
 
-    /// Sends the waiting changes for the owner of a slot. Returns its store, the client for it, and its history.
+    /// Sends the waiting changes for the owner of a slot. Returns its store, the client for it, and
+    /// its history.
     async fn send_waiting(&mut self, slot: u16) -> Result<(String, Client, String), Failure> {
         let (owner, store) = owners::find(&self.owners, self.cache, slot)?;
         let is_own = |it: &Change| owners::has_slot(owner, it.slot);

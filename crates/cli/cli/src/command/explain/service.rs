@@ -1,4 +1,5 @@
-//! `trine explain service`: which instances get traffic, why the others do not, and whether the subscribers know.
+//! `trine explain service`: which instances get traffic, why the others do not, and whether the
+//! subscribers know.
 
 use super::{NAMED_MAX, client_name, enumerate, similar};
 use crate::{

@@ -26,8 +26,8 @@ pub(super) struct Name {
     name: String,
 }
 
-/// Returns similar names in the same namespace, and equal names in others, the closest first. `kind` is `configs` or
-/// `services`.
+/// Returns similar names in the same namespace, and equal names in others, the closest first.
+/// `kind` is `configs` or `services`.
 pub(super) async fn find(
     client: &Client,
     kind: &str,

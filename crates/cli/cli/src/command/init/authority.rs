@@ -1,4 +1,5 @@
-//! The certificate authority (CA) of a cluster. It signs the certificates that nodes present to clients.
+//! The certificate authority (CA) of a cluster. It signs the certificates that nodes present to
+//! clients.
 
 use super::{
     NOT_WRITTEN,
@@ -32,7 +33,8 @@ const CLOCK_SKEW_S: u64 = 3_600;
 /// Every certificate covers these, for commands on the node itself and for forwarded ports.
 const LOCAL_NAMES: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 
-/// Chooses the name and lifetime of a new CA. The name is unique, so a client can trust several clusters.
+/// Chooses the name and lifetime of a new CA. The name is unique, so a client can trust several
+/// clusters.
 pub(super) fn new_plan() -> Result<TlsPlan, Failure> {
     Ok(TlsPlan {
         ca_name: format!("Trine CA {:08x}", u32::from_le_bytes(random()?)),

@@ -79,7 +79,8 @@ impl Directory {
 
     /// Creates the added files, and then records the plan. Returns the paths of all these files.
     pub(super) fn write(self, plan: &Plan) -> Result<Vec<String>, Failure> {
-        // An existing subdirectory is a conflict too: it could be a link, or belong to another user.
+        // An existing subdirectory is a conflict too: it could be a link, or belong to another
+        // user.
         for entry in self.new_files.keys().filter_map(|path| path.iter().next()) {
             self.require_absent(entry)?;
         }

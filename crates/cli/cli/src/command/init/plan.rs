@@ -49,7 +49,8 @@ pub(super) struct Node {
 }
 
 impl Node {
-    /// Parses `HOST` or `NAME=HOST`. A node that has only an IP address is named after its `number`.
+    /// Parses `HOST` or `NAME=HOST`. A node that has only an IP address is named after its
+    /// `number`.
     fn parse(text: &str, number: usize) -> Result<Self, String> {
         let named = text.split_once('=');
         let host = parse_host(named.map_or(text, |(_, host)| host))?;

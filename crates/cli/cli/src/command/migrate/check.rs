@@ -1,5 +1,5 @@
-//! Applies the server's own checks to the items of a plan, so that a dry run finds what the copy would. Quotas and configurable
-//! limits are left to the server.
+//! Applies the server's own checks to the items of a plan, so that a dry run finds what the copy
+//! would. Quotas and configurable limits are left to the server.
 
 use access::{Change, check_change};
 use config::{ConfigKey, Details, GrayRule};

@@ -151,7 +151,8 @@ fn write(source: &Inventory, item: &Item) -> Call {
         }
         Item::User(name) => {
             let password_hash = source.users[name].password_hash.clone();
-            // The copy can replace the password of the user who runs it, and of applications that have moved already.
+            // The copy can replace the password of the user who runs it, and of applications that
+            // have moved already.
             let update = UserUpdate { password: None, password_hash, keep_tokens: true };
             Call::new(Method::PUT, &["v1", "users", name]).json(&update)
         }

@@ -23,8 +23,8 @@ const CONFIGS_AT_ONCE: usize = 100;
 /// Maximum size of the contents in one request. A single larger version is sent alone.
 const REQUEST_BYTES_MAX: usize = 1 << 20;
 
-/// Copies the past versions of each planned config that does not exist in this cluster. Returns the versions that this
-/// cluster refused, and the histories that the source did not provide.
+/// Copies the past versions of each planned config that does not exist in this cluster. Returns the
+/// versions that this cluster refused, and the histories that the source did not provide.
 pub(super) async fn copy(
     client: &Arc<Client>,
     source: &ReadSource,

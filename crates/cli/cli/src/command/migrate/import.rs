@@ -1,7 +1,7 @@
 //! `--import FILE`: turns a dump or an export of Nacos into the disk of a new cluster.
 //!
-//! The data is migrated to a temporary node, so it passes the same checks as any write. A backup of that node is then
-//! restored, which is atomic.
+//! The data is migrated to a temporary node, so it passes the same checks as any write. A backup of
+//! that node is then restored, which is atomic.
 
 use super::{
     copies, copy, plan,
@@ -122,7 +122,8 @@ impl Import {
         gaps.map(|gap| output::replace_control_characters(&gap.to_string())).collect()
     }
 
-    /// Copies the data to the empty node at `api`, as its first administrator, and returns the state of that node.
+    /// Copies the data to the empty node at `api`, as its first administrator, and returns the
+    /// state of that node.
     ///
     /// # Errors
     /// If any item cannot be copied.
@@ -156,10 +157,12 @@ pub struct ImportedState {
 }
 
 impl ImportedState {
-    /// Creates the disk of a node that is the only member of a new cluster. Returns the number of its configs.
+    /// Creates the disk of a node that is the only member of a new cluster. Returns the number of
+    /// its configs.
     ///
     /// # Errors
-    /// If the location contains other files than those of an interrupted import, or cannot be written.
+    /// If the location contains other files than those of an interrupted import, or cannot be
+    /// written.
     pub fn write(self, disk: Location, engine: Engine) -> Result<usize, ImportError> {
         let now = Now { unix_ms: now_ms(), ..Now::START };
         let mut rng = Rng::from_seed(random()?);

@@ -17,7 +17,8 @@ use std::{
     io::{self, IsTerminal},
 };
 
-/// Maximum number of missing items of one kind that the plan lists on the terminal. JSON contains all of them.
+/// Maximum number of missing items of one kind that the plan lists on the terminal. JSON contains
+/// all of them.
 const NAMED_MAX: usize = 10;
 
 /// Progress bar of the current phase, with its label.
@@ -90,7 +91,8 @@ impl Report {
         }
     }
 
-    /// Adds the result of the copy: the remaining differences, refused items, and data that the source did not provide.
+    /// Adds the result of the copy: the remaining differences, refused items, and data that the
+    /// source did not provide.
     pub(super) fn finish(
         &mut self,
         planned: &[Difference],
@@ -159,7 +161,8 @@ impl Report {
         }
     }
 
-    /// Prints the result. Fails if there are differences, or if data is missing that the source should have provided.
+    /// Prints the result. Fails if there are differences, or if data is missing that the source
+    /// should have provided.
     pub(super) fn print_result(&self, format: Format, dry_run: bool) -> Result<(), Failure> {
         if format == Format::Json {
             output::json(self);

@@ -23,8 +23,8 @@ use std::{
 /// Source, and how to read it.
 #[derive(clap::Args, Debug)]
 pub(super) struct SourceArgs {
-    /// Running Nacos server of version 1.4, 2.x or 3.x: nacos://USER@HOST:PORT, without USER if it needs no login. Or a
-    /// file with a dump of its database, written by mysqldump
+    /// Running Nacos server of version 1.4, 2.x or 3.x: nacos://USER@HOST:PORT, without USER if it
+    /// needs no login. Or a file with a dump of its database, written by mysqldump
     #[arg(value_name = "SOURCE")]
     source: Option<Location>,
     /// File with the password for the source; default: prompt, or standard input
@@ -43,8 +43,8 @@ pub(super) struct DumpArgs {
     /// Name of the Nacos database in the dump; needed if several databases have Nacos tables
     #[arg(long, value_name = "NAME")]
     database: Option<String>,
-    /// Major version of the Nacos that wrote the dump; needed if the dump does not show whether permissions for the
-    /// namespace `public` were in effect
+    /// Major version of the Nacos that wrote the dump; needed if the dump does not show whether
+    /// permissions for the namespace `public` were in effect
     #[arg(long, value_name = "1|2|3", value_parser = clap::value_parser!(u8).range(1..=3))]
     dump_version: Option<u8>,
 }
@@ -85,7 +85,8 @@ pub(super) struct ReadSource {
     /// Version that the server reports.
     pub(super) version: Option<String>,
     pub(super) inventory: Inventory,
-    /// Server from which the history of configs can be read. `None` for a dump, which contains the history.
+    /// Server from which the history of configs can be read. `None` for a dump, which contains the
+    /// history.
     pub(super) server: Option<Arc<Source>>,
 }
 

@@ -1,5 +1,5 @@
-//! `trine migrate status SOURCE`: lists the applications that are still on the old server, in the order in which they
-//! can move.
+//! `trine migrate status SOURCE`: lists the applications that are still on the old server, in the
+//! order in which they can move.
 
 use super::{
     note,

@@ -18,8 +18,8 @@ use std::{
 /// Maximum number of items in a page.
 const PAGE_ITEMS: usize = 1_000;
 
-/// Reads all accounts and namespaces, and the configs and services that also exist in the source. Skips invalid names,
-/// which this cluster would refuse to look up.
+/// Reads all accounts and namespaces, and the configs and services that also exist in the source.
+/// Skips invalid names, which this cluster would refuse to look up.
 pub(super) async fn read(
     client: &Arc<Client>,
     source: &Inventory,
@@ -79,8 +79,8 @@ async fn pages<T: DeserializeOwned>(
     }
 }
 
-/// Reads the configs that exist both in this cluster and in the source. Formal versions are read without their
-/// contents.
+/// Reads the configs that exist both in this cluster and in the source. Formal versions are read
+/// without their contents.
 async fn configs(
     client: &Arc<Client>,
     source: &Inventory,

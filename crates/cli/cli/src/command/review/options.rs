@@ -19,7 +19,8 @@ pub(crate) struct ReviewOptions {
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct BypassOption {
-    /// As an administrator, change a protected namespace without a review; the audit log records the reason
+    /// As an administrator, change a protected namespace without a review; the audit log records
+    /// the reason
     #[arg(long, value_name = "REASON")]
     bypass: Option<String>,
 }

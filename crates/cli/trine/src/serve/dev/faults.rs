@@ -85,7 +85,8 @@ impl FaultControl {
         Ok(border)
     }
 
-    /// The order is carried out even if this future is dropped, as when a node ends its own client's connection.
+    /// The order is carried out even if this future is dropped, as when a node ends its own
+    /// client's connection.
     async fn order(&self, name: &str, transition: Transition) -> Result<(), LabError> {
         let (reply, outcome) = oneshot::channel();
         // After an error, the order is dropped with its `reply`.

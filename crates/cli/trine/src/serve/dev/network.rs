@@ -1,7 +1,9 @@
-//! The network between the nodes of `trine dev`. Every connection passes through a relay, which can hold its bytes back.
+//! The network between the nodes of `trine dev`. Every connection passes through a relay, which can
+//! hold its bytes back.
 //!
-//! A cut loses nothing. The relay stops reading, so the buffers of the sockets fill, and then the sender waits, as with TCP.
-//! The end of a connection is held back like its bytes. A new connection waits for both directions, like a TCP handshake.
+//! A cut loses nothing. The relay stops reading, so the buffers of the sockets fill, and then the
+//! sender waits, as with TCP. The end of a connection is held back like its bytes. A new connection
+//! waits for both directions, like a TCP handshake.
 
 use server::{DialFuture, Dialer};
 use std::{collections::BTreeSet, io, net::SocketAddr};

@@ -14,7 +14,8 @@ use tokio::{
     sync::{Notify, mpsc, oneshot, watch},
 };
 
-/// Longest time that a start waits until the node serves. A node without a majority may need longer.
+/// Longest time that a start waits until the node serves. A node without a majority may need
+/// longer.
 const READY_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Copy, Debug)]
@@ -38,7 +39,8 @@ struct Machine {
     disk: Location,
     dialer: Arc<RelayDialer>,
     server: Option<RunningServer>,
-    /// While the node is down: sockets that refuse connections, and keep the system from giving the ports away.
+    /// While the node is down: sockets that refuse connections, and keep the system from giving the
+    /// ports away.
     reserved: Vec<TcpSocket>,
 }
 
@@ -217,7 +219,8 @@ impl Machine {
         Ok(())
     }
 
-    /// A port that cannot be reserved stays free. The next start reports if another program has taken it.
+    /// A port that cannot be reserved stays free. The next start reports if another program has
+    /// taken it.
     fn reserve_ports(&mut self) {
         let Listen { api, grpc, peer, metrics, console, dns } = self.settings.listen;
         // Several stores on port 0 take new ports at each start.

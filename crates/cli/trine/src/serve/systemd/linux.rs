@@ -19,7 +19,8 @@ pub(super) fn notify_started() {
     }
 }
 
-/// The variable alone proves nothing, because a process inherits it even if its output is redirected.
+/// The variable alone proves nothing, because a process inherits it even if its output is
+/// redirected.
 #[expect(clippy::disallowed_methods, reason = "systemd describes the stream in this variable")]
 pub(super) fn is_stderr_the_journal() -> bool {
     let Ok(journal) = std::env::var("JOURNAL_STREAM") else { return false };

@@ -109,8 +109,8 @@ pub fn acquire(node: SocketAddr, lock: &str, owner: &str) -> serde_json::Value {
     serde_json::from_str(&answer.body).expect("JSON")
 }
 
-/// A backup of three nodes under load, restored into one node, which two others join. The backup contains every write
-/// that was acknowledged before it began.
+/// A backup of three nodes under load, restored into one node, which two others join. The backup
+/// contains every write that was acknowledged before it began.
 #[test]
 fn backup_under_load_contains_all_earlier_writes() {
     let old = Cluster::on_loopback(3).started();
@@ -169,7 +169,8 @@ fn backup_with_all_tables_restores() {
     restore_recorded("0.1.0-rc.1-all-tables");
 }
 
-/// Release 0.1.0 has restored the backup of its candidate, and added the kinds of data that it introduced.
+/// Release 0.1.0 has restored the backup of its candidate, and added the kinds of data that it
+/// introduced.
 #[test]
 fn backup_with_reviews_and_notes_restores() {
     let cluster = restore_recorded("0.1.0");
@@ -213,7 +214,8 @@ fn restore_alone(file: &Path) -> Cluster {
     cluster
 }
 
-/// Restores the backup of a release, and checks a row of every table. These files must never be made again.
+/// Restores the backup of a release, and checks a row of every table. These files must never be
+/// made again.
 fn restore_recorded(name: &str) -> Cluster {
     let file =
         format!("{}/../../../tests/upgrade/backups/{name}.backup", env!("CARGO_MANIFEST_DIR"));

@@ -13,7 +13,8 @@ fn start(cluster: &mut Cluster, k: usize, flags: &str) {
     cluster.start_with(k, &format!("--join {} {common} {flags}", seeds.join(",")));
 }
 
-/// Waits until a node is ready. Until then, it may reject reads, but must not give another answer than `content`.
+/// Waits until a node is ready. Until then, it may reject reads, but must not give another answer
+/// than `content`.
 fn wait_serves(cluster: &Cluster, k: usize, content: &str) {
     let get = |target| exchange(cluster.api(k), "GET", target, "");
     wait_until("the node serves the config", || {

@@ -174,8 +174,8 @@ mod tests {
         history.verify();
     }
 
-    /// The link between the leader and one follower is cut, but both can still reach the third node. Meanwhile the
-    /// follower accepts writes and lists the instances of the leader's clients.
+    /// The link between the leader and one follower is cut, but both can still reach the third
+    /// node. Meanwhile the follower accepts writes and lists the instances of the leader's clients.
     #[test]
     #[ignore = "needs root and network namespaces"]
     fn broken_link_to_leader_is_bridged_by_third_node() {
@@ -208,7 +208,8 @@ mod tests {
         history.verify();
     }
 
-    /// The leader can first only send messages, and then only receive them. Writes continue in both cases.
+    /// The leader can first only send messages, and then only receive them. Writes continue in both
+    /// cases.
     #[test]
     #[ignore = "needs root and network namespaces"]
     fn one_way_partition_of_leader_does_not_stop_writes() {

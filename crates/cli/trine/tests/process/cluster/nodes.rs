@@ -83,7 +83,8 @@ impl Cluster {
         self
     }
 
-    /// Gives all nodes a cache with these flags. Its mode is `auto` unless they name one. `{ip}` stands for the node's address.
+    /// Gives all nodes a cache with these flags. Its mode is `auto` unless they name one. `{ip}`
+    /// stands for the node's address.
     pub fn with_cache(mut self, flags: &'static str) -> Self {
         self.cache_flags = Some(flags);
         self
@@ -183,8 +184,8 @@ impl Cluster {
         let (code, output, errors) =
             self.home.run(&format!("cluster join-token --server {server}"));
         assert_eq!(code, 0, "{errors}");
-        // The output contains this command:
-        // (umask 077; echo TOKEN > join-token) && trine server --join ADDRESS --token-file join-token
+        // The output contains this command: (umask 077; echo TOKEN > join-token) && trine server
+        // --join ADDRESS --token-file join-token
         let after = |word: &str| output.split([' ', ')']).skip_while(move |it| *it != word).nth(1);
         let (token, join) = (after("echo").expect("a token"), after("--join").expect("an address"));
         (token.to_owned(), join.to_owned())
@@ -229,7 +230,8 @@ impl Cluster {
         Some((k, code, self.log(k)))
     }
 
-    /// Waits until a node serves linearizable reads, or ends by itself. Returns the log of a node that has ended.
+    /// Waits until a node serves linearizable reads, or ends by itself. Returns the log of a node
+    /// that has ended.
     pub fn wait_serves_or_ends(&mut self, k: usize) -> Option<String> {
         wait_for("the node serves or ends", || {
             if is_current(self.api(k)) {

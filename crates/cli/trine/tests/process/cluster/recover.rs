@@ -56,8 +56,9 @@ fn flip_a_bit_of(bytes: &[u8], file: &Path) -> usize {
     found.len()
 }
 
-/// A node with a corrupt disk does not start, and its error tells the operator to use an empty directory. With an empty
-/// directory, the node becomes a voter again. The operator changes nothing on the other nodes.
+/// A node with a corrupt disk does not start, and its error tells the operator to use an empty
+/// directory. With an empty directory, the node becomes a voter again. The operator changes nothing
+/// on the other nodes.
 #[test]
 fn node_with_corrupt_disk_rejoins_with_empty_one() {
     let mut cluster = Cluster::on_loopback(3).started();
@@ -95,8 +96,9 @@ fn node_with_corrupt_disk_rejoins_with_empty_one() {
     history.verify();
 }
 
-/// Two of three nodes are lost. The operator forms a new cluster from the third one, which has all data, and other
-/// nodes join it. A lost node that is started again with its old disk is rejected and stops.
+/// Two of three nodes are lost. The operator forms a new cluster from the third one, which has all
+/// data, and other nodes join it. A lost node that is started again with its old disk is rejected
+/// and stops.
 #[test]
 fn last_node_of_three_recovers_as_new_cluster() {
     let mut cluster = Cluster::on_loopback(3).started();

@@ -1,5 +1,5 @@
-//! Registry clients over HTTP and gRPC that run during the whole test. Meanwhile the test checks that every node lists
-//! their instances.
+//! Registry clients over HTTP and gRPC that run during the whole test. Meanwhile the test checks
+//! that every node lists their instances.
 
 use crate::harness::{Home, PATIENCE, http::exchange};
 use nacos_sdk::api::{
@@ -22,7 +22,8 @@ const SERVICE: &str = "rolled";
 /// Number of clients that send beats. They take turns, so each sends one about every second.
 const HTTP_CLIENTS: u16 = 8;
 const PACE: Duration = Duration::from_millis(120);
-/// Port of an instance that stays healthy for ten minutes without a beat. Its client sends none during the test.
+/// Port of an instance that stays healthy for ten minutes without a beat. Its client sends none
+/// during the test.
 const SLOW_PORT: u16 = 50;
 /// First port of the instances that are registered over gRPC.
 const GRPC_PORT: u16 = 100;
@@ -31,7 +32,8 @@ const GRPC_PORT: u16 = 100;
 /// for which an orphan is listed, because part of that time passes before the SDK notices the lost
 /// connection.
 const RECONNECT_MAX: Duration = Duration::from_secs(10);
-/// Maximum time from a reconnect until the SDK registers its instance again. Its redo task runs every 3 s.
+/// Maximum time from a reconnect until the SDK registers its instance again. Its redo task runs
+/// every 3 s.
 const REDO_MAX: Duration = Duration::from_secs(4);
 
 /// Time of the last reply to each gRPC client, by the port of its instance. A client without a

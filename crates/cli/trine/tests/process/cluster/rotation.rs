@@ -1,4 +1,5 @@
-//! Rotation of the token key and the cluster secret, while logged-in clients write, and the revocation of a password.
+//! Rotation of the token key and the cluster secret, while logged-in clients write, and the
+//! revocation of a password.
 
 use super::nodes::Cluster;
 use crate::harness::{http::exchange, wait_for, wait_until};
@@ -19,7 +20,8 @@ fn log_in(node: SocketAddr) -> String {
     })
 }
 
-/// Publishes increasing numbers at one node, always with the same token. A write may fail during a restart, but is never denied.
+/// Publishes increasing numbers at one node, always with the same token. A write may fail during a
+/// restart, but is never denied.
 struct Writer {
     node: SocketAddr,
     target: String,
@@ -64,7 +66,8 @@ impl Writer {
     }
 }
 
-/// In the first round, the nodes know the old secret only from their disks, like nodes that have joined with a token.
+/// In the first round, the nodes know the old secret only from their disks, like nodes that have
+/// joined with a token.
 #[test]
 fn no_client_is_denied_during_both_rotations() {
     let mut cluster = Cluster::on_loopback(3).with_login(PASSWORD).started();

@@ -1,4 +1,5 @@
-//! The cache in the mode `auto`. Its stores get new ports at each start, so every restart also changes addresses.
+//! The cache in the mode `auto`. Its stores get new ports at each start, so every restart also
+//! changes addresses.
 
 mod backup;
 mod busy;
@@ -16,7 +17,8 @@ use std::net::{SocketAddr, TcpStream};
 
 const KEYS: usize = 12;
 
-/// Runs a command at the store that owns its key. Repeats it until that store gives no error, and prints each new error.
+/// Runs a command at the store that owns its key. Repeats it until that store gives no error, and
+/// prints each new error.
 fn ask(cluster: &Cluster, command: &str) -> String {
     ask_at(cluster.stores()[0], command)
 }
@@ -72,7 +74,8 @@ fn started(flags: &'static str) -> Cluster {
     cluster
 }
 
-/// Without files, a restarted store is empty. It must not replace its replica, however fast it returns.
+/// Without files, a restarted store is empty. It must not replace its replica, however fast it
+/// returns.
 #[test]
 fn cache_survives_the_loss_of_each_node_in_turn() {
     let mut cluster = started("--cache-acks replica --cache-persist never");

@@ -64,9 +64,9 @@ fn rolling_restart_logs_no_warning_but_crash_is_logged() {
     wait_line(&cluster, 0, "member down", |line| line["member_id"] == ids[2]);
 }
 
-/// The first node forms the cluster alone. Three other nodes join, each with its own token, and keep the token flags at
-/// every restart. The last node is removed before the others restart, so that the Raft log they replay also contains a
-/// removal.
+/// The first node forms the cluster alone. Three other nodes join, each with its own token, and
+/// keep the token flags at every restart. The last node is removed before the others restart, so
+/// that the Raft log they replay also contains a removal.
 #[test]
 fn restarts_of_invited_members_repeat_no_old_events() {
     let mut cluster = Cluster::on_loopback(1);
@@ -103,8 +103,8 @@ fn restarts_of_invited_members_repeat_no_old_events() {
     assert!(linked_count <= 3 * 6, "{linked_count}: {log}");
 }
 
-/// The first node has no `join` setting, so it forms a new cluster after it loses its disk. The old and the new cluster
-/// must both log a warning.
+/// The first node has no `join` setting, so it forms a new cluster after it loses its disk. The old
+/// and the new cluster must both log a warning.
 #[test]
 fn first_node_without_its_disk_is_noticed_by_both_clusters() {
     let mut cluster = Cluster::on_loopback(1);
@@ -124,8 +124,8 @@ fn first_node_without_its_disk_is_noticed_by_both_clusters() {
     }
 }
 
-/// The exit code of a removed node means that a restart does not help, so that a supervisor does not restart the node
-/// forever.
+/// The exit code of a removed node means that a restart does not help, so that a supervisor does
+/// not restart the node forever.
 #[test]
 fn removed_node_explains_its_stop_at_every_start() {
     let mut cluster = Cluster::on_loopback(3).started();

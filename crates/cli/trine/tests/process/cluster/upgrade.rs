@@ -1,5 +1,5 @@
-//! A rolling upgrade from the previous build, and back to it. `tests/upgrade/check` builds the previous version and runs this
-//! test.
+//! A rolling upgrade from the previous build, and back to it. `tests/upgrade/check` builds the
+//! previous version and runs this test.
 
 use super::{
     BETWEEN,
@@ -30,8 +30,8 @@ const LEASE: Duration = Duration::from_secs(10);
 /// The state tables of the audit log, which is plane 7.
 const AUDIT_TABLES: Range<u8> = 7 * 16..8 * 16;
 
-/// Every acknowledged write remains, every node that is ready lists all instances, and the lock keeps its holder, while
-/// nodes of both builds lead and follow.
+/// Every acknowledged write remains, every node that is ready lists all instances, and the lock
+/// keeps its holder, while nodes of both builds lead and follow.
 #[test]
 #[ignore = "needs the previous build: tests/upgrade/check"]
 fn rolling_upgrade_and_return_lose_nothing() {

@@ -101,7 +101,8 @@ fn cache_refuses_changes_until_disk_works_again() {
     std::fs::rename(&files, &hidden).expect("it exists");
     // The rewrite fails, because it must create a file in the missing directory.
     ask_until(&mut client, "bgrewriteaof", "+Background");
-    // Polls without writing: a write in the turn that learns of the error is not acknowledged, so its connection closes.
+    // Polls without writing: a write in the turn that learns of the error is not acknowledged, so
+    // its connection closes.
     ask_until(&mut client, "ping", "-MISCONF");
     let reply = client.ask("set key refused").expect("it serves");
     assert!(reply.starts_with("-MISCONF Errors writing to the AOF file: No such file"), "{reply}");

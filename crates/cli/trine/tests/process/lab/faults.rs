@@ -12,7 +12,8 @@ fn assert_ports_refuse(ports: [SocketAddr; 3]) {
     }
 }
 
-/// A `trine dev`. Its commands go to the address of n1, as they do by default. Nodes have the numbers of their names.
+/// A `trine dev`. Its commands go to the address of n1, as they do by default. Nodes have the
+/// numbers of their names.
 struct Dev(Server);
 
 impl Dev {

@@ -1,5 +1,5 @@
-//! Old server that answers like an official Nacos. The formats, statuses and error texts are those of recorded answers
-//! of versions 2.5.1 and 3.0.3 with login.
+//! Old server that answers like an official Nacos. The formats, statuses and error texts are those
+//! of recorded answers of versions 2.5.1 and 3.0.3 with login.
 
 use serde_json::{Value, json};
 use std::{
@@ -39,9 +39,11 @@ pub struct Faults {
     pub status: Option<(&'static str, u16)>,
     /// Requests that contain this text are exempt from `status`.
     pub spared: Option<&'static str>,
-    /// An encryption plugin returns this config decrypted, with the key and md5 of the stored content.
+    /// An encryption plugin returns this config decrypted, with the key and md5 of the stored
+    /// content.
     pub decrypted: Option<&'static str>,
-    /// Maximum number of items in a page. If set, `totalCount` counts only the items in the page, not the whole list.
+    /// Maximum number of items in a page. If set, `totalCount` counts only the items in the page,
+    /// not the whole list.
     pub page_items_max: Option<usize>,
     /// The server has restarted, and no application has connected again.
     pub has_forgotten_services: bool,
@@ -117,7 +119,8 @@ fn serve(
         let pairs = form_urlencoded::parse(query.as_bytes()).chain(form_urlencoded::parse(&body));
         let params: Params =
             pairs.map(|(name, value)| (name.into_owned(), value.into_owned())).collect();
-        // A token is the value of the request counter at the login. It expires after 2 000 further requests.
+        // A token is the value of the request counter at the login. It expires after 2 000 further
+        // requests.
         let token = header("authorization").and_then(|text| text.strip_prefix("Bearer "));
         let number = counter.fetch_add(1, Ordering::Relaxed);
         let issued = token.and_then(|token| token.parse::<usize>().ok());
@@ -457,7 +460,8 @@ fn checker(service: &str) -> Value {
     json!({"type": "TCP"})
 }
 
-/// A service with an even number has a persistent instance, one with an odd number an ephemeral instance.
+/// A service with an even number has a persistent instance, one with an odd number an ephemeral
+/// instance.
 fn instances(number: usize) -> Value {
     let (ip, is_ephemeral) = (format!("10.1.{}.{}", number / 250, number % 250), number % 2 == 1);
     json!([{"ip": ip, "port": 8080, "weight": 2.5, "healthy": true, "enabled": number % 4 != 2,

@@ -72,7 +72,8 @@ impl Store {
         run(&[&["-p", &self.port.to_string()], command].concat()).1
     }
 
-    /// Runs commands, one in each line, on the stores that own their keys. Returns the lines of the replies.
+    /// Runs commands, one in each line, on the stores that own their keys. Returns the lines of the
+    /// replies.
     pub fn ask_all(&self, commands: &str) -> Vec<String> {
         let mut client = Command::new("redis-cli")
             .args(["-c", "-p", &self.port.to_string()])

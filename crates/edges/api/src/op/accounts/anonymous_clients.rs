@@ -1,4 +1,5 @@
-//! GET /v1/anonymous-clients: returns the clients that a required login would refuse, from all nodes.
+//! GET /v1/anonymous-clients: returns the clients that a required login would refuse, from all
+//! nodes.
 
 use crate::{
     all_nodes::{self, Merge},

@@ -65,7 +65,8 @@ fn store(cx: &Context<'_>, options: ApiTokenOptions, secret: &str) -> Next {
 
 pub(crate) fn revoke(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let name: Arc<str> = request.segment(0).into();
-    // The audit log records the name of a failed request, too. This one could be a whole token that is still valid.
+    // The audit log records the name of a failed request, too. This one could be a whole token that
+    // is still valid.
     if name.contains('.') {
         return Err(Problem::invalid(
             "no token was revoked",

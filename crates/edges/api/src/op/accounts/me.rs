@@ -1,4 +1,5 @@
-//! GET /v1/me: returns the user, and what the client may do. Needs no login, so that a login page can use it.
+//! GET /v1/me: returns the user, and what the client may do. Needs no login, so that a login page
+//! can use it.
 
 use crate::{
     op::namespaces::list,
@@ -11,7 +12,8 @@ use edge::{Login, Right};
 use std::sync::Arc;
 
 pub(crate) fn parse(_request: &mut HttpRequest) -> Result<Plan, Problem> {
-    // Uses the current view, even if it is stale, because this node also authorizes requests with it.
+    // Uses the current view, even if it is stale, because this node also authorizes requests with
+    // it.
     Ok(Plan::new(Right::Everyone, me))
 }
 

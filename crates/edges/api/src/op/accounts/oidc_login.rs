@@ -1,5 +1,6 @@
 //! POST /v1/login/oidc, /v1/login/oidc/code: the authorization code flow of OIDC, for the console.
-//! POST /v1/login/oidc/device, /v1/login/oidc/device/token: the device flow, for `trine login --sso`.
+//! POST /v1/login/oidc/device, /v1/login/oidc/device/token: the device flow, for
+//! `trine login --sso`.
 
 use super::login::{external_problem, new_token};
 use crate::{
@@ -11,7 +12,8 @@ use api_types::{DeviceLogin, DevicePoll, DeviceResult, OidcCode, OidcLogin, Toke
 use edge::{DeviceState, IdentityError, Password, Right, VerifiedUser, ask::identity};
 use std::sync::Arc;
 
-/// Longest code, state or secret. They come from anonymous clients, and stay in memory until the provider has answered.
+/// Longest code, state or secret. They come from anonymous clients, and stay in memory until the
+/// provider has answered.
 const FIELD_BYTES_MAX: usize = 8192;
 
 pub(crate) fn begin_code(_request: &mut HttpRequest) -> Result<Plan, Problem> {

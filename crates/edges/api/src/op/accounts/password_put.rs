@@ -1,4 +1,5 @@
-//! PUT /v1/me/password: changes the password of the user who sends the request and knows the old one.
+//! PUT /v1/me/password: changes the password of the user who sends the request and knows the old
+//! one.
 
 use super::{
     account_change::{apply, check_new, hash},

@@ -37,8 +37,8 @@ pub(crate) fn access_revision(_: &mut HttpRequest) -> Result<Plan, Problem> {
     Ok(plan.with_consistency(Demand::Prefer(Consistency::Linearizable)))
 }
 
-/// Responds to a revocation that this node has applied, once the other nodes have answered or timed out. The client cannot ask
-/// them itself, because its own token may have ended.
+/// Responds to a revocation that this node has applied, once the other nodes have answered or timed
+/// out. The client cannot ask them itself, because its own token may have ended.
 pub(crate) fn confirm(cx: &Context<'_>) -> Next {
     let me = cx.facts.connection.node;
     let cluster = cx.views.cluster();

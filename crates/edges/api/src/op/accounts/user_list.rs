@@ -25,7 +25,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     })
 }
 
-/// Parses the request for a list of users or roles. `list` receives the text that names must contain, and the page.
+/// Parses the request for a list of users or roles. `list` receives the text that names must
+/// contain, and the page.
 pub(crate) fn parse_list(
     request: &mut HttpRequest,
     list: fn(&access::View, &str, (usize, usize)) -> Next,

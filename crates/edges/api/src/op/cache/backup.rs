@@ -1,4 +1,5 @@
-//! The routes with which `trine backup` saves and restores the keys. Export and import concern one store of this node.
+//! The routes with which `trine backup` saves and restores the keys. Export and import concern one
+//! store of this node.
 
 use super::{
     NodeResponses, is_auto, no_answer, nodes_with_stores, restart::number, single_owner, status,

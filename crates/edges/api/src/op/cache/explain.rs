@@ -1,4 +1,5 @@
-//! GET …/explain of a hash slot or a key: which store owns it, since when and why, and why writes are refused.
+//! GET …/explain of a hash slot or a key: which store owns it, since when and why, and why writes
+//! are refused.
 //!
 //! Each store explains the slot as it sees it. The response is the explanation whose owner has the
 //! highest epoch, because that owner also wins on the cluster bus. For equal epochs, the owner's
@@ -102,8 +103,8 @@ fn choose(mut parts: Vec<Explanation>, mut silent: Vec<String>) -> Explanation {
     best
 }
 
-/// Rank of an explanation: the log entry or else the epoch of the slot's owner, and whether the explanation comes from the owner itself.
-/// `None` if the slot has no owner.
+/// Rank of an explanation: the log entry or else the epoch of the slot's owner, and whether the
+/// explanation comes from the owner itself. `None` if the slot has no owner.
 fn authority(explanation: &Explanation) -> Option<(Option<u64>, bool)> {
     causes(explanation).find_map(|cause| match cause {
         Cause::Slot(SlotCause::SlotOwned { epoch, entry, seen_by, .. }) => {
@@ -115,8 +116,8 @@ fn authority(explanation: &Explanation) -> Option<(Option<u64>, bool)> {
 
 /// Ranks explanations of equal `authority` by the reason they give for a missing failover. "No
 /// majority" ranks lowest, because the reporting store may itself be cut off. "Replica outdated"
-/// ranks highest, because only that replica can know it. In the mode `auto`, only the nodes of a shard know which
-/// stores it waits for.
+/// ranks highest, because only that replica can know it. In the mode `auto`, only the nodes of a
+/// shard know which stores it waits for.
 fn failover_insight(explanation: &Explanation) -> u8 {
     if causes(explanation).any(|cause| {
         matches!(cause, Cause::Slot(SlotCause::PrimaryReported { waits_for, .. }) if !waits_for.is_empty())

@@ -65,7 +65,8 @@ fn merge(cx: &Context<'_>, NodeResponses { responses, .. }: NodeResponses) -> Ne
     };
     let responses = responses.into_iter().map(|(_, response)| response);
     let best = responses.min_by_key(rank).expect("a node has answered");
-    // All stores of the mode `auto` belong to nodes. So a redirect leads to a store that has not served the key.
+    // All stores of the mode `auto` belong to nodes. So a redirect leads to a store that has not
+    // served the key.
     if is_auto(cx) && problem_code(&best).as_deref() == Some("moved") {
         return Err(no_primary(NOT_READ));
     }
@@ -90,7 +91,8 @@ pub(super) fn decisive<T>(
         Err(KeyRedirect::ClusterDown(_)) => 3,
         Err(KeyRedirect::Unassigned(_)) => 4,
     };
-    // A redirect is returned only if all stores have answered, because a silent store may own the key.
+    // A redirect is returned only if all stores have answered, because a silent store may own the
+    // key.
     let best = replies.into_iter().min_by_key(rank);
     best.filter(|reply| rank(reply) == 0 || silent.is_empty()).ok_or_else(no_answer)
 }

@@ -10,7 +10,8 @@ const NOT_REMOVED: &str = "the member was not removed";
 
 /// Fails if the removal of `node`, which is called `name`, would lose keys or interrupt writes.
 ///
-/// A node that is up must be drained first. One that is down cannot be, and may go if its shards have other copies.
+/// A node that is up must be drained first. One that is down cannot be, and may go if its shards
+/// have other copies.
 pub(crate) fn check(view: &View, node: NodeId, name: &str) -> Result<(), Problem> {
     let mut held = Vec::new();
     for (id, shard) in &view.map.shards {
@@ -33,7 +34,8 @@ pub(crate) fn check(view: &View, node: NodeId, name: &str) -> Result<(), Problem
     ))
 }
 
-/// Fails if `node` and the nodes that are `removed` could go on as a second cache behind a partition.
+/// Fails if `node` and the nodes that are `removed` could go on as a second cache behind a
+/// partition.
 pub(crate) fn check_leases(
     view: &View,
     removed: &BTreeSet<NodeId>,

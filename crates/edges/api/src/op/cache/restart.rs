@@ -1,4 +1,5 @@
-//! POST /v1/cache/stores/{store}/restart: replaces a store of this node by a new one. Nodes do not forward this request.
+//! POST /v1/cache/stores/{store}/restart: replaces a store of this node by a new one. Nodes do not
+//! forward this request.
 
 use super::store_name;
 use crate::{

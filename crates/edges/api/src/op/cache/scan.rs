@@ -53,7 +53,8 @@ struct Position {
 }
 
 impl Position {
-    /// `next` is the cursor of the next page in the same store, or `None` if that store is finished.
+    /// `next` is the cursor of the next page in the same store, or `None` if that store is
+    /// finished.
     fn respond(self, keys: Vec<String>, details: Vec<CacheKeyDetails>, next: Option<u64>) -> Next {
         let Self { store, next_store, missing } = self;
         let next_store = if next.is_some() { Some(store) } else { next_store };
@@ -81,8 +82,8 @@ impl Position {
         let Ok(part) = serde_json::from_slice::<CacheKeys>(response.body.as_bytes()) else {
             return relay(response);
         };
-        // At the end of a store, the other node returns a cursor into its own next store. That cursor is ignored,
-        // because this node chooses the next store.
+        // At the end of a store, the other node returns a cursor into its own next store. That
+        // cursor is ignored, because this node chooses the next store.
         let is_same = part.next_store.as_ref() == Some(&self.store);
         self.respond(part.keys, part.details, part.next.filter(|_| is_same))
     }

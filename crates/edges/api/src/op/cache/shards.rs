@@ -1,5 +1,6 @@
-//! /v1/cache/shards and /v1/cache/plan: the map of the mode `auto`, and changes of primaries, slots and nodes. Each node answers from its
-//! own view, so these routes also work while other nodes or stores do not answer.
+//! /v1/cache/shards and /v1/cache/plan: the map of the mode `auto`, and changes of primaries, slots
+//! and nodes. Each node answers from its own view, so these routes also work while other nodes or
+//! stores do not answer.
 
 use super::status;
 use crate::{

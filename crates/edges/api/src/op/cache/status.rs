@@ -12,7 +12,8 @@ use edge::{CacheDisk, NodeResponse, Right, StoreOverview, ask};
 
 pub(crate) const PATH: &str = "/v1/cache";
 
-/// Disk states in order of priority. The whole cache reports the first state in this list that any store is in.
+/// Disk states in order of priority. The whole cache reports the first state in this list that any
+/// store is in.
 const DISK_STATES: [CacheDisk; 5] =
     [CacheDisk::Failing, CacheDisk::Full, CacheDisk::Loading, CacheDisk::Ok, CacheDisk::Off];
 
@@ -44,8 +45,8 @@ pub(super) fn of_cluster(
     Ok(status)
 }
 
-/// Merges the responses of all nodes to `GET /v1/cache`. `Ok(None)` if no node is known to run a store, and
-/// `Err` with the names of the nodes that do if none of their stores has answered.
+/// Merges the responses of all nodes to `GET /v1/cache`. `Ok(None)` if no node is known to run a
+/// store, and `Err` with the names of the nodes that do if none of their stores has answered.
 pub(crate) fn of_responses(
     cx: &Context<'_>,
     responses: Responses,
@@ -58,7 +59,8 @@ pub(crate) fn of_responses(
     of_cluster(cx, responses).map(Some).map_err(|_| nodes)
 }
 
-/// Whether one store serves a cluster on loopback, as in `trine dev`. No layout would survive the loss of that machine.
+/// Whether one store serves a cluster on loopback, as in `trine dev`. No layout would survive the
+/// loss of that machine.
 fn is_local_trial(cx: &Context<'_>, status: &CacheStatus) -> bool {
     let is_local = |member: &membership::Member| {
         let peer = member.peer.as_ref().and_then(|peer| peer.as_str().parse().ok());
@@ -68,7 +70,8 @@ fn is_local_trial(cx: &Context<'_>, status: &CacheStatus) -> bool {
         && cx.views.cluster().is_some_and(|view| view.members.iter().all(is_local))
 }
 
-/// Adds the warnings about the cache. `responses` are the responses of all nodes to `GET /v1/cache`.
+/// Adds the warnings about the cache. `responses` are the responses of all nodes to
+/// `GET /v1/cache`.
 pub(crate) fn add_warnings(cx: &Context<'_>, responses: Responses, warnings: &mut Warnings) {
     let has_peers = cx.views.cluster().is_some_and(|view| view.members.len() > 1);
     warnings.silent.extend(cx.names().of_all(&responses.silent));

@@ -45,7 +45,8 @@ pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreOverview) -> 
     stores
 }
 
-/// Adds the facts of the mode `auto` that Redis Cluster cannot express: names of other stores, and spares.
+/// Adds the facts of the mode `auto` that Redis Cluster cannot express: names of other stores, and
+/// spares.
 fn add_map_facts(cx: &Context<'_>, stores: &mut [CacheStore]) {
     let (view, names) = (cx.views.shards(), cx.names());
     let hex = |id: [u8; 20]| id.map(|byte| format!("{byte:02x}")).concat();
@@ -57,7 +58,8 @@ fn add_map_facts(cx: &Context<'_>, stores: &mut [CacheStore]) {
             Some(name) => store.name = store_name(&names, name),
             None => store.role = StoreRole::Spare,
         }
-        // Spares and the stores of a new shard wait like replicas, but have no primary to be linked to.
+        // Spares and the stores of a new shard wait like replicas, but have no primary to be linked
+        // to.
         if name.is_none_or(|name| view.awaits_first_primary(name)) {
             store.numbers.iter_mut().for_each(|numbers| numbers.link_up = None);
         }
@@ -102,8 +104,8 @@ pub(super) fn has_own_keys(store: &CacheStore) -> bool {
     store.role == StoreRole::Primary && !(claims_slots && store.slots.is_empty())
 }
 
-/// Keeps one description of each store: the one from the store itself, or else the one with the highest epoch. Stores
-/// that belong to a node are sorted first.
+/// Keeps one description of each store: the one from the store itself, or else the one with the
+/// highest epoch. Stores that belong to a node are sorted first.
 pub(super) fn merge(descriptions: impl IntoIterator<Item = CacheStore>) -> Vec<CacheStore> {
     let mut by_id = BTreeMap::new();
     for store in descriptions {
@@ -118,9 +120,10 @@ pub(super) fn merge(descriptions: impl IntoIterator<Item = CacheStore>) -> Vec<C
     stores
 }
 
-/// Withdraws the health `Ok` of stores that did not answer themselves, unless they are certainly servers outside of
-/// Trine. The cluster bus notices a dead store only after its node timeout, and never one without an address. Call it
-/// after `merge`, with the nodes and stores that did not answer.
+/// Withdraws the health `Ok` of stores that did not answer themselves, unless they are certainly
+/// servers outside of Trine. The cluster bus notices a dead store only after its node timeout, and
+/// never one without an address. Call it after `merge`, with the nodes and stores that did not
+/// answer.
 pub(super) fn mark_unknown(cx: &Context<'_>, stores: &mut [CacheStore], silent: &[String]) {
     let cluster = cx.views.cluster();
     let mut members = cluster.iter().flat_map(|view| &view.members);
@@ -138,12 +141,14 @@ fn update(known: &mut CacheStore, other: CacheStore) {
     if (other.node.is_some(), other.epoch) > (known.node.is_some(), known.epoch) {
         *known = other;
     }
-    // A store that is cut off suspects all others, so its suspicion does not count against a store that has answered.
+    // A store that is cut off suspects all others, so its suspicion does not count against a store
+    // that has answered.
     let is_refuted = health == StoreHealth::Suspect && known.node.is_some();
     known.health = if is_refuted { StoreHealth::Ok } else { health };
 }
 
-/// Gives each slot to the claim with the highest epoch, because a store that is cut off still claims its former slots.
+/// Gives each slot to the claim with the highest epoch, because a store that is cut off still
+/// claims its former slots.
 fn resolve_claims(stores: &mut [CacheStore]) {
     let mut order: Vec<usize> = (0..stores.len()).collect();
     order.sort_by_key(|position| (stores[*position].epoch, stores[*position].node.is_some()));

@@ -1,8 +1,9 @@
 //! PUT and DELETE /v1/cache/keys/{key}: stores a string, or deletes a key.
 //! PUT and DELETE /v1/cache/keys/{key}/expiry: sets or removes the expiry of a key.
 //!
-//! Any node accepts these. It follows the redirect of its stores on behalf of the client, because a browser or a client
-//! behind a load balancer cannot reach the key's node. A write is forwarded at most once, and never repeated.
+//! Any node accepts these. It follows the redirect of its stores on behalf of the client, because a
+//! browser or a client behind a load balancer cannot reach the key's node. A write is forwarded at
+//! most once, and never repeated.
 
 use super::{
     NodeResponses, StoreReplies, is_auto,

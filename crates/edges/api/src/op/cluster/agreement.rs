@@ -11,7 +11,8 @@ use edge::{DISAGREEMENT_KEPT, Right, ask};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (since_ms, at_ms) = (request.params.time("since")?, request.params.time("at")?);
-    // Every user may read this: it names no service, and shows whether the service lists can be trusted.
+    // Every user may read this: it names no service, and shows whether the service lists can be
+    // trusted.
     let right = Right::Everyone;
     Ok(all_nodes::plan::<Agreement>(request, right, move |_| {
         Step::ask(ask::Agreement {}, move |cx, peers| {

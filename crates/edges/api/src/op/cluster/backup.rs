@@ -1,6 +1,6 @@
-//! GET /v1/backup: sends the replicated state as a file for `trine backup restore`.
-//! POST /v1/backup/record: records that a backup has been stored.
-//! GET, PUT and DELETE /v1/backup/follow: what a continuous backup has to save, and what it has saved.
+//! GET /v1/backup: sends the replicated state as a file for `trine backup restore`. POST
+//! /v1/backup/record: records that a backup has been stored. GET, PUT and DELETE /v1/backup/follow:
+//! what a continuous backup has to save, and what it has saved.
 
 use crate::{
     op::accounts::account_change,
@@ -30,7 +30,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     Ok(Plan::new(right, |_| begin()).with_consistency(consistency))
 }
 
-/// A download alone is not recorded, because only the client knows whether the file has reached its storage.
+/// A download alone is not recorded, because only the client knows whether the file has reached its
+/// storage.
 pub(crate) fn parse_record(_: &mut HttpRequest) -> Result<Plan, Problem> {
     let right = Right::To(Action::Write, Resource::Backup);
     Ok(Plan::new(right, |_| account_change::apply(Change::RecordBackup)))

@@ -1,4 +1,5 @@
-//! POST /v1/cluster/finalize-upgrade: starts to use the formats of this release, which rules out a rollback.
+//! POST /v1/cluster/finalize-upgrade: starts to use the formats of this release, which rules out a
+//! rollback.
 
 use crate::{
     operation::{HttpRequest, Plan, Step, written},

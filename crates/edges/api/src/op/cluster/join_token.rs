@@ -53,7 +53,8 @@ fn describe(cx: &Context<'_>, token: &JoinToken, ttl: Duration) -> Next {
     let stored = view.as_ref().and_then(|view| view.tokens.get(&token.id));
     let expires_at = rfc3339(stored.map_or_else(|| cx.now.after(ttl).unix_ms, |it| it.expires_ms));
     let token = token.text();
-    // The token is passed in a file, because all users of a machine can see the arguments of its processes.
+    // The token is passed in a file, because all users of a machine can see the arguments of its
+    // processes.
     let join = view.map(|view| {
         let at = view.me.address.as_str();
         let engine = match view.me.engine {

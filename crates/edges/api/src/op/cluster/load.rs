@@ -1,4 +1,5 @@
-//! GET /v1/load: returns the numbers of registrations, pushes, config writes and requests by minute, from all nodes.
+//! GET /v1/load: returns the numbers of registrations, pushes, config writes and requests by
+//! minute, from all nodes.
 
 use crate::{
     all_nodes::{self, Merge},

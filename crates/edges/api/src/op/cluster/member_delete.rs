@@ -1,5 +1,6 @@
-//! DELETE /v1/cluster/members/{node}: removes a node from the cluster for good. With `force=true`, even if it owns slots
-//! of the cache, or if remaining voters do not answer. With `accept_loss=true`, even if its leases could stay valid.
+//! DELETE /v1/cluster/members/{node}: removes a node from the cluster for good. With `force=true`,
+//! even if it owns slots of the cache, or if remaining voters do not answer. With
+//! `accept_loss=true`, even if its leases could stay valid.
 
 use crate::{
     all_nodes, names,
@@ -60,7 +61,8 @@ fn remove(node: NodeId, forced: bool) -> Next {
     })
 }
 
-/// Fails if a store of `node` owns slots, or may own some. `responses` are those of all nodes to `GET /v1/cache`.
+/// Fails if a store of `node` owns slots, or may own some. `responses` are those of all nodes to
+/// `GET /v1/cache`.
 fn check_slots(
     cx: &Context<'_>,
     node: NodeId,

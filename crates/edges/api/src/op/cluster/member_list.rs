@@ -1,5 +1,5 @@
-//! GET /v1/cluster/members: returns the members, as this node knows them. With `clients=true`, each member also reports
-//! the number of its clients.
+//! GET /v1/cluster/members: returns the members, as this node knows them. With `clients=true`, each
+//! member also reports the number of its clients.
 
 use crate::{
     operation::{Context, HttpRequest, Next, Plan, Step, json},

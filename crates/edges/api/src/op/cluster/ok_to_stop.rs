@@ -1,6 +1,7 @@
 //! GET /v1/cluster/ok-to-stop: whether the other nodes can serve all that is served now.
 //!
-//! Gossip and the map are seconds behind a failure. So a node counts only if it answers GET /v1/cluster/redundancy now.
+//! Gossip and the map are seconds behind a failure. So a node counts only if it answers GET
+//! /v1/cluster/redundancy now.
 
 use crate::{
     all_nodes::{self, Merge, Responses},
@@ -52,7 +53,8 @@ pub(crate) fn parse_redundancy(request: &mut HttpRequest) -> Result<Plan, Proble
     }))
 }
 
-/// The answer of each node. Its name cannot identify it: a replacement has the name of a lost voter before it has its vote.
+/// The answer of each node. Its name cannot identify it: a replacement has the name of a lost voter
+/// before it has its vote.
 fn by_node(responses: Responses) -> BTreeMap<NodeId, NodeRedundancy> {
     let found = responses.found.into_iter().filter(|(_, response)| response.status == 200);
     let answers = found.filter_map(|(node, response)| {

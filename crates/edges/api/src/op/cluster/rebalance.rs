@@ -1,4 +1,5 @@
-//! POST /v1/cluster/rebalance: asks clients to move from nodes with more than their share to nodes with less.
+//! POST /v1/cluster/rebalance: asks clients to move from nodes with more than their share to nodes
+//! with less.
 
 use crate::{
     operation::{Context, HttpRequest, Next, Plan, Step, json},
@@ -31,7 +32,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     }))
 }
 
-/// `tolerance` is the amount by which a node may exceed its share of the clients, in thousandths of the share.
+/// `tolerance` is the amount by which a node may exceed its share of the clients, in thousandths of
+/// the share.
 fn rebalance(cx: &Context<'_>, tolerance: u32, dry_run: bool) -> Next {
     Step::ask(ask::CountClients { by: cx.quota_owner() }, move |cx, counted| {
         let Gathered { found: counts, mut silent } = counted;

@@ -51,8 +51,8 @@ fn after(params: &mut Params) -> Result<Option<ServiceKey>, Problem> {
     }
 }
 
-/// Lists every other member that was not compared as silent. The registry itself asks only nodes that it considers
-/// alive, so a node that is cut off asks none.
+/// Lists every other member that was not compared as silent. The registry itself asks only nodes
+/// that it considers alive, so a node that is cut off asks none.
 pub(crate) fn with_all_members(mut report: VerifyReport, views: &dyn Views) -> VerifyReport {
     let cluster = views.cluster();
     let others = cluster.iter().flat_map(|view| &view.members).filter(|member| !member.is_self);

@@ -1,4 +1,5 @@
-//! GET /v1/warnings: returns the conditions that need the attention of an operator, as all nodes see them.
+//! GET /v1/warnings: returns the conditions that need the attention of an operator, as all nodes
+//! see them.
 
 use crate::{
     all_nodes::{self, Merge},

@@ -27,7 +27,8 @@ pub(crate) fn get(cx: &Context<'_>, key: ConfigKey, at_ms: u64) -> Next {
 pub(crate) struct PastConfig {
     key: ConfigKey,
     at_ms: u64,
-    /// Oldest change that was found so far, and its time in Unix milliseconds. It is later than `at_ms`.
+    /// Oldest change that was found so far, and its time in Unix milliseconds. It is later than
+    /// `at_ms`.
     oldest: Option<(Change, u64)>,
     /// Number of changes that were read, including those of gray versions.
     read_count: usize,

@@ -1,4 +1,5 @@
-//! GET /v1/deleted-configs: returns the deleted configs of a namespace that can still be restored, newest first.
+//! GET /v1/deleted-configs: returns the deleted configs of a namespace that can still be restored,
+//! newest first.
 
 use crate::{
     filter::Filter,

@@ -1,5 +1,5 @@
-//! GET /v1/configs/{data_id}: returns a config with its content. With `watch=true`, sends it again after each change.
-//! With `at=`, returns the content that was valid at this time.
+//! GET /v1/configs/{data_id}: returns a config with its content. With `watch=true`, sends it again
+//! after each change. With `at=`, returns the content that was valid at this time.
 
 use crate::{
     op::{config_right, no_config},
@@ -63,11 +63,13 @@ fn listen(cx: &Context<'_>, key: ConfigKey, call: CallId, is_resumed: bool) -> N
         // Listens with the current md5, so that only later changes cause a notification.
         cx.views.config(&key).map_or_else(|| "".into(), |entry| Arc::clone(&entry.md5))
     } else {
-        // The first event may be withheld, so the watch needs a notification when the node has caught up.
+        // The first event may be withheld, so the watch needs a notification when the node has
+        // caught up.
         UNKNOWN_MD5.into()
     };
     let (items, audience) = (vec![(key.clone(), md5)], config::Audience::default());
-    // Changes before the answer need no notification, because the first event is made from the newest view.
+    // Changes before the answer need no notification, because the first event is made from the
+    // newest view.
     Step::ask(ask::config::Listen { listener: call.0, items, audience }, move |_, _| {
         stream(Watch::Config { key, changed: true, sent: None, is_resumed })
     })

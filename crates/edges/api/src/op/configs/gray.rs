@@ -1,9 +1,11 @@
 //! Gray versions of a config: contents that only some clients see.
 //!
 //! * GET /v1/configs/{data_id}/gray: returns all of them.
-//! * PUT /v1/configs/{data_id}/gray/{name}: publishes one. With `If-Match`, only if its current content has this md5.
+//! * PUT /v1/configs/{data_id}/gray/{name}: publishes one. With `If-Match`, only if its current
+//!   content has this md5.
 //! * DELETE /v1/configs/{data_id}/gray/{name}: removes one.
-//! * POST /v1/configs/{data_id}/gray/{name}/publish: makes its content the formal version for all clients.
+//! * POST /v1/configs/{data_id}/gray/{name}/publish: makes its content the formal version for all
+//!   clients.
 
 use super::{
     put::{self, cas_conflict, refuse_conditions, required_md5},

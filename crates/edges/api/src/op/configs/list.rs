@@ -1,5 +1,5 @@
-//! GET /v1/configs: returns the configs of a namespace, without their contents. With `listeners=true`, also counts the
-//! clients that listen to each config, on all nodes.
+//! GET /v1/configs: returns the configs of a namespace, without their contents. With
+//! `listeners=true`, also counts the clients that listen to each config, on all nodes.
 
 use super::listener_counts::count_all;
 use crate::{

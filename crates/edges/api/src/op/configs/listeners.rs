@@ -1,5 +1,5 @@
-//! GET /v1/configs/{data_id}/listeners: returns the clients that listen to a config, and the content that each one has,
-//! from all nodes.
+//! GET /v1/configs/{data_id}/listeners: returns the clients that listen to a config, and the
+//! content that each one has, from all nodes.
 
 use crate::{
     all_nodes::{self, Merge},
@@ -46,8 +46,8 @@ pub(crate) fn own_listeners(
             let gray = version.map(|version| version.rule.name().to_string());
             (listener, gray)
         };
-        // Leaves out the watches of this API, which are the listeners without an address. They never
-        // report an md5, because they receive each new content directly.
+        // Leaves out the watches of this API, which are the listeners without an address. They
+        // never report an md5, because they receive each new content directly.
         let clients = listeners.into_iter().filter(|one| !one.audience.addresses.is_empty());
         then(cx, clients.map(with_gray).collect())
     })

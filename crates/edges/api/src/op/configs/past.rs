@@ -16,7 +16,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let changes: Vec<PastChange> = request.json()?;
     let versions: Vec<PastVersion> =
         changes.into_iter().map(version).collect::<Result<_, Problem>>()?;
-    // Only administrators may record past versions, because the request can name any user as their author.
+    // Only administrators may record past versions, because the request can name any user as their
+    // author.
     let mut resources = vec![Resource::Accounts];
     resources.extend(versions.iter().map(|version| config_resource(&version.key)));
     Ok(Plan::new(Right::ToAll(Action::Write, resources), |_| {

@@ -1,5 +1,5 @@
-//! POST /v1/configs/plan: shows the effects of changes without making them. The body is the same as for POST
-//! /v1/configs.
+//! POST /v1/configs/plan: shows the effects of changes without making them. The body is the same as
+//! for POST /v1/configs.
 
 use super::{
     listener_counts::count_all,
@@ -29,7 +29,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     if changes.len() > CHANGES_MAX {
         return Err(config_refusal(&config::Refusal::TooManyChanges { limit: CHANGES_MAX }));
     }
-    // The response contains parts of the current contents, so the client must have the right to read them.
+    // The response contains parts of the current contents, so the client must have the right to
+    // read them.
     let right = Right::ToAll(Action::Read, resources);
     Ok(Plan::new(right, move |cx| check(cx, changes, validation))
         .with_consistency(Demand::Prefer(Consistency::Linearizable)))

@@ -1,7 +1,8 @@
 //! POST /v1/config-promotion: previews the promotion of configs to another namespace.
 //!
-//! The preview changes nothing. It returns the changes, which the client publishes like any others. So exactly the previewed
-//! contents are published, and permissions, validation, review and auditing need no second implementation.
+//! The preview changes nothing. It returns the changes, which the client publishes like any others.
+//! So exactly the previewed contents are published, and permissions, validation, review and
+//! auditing need no second implementation.
 
 use super::{
     compare::Namespaces,
@@ -134,7 +135,8 @@ impl Transfer<'_> {
         Ok((config, is_changed.then(|| self.change(content, details))))
     }
 
-    /// A new config gets the details of its source. An existing one keeps its own, except for the key of the content.
+    /// A new config gets the details of its source. An existing one keeps its own, except for the
+    /// key of the content.
     fn details(&self) -> DetailsPatch {
         let copied = DetailsPatch::from(self.source.details.clone()).without_empty_key();
         match self.target {

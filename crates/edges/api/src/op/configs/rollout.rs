@@ -1,7 +1,8 @@
 //! Rollout of a config in steps.
 //!
 //! * GET /v1/configs/{data_id}/rollout: returns the running rollout, or the last one.
-//! * POST /v1/configs/{data_id}/rollout: starts one. With `If-Match`, only if the formal content has this md5.
+//! * POST /v1/configs/{data_id}/rollout: starts one. With `If-Match`, only if the formal content
+//!   has this md5.
 //! * DELETE /v1/configs/{data_id}/rollout: rolls back the running one.
 
 use super::{
@@ -105,7 +106,8 @@ fn check_guard(
     max_unhealthy: u32,
 ) -> Result<RolloutGuard, Problem> {
     auth::authorize(cx.views, cx.principal, &service_right(Action::Read, &service))?;
-    // The service must exist, because a guard with a misspelt service name would never trigger a rollback.
+    // The service must exist, because a guard with a misspelt service name would never trigger a
+    // rollback.
     cx.views.service(&service).ok_or_else(|| no_service(&service))?;
     let ServiceKey { namespace, group, name } = service;
     Ok(RolloutGuard { service: GuardedService { namespace, group, name }, max_unhealthy })

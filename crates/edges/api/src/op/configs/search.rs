@@ -1,4 +1,5 @@
-//! GET /v1/config-search: finds configs by name, group, tag or content, among all that the user may read.
+//! GET /v1/config-search: finds configs by name, group, tag or content, among all that the user may
+//! read.
 
 use crate::{
     op::config_resource,

@@ -1,7 +1,7 @@
 //! The syntax check of every route that takes a new content.
 //!
-//! It belongs to this edge, not to the config plane, because Nacos clients are never rejected for syntax. Neither are
-//! archives and past versions, which come from another server.
+//! It belongs to this edge, not to the config plane, because Nacos clients are never rejected for
+//! syntax. Neither are archives and past versions, which come from another server.
 
 use crate::{
     operation::{Context, Next, Step},
@@ -14,7 +14,8 @@ use edge::{Compute, Views};
 use std::sync::Arc;
 use syntax::Format;
 
-/// Contents up to this total size are checked at once, so that a common publish does not queue behind logins and searches.
+/// Contents up to this total size are checked at once, so that a common publish does not queue
+/// behind logins and searches.
 const INLINE_BYTES_MAX: usize = 32 << 10;
 
 /// Whether a request's contents are checked.
@@ -65,8 +66,8 @@ pub(crate) struct Draft {
 }
 
 impl Draft {
-    /// Returns `None` if there is nothing to check: the type accepts any text, the content is encrypted, or it is already
-    /// published in this format.
+    /// Returns `None` if there is nothing to check: the type accepts any text, the content is
+    /// encrypted, or it is already published in this format.
     pub(crate) fn new(
         key: &ConfigKey,
         content: &Arc<str>,
@@ -122,7 +123,8 @@ pub(crate) fn is_encrypted(key: &ConfigKey, data_key: &str) -> bool {
     !data_key.is_empty() || key.has_cipher_prefix()
 }
 
-/// Type of a new content. If neither the request nor the config has a specific type, the extension of the data id decides.
+/// Type of a new content. If neither the request nor the config has a specific type, the extension
+/// of the data id decides.
 pub(crate) fn content_type(
     key: &ConfigKey,
     requested: Option<&Arc<str>>,

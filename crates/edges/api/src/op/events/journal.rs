@@ -16,9 +16,11 @@ const EVENTS_MAX: usize = 500;
 
 #[derive(Debug)]
 pub(super) struct JournalTopic {
-    /// Position of the last event that was read. `None` before the first read, which then begins at the current time.
+    /// Position of the last event that was read. `None` before the first read, which then begins at
+    /// the current time.
     position: Option<HybridTime>,
-    /// Node whose journal `position` refers to. If the client reconnects to another node, it receives `lost`.
+    /// Node whose journal `position` refers to. If the client reconnects to another node, it
+    /// receives `lost`.
     node: Option<NodeId>,
     /// Position from which the client would resume after a reconnect. It is the position in the
     /// last event id (`id:`) that was sent to the client or received from it.
@@ -86,8 +88,8 @@ impl JournalTopic {
         }
         self.position = found.last().map(|event| event.id.at).or(self.position);
         if let Some(position) = self.position.filter(|position| Some(*position) != self.sent) {
-            // An event with an id but no data only updates the position from which the client resumes after a
-            // reconnect.
+            // An event with an id but no data only updates the position from which the client
+            // resumes after a reconnect.
             let id = id(reader.node, position);
             events.extend_from_slice(format!("id: {id}\n\n").as_bytes());
             self.sent = Some(position);

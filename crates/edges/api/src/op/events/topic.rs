@@ -50,13 +50,14 @@ enum State {
 }
 
 impl Topic {
-    /// Parses the name of a topic. `after` is the position in the journal that the client has reached.
+    /// Parses the name of a topic. `after` is the position in the journal that the client has
+    /// reached.
     pub(super) fn parse(name: &str, after: Option<&str>) -> Result<Self, Problem> {
         let (resource, state) = match name.split_once(':') {
             None => match name {
                 "status" => (Some(Resource::Server), State::Status(None)),
-                // Every user may read this topic: it names no service, and shows whether the service lists can be
-                // trusted.
+                // Every user may read this topic: it names no service, and shows whether the
+                // service lists can be trusted.
                 "agreement" => (None, State::Agreement(None)),
                 "perspectives" => (Some(Resource::Server), State::Perspectives(None)),
                 "namespaces" => {
@@ -134,13 +135,15 @@ impl Topic {
         }
     }
 
-    /// Whether the last read did not reach the newest state, so that the topic must be read again at once.
+    /// Whether the last read did not reach the newest state, so that the topic must be read again
+    /// at once.
     pub(super) fn has_more(&self) -> bool {
         matches!(&self.state, State::Journal(topic) if topic.has_more)
     }
 
     /// Adds an event if the client has not received the newest state. `reply` answers the request
-    /// that `request` returned. A large event that other clients share is returned instead of being added.
+    /// that `request` returned. A large event that other clients share is returned instead of being
+    /// added.
     pub(super) fn update(
         &mut self,
         reader: &Reader<'_>,
@@ -172,7 +175,8 @@ impl Topic {
             State::Agreement(sent) => {
                 send_change("agreement", merge(reader, reply?)?, sent, without_period, events)
             }
-            // Unlike for `status`, a changed lag or round-trip time causes an event, because the web console shows these values.
+            // Unlike for `status`, a changed lag or round-trip time causes an event, because the
+            // web console shows these values.
             State::Perspectives(sent) => {
                 send_change("perspectives", merge(reader, reply?)?, sent, |newest| newest, events)
             }
@@ -185,7 +189,8 @@ impl Topic {
     }
 }
 
-/// Adds an event if the state has changed. Before the comparison, `stable` removes the values that change all the time.
+/// Adds an event if the state has changed. Before the comparison, `stable` removes the values that
+/// change all the time.
 fn send_change<T: Clone + PartialEq + Serialize>(
     name: &'static str,
     newest: T,

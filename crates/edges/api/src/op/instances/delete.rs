@@ -1,5 +1,5 @@
-//! DELETE /v1/services/{name}/instances/{ip:port}: deregisters a persistent instance, or one that is kept alive by
-//! beats.
+//! DELETE /v1/services/{name}/instances/{ip:port}: deregisters a persistent instance, or one that
+//! is kept alive by beats.
 
 use super::get::InstanceKey;
 use crate::{

@@ -1,5 +1,5 @@
-//! POST /v1/services/{name}/instances/{ip:port}/drain: takes an instance out of traffic, and reports each subscriber
-//! that has received a list without it.
+//! POST /v1/services/{name}/instances/{ip:port}/drain: takes an instance out of traffic, and
+//! reports each subscriber that has received a list without it.
 //!
 //! The operation disables the instance, and then polls all nodes until every subscriber has
 //! confirmed the new list or the timeout has passed. The instance stays disabled, whatever the
@@ -32,8 +32,8 @@ use std::sync::Arc;
 const TIMEOUT_DEFAULT: Duration = Duration::from_secs(60);
 /// Maximum for `settle_ms` and `timeout_ms`.
 const TIME_MAX: Duration = Duration::from_secs(3_600);
-/// Delay between the first and the second request to all nodes. Subscribers usually confirm within a few milliseconds.
-/// Each further delay is twice as long.
+/// Delay between the first and the second request to all nodes. Subscribers usually confirm within
+/// a few milliseconds. Each further delay is twice as long.
 const FIRST_DELAY: Duration = Duration::from_millis(50);
 const DELAY_MAX: Duration = Duration::from_secs(1);
 
@@ -85,8 +85,8 @@ struct DrainInstance {
 
 impl DrainInstance {
     fn run(self, cx: &Context<'_>) -> Next {
-        // Listing the subscribers later requires the right to read the service. It is checked now, so that a drain
-        // without it fails before the instance is disabled.
+        // Listing the subscribers later requires the right to read the service. It is checked now,
+        // so that a drain without it fails before the instance is disabled.
         let read = service_right(Action::Read, &self.instance.service);
         auth::authorize(cx.views, cx.principal, &read)?;
         self.check(cx.views)?;
@@ -110,7 +110,8 @@ impl DrainInstance {
         })
     }
     /// # Errors
-    /// If the instance does not exist, or if it is the last one that takes traffic and `last` is not set.
+    /// If the instance does not exist, or if it is the last one that takes traffic and `last` is
+    /// not set.
     fn check(&self, views: &dyn Views) -> Result<(), Problem> {
         let not_found = || self.instance.not_found();
         let view = views.service(&self.instance.service).ok_or_else(not_found)?;
@@ -178,8 +179,8 @@ impl Task for DrainTask {
         }
         let result = self.progress.result();
         if std::mem::take(&mut self.progress.is_listed_again) {
-            // The instance was enabled again, and callers may have cached a list with it. So the wait for their caches
-            // starts over.
+            // The instance was enabled again, and callers may have cached a list with it. So the
+            // wait for their caches starts over.
             self.deadline = self.end(false);
             self.settled_at = None;
         }

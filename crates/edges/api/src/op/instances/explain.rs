@@ -1,5 +1,6 @@
-//! GET /v1/services/{name}/instances/{ip:port}/explain: explains why an instance is listed, missing or not used. Also
-//! returns the state of the instance on each node. With `at=`, explains the state at this time.
+//! GET /v1/services/{name}/instances/{ip:port}/explain: explains why an instance is listed, missing
+//! or not used. Also returns the state of the instance on each node. With `at=`, explains the state
+//! at this time.
 
 use super::get::InstanceKey;
 use crate::{
@@ -80,8 +81,8 @@ fn stale_subscribers(now_ms: u64, found: &Subscribers) -> Option<CallerCause> {
     let changed_ms = |subscriber: &Subscriber| {
         let list = found.lists.iter().find(|list| list.node == subscriber.node)?;
         let is_late = list.version.saturating_add(CONFIRMATION_MS_MAX) <= now_ms;
-        // UDP subscribers are left out, because these old SDKs also poll the list, and a poll is not recorded as a
-        // confirmation.
+        // UDP subscribers are left out, because these old SDKs also poll the list, and a poll is
+        // not recorded as a confirmation.
         (is_late && !subscriber.current && subscriber.by != "udp").then_some(list.version)
     };
     let stale = found.items.iter().filter_map(|one| Some((one, changed_ms(one)?)));
@@ -103,7 +104,8 @@ fn cut_off_from(peers: &BTreeMap<NodeId, Vec<Disagreement>>, at_ms: u64) -> Vec<
 }
 
 impl ExplainInstance {
-    /// Adds the instance as each other node lists it. Then asks about the callers, or about the cuts of the past.
+    /// Adds the instance as each other node lists it. Then asks about the callers, or about the
+    /// cuts of the past.
     fn with_states(
         mut self,
         cx: &Context<'_>,
@@ -115,8 +117,8 @@ impl ExplainInstance {
         if silent.len() > others.len() {
             self.cut_off_from = silent.to_vec();
         }
-        // Another node can also answer with a problem, for example because it has just started. Then its state is
-        // unknown.
+        // Another node can also answer with a problem, for example because it has just started.
+        // Then its state is unknown.
         let answered = responses.iter().map(|(node, _)| *node);
         let unknown = answered.filter(|node| *node != this && !others.contains_key(node));
         self.events.add_silent(unknown.chain(silent.iter().copied()));
@@ -133,7 +135,8 @@ impl ExplainInstance {
         }
     }
 
-    /// Asks whether the instance is preserved, unless the question is about the past. Then responds.
+    /// Asks whether the instance is preserved, unless the question is about the past. Then
+    /// responds.
     fn explain(self, cx: &Context<'_>, callers: Option<CallerCause>) -> Next {
         if self.at_ms.is_some() {
             return self.respond(cx, callers, None);
@@ -188,8 +191,9 @@ impl ExplainInstance {
         respond(cx, &timeline, &explanation, &arguments, nodes.into_values().collect())
     }
 
-    /// Looks for the instance's address under another cluster name, group or namespace, with the service name
-    /// unchanged. Prefers the most likely mistake: a wrong cluster name, then a wrong group, then a wrong namespace.
+    /// Looks for the instance's address under another cluster name, group or namespace, with the
+    /// service name unchanged. Prefers the most likely mistake: a wrong cluster name, then a wrong
+    /// group, then a wrong namespace.
     fn find_elsewhere(&self, cx: &Context<'_>) -> Option<MissingCause> {
         let wanted = &self.instance.service;
         let access = cx.views.access();

@@ -1,5 +1,5 @@
-//! GET /v1/services/{name}/instances/{ip:port}: returns one instance. With `at=`, returns it as this node listed it at
-//! this time.
+//! GET /v1/services/{name}/instances/{ip:port}: returns one instance. With `at=`, returns it as
+//! this node listed it at this time.
 
 use crate::{
     names,

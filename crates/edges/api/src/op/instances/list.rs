@@ -1,5 +1,5 @@
-//! GET /v1/services/{name}/instances: returns the instances of a service with their clients, from all nodes. With
-//! `at=`, returns them as the nodes listed them at this time, without clients.
+//! GET /v1/services/{name}/instances: returns the instances of a service with their clients, from
+//! all nodes. With `at=`, returns them as the nodes listed them at this time, without clients.
 
 use crate::{
     all_nodes::{self, Merge},
@@ -129,8 +129,8 @@ impl Merge for ProvidedInstances {
                 continue;
             };
             known.listed_by.extend(item.listed_by.iter().cloned());
-            // The answer of the registration's owner is preferred, because only that node knows all details of the
-            // client.
+            // The answer of the registration's owner is preferred, because only that node knows all
+            // details of the client.
             let is_owner = |provider: &Provider| item.listed_by.contains(&provider.owner);
             let user = known.provider.iter().chain(&item.provider).find_map(|it| it.user.clone());
             if known.provider.is_none() || item.provider.as_ref().is_some_and(is_owner) {

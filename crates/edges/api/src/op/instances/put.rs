@@ -1,4 +1,5 @@
-//! POST /v1/services/{name}/instances: registers an instance. An ephemeral one must be kept alive by beats.
+//! POST /v1/services/{name}/instances: registers an instance. An ephemeral one must be kept alive
+//! by beats.
 
 use crate::{
     names,
@@ -12,7 +13,8 @@ use edge::ask;
 use naming::{ClientId, Instance, ServiceKey};
 use std::sync::Arc;
 
-/// Time without a beat after which an instance is removed, in milliseconds. Its metadata can set another time.
+/// Time without a beat after which an instance is removed, in milliseconds. Its metadata can set
+/// another time.
 const EXPIRES_AFTER_MS: u64 = 30_000;
 const EXPIRES_AFTER_KEY: &str = "preserved.ip.delete.timeout";
 

@@ -1,4 +1,5 @@
-//! GET /v1/instance-search: finds instances by address or metadata, in all services that the user may read.
+//! GET /v1/instance-search: finds instances by address or metadata, in all services that the user
+//! may read.
 
 use crate::{
     op::service_resource,

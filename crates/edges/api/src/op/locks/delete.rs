@@ -1,4 +1,5 @@
-//! DELETE /v1/locks/{key}: releases a lock. With `force=true`, even if another client holds the lock.
+//! DELETE /v1/locks/{key}: releases a lock. With `force=true`, even if another client holds the
+//! lock.
 
 use crate::{
     op::{lock_right, not_held},

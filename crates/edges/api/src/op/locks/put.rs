@@ -1,5 +1,5 @@
-//! PUT /v1/locks/{key}: acquires a lock, and waits for it if requested. If the same owner already holds the lock,
-//! renews it.
+//! PUT /v1/locks/{key}: acquires a lock, and waits for it if requested. If the same owner already
+//! holds the lock, renews it.
 
 use crate::{
     names,

@@ -1,5 +1,6 @@
-//! DELETE /v1/namespaces/{id}: removes a namespace, but not its services and configs. If it has any, this needs
-//! `force=true`, and lists show the namespace as implicit until it is empty. A protected namespace needs a `reason`.
+//! DELETE /v1/namespaces/{id}: removes a namespace, but not its services and configs. If it has
+//! any, this needs `force=true`, and lists show the namespace as implicit until it is empty. A
+//! protected namespace needs a `reason`.
 
 use super::{protection, put};
 use crate::{

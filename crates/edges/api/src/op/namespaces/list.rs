@@ -1,4 +1,5 @@
-//! GET /v1/namespaces: returns the namespaces in pages. With `watch=true`, sends all of them after each change.
+//! GET /v1/namespaces: returns the namespaces in pages. With `watch=true`, sends all of them after
+//! each change.
 
 use crate::{
     operation::{HttpRequest, Plan, json, stream},

@@ -1,4 +1,5 @@
-//! PUT, DELETE /v1/namespaces/{id}/protection: requires a review for changes of the namespace's configs, or ends that.
+//! PUT, DELETE /v1/namespaces/{id}/protection: requires a review for changes of the namespace's
+//! configs, or ends that.
 
 use crate::{
     names,

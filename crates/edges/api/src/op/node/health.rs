@@ -1,4 +1,5 @@
-//! GET /livez, GET /readyz: probes for load balancers and orchestrators. They need no login, and wait for no mutex.
+//! GET /livez, GET /readyz: probes for load balancers and orchestrators. They need no login, and
+//! wait for no mutex.
 
 use crate::{
     operation::{Context, HttpRequest, HttpResponse, Next, Plan, json, respond},
@@ -28,11 +29,13 @@ pub(crate) fn ready(request: &mut HttpRequest) -> Result<Plan, Problem> {
     Ok(Plan::new(Right::Everyone, move |cx| readiness(cx, verbose)))
 }
 
-/// Health of the node. It contains neither the version nor any names, because it is readable without a login.
+/// Health of the node. It contains neither the version nor any names, because it is readable
+/// without a login.
 #[derive(Serialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub(crate) struct Health {
-    /// `alive` for `/livez`. For `/readyz`: `starting`, `serving`, `lagging`, `no-quorum` or `stopping`.
+    /// `alive` for `/livez`. For `/readyz`: `starting`, `serving`, `lagging`, `no-quorum` or
+    /// `stopping`.
     state: &'static str,
     /// Explanation of the first failed check.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -1,4 +1,5 @@
-//! GET /v1, GET /v1/openapi.json: returns the OpenAPI document. Needs no login, because it contains no data.
+//! GET /v1, GET /v1/openapi.json: returns the OpenAPI document. Needs no login, because it contains
+//! no data.
 
 use crate::{
     operation::{HttpRequest, HttpResponse, JSON, Plan, respond},

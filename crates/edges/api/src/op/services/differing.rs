@@ -1,7 +1,7 @@
 //! Finds the services of a namespace that other nodes list differently.
 //!
-//! Comparing all lists costs more than reading one. So the lists are compared only while the nodes themselves report
-//! that their registries differ (`GET /v1/cluster/agreement`).
+//! Comparing all lists costs more than reading one. So the lists are compared only while the nodes
+//! themselves report that their registries differ (`GET /v1/cluster/agreement`).
 
 use crate::{
     op::cluster::verify::with_all_members,
@@ -68,7 +68,8 @@ impl DifferingServices {
         })
     }
 
-    /// Adds the differences of a page. Returns the last service of the page if the next page must be compared, too.
+    /// Adds the differences of a page. Returns the last service of the page if the next page must
+    /// be compared, too.
     fn add(&mut self, report: VerifyReport) -> Option<ServiceKey> {
         self.pages_count += 1;
         self.silent.extend(report.silent);

@@ -1,5 +1,5 @@
-//! GET /v1/services/{name}: returns a service with its instances. With `watch=true`, sends it again after each
-//! change. With `at=`, returns the service as this node listed it at this time.
+//! GET /v1/services/{name}: returns a service with its instances. With `watch=true`, sends it again
+//! after each change. With `at=`, returns the service as this node listed it at this time.
 
 use crate::{
     names,
@@ -44,8 +44,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
 fn subscribe(cx: &Context<'_>, key: ServiceKey, clusters: ClusterNames, agent: Arc<str>) -> Next {
     let (address, transport) = (cx.facts.remote.to_string().into(), PushTransport::Http);
     let subscriber = Subscriber { address, agent, application: "".into(), transport };
-    // Subscribes to all cluster names, because the streams of a connection share one subscription per
-    // service and may select different cluster names.
+    // Subscribes to all cluster names, because the streams of a connection share one subscription
+    // per service and may select different cluster names.
     let request = ask::naming::Subscribe { service: key.clone(), clusters: [].into(), subscriber };
     Step::ask(request, |cx, ()| {
         let newest = Some(service_or_empty(cx.views, &key));

@@ -16,8 +16,8 @@ use edge::{Right, Views, ask};
 use naming::{ServiceKey, ServiceView};
 use std::{cell::Cell, cmp::Reverse, str::FromStr, sync::Arc};
 
-/// Maximum size of the service names in one request for subscriber counts, in bytes. Percent-encoding can triple the
-/// size, and a URI has at most 64 KiB.
+/// Maximum size of the service names in one request for subscriber counts, in bytes.
+/// Percent-encoding can triple the size, and a URI has at most 64 KiB.
 const COUNTED_NAMES_BYTES_MAX: usize = 20_000;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -182,7 +182,8 @@ impl Selection {
         ServiceList { page, states: states.get(), silent, more_differences }
     }
 
-    /// Views of the differing services that match the filter. A service that only other nodes list is shown as empty.
+    /// Views of the differing services that match the filter. A service that only other nodes list
+    /// is shown as empty.
     fn differing_views(
         &self,
         views: &dyn Views,
@@ -219,7 +220,8 @@ impl CountedList {
         }
         all_nodes::read(cx, subscriber_counts::uri(&services).into(), move |cx, responses| {
             let merged = all_nodes::merge(cx.views, cx.facts.connection.node, responses);
-            // The merge only fails if this node answered with a problem. Then no subscribers are counted.
+            // The merge only fails if this node answered with a problem. Then no subscribers are
+            // counted.
             let own = SubscriberCounts { counts: Vec::new(), silent: vec![cx.node_name()] };
             let SubscriberCounts { counts, silent } = merged.unwrap_or(own);
             self.add(&counts);
@@ -228,7 +230,8 @@ impl CountedList {
         })
     }
 
-    /// Next services whose subscribers are to be counted: as many of one namespace as fit into one request.
+    /// Next services whose subscribers are to be counted: as many of one namespace as fit into one
+    /// request.
     fn next(&self) -> Vec<ServiceKey> {
         let mut bytes = 0;
         let rest = &self.list.page.items[self.counted..];

@@ -1,4 +1,5 @@
-//! GET /v1/subscriber-counts: returns the number of subscribers of several services, from all nodes.
+//! GET /v1/subscriber-counts: returns the number of subscribers of several services, from all
+//! nodes.
 
 use crate::{
     all_nodes::{self, Merge},

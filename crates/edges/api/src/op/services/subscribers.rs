@@ -1,4 +1,5 @@
-//! GET /v1/services/{name}/subscribers: returns the clients that receive the changes of a service, from all nodes.
+//! GET /v1/services/{name}/subscribers: returns the clients that receive the changes of a service,
+//! from all nodes.
 //!
 //! With `instance=ip:port`, the response also shows on which nodes callers see this instance.
 
@@ -77,12 +78,13 @@ fn of_node(
     }
 }
 
-/// Whether this node has restarted so recently that clients of its earlier run may not have connected again.
+/// Whether this node has restarted so recently that clients of its earlier run may not have
+/// connected again.
 fn has_restarted(cx: &Context<'_>) -> bool {
     let started_ms = past::own_start_ms(cx.views);
     let is_new = started_ms.is_some_and(|ms| cx.now.unix_ms < ms.saturating_add(RETURN_MS_MAX));
-    // A joining node may replace a node that has lost its disk. Then the clients of that node have to connect again, as
-    // after a restart.
+    // A joining node may replace a node that has lost its disk. Then the clients of that node have
+    // to connect again, as after a restart.
     let formation = cx.views.cluster().map(|cluster| cluster.formation.clone());
     is_new && (cx.views.server().restarted || matches!(formation, Some(Formation::Joining { .. })))
 }

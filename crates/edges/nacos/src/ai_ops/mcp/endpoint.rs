@@ -1,5 +1,6 @@
-//! Registers or deregisters an endpoint of an MCP server: gRPC `McpServerEndpointRequest`. The endpoint is an ephemeral
-//! instance of the service that the MCP server refers to, and is removed when the connection closes.
+//! Registers or deregisters an endpoint of an MCP server: gRPC `McpServerEndpointRequest`. The
+//! endpoint is an ephemeral instance of the service that the MCP server refers to, and is removed
+//! when the connection closes.
 
 use super::{model::ServiceRef, server::Target};
 use crate::{
@@ -25,7 +26,8 @@ struct ChangeMcpEndpoint {
     instance: Instance,
 }
 
-/// Whether `address` has only characters of a host name or IP address. Others, such as `/`, could change the meaning of a URL.
+/// Whether `address` has only characters of a host name or IP address. Others, such as `/`, could
+/// change the meaning of a URL.
 pub(super) fn is_host(address: &str) -> bool {
     address.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:[]".contains(c))
 }
@@ -75,8 +77,9 @@ pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiErro
 }
 
 impl ChangeMcpEndpoint {
-    /// Requires only read permission for the MCP server, because the service that holds its endpoints is not known yet. Write
-    /// permission for that service is checked later, in the method `services`.
+    /// Requires only read permission for the MCP server, because the service that holds its
+    /// endpoints is not known yet. Write permission for that service is checked later, in the
+    /// method `services`.
     fn into_operation(self) -> Operation {
         Operation::new(self.target.guard(Action::Read), move |context| {
             let services = self.services(context)?;
@@ -106,8 +109,8 @@ impl ChangeMcpEndpoint {
         };
         let mut services = BTreeSet::new();
         if self.kind == DEREGISTER && self.version.is_none() {
-            // Searches the services of all versions, because SDKs send no version when they deregister an endpoint. The
-            // endpoint may belong to an older version.
+            // Searches the services of all versions, because SDKs send no version when they
+            // deregister an endpoint. The endpoint may belong to an older version.
             for detail in &server.index.version_details {
                 services.extend(service_of(&detail.version)?.filter(|it| self.is_in(context, it)));
             }

@@ -1,4 +1,5 @@
-//! Lists the MCP servers of a namespace, ordered by name: `GET ai/mcp/list` of the admin and console APIs.
+//! Lists the MCP servers of a namespace, ordered by name: `GET ai/mcp/list` of the admin and
+//! console APIs.
 
 use super::{
     model::{Object, object, with_nulls},

@@ -36,7 +36,8 @@ impl Specification {
     }
 }
 
-/// Version entry of an MCP server. In Nacos's JSON, the fields of this struct have snake_case names, unlike most other fields.
+/// Version entry of an MCP server. In Nacos's JSON, the fields of this struct have snake_case
+/// names, unlike most other fields.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default)]
 pub(super) struct Version {
@@ -151,7 +152,8 @@ impl Index {
     }
 }
 
-/// Adds the optional fields of a server that are not set, as null. Nacos does so over HTTP, and clients index them without a check.
+/// Adds the optional fields of a server that are not set, as null. Nacos does so over HTTP, and
+/// clients index them without a check.
 pub(super) fn with_nulls(mut server: Object) -> Object {
     for field in ["description", "repository", "localServerConfig", "remoteServerConfig"] {
         server.entry(field).or_insert(Value::Null);

@@ -1,5 +1,5 @@
-//! Stores one version of an MCP server: gRPC `ReleaseMcpServerRequest`, `POST /v3/client/ai/mcp`, and `POST` and `PUT
-//! ai/mcp` of the admin and console APIs.
+//! Stores one version of an MCP server: gRPC `ReleaseMcpServerRequest`, `POST /v3/client/ai/mcp`,
+//! and `POST` and `PUT ai/mcp` of the admin and console APIs.
 
 use super::{
     endpoint::instance,
@@ -34,10 +34,11 @@ use std::{
     sync::Arc,
 };
 
-/// Protocol of servers that run as a local process, and so have no endpoints. As in Nacos, any other name is accepted
-/// as a remote protocol.
+/// Protocol of servers that run as a local process, and so have no endpoints. As in Nacos, any
+/// other name is accepted as a remote protocol.
 const STDIO: &str = "stdio";
-/// Fields that a query adds to a specification. Clients send them back with an update, but a stored copy would go stale.
+/// Fields that a query adds to a specification. Clients send them back with an update, but a stored
+/// copy would go stale.
 const DERIVED_FIELDS: [&str; 6] = [
     "namespaceId",
     "allVersions",
@@ -51,11 +52,11 @@ const DERIVED_FIELDS: [&str; 6] = [
 enum Mode {
     /// Creates an MCP server. Fails if the server already exists.
     Create,
-    /// Updates an existing MCP server. If `overrides` is true and the request gives an address (type `DIRECT`), this address
-    /// replaces the earlier addresses of the version.
+    /// Updates an existing MCP server. If `overrides` is true and the request gives an address
+    /// (type `DIRECT`), this address replaces the earlier addresses of the version.
     Update { is_latest: bool, overrides: bool },
-    /// Adds a version that must not exist yet. If the request has no endpoint, the server's instances register themselves
-    /// later.
+    /// Adds a version that must not exist yet. If the request has no endpoint, the server's
+    /// instances register themselves later.
     Release,
 }
 
@@ -154,7 +155,8 @@ impl PublishMcpServer {
         })
     }
 
-    /// Returns the stored server, or a new server if none is stored. Fails if `mode` does not allow the change.
+    /// Returns the stored server, or a new server if none is stored. Fails if `mode` does not allow
+    /// the change.
     fn server(&self, context: &Context<'_>) -> Result<Server, ApiError> {
         let (name, version) = (&self.specification.name, &self.version);
         let exists = |text| Err(store::conflict(text).with_code(ErrorCode::McpServerExists));
@@ -180,8 +182,9 @@ impl PublishMcpServer {
         }
     }
 
-    /// Returns the service that holds the endpoints. If the request gives an address (type `DIRECT`), also returns the
-    /// instance to register in that service. Returns `None` for a server without endpoints.
+    /// Returns the service that holds the endpoints. If the request gives an address (type
+    /// `DIRECT`), also returns the instance to register in that service. Returns `None` for a
+    /// server without endpoints.
     fn backend(&self, server: &Server) -> Result<Option<(ServiceRef, Option<Instance>)>, ApiError> {
         if self.specification.protocol.as_deref().unwrap_or(STDIO).eq_ignore_ascii_case(STDIO) {
             return Ok(None);
@@ -219,7 +222,8 @@ impl PublishMcpServer {
         }
     }
 
-    /// Returns the config changes for the tools and resources, and adds references to these configs to `specification`.
+    /// Returns the config changes for the tools and resources, and adds references to these configs
+    /// to `specification`.
     fn parts(
         &self,
         context: &Context<'_>,

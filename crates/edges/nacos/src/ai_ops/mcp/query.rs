@@ -1,5 +1,5 @@
-//! Reads one version of an MCP server with its tools and endpoints: gRPC `QueryMcpServerRequest`, and `GET ai/mcp` of
-//! the admin, console and client APIs.
+//! Reads one version of an MCP server with its tools and endpoints: gRPC `QueryMcpServerRequest`,
+//! and `GET ai/mcp` of the admin, console and client APIs.
 
 use super::{
     model::{Object, object, with_nulls},

@@ -1,5 +1,5 @@
-//! The read API of the official MCP registry, for MCP clients: `GET /v0/servers`, `/v0/servers/NAME/versions` and
-//! `/v0/servers/NAME/versions/VERSION`.
+//! The read API of the official MCP registry, for MCP clients: `GET /v0/servers`,
+//! `/v0/servers/NAME/versions` and `/v0/servers/NAME/versions/VERSION`.
 
 use super::{
     endpoint::is_host,
@@ -38,17 +38,19 @@ enum Selection {
     Version(Target, String),
 }
 
-/// Filter for one page of servers. It selects the servers whose name contains `search`, and one version of each.
+/// Filter for one page of servers. It selects the servers whose name contains `search`, and one
+/// version of each.
 #[derive(Debug)]
 struct ServerFilter {
     namespace: Arc<str>,
     search: String,
     /// Wanted version; `None` means the latest one.
     version: Option<String>,
-    /// Earliest release date to list, in the format of the stored release dates. Empty means any date.
+    /// Earliest release date to list, in the format of the stored release dates. Empty means any
+    /// date.
     updated_since: String,
-    /// Id of the last server of the previous page. An id is used instead of an offset, so that concurrent changes cannot shift
-    /// a page.
+    /// Id of the last server of the previous page. An id is used instead of an offset, so that
+    /// concurrent changes cannot shift a page.
     cursor: String,
     limit: usize,
 }
@@ -60,8 +62,8 @@ impl ServerFilter {
         let matching: Vec<_> =
             servers.iter().filter_map(|it| Some((it, self.version(it)?))).collect();
         for (count, (server, version)) in (1..).zip(&matching) {
-            // Skips a server if its configs are invalid, or if the caller may not read its service. The other servers are still
-            // listed.
+            // Skips a server if its configs are invalid, or if the caller may not read its service.
+            // The other servers are still listed.
             page.push(entry(context, server, version).unwrap_or(None));
             if count == self.limit || page.bytes > PAGE_BYTES_MAX {
                 return Ok(page.into_response((count < matching.len()).then_some(&server.index.id)));
@@ -77,7 +79,8 @@ impl ServerFilter {
     }
 }
 
-/// Converts an RFC 3339 time in UTC to the format of the stored release dates. In this format, text order equals time order.
+/// Converts an RFC 3339 time in UTC to the format of the stored release dates. In this format, text
+/// order equals time order.
 fn release_date(text: &str) -> Result<String, ApiError> {
     let time =
         humantime::parse_rfc3339(text).ok().and_then(|it| it.duration_since(UNIX_EPOCH).ok());
@@ -103,8 +106,8 @@ pub(crate) fn servers(form: &Form) -> Result<Operation, ApiError> {
     Ok(Selection::Servers(filter).into_operation())
 }
 
-/// Parses the server name and version from `path`. Parsing starts at the end, because server names contain slashes. A
-/// name without a version selects the latest version.
+/// Parses the server name and version from `path`. Parsing starts at the end, because server names
+/// contain slashes. A name without a version selects the latest version.
 pub(crate) fn of_server(path: &str, form: &Form) -> Result<Operation, ApiError> {
     let target = |name| Target::named(form.get("namespaceId"), Some(name));
     let selection = match path.strip_suffix("/versions") {
@@ -117,7 +120,8 @@ pub(crate) fn of_server(path: &str, form: &Form) -> Result<Operation, ApiError> 
     Ok(selection.into_operation())
 }
 
-/// Page of a response. Its entries are kept as JSON text, which needs much less memory than parsed values.
+/// Page of a response. Its entries are kept as JSON text, which needs much less memory than parsed
+/// values.
 #[derive(Default)]
 struct Page {
     entries: Vec<Box<RawValue>>,
@@ -178,8 +182,8 @@ fn entry(
     Ok(Some(json!({"server": object(&described), "_meta": meta})))
 }
 
-/// Builds the JSON entry for an endpoint. Returns `None` if the server's frontend protocol is not an MCP transport, or if the
-/// address is not a valid host.
+/// Builds the JSON entry for an endpoint. Returns `None` if the server's frontend protocol is not
+/// an MCP transport, or if the address is not a valid host.
 fn remote(specification: &Specification, endpoint: &Endpoint) -> Option<Value> {
     let kind = match specification.front_protocol.as_deref()? {
         "mcp-sse" | "sse" => "sse",
@@ -187,7 +191,8 @@ fn remote(specification: &Specification, endpoint: &Endpoint) -> Option<Value> {
         _ => return None,
     };
     let Endpoint { protocol, address, port, path, headers } = endpoint;
-    // Checks the address, because the instances of a referenced service can have any text as their address.
+    // Checks the address, because the instances of a referenced service can have any text as their
+    // address.
     if !is_host(address) {
         return None;
     }

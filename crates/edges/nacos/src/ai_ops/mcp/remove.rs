@@ -1,5 +1,5 @@
-//! Removes one version or all versions of an MCP server: `DELETE ai/mcp` of the admin and console APIs. Also removes the
-//! endpoints that were given by address (type `DIRECT`).
+//! Removes one version or all versions of an MCP server: `DELETE ai/mcp` of the admin and console
+//! APIs. Also removes the endpoints that were given by address (type `DIRECT`).
 
 use super::server::{RESOURCES, SPECIFICATION, TOOLS, Target, deregistrations};
 use crate::{

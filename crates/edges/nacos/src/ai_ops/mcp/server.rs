@@ -20,13 +20,15 @@ use serde::Deserialize;
 use serde_json::Value;
 use std::sync::Arc;
 
-/// Maximum size of a server's index config. It is limited because listing servers reads all indexes of the namespace.
+/// Maximum size of a server's index config. It is limited because listing servers reads all indexes
+/// of the namespace.
 const INDEX_BYTES_MAX: usize = 128 << 10;
-/// Maximum number of versions in a stored index. It is higher than the limit for adding versions, because a server that was
-/// migrated from Nacos can have more versions.
+/// Maximum number of versions in a stored index. It is higher than the limit for adding versions,
+/// because a server that was migrated from Nacos can have more versions.
 const STORED_VERSIONS_MAX: usize = 1_000;
-/// Maximum total size of the endpoints of a version. The total can grow quickly, because every instance of the service gets its
-/// own copy of the path, protocol and headers of a `FrontEndpoint`.
+/// Maximum total size of the endpoints of a version. The total can grow quickly, because every
+/// instance of the service gets its own copy of the path, protocol and headers of a
+/// `FrontEndpoint`.
 const ENDPOINTS_BYTES_MAX: usize = 4 << 20;
 /// Estimated size of an endpoint without its path, protocol and headers.
 const ENDPOINT_BYTES: usize = 256;
@@ -35,13 +37,15 @@ const INDEX_GROUP: &str = "mcp-server-versions";
 const ENDPOINT_GROUP: &str = "mcp-endpoints";
 const TAG: &str = "nacos.internal.config=mcp";
 
-/// Config groups for the specification, tools and resources of a version. Each data id ends with the group name and `.json`.
+/// Config groups for the specification, tools and resources of a version. Each data id ends with
+/// the group name and `.json`.
 pub(super) const SPECIFICATION: &str = "mcp-server";
 pub(super) const TOOLS: &str = "mcp-tools";
 pub(super) const RESOURCES: &str = "mcp-resources";
 
-/// Id of a new server, in the format of a UUID. The id depends only on the name. So two concurrent requests that create the same
-/// server write the same index config, and one of them gets a conflict.
+/// Id of a new server, in the format of a UUID. The id depends only on the name. So two concurrent
+/// requests that create the same server write the same index config, and one of them gets a
+/// conflict.
 fn id_of(name: &str) -> String {
     let hex = format!("{:032x}", u128::from_be_bytes(Md5::digest(name).into()));
     format!("{}-{}-3{}-8{}-{}", &hex[..8], &hex[8..12], &hex[13..16], &hex[17..20], &hex[20..])
@@ -95,7 +99,8 @@ impl Target {
         if found.as_ref().is_some_and(is_named) {
             return Ok(found);
         }
-        // Searches all servers by name, because servers that were migrated from Nacos have random ids.
+        // Searches all servers by name, because servers that were migrated from Nacos have random
+        // ids.
         Ok(Server::all(context, &self.namespace)?.into_iter().find(is_named))
     }
 
@@ -130,7 +135,8 @@ pub(super) struct Server {
 
 impl Server {
     fn of(entry: &Entry) -> Result<Self, ApiError> {
-        // Checks the limits on every read, because a user can overwrite an index with any content through the config API.
+        // Checks the limits on every read, because a user can overwrite an index with any content
+        // through the config API.
         if entry.content.len() > INDEX_BYTES_MAX {
             return Err(store::damaged(&entry.key, "it is too large"));
         }
@@ -138,8 +144,8 @@ impl Server {
         if index.version_details.len() > STORED_VERSIONS_MAX {
             return Err(store::damaged(&entry.key, "it has too many versions"));
         }
-        // Rejects an index whose `id` does not match its config key. Permissions are checked on the key, so a different `id`
-        // would give access to the configs of another server.
+        // Rejects an index whose `id` does not match its config key. Permissions are checked on the
+        // key, so a different `id` would give access to the configs of another server.
         if index_key(&entry.key.namespace, &index.id) != entry.key {
             return Err(store::damaged(&entry.key, "its `id` differs from its data id"));
         }
@@ -158,7 +164,8 @@ impl Server {
         Ok(entries.iter().filter_map(|entry| Self::of(entry).ok()).collect())
     }
 
-    /// Key of the config that stores one part of a server version. `group` selects the part: specification, tools or resources.
+    /// Key of the config that stores one part of a server version. `group` selects the part:
+    /// specification, tools or resources.
     pub(super) fn key(&self, group: &str, version: &str) -> ConfigKey {
         store::key(&self.namespace, group, &format!("{}-{version}-{group}.json", self.index.id))
     }
@@ -176,8 +183,8 @@ impl Server {
         )))
     }
 
-    /// Returns the change that stores the index, or removes the index if it has no versions. The change fails with a conflict
-    /// if the stored index was modified since it was read.
+    /// Returns the change that stores the index, or removes the index if it has no versions. The
+    /// change fails with a conflict if the stored index was modified since it was read.
     pub(super) fn index_change(&mut self) -> Change {
         self.index.mark_latest();
         let key = index_key(&self.namespace, &self.index.id);
@@ -186,7 +193,8 @@ impl Server {
         Change { cas_md5: Some(self.md5.clone()), ..change }
     }
 
-    /// Returns the version called `name`. If `name` is absent, empty or `latest`, returns the latest version.
+    /// Returns the version called `name`. If `name` is absent, empty or `latest`, returns the
+    /// latest version.
     pub(super) fn version(&self, name: Option<&str>) -> Result<&Version, ApiError> {
         let name = name.filter(|name| !name.is_empty() && *name != store::LATEST);
         self.index.version(name).ok_or_else(|| {
@@ -206,7 +214,8 @@ impl Server {
         store::parse(entry.as_deref().ok_or_else(|| store::damaged(&key, "it is missing"))?)
     }
 
-    /// Default service for the endpoints of a version. It is used unless the version refers to another service.
+    /// Default service for the endpoints of a version. It is used unless the version refers to
+    /// another service.
     pub(super) fn own_service(&self, version: &str) -> ServiceRef {
         ServiceRef {
             namespace_id: self.namespace.to_string(),
@@ -217,7 +226,8 @@ impl Server {
     }
 }
 
-/// Returns the requests that deregister all persistent instances of a service, except the instance at the address `kept`.
+/// Returns the requests that deregister all persistent instances of a service, except the instance
+/// at the address `kept`.
 pub(super) fn deregistrations(
     context: &Context<'_>,
     service: &ServiceKey,
@@ -239,8 +249,8 @@ pub(super) fn deregistrations(
 struct Budget(usize);
 
 impl Budget {
-    /// Subtracts the size of `count` endpoints, and fails if too few bytes remain. `texts` are the strings copied into each
-    /// endpoint. Call this before creating the endpoints.
+    /// Subtracts the size of `count` endpoints, and fails if too few bytes remain. `texts` are the
+    /// strings copied into each endpoint. Call this before creating the endpoints.
     fn spend(&mut self, count: usize, texts: &impl serde::Serialize) -> Result<(), ApiError> {
         let bytes = count.max(1).saturating_mul(ENDPOINT_BYTES + store::to_text(texts).len());
         self.0 = self.0.checked_sub(bytes).ok_or_else(|| {
@@ -275,8 +285,9 @@ fn endpoints_of(
     Ok(endpoints.collect())
 }
 
-/// Returns the backend and the frontend endpoints of a version. Backend endpoints are the instances of the server's service.
-/// Frontend endpoints are the addresses that MCP clients use, for example those of a gateway.
+/// Returns the backend and the frontend endpoints of a version. Backend endpoints are the instances
+/// of the server's service. Frontend endpoints are the addresses that MCP clients use, for example
+/// those of a gateway.
 pub(super) fn endpoints(
     context: &Context<'_>,
     specification: &Specification,

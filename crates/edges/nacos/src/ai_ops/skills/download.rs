@@ -1,5 +1,5 @@
-//! Returns the zip file of a skill: `GET /v3/client/ai/skills`, and `ai/skills/version/download` of the admin and
-//! console APIs.
+//! Returns the zip file of a skill: `GET /v3/client/ai/skills`, and `ai/skills/version/download` of
+//! the admin and console APIs.
 
 use super::index::{self, Index};
 use crate::{

@@ -1,5 +1,5 @@
-//! Removes versions of a skill, or replaces its labels: `DELETE ai/skills` and `PUT ai/skills/labels` of the admin and
-//! console APIs.
+//! Removes versions of a skill, or replaces its labels: `DELETE ai/skills` and
+//! `PUT ai/skills/labels` of the admin and console APIs.
 
 use super::index::{self, Index};
 use crate::{

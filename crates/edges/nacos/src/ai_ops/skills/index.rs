@@ -98,8 +98,8 @@ impl Index {
         })?)
     }
 
-    /// Returns the change that stores the index, or removes the index if it has no versions. The change fails with a conflict
-    /// if the stored index was modified since it was read.
+    /// Returns the change that stores the index, or removes the index if it has no versions. The
+    /// change fails with a conflict if the stored index was modified since it was read.
     pub(super) fn change(&mut self, key: ConfigKey) -> Change {
         let change = match self.versions.last() {
             Some(newest) => {

@@ -8,10 +8,11 @@ use std::{collections::BTreeSet, sync::Arc};
 
 /// Maximum number of files in a skill, as in Nacos.
 const SKILL_FILES_MAX: usize = 500;
-/// Maximum size of `SKILL.md`. The file is read before the permission for the skill is checked, because the check needs the
-/// skill's name from this file.
+/// Maximum size of `SKILL.md`. The file is read before the permission for the skill is checked,
+/// because the check needs the skill's name from this file.
 const MANIFEST_BYTES_MAX: u64 = 1 << 20;
-/// Descriptions and commit messages are cut to this number of characters. Lists of skills show the shortened text.
+/// Descriptions and commit messages are cut to this number of characters. Lists of skills show the
+/// shortened text.
 const TEXT_CHARS_MAX: usize = 1024;
 /// Folder with file attributes that macOS adds to the archives it creates.
 const MACOS_FOLDER: &str = "__MACOSX/";
@@ -58,7 +59,8 @@ impl Manifest {
         Ok(Self { name, description, version: field(&text, "version"), folder: folder.to_owned() })
     }
 
-    /// Returns a copy of the archive in which all files are in the folder `NAME/`, where `NAME` is the name of the skill.
+    /// Returns a copy of the archive in which all files are in the folder `NAME/`, where `NAME` is
+    /// the name of the skill.
     pub(super) fn repack(&self, archive: &Archive) -> Result<Bytes, ApiError> {
         let Self { name, folder, .. } = self;
         index::check_name(name)?;
@@ -92,7 +94,8 @@ fn check_portable(paths: impl Iterator<Item = String>) -> Result<(), ApiError> {
         if folded.contains(':') {
             return refuse(&path, "has a colon");
         }
-        // Refuses `.git` folders, because Git would run the hooks in them. `git~1` is the short name of `.git` on Windows.
+        // Refuses `.git` folders, because Git would run the hooks in them. `git~1` is the short
+        // name of `.git` on Windows.
         if folded.split('/').any(|part| part == ".git" || part == "git~1") {
             return refuse(&path, "belongs to `.git`");
         }
@@ -107,7 +110,8 @@ fn check_portable(paths: impl Iterator<Item = String>) -> Result<(), ApiError> {
     seen.iter().find(has_files_below).map_or(Ok(()), |path| refuse(path, "is also a folder"))
 }
 
-/// Returns the value of a top-level field in the YAML front matter. The value can continue on indented lines.
+/// Returns the value of a top-level field in the YAML front matter. The value can continue on
+/// indented lines.
 fn field(text: &str, name: &str) -> Option<String> {
     let mut lines = text.trim_start_matches('\u{feff}').lines();
     lines.next().filter(|first| first.trim_end() == "---")?;
@@ -129,7 +133,8 @@ fn flow_scalar(text: &str) -> String {
         let value = quoted.replace("''", "\0");
         return value.split('\'').next().unwrap_or_default().replace('\0', "'");
     }
-    // Parses a double-quoted value as a JSON string, because the common escapes of YAML are the same as in JSON.
+    // Parses a double-quoted value as a JSON string, because the common escapes of YAML are the
+    // same as in JSON.
     let mut values = serde_json::Deserializer::from_str(text).into_iter::<String>();
     values.next().and_then(Result::ok).unwrap_or_else(|| {
         let plain = format!(" {text}");

@@ -1,4 +1,5 @@
-//! Shows skills with their versions and labels: `GET ai/skills` and `ai/skills/list` of the admin and console APIs.
+//! Shows skills with their versions and labels: `GET ai/skills` and `ai/skills/list` of the admin
+//! and console APIs.
 
 use super::index::{self, INDEX_GROUP, Index};
 use crate::{
@@ -36,8 +37,8 @@ impl ShowSkills {
 
     fn item(&self, index: &Index) -> Value {
         let latest = index.labeled(store::LATEST).ok();
-        // Reports every skill as enabled and online, because Trine has no drafts and cannot disable a skill. Without these
-        // fields, clients would show the skill as disabled.
+        // Reports every skill as enabled and online, because Trine has no drafts and cannot disable
+        // a skill. Without these fields, clients would show the skill as disabled.
         let online = |version| {
             let mut version = json!(version);
             version["status"] = json!("online");

@@ -1,7 +1,9 @@
-//! Stores a zip file as the latest version of a skill: `POST ai/skills/upload` of the admin and console APIs.
+//! Stores a zip file as the latest version of a skill: `POST ai/skills/upload` of the admin and
+//! console APIs.
 //!
-//! A worker thread first inspects the zip file (`Archive`) for unsafe paths, links and zip bombs, because clients unpack it.
-//! Before the archive is stored, its files are moved into a folder named after the skill, because clients expect them there.
+//! A worker thread first inspects the zip file (`Archive`) for unsafe paths, links and zip bombs,
+//! because clients unpack it. Before the archive is stored, its files are moved into a folder named
+//! after the skill, because clients expect them there.
 
 use super::{
     index::{self, Index, TAG, Version},
@@ -34,8 +36,8 @@ const SKILL_BYTES_MAX: usize = 7 << 20;
 #[derive(Debug)]
 struct UploadSkill {
     namespace: Arc<str>,
-    /// The uploaded zip file; empty if the form has no file. After the inspection, it is replaced by a copy that has all files
-    /// in a folder named after the skill.
+    /// The uploaded zip file; empty if the form has no file. After the inspection, it is replaced
+    /// by a copy that has all files in a folder named after the skill.
     zip: Bytes,
     version: Option<String>,
     message: String,
@@ -67,7 +69,8 @@ pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
 }
 
 impl UploadSkill {
-    /// Requires only a login, because the skill's name is not known before the archive is read. `plan` checks the permission.
+    /// Requires only a login, because the skill's name is not known before the archive is read.
+    /// `plan` checks the permission.
     fn into_operation(self) -> Operation {
         let guard = Guard::all(Action::Write, Vec::new(), Consistency::Linearizable);
         Operation::new(guard, move |_| self.run())

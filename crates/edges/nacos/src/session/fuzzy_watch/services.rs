@@ -84,7 +84,8 @@ impl Watchable for ServiceKey {
     }
 }
 
-/// As in Nacos, a service exists for watchers from its first instance to its last one. Lists also show it before and after.
+/// As in Nacos, a service exists for watchers from its first instance to its last one. Lists also
+/// show it before and after.
 pub(crate) fn exists_for_watchers(view: &naming::ServiceView) -> bool {
     !view.instances.is_empty()
 }

@@ -2,8 +2,8 @@
 
 use crate::tests::*;
 
-/// Parses history rows, separated by `;`. The fields of a row are separated by `|`: `I`, `U` or `D`, the revision, an
-/// optional gray rule, the entry as in `config`, and an optional note.
+/// Parses history rows, separated by `;`. The fields of a row are separated by `|`: `I`, `U` or
+/// `D`, the revision, an optional gray rule, the entry as in `config`, and an optional note.
 fn history(text: &str) -> Vec<config::HistoryRow> {
     let row = |text: &str| {
         let words: Vec<&str> = text.split('|').collect();
@@ -58,8 +58,8 @@ fn lock_reply(outcome: lock::Outcome) -> edge::Reply {
     edge::Reply::Lock(lock::Reply::Outcome(outcome))
 }
 
-/// Parses client counts per node. `1=8` means that node 1 has 8 clients. With `1=8*`, the node also reports its machine load. `1`
-/// alone means that node 1 does not reply.
+/// Parses client counts per node. `1=8` means that node 1 has 8 clients. With `1=8*`, the node also
+/// reports its machine load. `1` alone means that node 1 does not reply.
 fn client_counts(text: &str) -> (Vec<membership::ClientCount>, Vec<NodeId>) {
     let node = |text: &str| NodeId(text.parse().unwrap());
     let (replied, silent): (Vec<&str>, _) =
@@ -82,7 +82,8 @@ fn client_counts(text: &str) -> (Vec<membership::ClientCount>, Vec<NodeId>) {
     (replied.into_iter().map(count).collect(), silent.into_iter().map(node).collect())
 }
 
-/// Parses the responses of nodes: `1=BODY` is the response of node 1, and `1` is a node that does not reply.
+/// Parses the responses of nodes: `1=BODY` is the response of node 1, and `1` is a node that does
+/// not reply.
 fn node_responses(text: &str) -> edge::Reply {
     let (mut responses, mut silent) = (Vec::new(), Vec::new());
     for part in text.split(' ') {

@@ -32,8 +32,8 @@ pub(in crate::tests) fn request(text: &str) -> http::Request<Bytes> {
     builder.body(Bytes::copy_from_slice(body.as_bytes())).unwrap()
 }
 
-/// Parses `NAME@VERSION [threshold=0.5] [key=value] [ip:port[/cluster][!|-|°]…]`. `!` means unhealthy, `-` disabled,
-/// `°` persistent. A service with metadata also gets a label selector.
+/// Parses `NAME@VERSION [threshold=0.5] [key=value] [ip:port[/cluster][!|-|°]…]`. `!` means
+/// unhealthy, `-` disabled, `°` persistent. A service with metadata also gets a label selector.
 pub(in crate::tests) fn service(text: &str) -> ServiceView {
     let mut words = text.split(' ');
     let (name, version) = words.next().unwrap().split_once('@').unwrap();
@@ -87,8 +87,8 @@ pub(in crate::tests) fn service(text: &str) -> ServiceView {
     }
 }
 
-/// Parses member states such as `alive suspect down left`. `*` marks the leader, `-` a member without a known address
-/// for clients.
+/// Parses member states such as `alive suspect down left`. `*` marks the leader, `-` a member
+/// without a known address for clients.
 pub(in crate::tests) fn members(text: &str) -> membership::View {
     use membership::{Address, Cluster, Identity, Member, Role, Settings, State};
     let address = |text: String| Address::new(&text).unwrap();

@@ -67,7 +67,8 @@ impl TestViews {
     }
 }
 
-/// Simple, non-cryptographic digest of a user name and password. It only has to tell the test passwords apart.
+/// Simple, non-cryptographic digest of a user name and password. It only has to tell the test
+/// passwords apart.
 pub(in crate::tests) fn digest(user: &str, password: &str) -> access::PasswordDigest {
     let mut digest = [0; 16];
     for (at, byte) in [user, password].join(":").bytes().enumerate() {

@@ -47,7 +47,8 @@ impl Swarm {
         }
     }
 
-    /// Words for the label of a message: the stopped node that it probes, or the reports that are new to its receiver.
+    /// Words for the label of a message: the stopped node that it probes, or the reports that are
+    /// new to its receiver.
     pub(super) fn subjects(&self, from: usize, to: usize, message: &Message) -> Vec<String> {
         let states = &self.recorder.states;
         if let Body::Probe { target, .. } | Body::IndirectProbe { target, .. } = message.body {

@@ -1,9 +1,11 @@
 use super::*;
 use crate::check::test_history::{at, configs};
 
-/// Violations for one read that arrives at 30 s. `a` has the index 1, and `b` replaces it at 26 s with the index 2.
+/// Violations for one read that arrives at 30 s. `a` has the index 1, and `b` replaces it at 26 s
+/// with the index 2.
 ///
-/// The answer is `CONTENT LEVEL STALENESS_MS INDEX WAITED_MS [reason]`, where the content `503` is a refusal.
+/// The answer is `CONTENT LEVEL STALENESS_MS INDEX WAITED_MS [reason]`, where the content `503` is
+/// a refusal.
 fn violations(demand: &str, answer: &str, faults: &[(Instant, Event)]) -> Vec<String> {
     let words: Vec<&str> = answer.split(' ').collect();
     let millis = |word: &str| word.parse().ok().map(Duration::from_millis);

@@ -1,4 +1,5 @@
-//! The price of doubting a loss: an instance that has ended without a deregistration may be a fallback.
+//! The price of doubting a loss: an instance that has ended without a deregistration may be a
+//! fallback.
 //!
 //! It is excused only if a machine was silent, or several clients were lost at about the same time,
 //! and only in a list whose live instances, if it has any, have just returned.

@@ -1,7 +1,8 @@
 //! The price of self-preservation: an ended instance may stay listed if a silence hides its end.
 //!
-//! It is excused only if it could still be listed when the silence began, and its end was not plain to see from the machine
-//! that lists it. After the hold time, it is excused only as a fallback: in a list without a required instance.
+//! It is excused only if it could still be listed when the silence began, and its end was not plain
+//! to see from the machine that lists it. After the hold time, it is excused only as a fallback: in
+//! a list without a required instance.
 
 use super::{
     CONVERGE_TIME, Change, InstanceEvent, InstanceHistory, ObservedList, SILENCE_TIME, SPREAD_TIME,
@@ -12,7 +13,8 @@ use base::Duration;
 
 /// The hold time, and the time to notice a silence.
 const HOLD_TIME_MAX: Duration = Duration::from_secs(190);
-/// Time from the end of the preservation until an instance without heartbeats expires: two heartbeats, and the next check.
+/// Time from the end of the preservation until an instance without heartbeats expires: two
+/// heartbeats, and the next check.
 const BEATS_GRACE: Duration = Duration::from_secs(15);
 
 impl InstanceHistory {
@@ -59,8 +61,8 @@ impl InstanceHistory {
         unbroken
     }
 
-    /// Whether the listing machine had evidence: it could hear the machines of the last registration and of the end, or it
-    /// can hear a machine that could.
+    /// Whether the listing machine had evidence: it could hear the machines of the last
+    /// registration and of the end, or it can hear a machine that could.
     pub(super) fn was_end_seen(
         &self,
         events: &[InstanceEvent],

@@ -179,7 +179,8 @@ impl DiskBug {
         jobs
     }
 
-    /// Flips a bit in the middle of each row that contains the content of a config. One row would rarely be a current version.
+    /// Flips a bit in the middle of each row that contains the content of a config. One row would
+    /// rarely be a current version.
     fn damage(done: &mut DiskDone) {
         let DiskDone::Piece { rows, .. } = done else { return };
         let values = rows.iter_mut().filter_map(|row| row.value.as_mut());

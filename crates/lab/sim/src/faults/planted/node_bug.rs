@@ -1,5 +1,5 @@
-//! Planted bugs between a host and its node. They change the node's inputs and outputs as a bug in one of its parts
-//! would.
+//! Planted bugs between a host and its node. They change the node's inputs and outputs as a bug in
+//! one of its parts would.
 
 use super::{PlantedBug, read_bug::ReadBug};
 use base::{ConnectionId, Consistency, Demand, HybridTime, NodeId, Now, RequestId, Revision};
@@ -192,8 +192,8 @@ impl NodeBug {
         self.outputs.push_back(Output::Reply { to, id, reply });
     }
 
-    /// Remembers the last registration of each client. When the client deregisters, returns that registration as a
-    /// delayed duplicate.
+    /// Remembers the last registration of each client. When the client deregisters, returns that
+    /// registration as a delayed duplicate.
     fn repeat(&mut self, request: &naming::Request) -> Option<Input> {
         match request {
             naming::Request::Register { client, .. } => {

@@ -1,4 +1,5 @@
-//! Persistent instances of the service `db`, and a checker that compares their listed health with the truth.
+//! Persistent instances of the service `db`, and a checker that compares their listed health with
+//! the truth.
 
 use crate::three_nodes::{call, secs};
 use base::{Duration, Instant};
@@ -65,7 +66,8 @@ impl Fleet {
         self.world.plan_on(machine, self.world.now(), Fault::Kill);
     }
 
-    /// Lets time pass. These machines must list the true health of each instance that has not changed recently.
+    /// Lets time pass. These machines must list the true health of each instance that has not
+    /// changed recently.
     #[track_caller]
     pub fn assert_truthful(&mut self, machines: &[usize], time: Duration) {
         let end = self.world.now().after(time);

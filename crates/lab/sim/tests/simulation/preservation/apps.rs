@@ -11,7 +11,8 @@ const LOOKS_PER_BEAT: u64 = 20;
 
 pub struct Apps {
     pub world: World,
-    /// The port of each HTTP provider, with the machines among which it picks one for each heartbeat.
+    /// The port of each HTTP provider, with the machines among which it picks one for each
+    /// heartbeat.
     pub beating: BTreeMap<u16, Vec<usize>>,
     machines: usize,
     looks: u64,

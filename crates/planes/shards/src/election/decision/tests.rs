@@ -1,4 +1,5 @@
-//! One test for each row of the table. Most also take away a condition of their row, to show that it is needed.
+//! One test for each row of the table. Most also take away a condition of their row, to show that
+//! it is needed.
 
 use super::*;
 use crate::{

@@ -172,8 +172,9 @@ fn append_without_preceding_entry_is_refused() {
     assert_eq!(*last, Output::MessageRefused { from: NodeId(2), why });
 }
 
-/// A follower acknowledges entries that this leader never sent, which happens only if the term has a second leader. The
-/// engine would count the acknowledgement and commit entries that do not exist.
+/// A follower acknowledges entries that this leader never sent, which happens only if the term has
+/// a second leader. The engine would count the acknowledgement and commit entries that do not
+/// exist.
 #[test]
 fn impossible_acknowledgement_ends_the_term() {
     let mut world = World::new(Engine::Raft, 2, &[1, 2, 3]);
@@ -293,8 +294,8 @@ fn contradictory_settings_are_refused() {
     }
 }
 
-/// Regression test for a bug of the `raft` crate 0.7.0: a delayed rejection could set the next index of a follower to
-/// its match index or lower.
+/// Regression test for a bug of the `raft` crate 0.7.0: a delayed rejection could set the next
+/// index of a follower to its match index or lower.
 #[test]
 fn delayed_rejection_keeps_next_index_above_match() {
     let voters = [1, 2].map(NodeId).to_vec();

@@ -1,6 +1,6 @@
-//! A node and its copy vote under one id, so two leaders can commit different entries, and some acknowledged writes
-//! must be lost. The tests require that all nodes end in the same state, and that a node reports the loss of
-//! acknowledged writes.
+//! A node and its copy vote under one id, so two leaders can commit different entries, and some
+//! acknowledged writes must be lost. The tests require that all nodes end in the same state, and
+//! that a node reports the loss of acknowledged writes.
 
 use super::*;
 use std::collections::BTreeSet;
@@ -13,8 +13,8 @@ fn remaining(seed: u64) -> [u64; 3] {
     [1, 2, if seed.is_multiple_of(2) { 3 } else { COPY }]
 }
 
-/// Cuts and heals links at random, with the original and the copy on different sides of each cut. Then stops one of the
-/// two and lets the other nodes converge.
+/// Cuts and heals links at random, with the original and the copy on different sides of each cut.
+/// Then stops one of the two and lets the other nodes converge.
 fn with_a_copy(seed: u64) -> World {
     let mut world = World::new(Engine::Raft, seed, &[1, 2, 3]);
     world.run(2500);

@@ -1,5 +1,5 @@
-//! Runs Raft's scripts in `tests/scripts` on a single node. They show which messages the node sends only after a disk
-//! write is durable.
+//! Runs Raft's scripts in `tests/scripts` on a single node. They show which messages the node sends
+//! only after a disk write is durable.
 
 use super::*;
 use crate::content::{Blob, Content};

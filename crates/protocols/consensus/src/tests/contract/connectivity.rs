@@ -1,5 +1,6 @@
-//! Partial connectivity (Ng, Haridi and Carbone, "Omni-Paxos", 2023). Every engine stays safe. Whether it accepts writes
-//! differs, and these tests record that. In a *star*, only the links of one node, the hub, still work.
+//! Partial connectivity (Ng, Haridi and Carbone, "Omni-Paxos", 2023). Every engine stays safe.
+//! Whether it accepts writes differs, and these tests record that. In a *star*, only the links of
+//! one node, the hub, still work.
 
 use super::*;
 
@@ -22,7 +23,8 @@ fn star(world: &mut World, hub: u64, others: &[u64]) {
     world.cut(&links.iter().map(|link| &link[..]).collect::<Vec<_>>());
 }
 
-/// Whether the group accepts a write after ten seconds. Then heals the network, and checks that all nodes agree.
+/// Whether the group accepts a write after ten seconds. Then heals the network, and checks that all
+/// nodes agree.
 fn accepts_writes(mut world: World) -> bool {
     world.run(10_000);
     if let Some(leader) = world.leader() {
@@ -56,7 +58,8 @@ fn star_without_the_leader(engine: Engine) {
     }
 }
 
-/// The constrained election: only the hub reaches a majority, and only Paxos lets a node with an old log lead.
+/// The constrained election: only the hub reaches a majority, and only Paxos lets a node with an
+/// old log lead.
 fn star_whose_hub_has_an_old_log(engine: Engine) {
     for seed in SEEDS {
         let (mut world, ids) = group(engine, seed, 5);
@@ -68,7 +71,8 @@ fn star_whose_hub_has_an_old_log(engine: Engine) {
     }
 }
 
-/// The follower that has lost the leader cannot depose it, because the other follower still has a leader.
+/// The follower that has lost the leader cannot depose it, because the other follower still has a
+/// leader.
 fn chain_keeps_its_leader(engine: Engine) {
     for seed in SEEDS {
         let (mut world, ids) = group(engine, seed, 3);

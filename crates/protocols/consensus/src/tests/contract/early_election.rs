@@ -1,4 +1,5 @@
-//! Hints that the leader's process has ended. ZAB ignores them, because it acts on the closed connection.
+//! Hints that the leader's process has ended. ZAB ignores them, because it acts on the closed
+//! connection.
 
 use super::{connectivity::group, *};
 

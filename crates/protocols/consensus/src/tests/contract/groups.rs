@@ -287,8 +287,9 @@ fn leadership_transfer_reaches_designated_node(engine: Engine) {
     assert_eq!(world.leader(), Some(to));
 }
 
-/// A sole voter leads without votes from others. If it sent entries of a term that is not durable, it could crash, lead
-/// the same term again, and send different entries with the same index and term.
+/// A sole voter leads without votes from others. If it sent entries of a term that is not durable,
+/// it could crash, lead the same term again, and send different entries with the same index and
+/// term.
 fn sole_voter_sends_nothing_before_term_is_durable(engine: Engine) {
     let mut world = World::new(engine, 13, &[1]);
     world.run(50);
@@ -296,7 +297,8 @@ fn sole_voter_sends_nothing_before_term_is_durable(engine: Engine) {
     change(&mut world, 1, 1, vec![MemberChange::AddLearner(NodeId(2))]);
     world.run(1000);
     for n in 10..13 {
-        // The commit index of the entry that adds the learner becomes durable only with later writes.
+        // The commit index of the entry that adds the learner becomes durable only with later
+        // writes.
         world.propose(1, n, "x");
         world.run(50);
     }
@@ -339,8 +341,8 @@ fn node_with_lost_acknowledged_entries_halts(engine: Engine) {
     assert!(matches!(halted, Some(HaltReason::LogLost { .. })), "{halted:?}");
 }
 
-/// The `raft` crate parses the protobuf that `conf_change_bytes` encodes by hand. The ids cover varints
-/// of many lengths; a wrong byte would drop the proposal.
+/// The `raft` crate parses the protobuf that `conf_change_bytes` encodes by hand. The ids cover
+/// varints of many lengths; a wrong byte would drop the proposal.
 fn member_change_accepts_any_node_id(engine: Engine) {
     let mut world = World::new(engine, 15, &[1]);
     world.run(50);

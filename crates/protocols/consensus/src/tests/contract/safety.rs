@@ -1,5 +1,6 @@
-//! Random crashes, partitions, message loss and changes of the members. The simulated world asserts one leader per term, one
-//! content per index, the order of applied terms, and the freshness of reads.
+//! Random crashes, partitions, message loss and changes of the members. The simulated world asserts
+//! one leader per term, one content per index, the order of applied terms, and the freshness of
+//! reads.
 
 use super::*;
 use std::collections::BTreeSet;
@@ -148,7 +149,8 @@ fn same_seed_produces_same_trace(engine: Engine) {
     assert_ne!(first.trace, other.trace);
 }
 
-/// Five nodes change their votes and suffer faults in quick succession, on a network that also reorders and repeats.
+/// Five nodes change their votes and suffer faults in quick succession, on a network that also
+/// reorders and repeats.
 fn churn(engine: Engine, seed: u64) -> World {
     let mut world = World::new(engine, seed, &[]);
     world.log_bytes_max = 6000;

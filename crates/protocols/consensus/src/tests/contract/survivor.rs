@@ -24,7 +24,8 @@ fn surviving_follower_keeps_writes_of_lost_leader(engine: Engine) {
         if checkpoints {
             world.checkpoint(follower);
         }
-        // The client receives the acknowledgement, but the other nodes never receive the commit index.
+        // The client receives the acknowledgement, but the other nodes never receive the commit
+        // index.
         world.propose(leader, 2, "told");
         while !world.applied_proposals().contains(&2) {
             world.run(1);
@@ -94,8 +95,8 @@ fn survivor_ignores_member_changes_in_log(engine: Engine) {
     world.propose(leader, 1, "agreed");
     world.run(500);
     let mates: Vec<u64> = (1..=3).filter(|id| *id != leader).collect();
-    // Only the leader and node 5 receive the entry that starts the joint change. It is never committed, so their logs
-    // have no entry that ends the change.
+    // Only the leader and node 5 receive the entry that starts the joint change. It is never
+    // committed, so their logs have no entry that ends the change.
     world.cut(&[&[leader, 5], &[4], &mates[..1], &mates[1..]]);
     let changes = vec![
         MemberChange::AddVoter(NodeId(4)),

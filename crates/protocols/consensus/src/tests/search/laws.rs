@@ -1,4 +1,5 @@
-//! The laws that hold in every state of the search. The numbers are those of the contract in the crate's documentation.
+//! The laws that hold in every state of the search. The numbers are those of the contract in the
+//! crate's documentation.
 
 use super::node::Facts;
 use std::collections::BTreeSet;

@@ -32,17 +32,19 @@ impl Engine for Zab {
     }
 }
 
-/// Safety must not depend on the election. So `Campaign` and `Follow` dictate its result, which saves many states and
-/// also covers results that a real election rarely has.
+/// Safety must not depend on the election. So `Campaign` and `Follow` dictate its result, which
+/// saves many states and also covers results that a real election rarely has.
 #[derive(Clone, Debug)]
 pub enum Event {
     Receive(u64, Message),
     Fsync,
-    /// Loses the unsynced write, and starts again. To the others, a node that stays down is one that receives nothing.
+    /// Loses the unsynced write, and starts again. To the others, a node that stays down is one
+    /// that receives nothing.
     Crash,
     /// Happens only on a node that believes it leads.
     Propose(&'static str),
-    /// Happens only on a node that believes it leads. The search fills in the last index that any node has applied.
+    /// Happens only on a node that believes it leads. The search fills in the last index that any
+    /// node has applied.
     Read {
         applied: u64,
     },
@@ -50,7 +52,8 @@ pub enum Event {
     Wait,
     /// Hears nothing until it gives up its role. The messages that it sends before that are lost.
     TimeOut,
-    /// Multi-Paxos: times out, wins the pre-vote, and starts phase 1 in this ballot or the next that it has not promised.
+    /// Multi-Paxos: times out, wins the pre-vote, and starts phase 1 in this ballot or the next
+    /// that it has not promised.
     Campaign(u64),
     /// ZAB: times out unless it is in an election, and concludes that this node has won.
     Follow(u64),

@@ -3,8 +3,8 @@
 use super::{Event::*, Setup::*, *};
 use crate::paxos::Paxos;
 
-/// Most searches do without these messages. An `Accept` carries the same news as `Heartbeat` and `Chosen`, and a leader
-/// that never hears `Preempted` is the more dangerous one.
+/// Most searches do without these messages. An `Accept` carries the same news as `Heartbeat` and
+/// `Chosen`, and a leader that never hears `Preempted` is the more dangerous one.
 const NOTICES: &[&str] = &["Heartbeat", "Chosen", "Preempted"];
 
 /// Makes n1 the leader of ballot 2, with its no-op chosen in slot 2, and continues with `then`.

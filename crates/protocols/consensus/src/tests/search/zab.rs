@@ -1,4 +1,5 @@
-//! The searches of ZAB. Its network, too, may reorder messages, which includes every schedule of ordered lanes with loss.
+//! The searches of ZAB. Its network, too, may reorder messages, which includes every schedule of
+//! ordered lanes with loss.
 
 use super::{Event::*, Setup::*, *};
 use crate::zab::Zab;
@@ -28,7 +29,8 @@ fn change_of_leader() {
     .search::<Zab>();
 }
 
-/// x is committed on n1 and n2, which does not know that. n3 lacks it, and synchronizes with the next epoch of n1.
+/// x is committed on n1 and n2, which does not know that. n3 lacks it, and synchronizes with the
+/// next epoch of n1.
 #[test]
 fn crash_during_synchronization() {
     Scenario {
@@ -101,7 +103,8 @@ fn two_winners_of_one_election() {
     .search::<Zab>();
 }
 
-/// n2 has x, but its `ACK` is lost with the session. The next session must commit x without a further proposal.
+/// n2 has x, but its `ACK` is lost with the session. The next session must commit x without a
+/// further proposal.
 #[test]
 fn new_session_in_the_same_epoch() {
     Scenario {
@@ -127,8 +130,8 @@ fn read_during_a_change_of_leader() {
     .search::<Zab>();
 }
 
-/// n1 has led twice, and n2 has replaced it. A repeated `FOLLOWERINFO` and a heartbeat's reply of n3, both from the first
-/// time, are still under way. They must not confirm a read.
+/// n1 has led twice, and n2 has replaced it. A repeated `FOLLOWERINFO` and a heartbeat's reply of
+/// n3, both from the first time, are still under way. They must not confirm a read.
 #[test]
 fn late_messages_of_an_ended_session() {
     Scenario {

@@ -2,7 +2,8 @@ use crate::StoreId;
 use core::net::IpAddr;
 use thiserror::Error;
 
-/// Reason why a `CLUSTER` command was refused. The texts are those of Redis, because tools compare them.
+/// Reason why a `CLUSTER` command was refused. The texts are those of Redis, because tools compare
+/// them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum CommandError {
     /// `MEET` with port 0.

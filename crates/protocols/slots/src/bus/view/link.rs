@@ -5,7 +5,8 @@ use alloc::vec::Vec;
 /// A line of `CLUSTER LINKS`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LinkDescription {
-    /// Identifies the connection. The host adds the sizes of its buffers, which the command also shows.
+    /// Identifies the connection. The host adds the sizes of its buffers, which the command also
+    /// shows.
     pub link: LinkId,
     /// Whether the other store has opened the connection.
     pub inbound: bool,

@@ -13,7 +13,8 @@ pub struct KeyAccess {
     pub asking: bool,
     /// Whether a replica may serve the command: after `READONLY`, and for sharded channels.
     pub replica_suffices: bool,
-    /// Whether the command is `MIGRATE`. While the slot moves, both stores run it without a redirect.
+    /// Whether the command is `MIGRATE`. While the slot moves, both stores run it without a
+    /// redirect.
     pub migrates: bool,
 }
 
@@ -47,8 +48,8 @@ pub enum Route<'a> {
 }
 
 impl SlotMap {
-    /// Decides where a command runs. `present` checks which keys are in this store. It is called only while the slot
-    /// moves.
+    /// Decides where a command runs. `present` checks which keys are in this store. It is called
+    /// only while the slot moves.
     #[must_use]
     pub fn route(&self, access: KeyAccess, present: impl FnOnce() -> KeysPresent) -> Route<'_> {
         let KeyAccess { slot, .. } = access;

@@ -16,8 +16,8 @@ pub struct SlotMap {
     pub cluster_ok: bool,
     /// All primaries with slots.
     pub owners: Vec<SlotOwner>,
-    /// Slots that this store hands over, with their next owners. Keys that are no longer in this store are at the next
-    /// owner.
+    /// Slots that this store hands over, with their next owners. Keys that are no longer in this
+    /// store are at the next owner.
     pub migrating: BTreeMap<u16, ShardNode>,
     /// Slots that this store takes over. It serves them only after `ASKING`.
     pub importing: SlotSet,
@@ -102,8 +102,8 @@ impl SlotMap {
         self.owners.iter().any(|owner| owner.primary.id == self.me)
     }
 
-    /// Whether this store serves every command for a slot: it owns the slot, the slot does not move, and the cluster is
-    /// available.
+    /// Whether this store serves every command for a slot: it owns the slot, the slot does not
+    /// move, and the cluster is available.
     #[must_use]
     pub fn serves(&self, slot: u16) -> bool {
         self.served.contains(slot)

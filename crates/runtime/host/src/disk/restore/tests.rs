@@ -2,8 +2,8 @@ use super::*;
 use crate::DiskWorkers;
 use storage::{SimDisk, Survivors};
 
-/// Backup in format version 1, from a cluster that had used every kind of replicated state. All later program versions must
-/// be able to restore it.
+/// Backup in format version 1, from a cluster that had used every kind of replicated state. All
+/// later program versions must be able to restore it.
 const BACKUP: &[u8] = include_bytes!("backup-v1.trine");
 /// A time after the backup.
 const NOW: Now = Now { unix_ms: 1_900_000_000_000, ..Now::START };
@@ -81,8 +81,8 @@ fn damaged_backup_leaves_no_usable_disk() {
     restore(&disk).expect("the incomplete files are replaced");
 }
 
-/// A power cut at any moment of a restore has one of two results. Either the disk is complete, or a node refuses to start
-/// with it and the next restore succeeds.
+/// A power cut at any moment of a restore has one of two results. Either the disk is complete, or a
+/// node refuses to start with it and the next restore succeeds.
 #[test]
 fn restore_crash_leaves_complete_or_refused_disk() {
     let mut outcomes = [0, 0];

@@ -45,8 +45,8 @@ fn pieces(keys: std::ops::Range<u16>) -> Vec<Bytes> {
     }
 }
 
-/// Creates a worker whose disk has an older state than the snapshot: rows 0 to 4. Row 4 is still buffered, and not in the
-/// tables yet.
+/// Creates a worker whose disk has an older state than the snapshot: rows 0 to 4. Row 4 is still
+/// buffered, and not in the tables yet.
 fn behind(disk: &SimDisk) -> DiskWorkers {
     let mut workers = open(disk).workers;
     let entries = (1..4).map(|index| (LogIndex(index), vec![7; 100])).collect();
@@ -158,8 +158,8 @@ fn install_crash_leaves_old_or_new_state() {
 fn install_on_full_disk_completes_when_space_is_free() {
     let pieces = pieces(100..800);
     let mut refused = 0;
-    // Even on a full disk, the existing files have some unused space. Each iteration uses up more of it with log
-    // writes, so the installation runs out of space at a different step.
+    // Even on a full disk, the existing files have some unused space. Each iteration uses up more
+    // of it with log writes, so the installation runs out of space at a different step.
     for writes in 0..12 {
         let disk = SimDisk::new(Rng::from_seed([writes; 32]));
         let mut workers = behind(&disk);

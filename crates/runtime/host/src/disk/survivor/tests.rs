@@ -98,8 +98,8 @@ fn recovery_is_refused_without_lost_majority() {
     assert!(matches!(open(&nothing), Err(RecoverError::NoMember)));
 }
 
-/// After a power cut at any moment of a recovery, the node is the only member of a new cluster, or the recovery can be
-/// repeated.
+/// After a power cut at any moment of a recovery, the node is the only member of a new cluster, or
+/// the recovery can be repeated.
 #[test]
 fn recovery_crash_leaves_old_or_new_cluster() {
     let start = disk(&[1, 2, 3]);

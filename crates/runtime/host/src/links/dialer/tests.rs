@@ -1,5 +1,5 @@
-//! Scripted scenarios. `at 1.5` sets the clock, in seconds. `open LINK NODE GENERATION ADDRESS` reports a connected
-//! node.
+//! Scripted scenarios. `at 1.5` sets the clock, in seconds. `open LINK NODE GENERATION ADDRESS`
+//! reports a connected node.
 
 use super::*;
 use base::HybridTime;
@@ -229,7 +229,8 @@ mod laws {
     }
 
     proptest! {
-        /// The invariants hold after each step, and `Output::Up` and `Output::Down` alternate for each node.
+        /// The invariants hold after each step, and `Output::Up` and `Output::Down` alternate for
+        /// each node.
         #[test]
         fn link_reports_alternate_between_up_and_down(commands in proptest::collection::vec(command(), 1..60)) {
             let mut script = String::new();

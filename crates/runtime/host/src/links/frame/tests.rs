@@ -10,8 +10,8 @@ fn message(entry: Vec<u8>) -> PeerMessage {
     PeerMessage { time: base::HybridTime(7), payload: PeerPayload::Proposal(propose) }
 }
 
-/// Compares the encoding of frames with a golden file. The first byte of a frame is its kind. Only uncompressed frames are
-/// compared, because a sender may or may not compress a message.
+/// Compares the encoding of frames with a golden file. The first byte of a frame is its kind. Only
+/// uncompressed frames are compared, because a sender may or may not compress a message.
 #[test]
 fn frames_keep_their_encoding() {
     let format: Format<Frame> = Format {

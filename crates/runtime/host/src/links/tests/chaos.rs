@@ -1,4 +1,5 @@
-//! Random crashes, partitions and stalls. The log is so short that a node needs a snapshot after each absence.
+//! Random crashes, partitions and stalls. The log is so short that a node needs a snapshot after
+//! each absence.
 
 use super::net::Net;
 use base::{Duration, Rng};

@@ -1,6 +1,6 @@
-//! Tests with slightly corrupted frames. The sender has authenticated with the cluster secret, so it stands for a node with
-//! a bug or with another program version. The receiving node may close the connection or halt with a reason, but must not
-//! panic.
+//! Tests with slightly corrupted frames. The sender has authenticated with the cluster secret, so
+//! it stands for a node with a bug or with another program version. The receiving node may close
+//! the connection or halt with a reason, but must not panic.
 
 use super::net::Net;
 use crate::{Host, InboundId, links::frame};
@@ -53,8 +53,8 @@ fn damaged(frame: &Bytes, rng: &mut Rng) -> Bytes {
     frame.into()
 }
 
-/// Connects this peer to a running host. If the host has halted because of a valid-looking message, it is restarted
-/// with its original disk.
+/// Connects this peer to a running host. If the host has halted because of a valid-looking message,
+/// it is restarted with its original disk.
 fn connect(net: &mut Net, disk: &SimDisk, peer: &Introduction) -> (Arc<Host>, InboundId) {
     if net.host(1).lifecycle.halted().is_some() {
         net.crash(1);

@@ -1,7 +1,8 @@
 //! Several machines with one host each, linked by pipes that transport the frames of the hosts.
 //!
-//! Unlike in `testkit::Network`, no frame is ever in transit. A frame stays in the sender's queue until the receiver reads
-//! it, so a stalled link or a paused receiver fills that queue. The tests of backpressure depend on this.
+//! Unlike in `testkit::Network`, no frame is ever in transit. A frame stays in the sender's queue
+//! until the receiver reads it, so a stalled link or a paused receiver fills that queue. The tests
+//! of backpressure depend on this.
 
 use crate::{
     AcceptError, Arrival, ClusterSettings, DiskLane, DiskWorkers, Host, InboundId, KeyName, LinkId,
@@ -119,8 +120,8 @@ impl Net {
         net
     }
 
-    /// Adds a machine with an empty disk. It has this join token instead of the cluster secret, and uses the first machine
-    /// as its seed.
+    /// Adds a machine with an empty disk. It has this join token instead of the cluster secret, and
+    /// uses the first machine as its seed.
     pub(crate) fn add(&mut self, token: JoinToken) -> usize {
         let machine = self.machines.len();
         let disk = SimDisk::new(Rng::from_seed([machine as u8; 32]));
@@ -198,8 +199,8 @@ impl Net {
         }
     }
 
-    /// Closes a link and notifies both hosts, if they are running. The dialing host is notified only if `tell` is set.
-    /// `tell` is `false` if that host has closed the link itself.
+    /// Closes a link and notifies both hosts, if they are running. The dialing host is notified
+    /// only if `tell` is set. `tell` is `false` if that host has closed the link itself.
     fn close(&mut self, from: usize, link: LinkId, tell: bool) {
         let Some(pipe) = self.pipes.remove(&(from, link)) else { return };
         if let Some((host, _)) = &self.machines[pipe.to].running {
@@ -344,7 +345,8 @@ impl Net {
         }
     }
 
-    /// Sends a frame on the bulk lane of the link between these machines. Returns the error if the frame is rejected.
+    /// Sends a frame on the bulk lane of the link between these machines. Returns the error if the
+    /// frame is rejected.
     pub(crate) fn inject(&mut self, from: usize, to: usize, frame: Bytes) -> Option<String> {
         let (host, inbound) = self.inbound(from, to);
         let bad = host.peer_frame(self.now, inbound, frame).err()?;

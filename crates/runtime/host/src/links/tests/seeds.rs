@@ -1,5 +1,6 @@
-//! Seeds of the fuzz target `peer`: one real frame of each kind of message. They are created here because these tests
-//! run real nodes. `UPDATE_SEEDS=1` writes them again after a change of the format.
+//! Seeds of the fuzz target `peer`: one real frame of each kind of message. They are created here
+//! because these tests run real nodes. `UPDATE_SEEDS=1` writes them again after a change of the
+//! format.
 
 use super::net::Net;
 use crate::links::frame::{self, Frame};
@@ -12,8 +13,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Maximum length of the frame in a seed. The limit leaves room in a fuzz input for the header of the frame and for further
-/// frames.
+/// Maximum length of the frame in a seed. The limit leaves room in a fuzz input for the header of
+/// the frame and for further frames.
 const FRAME_BYTES_MAX: usize = 2048;
 const PREFIX: &str = "message-";
 
@@ -82,7 +83,8 @@ fn write() {
         let plain = frame::of_message(&message);
         let of_kind =
             seeds.entry(kind(&message.payload)).or_insert((message.lane(), plain.clone()));
-        // Keeps the longest frame within `FRAME_BYTES_MAX`, because it covers the most of the format.
+        // Keeps the longest frame within `FRAME_BYTES_MAX`, because it covers the most of the
+        // format.
         if (of_kind.1.len()..=FRAME_BYTES_MAX).contains(&plain.len()) {
             of_kind.1 = plain;
         }

@@ -145,8 +145,8 @@ fn fourth_node_joins_with_a_token() {
     net.run_until("the fourth one serves", |net| net.host(fourth).lifecycle.is_ready());
     assert_eq!(net.config(fourth, "a").as_deref(), Some("five"));
     net.run_until("all dial it", |net| (0..3).all(|other| net.are_linked(other, fourth)));
-    // The token admits one node. Other nodes are rejected, but the admitted one can use it again until the token is
-    // deleted.
+    // The token admits one node. Other nodes are rejected, but the admitted one can use it again
+    // until the token is deleted.
     let mut stranger = net.host(fourth).views.introduction().expect("it runs");
     stranger.node = base::NodeId(stranger.node.0 + 1);
     let token = crate::KeyName::Token(id);

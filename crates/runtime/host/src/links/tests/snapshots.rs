@@ -11,7 +11,8 @@ const AWAY: usize = 2;
 const LOG_BYTES_MAX: usize = 1 << 20;
 const CONFIGS: usize = 120;
 
-/// Creates three nodes with a short log. The third node is stopped, and has missed more writes than the log holds.
+/// Creates three nodes with a short log. The third node is stopped, and has missed more writes than
+/// the log holds.
 fn far_behind() -> (Net, usize) {
     static DISKS: OnceLock<Vec<SimDisk>> = OnceLock::new();
     let disks = DISKS.get_or_init(|| {

@@ -1,14 +1,16 @@
 //! How often a node in a minority asks the same client to move.
 //!
-//! A client returns if it knows no other node, if the others are down, or by chance behind a load balancer. Only the last kind
-//! gains from another request, and every reconnect is a small risk for an SDK. So the pauses double, and the requests end.
+//! A client returns if it knows no other node, if the others are down, or by chance behind a load
+//! balancer. Only the last kind gains from another request, and every reconnect is a small risk for
+//! an SDK. So the pauses double, and the requests end.
 
 use crate::TransportId;
 use base::{Duration, Instant};
 use nacos::{ClientHost, MovableClient};
 use std::collections::BTreeMap;
 
-/// Time for which a client may stay after its first return. SDKs register and subscribe again within it.
+/// Time for which a client may stay after its first return. SDKs register and subscribe again
+/// within it.
 const FIRST_PAUSE: Duration = Duration::from_secs(5);
 /// A client that has returned this often stays.
 const RETURNS_MAX: u32 = 5;
@@ -22,7 +24,8 @@ struct Asked {
     last_seen: Instant,
 }
 
-/// The hosts that were asked to move. SDKs have no identity that outlasts a connection, so those of one host move together.
+/// The hosts that were asked to move. SDKs have no identity that outlasts a connection, so those of
+/// one host move together.
 #[derive(Default)]
 pub(super) struct Backoff {
     hosts: BTreeMap<ClientHost, Asked>,

@@ -1,7 +1,8 @@
 //! Attempts to avoid the review, on every route and transport that writes configs.
 //!
-//! The routes come from the lists of both APIs, so a new route is tried as well. Each call must succeed in the end, with the
-//! permission for direct writes. That proves that nothing but the review has stopped it.
+//! The routes come from the lists of both APIs, so a new route is tried as well. Each call must
+//! succeed in the end, with the permission for direct writes. That proves that nothing but the
+//! review has stopped it.
 
 use super::{ADMIN, Team, http};
 use crate::server::Call;
@@ -42,7 +43,8 @@ const V1_EXEMPT: &[&str] = &[
     "DELETE /v1/configs/{data_id}/rollout",
 ];
 
-/// A protected namespace with the config `app`, its gray version `beta`, the MCP server `m` and the skill `pdf`.
+/// A protected namespace with the config `app`, its gray version `beta`, the MCP server `m` and the
+/// skill `pdf`.
 struct Target {
     namespace: String,
     /// The numeric id of `app`.
@@ -133,7 +135,8 @@ fn upload(name: &str, content: &str) -> Bytes {
     [head, &*zip(name, content), b"\r\n--xx--\r\n"].concat().into()
 }
 
-/// Tries each route as `eve`, an administrator who also has every wildcard, and as a pipeline that may write directly.
+/// Tries each route as `eve`, an administrator who also has every wildcard, and as a pipeline that
+/// may write directly.
 fn assert_reviewed<'a>(
     routes: impl IntoIterator<Item = &'a str>,
     call: impl Fn(&Target, &'a str) -> Call,

@@ -1,8 +1,9 @@
-//! Locks under random faults: nodes crash and restart, links break and recover, while three clients want the same lock.
+//! Locks under random faults: nodes crash and restart, links break and recover, while three clients
+//! want the same lock.
 //!
-//! A client may rely on a grant or a renewal for the ttl, counted from the time of its request. The test checks that
-//! two clients never rely on the lock at the same time. It also checks fencing: a request sent after a grant was
-//! received gets a greater token.
+//! A client may rely on a grant or a renewal for the ttl, counted from the time of its request. The
+//! test checks that two clients never rely on the lock at the same time. It also checks fencing: a
+//! request sent after a grant was received gets a greater token.
 
 use super::{Cluster, ordered};
 use base::{Duration, Instant, NodeId, RequestId, Rng};
@@ -14,7 +15,8 @@ const STEPS: usize = 80;
 
 #[derive(Default)]
 struct Client {
-    /// Pending request: its id, node and time, and the greatest token that any client had received by then.
+    /// Pending request: its id, node and time, and the greatest token that any client had received
+    /// by then.
     pending: Option<(RequestId, NodeId, Instant, Token)>,
     holds: Option<(Token, Instant)>,
 }
@@ -152,7 +154,8 @@ impl Run {
         assert!(rely.count() < 2, "two rely on the lock at {now}");
     }
 
-    /// Without further faults, every client that wants the lock must get it. Returns the number of grants.
+    /// Without further faults, every client that wants the lock must get it. Returns the number of
+    /// grants.
     fn end(mut self) -> usize {
         if let Some(id) = (1..=3).map(NodeId).find(|id| !self.cluster.nodes.contains_key(id)) {
             self.cluster.start(id);

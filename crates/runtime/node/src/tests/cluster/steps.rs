@@ -1,7 +1,7 @@
 //! Steps of scripts with several nodes.
 //!
-//! The leader is called `leader`, and the others `a`, `b` and so on. A name is assigned when a script first uses it,
-//! in the order of node ids.
+//! The leader is called `leader`, and the others `a`, `b` and so on. A name is assigned when a
+//! script first uses it, in the order of node ids.
 
 use super::{Cluster, Disk, client, ordered};
 use crate::{
@@ -82,7 +82,8 @@ impl Subject for Cluster {
                 let request = lock::Request::Acquire { key: "job".into(), owner, ttl, wait };
                 self.ask(id, Request::Lock(request));
             }
-            // Renews a lease with the token of an earlier grant: 0 means the newest grant, 1 the grant before it.
+            // Renews a lease with the token of an earlier grant: 0 means the newest grant, 1 the
+            // grant before it.
             ["renew", name, back] => {
                 let id = self.named(name);
                 let back: usize = back.parse().expect("a number");

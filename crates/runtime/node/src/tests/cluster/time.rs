@@ -48,7 +48,8 @@ fn list_version_exceeds_that_of_a_fast_clock() {
         cluster.register("b", 81);
         let there = cluster.version(ahead);
         assert!(there > cluster.now.unix_ms + 3_500_000, "its own wall clock: {there}");
-        // The node with the fast clock owns no registrations, but its other messages carry its hybrid time to `b`.
+        // The node with the fast clock owns no registrations, but its other messages carry its
+        // hybrid time to `b`.
         cluster.wait(Duration::from_secs(1));
         cluster.register("b", 82);
         assert!(cluster.version(b) > there, "{} after {there}", cluster.version(b));
@@ -68,7 +69,8 @@ fn merged_journal_orders_causes_before_effects() {
         cluster.ahead.insert(ahead, HOUR);
         let name = cluster.names.iter().find(|(_, node)| **node == ahead).expect("named").0.clone();
         let before = cluster.now.unix_ms;
-        // The cause: the node whose clock is ahead registers the instance. The effect: the other nodes list it.
+        // The cause: the node whose clock is ahead registers the instance. The effect: the other
+        // nodes list it.
         cluster.register(&name, 90 + ahead.0 as u16);
         let service = service();
         let subject = Subject::Service {

@@ -9,8 +9,9 @@ use tls::TlsClient;
 use tokio::task::JoinSet;
 use url::Url;
 
-/// Results of a bind that concern the account: `constraintViolation` (locked), `inappropriateAuthentication` (no password),
-/// `invalidCredentials` and `unwillingToPerform` (disabled).
+/// Results of a bind that concern the account: `constraintViolation` (locked),
+/// `inappropriateAuthentication` (no password), `invalidCredentials` and `unwillingToPerform`
+/// (disabled).
 const ACCOUNT_REFUSED: [u32; 4] = [19, 48, 49, 53];
 /// Requests only the DNs of the entries (RFC 4511, section 4.5.1.8).
 const NO_ATTRIBUTES: &str = "1.1";
@@ -39,7 +40,8 @@ pub(super) struct Person {
 impl Server {
     /// Connects, and binds as the account for searches.
     pub(super) async fn connect(self: Arc<Self>) -> Result<Connection, Failure> {
-        // `ldaps://` ignores the option for StartTLS, and `ldap://` fails if the directory refuses it.
+        // `ldaps://` ignores the option for StartTLS, and `ldap://` fails if the directory refuses
+        // it.
         let options = LdapConnSettings::new().set_config(self.tls.config()).set_starttls(true);
         let opened = Box::pin(LdapConnAsync::from_url_with_settings(options, &self.url));
         let (socket, mut ldap) = opened.await.map_err(self.failed("connect"))?;
@@ -60,7 +62,8 @@ impl Server {
 }
 
 impl Connection {
-    /// Finds a person's entry and groups. This comes before [`Self::bind`], because users often may not read groups.
+    /// Finds a person's entry and groups. This comes before [`Self::bind`], because users often may
+    /// not read groups.
     pub(super) async fn find(&mut self, name: &str) -> Result<Person, Failure> {
         let settings = Arc::clone(&self.server.settings);
         let LdapSettings { user_filter, group_filter, base_dn, .. } = &*settings;
@@ -68,7 +71,8 @@ impl Connection {
             .search(&entry::filter(user_filter, name, ""), entry::user_attributes(user_filter))
             .await?;
         let found = match entries.as_slice() {
-            // The name is left out, because it may be a password that was typed into the wrong field.
+            // The name is left out, because it may be a password that was typed into the wrong
+            // field.
             [] => return Err(rejected(format!("no entry below {base_dn} matches {user_filter}"))),
             [found] => found,
             _ => return Err(Failure::Provider(format!("several entries match the user {name}"))),

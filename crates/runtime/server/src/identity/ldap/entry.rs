@@ -3,7 +3,8 @@
 use access::ExternalUser;
 use ldap3::{SearchEntry, ldap_escape};
 
-/// Attributes with the permanent id of an entry: in Active Directory, in 389 Directory Server, and by RFC 4530.
+/// Attributes with the permanent id of an entry: in Active Directory, in 389 Directory Server, and
+/// by RFC 4530.
 const ID_ATTRIBUTES: [&str; 3] = ["objectGUID", "nsUniqueId", "entryUUID"];
 
 /// A comparison in the user filter, such as `(mail={user}@example.com)`.
@@ -27,11 +28,13 @@ pub(super) fn user_attributes(user_filter: &str) -> Vec<&str> {
     name_comparisons(user_filter).map(|it| it.attribute).chain(ID_ATTRIBUTES).collect()
 }
 
-/// The directory's spelling of a canonical name. Some attributes of groups, such as `memberUid`, are case-sensitive.
+/// The directory's spelling of a canonical name. Some attributes of groups, such as `memberUid`,
+/// are case-sensitive.
 ///
-/// `None` if the entry has only a similar name. Directories ignore the width of characters, ligatures and often accents, and
-/// each of these many spellings would have its own allowance of wrong passwords. An ASCII name has no such variants, so it
-/// also passes if the attribute is unreadable.
+/// `None` if the entry has only a similar name. Directories ignore the width of characters,
+/// ligatures and often accents, and each of these many spellings would have its own allowance of
+/// wrong passwords. An ASCII name has no such variants, so it also passes if the attribute is
+/// unreadable.
 pub(super) fn spelling<'a>(
     entry: &'a SearchEntry,
     user_filter: &str,
@@ -47,8 +50,9 @@ pub(super) fn spelling<'a>(
     stored.or(name.is_ascii().then_some(name))
 }
 
-/// Identifies the person behind a name: an entry can have several names, and a name can pass to another entry. The DN is the
-/// last resort, because it changes when a person moves to another department.
+/// Identifies the person behind a name: an entry can have several names, and a name can pass to
+/// another entry. The DN is the last resort, because it changes when a person moves to another
+/// department.
 pub(super) fn subject(entry: &SearchEntry) -> String {
     let id = ID_ATTRIBUTES.iter().find_map(|attribute| {
         // The library files a binary value under the texts if it happens to be valid UTF-8.
@@ -66,7 +70,8 @@ fn values<'a, T: 'a>(
     found.map_or(&[], |(_, values)| values)
 }
 
-/// Fills in the placeholders of a filter, with escaped values (RFC 4515). A placeholder inside a value stays as it is.
+/// Fills in the placeholders of a filter, with escaped values (RFC 4515). A placeholder inside a
+/// value stays as it is.
 pub(super) fn filter(template: &str, user: &str, dn: &str) -> String {
     let parts = template.split("{dn}").map(|part| part.replace("{user}", &ldap_escape(user)));
     parts.collect::<Vec<_>>().join(&*ldap_escape(dn))

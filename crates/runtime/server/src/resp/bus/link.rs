@@ -20,7 +20,8 @@ use tokio::{
     task::{AbortHandle, JoinSet},
 };
 
-/// Maximum number of received messages that wait for the bus. Beyond it, the connections are not read.
+/// Maximum number of received messages that wait for the bus. Beyond it, the connections are not
+/// read.
 const EVENTS_MAX: usize = 64;
 /// Timeout for opening a connection. After a timeout, the bus tries again.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -40,7 +41,8 @@ pub(super) struct Links {
     events: mpsc::Receiver<BusInput>,
 }
 
-/// Connects from the address `own` if it can reach `to`, because other stores have that address in their `bus_allow`.
+/// Connects from the address `own` if it can reach `to`, because other stores have that address in
+/// their `bus_allow`.
 async fn connect(own: Option<IpAddr>, to: SocketAddr) -> io::Result<TcpStream> {
     let socket = if to.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
     let kind = |ip: IpAddr| (ip.is_ipv4(), ip.is_loopback());
@@ -72,7 +74,8 @@ impl Links {
         self.start(id, async { Ok(socket) }, false);
     }
 
-    /// Opens a connection. [`BusInput::Opened`] or [`BusInput::Closed`] follows. `own` is the address on which the bus listens.
+    /// Opens a connection. [`BusInput::Opened`] or [`BusInput::Closed`] follows. `own` is the
+    /// address on which the bus listens.
     pub(super) fn open(&mut self, id: LinkId, own: Option<IpAddr>, address: SocketAddr) {
         let socket = async move {
             let socket = tokio::time::timeout(CONNECT_TIMEOUT, connect(own, address)).await;

@@ -10,8 +10,8 @@ use std::{
 
 /// File name within the directory of the store, the same as in Redis.
 pub(crate) const NODES_FILE: &str = "nodes.conf";
-/// An empty file that is created once the nodes file is durable. It distinguishes a lost nodes file from keys that come
-/// from another mode or from Redis.
+/// An empty file that is created once the nodes file is durable. It distinguishes a lost nodes file
+/// from keys that come from another mode or from Redis.
 const MARKER_FILE: &str = "cluster-member";
 /// Interval at which a failed write is repeated.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -47,7 +47,8 @@ impl NodesFileOnDisk {
             Err(source) if source.kind() == ErrorKind::NotFound => None,
             Err(source) => return Err(NodesFileError::Read { path, source }),
         };
-        // With a new id, the store would claim the slots of its keys, although other stores may serve them.
+        // With a new id, the store would claim the slots of its keys, although other stores may
+        // serve them.
         if content.is_none() && aof::has_files(directory) {
             if directory.join(MARKER_FILE).exists() {
                 return Err(NodesFileError::Lost { path });
@@ -57,9 +58,9 @@ impl NodesFileOnDisk {
         Ok(Self { path, content })
     }
 
-    /// Replaces the file. With `sync`, waits until the new content is durable, because a store that forgets a vote could
-    /// vote twice. A failed write is repeated until it succeeds. Meanwhile the store sends nothing to other stores, so a
-    /// replica can take over.
+    /// Replaces the file. With `sync`, waits until the new content is durable, because a store that
+    /// forgets a vote could vote twice. A failed write is repeated until it succeeds. Meanwhile the
+    /// store sends nothing to other stores, so a replica can take over.
     pub(super) async fn replace(&mut self, text: String, sync: bool) {
         let text: std::sync::Arc<str> = text.into();
         loop {

@@ -165,8 +165,8 @@ impl Loop {
         self.connections.insert(client, Connection::new(Socket::Local(socket), false, None));
     }
 
-    /// Reads from a connection once. `reads_all` is true if the client has closed its side. The socket then reports no more
-    /// events, so later turns keep reading until the end of the stream.
+    /// Reads from a connection once. `reads_all` is true if the client has closed its side. The
+    /// socket then reports no more events, so later turns keep reading until the end of the stream.
     fn read(&mut self, client: ClientId, reads_all: bool) {
         if !self.store.wants(Source::Clients) {
             *self.unfinished.entry(client).or_default() |= reads_all;

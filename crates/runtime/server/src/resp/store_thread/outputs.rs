@@ -12,7 +12,8 @@ impl Loop {
         let shared = self.shared.clone();
         let mut outlet = shared.outlet();
         let Some(outlet) = &mut *outlet else { return ControlFlow::Break(Ok(())) };
-        // Commands have run, and this thread runs none until the next turn. So one reading serves all polls.
+        // Commands have run, and this thread runs none until the next turn. So one reading serves
+        // all polls.
         let now = self.context.clock.instant();
         let mut primary = Ok(());
         while let Some(output) = self.store.poll(now) {

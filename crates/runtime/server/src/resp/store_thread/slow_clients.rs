@@ -1,12 +1,13 @@
-//! Disconnects clients that do not read: those whose connection is closing, and the slowest ones while the output budget of
-//! the node is short.
+//! Disconnects clients that do not read: those whose connection is closing, and the slowest ones
+//! while the output budget of the node is short.
 
 use super::Loop;
 use base::Instant;
 use edge::SLOW_CHECK_INTERVAL;
 
 impl Loop {
-    /// Runs the check if it is due, and plans the next one. An idle store without unsent output needs none.
+    /// Runs the check if it is due, and plans the next one. An idle store without unsent output
+    /// needs none.
     pub(super) fn close_slow_clients(&mut self, now: Instant) {
         let is_due = self.slow_check_at.take_if(|at| *at <= now).is_some();
         if !is_due || self.check_lagging_clients(now) {

@@ -1,7 +1,8 @@
 //! Stops a store, even if its thread hangs in a command.
 //!
-//! A thread cannot be ended from outside, but it can be left behind. A `StoreHost` writes and replies only when it is polled,
-//! and its thread polls only while it holds the open [`Outlet`]. Once that is closed, a new store can use the files and the port.
+//! A thread cannot be ended from outside, but it can be left behind. A `StoreHost` writes and
+//! replies only when it is polled, and its thread polls only while it holds the open [`Outlet`].
+//! Once that is closed, a new store can use the files and the port.
 
 use super::{super::disk::DiskThread, CacheListener, Mail, StoreThread};
 use std::{
@@ -37,7 +38,8 @@ impl Shared {
         self.outlet.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits until the changes of all completed turns are on disk. Returns whether the outlet was still open.
+    /// Waits until the changes of all completed turns are on disk. Returns whether the outlet was
+    /// still open.
     pub(super) fn close(&self) -> bool {
         // Stays locked, so that a second caller waits for the disk, too.
         let mut outlet = self.outlet();

@@ -100,7 +100,8 @@ fn tests_named_by_faults_document_exist() {
     named_tests_exist("contributing/faults.md", "| fault", |row| Some(row.to_owned()), 50);
 }
 
-/// Checks that every row of the document's tables names at least one test, and that all named tests exist.
+/// Checks that every row of the document's tables names at least one test, and that all named tests
+/// exist.
 fn named_tests_exist(
     document: &str,
     head: &str,

@@ -1,4 +1,5 @@
-//! Table of all Nacos setting names that Trine recognizes. `docs/reference/nacos-settings.md` shows it.
+//! Table of all Nacos setting names that Trine recognizes. `docs/reference/nacos-settings.md` shows
+//! it.
 
 use super::{API_PORT, Auth, METADATA_LIMIT, NacosSettings, PEER_PORT_OFFSET, limit_table};
 
@@ -247,7 +248,8 @@ pub(super) const NAMES: &[Name] = &[
     },
 ];
 
-/// Parses a boolean by the rules of Spring, because Nacos reads most of its settings through Spring.
+/// Parses a boolean by the rules of Spring, because Nacos reads most of its settings through
+/// Spring.
 fn is_true(value: &str) -> Result<bool, String> {
     match value.to_ascii_lowercase().as_str() {
         "true" | "on" | "yes" | "1" => Ok(true),
@@ -261,8 +263,8 @@ fn port(text: &str) -> Result<u16, String> {
     port.ok_or_else(|| format!("`{text}` is not a port over {PEER_PORT_OFFSET}"))
 }
 
-/// Converts a Nacos member such as `n1:8848` or `n1:8848?raft_port=7848` to its peer address, here `n1:7848`.
-/// The peer port is derived from the API port; `raft_port` is ignored.
+/// Converts a Nacos member such as `n1:8848` or `n1:8848?raft_port=7848` to its peer address, here
+/// `n1:7848`. The peer port is derived from the API port; `raft_port` is ignored.
 fn peer_address(member: &str) -> Result<String, String> {
     let member = member.split('?').next().unwrap_or_default();
     let (host, api_port) = match member.rsplit_once(':') {

@@ -3,8 +3,8 @@
 use crate::SettingsError;
 use std::{collections::BTreeMap, path::Path};
 
-/// Reads a file and resolves placeholders such as `${NACOS_APPLICATION_PORT:8848}`. The file in the Nacos container image
-/// uses such placeholders.
+/// Reads a file and resolves placeholders such as `${NACOS_APPLICATION_PORT:8848}`. The file in the
+/// Nacos container image uses such placeholders.
 pub(super) fn read(
     path: &Path,
     variables: &BTreeMap<String, String>,
@@ -23,7 +23,8 @@ pub(super) fn read(
     Ok(properties)
 }
 
-/// Replaces each `${NAME}` by the variable, and `${NAME:DEFAULT}` by the default if there is no such variable.
+/// Replaces each `${NAME}` by the variable, and `${NAME:DEFAULT}` by the default if there is no
+/// such variable.
 fn resolve(value: &str, variables: &BTreeMap<String, String>) -> String {
     let mut resolved = String::new();
     let mut rest = value;

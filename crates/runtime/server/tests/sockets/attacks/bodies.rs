@@ -1,4 +1,5 @@
-//! Bodies of HTTP/1.1 requests: too large or too slow. Also responses that the client does not read.
+//! Bodies of HTTP/1.1 requests: too large or too slow. Also responses that the client does not
+//! read.
 
 use super::{
     grpc_client::{Client, STREAM, UNARY, message},
@@ -208,7 +209,8 @@ async fn client_that_reads_no_response_is_disconnected() {
     target.until_connections(1).await;
     target.until_connections(0).await;
     assert!(read_to_end(&mut socket).await.len() < 9 << 20, "it was cut off");
-    // Either timeout can close the connection. The idle timeout applies if the rest of the response fits into socket buffers.
+    // Either timeout can close the connection. The idle timeout applies if the rest of the response
+    // fits into socket buffers.
     let unread = target.rejected(server::limits::ANSWER_TIMEOUT).await;
     assert!(unread + target.rejected(server::limits::IDLE_TIMEOUT).await >= 1);
     target.check_and_stop().await;

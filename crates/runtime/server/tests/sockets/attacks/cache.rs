@@ -106,7 +106,8 @@ async fn surplus_redis_clients_get_an_error() {
     let target = Target::with_settings(Settings { limits, ..settings() }).await;
     let address = target.running.redis().expect("open");
     let mut open = Vec::new();
-    // The connection that set up the test may still count toward the limit for a moment, so refused attempts are repeated.
+    // The connection that set up the test may still count toward the limit for a moment, so refused
+    // attempts are repeated.
     while open.len() < 4 {
         let mut socket = connect(address).await;
         let mut reply = [0; 7];

@@ -10,7 +10,8 @@ use tokio::{
     net::TcpStream,
 };
 
-/// Sends each command, and checks the beginning of its reply. For a bulk string, checks its content.
+/// Sends each command, and checks the beginning of its reply. For a bulk string, checks its
+/// content.
 async fn expect(socket: &mut TcpStream, steps: &[(&str, &str)]) {
     for (command, expected) in steps {
         let mut reply = ask(socket, command).await;
@@ -21,7 +22,8 @@ async fn expect(socket: &mut TcpStream, steps: &[(&str, &str)]) {
     }
 }
 
-/// Starts a node, and returns it with a connection of the administrator and a connection without a login.
+/// Starts a node, and returns it with a connection of the administrator and a connection without a
+/// login.
 async fn start() -> (Target, TcpStream, TcpStream) {
     let target = Target::with_settings(settings()).await;
     let administrator = log_in(&target).await;
@@ -159,7 +161,8 @@ async fn role_of_acl_user_is_neither_adopted_nor_left_behind() {
     target.running.stop().await;
 }
 
-/// Each `ACL` change reads the user's rules and writes them back. Without conflict detection, concurrent changes would be lost.
+/// Each `ACL` change reads the user's rules and writes them back. Without conflict detection,
+/// concurrent changes would be lost.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn concurrent_acl_changes_are_all_kept() {
     let (target, mut administrator, _) = start().await;
@@ -179,7 +182,8 @@ async fn concurrent_acl_changes_are_all_kept() {
     target.running.stop().await;
 }
 
-/// A password check takes long enough for `ACL DELUSER` to overtake it. In either order, the client must not stay logged in.
+/// A password check takes long enough for `ACL DELUSER` to overtake it. In either order, the client
+/// must not stay logged in.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn login_does_not_outlive_concurrent_removal() {
     let (target, mut administrator, mut bob) = start().await;

@@ -8,7 +8,8 @@ use server::Limits;
 use std::time::{Duration, Instant};
 use tokio::{io::AsyncWriteExt, net::TcpStream};
 
-/// Caps a number of connections to fit the limit of open files. Each connection needs two file descriptors.
+/// Caps a number of connections to fit the limit of open files. Each connection needs two file
+/// descriptors.
 fn count_within_file_limit(wanted: usize) -> usize {
     let files = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
     files.map_or(wanted, |files| wanted.min((files / 4) as usize))

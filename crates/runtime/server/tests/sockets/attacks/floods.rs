@@ -73,7 +73,8 @@ async fn many_abandoned_requests_end_connection() {
     let mut told_to_go_at = None;
     let ended = async {
         loop {
-            // A ping is sent between the request and its reset. The reply to the ping shows that the request was processed.
+            // A ping is sent between the request and its reset. The reply to the ping shows that
+            // the request was processed.
             let open = frame(HEADERS, END_HEADERS, stream, &head(true, PROBE));
             let ping = frame(PING, 0, 0, &u64::from(stream).to_be_bytes());
             if socket.write_all(&[open, ping].concat()).await.is_err() {

@@ -84,7 +84,8 @@ async fn incomplete_messages_share_budget_of_connection() {
     for _ in 0..32 {
         calls.push(client.begin(UNARY, half.clone(), false).await);
     }
-    // Half of the calls fit into the body budget. The first call above it is rejected while the others wait.
+    // Half of the calls fit into the body budget. The first call above it is rejected while the
+    // others wait.
     let first = std::future::poll_fn(|context| {
         for (response, _) in &mut calls {
             if let Poll::Ready(response) = Pin::new(response).poll(context) {

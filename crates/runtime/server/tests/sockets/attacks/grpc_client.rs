@@ -159,14 +159,16 @@ impl OpenStream {
         assert_eq!(head.status, 200);
         let mut buffer = BytesMut::new();
         if let Some(status) = head.headers.get("grpc-status") {
-            // A "trailers-only" response has the status in its head. Store it behind the marker `!`, so that `next` returns it.
+            // A "trailers-only" response has the status in its head. Store it behind the marker
+            // `!`, so that `next` returns it.
             buffer.extend_from_slice(b"!");
             buffer.extend_from_slice(status.as_bytes());
         }
         Self { send, receive, buffer }
     }
 
-    /// Reads the next message. At the end of the stream, returns its status, or `None` if the stream was aborted.
+    /// Reads the next message. At the end of the stream, returns its status, or `None` if the
+    /// stream was aborted.
     pub async fn next(&mut self) -> Result<Payload, Option<u16>> {
         loop {
             if let Some(status) = self.buffer.strip_prefix(b"!") {

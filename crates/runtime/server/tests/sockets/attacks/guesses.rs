@@ -12,7 +12,8 @@ use tokio::io::AsyncWriteExt;
 
 const DELAYED: &str = "too many failed logins";
 
-/// Sends the administrator's name with a password from 127.0.0.`last`, in each possible way. Returns the replies.
+/// Sends the administrator's name with a password from 127.0.0.`last`, in each possible way.
+/// Returns the replies.
 async fn try_everywhere(target: &Target, last: u8, password: &str) -> Vec<String> {
     let form = format!("username=nacos&password={}", password.replace(' ', "+"));
     let list = "/nacos/v1/ns/service/list?pageNo=1&pageSize=1";

@@ -239,8 +239,8 @@ async fn fixed_limits_are_counted() {
     target.check_and_stop().await;
 }
 
-/// The metrics contain requests by route and status, clients by SDK, pushes with their acknowledgements, and the names
-/// that dashboards expect.
+/// The metrics contain requests by route and status, clients by SDK, pushes with their
+/// acknowledgements, and the names that dashboards expect.
 #[tokio::test]
 async fn metrics_page_has_documented_names() {
     let target = Target::start().await;

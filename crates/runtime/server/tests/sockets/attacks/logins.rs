@@ -93,8 +93,8 @@ async fn old_password_locks_out_nobody_else() {
     target.check_and_stop().await;
 }
 
-/// The test acts as a trusted proxy. Only the last address in `X-Forwarded-For` counts, because the client may have
-/// sent the others.
+/// The test acts as a trusted proxy. Only the last address in `X-Forwarded-For` counts, because the
+/// client may have sent the others.
 #[tokio::test]
 async fn clients_behind_proxy_have_separate_login_limits() {
     let trusted = vec!["127.0.0.0/8".parse().expect("a network")];

@@ -19,7 +19,8 @@ async fn long_query_of_a_publish_is_stored() {
     let stored = "\u{503c} ".repeat(10 << 10);
     let token = format!("accessToken: {}\r\n", target.token);
     for address in target.addresses() {
-        // All requests use one connection, to check that a long query does not affect pipelined or later ones.
+        // All requests use one connection, to check that a long query does not affect pipelined or
+        // later ones.
         let mut socket = connect(address).await;
         for data_id in ["a", "b"] {
             let long = request("POST", &publish(data_id, &content), &token, "");
@@ -80,7 +81,8 @@ async fn long_query_has_the_limits_of_a_body() {
     target.check_and_stop().await;
 }
 
-/// hyper has a fixed limit for the request line. Queries below and above this limit must work with any `header_bytes_max`.
+/// hyper has a fixed limit for the request line. Queries below and above this limit must work with
+/// any `header_bytes_max`.
 #[tokio::test]
 async fn long_query_is_stored_at_any_header_limit() {
     for header_bytes_max in [8 << 10, 1 << 20] {

@@ -8,8 +8,8 @@ use server::Limits;
 use std::{collections::BTreeMap, net::SocketAddr};
 use tokio::io::AsyncWriteExt;
 
-/// Paths that are public by design: liveness, version, capabilities, the server's own address for SDKs, and metrics for
-/// local clients such as these tests.
+/// Paths that are public by design: liveness, version, capabilities, the server's own address for
+/// SDKs, and metrics for local clients such as these tests.
 const OPEN: &[&str] = &[
     "/nacos/v1/console/health/liveness",
     "/nacos/v1/console/health/readiness",

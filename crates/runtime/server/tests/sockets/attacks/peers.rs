@@ -1,5 +1,5 @@
-//! Unauthenticated connections to the peer listener. TLS itself is tested by rustls. These tests check authentication
-//! and the cost of attempts.
+//! Unauthenticated connections to the peer listener. TLS itself is tested by rustls. These tests
+//! check authentication and the cost of attempts.
 
 use super::setup::{PASSWORD, PATIENCE, SHORT, Target};
 use membership::Secret;

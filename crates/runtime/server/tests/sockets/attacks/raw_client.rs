@@ -103,7 +103,8 @@ pub fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// Encoded header block: `:method` and `:scheme` from the static table, `:path` and `:authority` as literals.
+/// Encoded header block: `:method` and `:scheme` from the static table, `:path` and `:authority` as
+/// literals.
 pub fn head(post: bool, path: &str) -> Vec<u8> {
     let mut block = vec![if post { 0x83 } else { 0x82 }, 0x86, 0x01, 1, b'x', 0x04];
     block.push(u8::try_from(path.len()).expect("a short path"));

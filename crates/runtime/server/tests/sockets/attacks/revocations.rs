@@ -1,4 +1,5 @@
-//! Revocations against a client that does not cooperate: it sends no further request, and follows no request to reconnect.
+//! Revocations against a client that does not cooperate: it sends no further request, and follows
+//! no request to reconnect.
 
 use super::{
     cache,
@@ -55,7 +56,8 @@ async fn until_listed(target: &Target, service: &str, expected: bool) {
     soon("the list changes", async { while is_listed(target, service).await != expected {} }).await;
 }
 
-/// The user `eve`, with an instance of each of the `SERVICES`, a config listener, a watch and a Redis connection.
+/// The user `eve`, with an instance of each of the `SERVICES`, a config listener, a watch and a
+/// Redis connection.
 struct Intruder {
     grpc: Client,
     pushes: OpenStream,
@@ -101,7 +103,8 @@ impl Intruder {
         assert_eq!(kind(&soon("a push", self.pushes.next()).await.expect("it is open")), PUSH);
     }
 
-    /// Changes the config, and has an administrator close what is still open. Checks that nothing was pushed or stays listed.
+    /// Changes the config, and has an administrator close what is still open. Checks that nothing
+    /// was pushed or stays listed.
     async fn expect_silence(mut self, target: Target) {
         target.publish("db", "new-secret").await;
         assert!(

@@ -17,7 +17,8 @@ async fn stopping_server_disconnects_clients_and_answers_polls() {
         clients.push((client, stream));
     }
     let mut poll = connections::poll(&target, "a").await;
-    // The poll must be waiting before the stop. Otherwise its connection is idle and is closed without a response.
+    // The poll must be waiting before the stop. Otherwise its connection is idle and is closed
+    // without a response.
     connections::until_listeners(&target, 1).await;
     target.until_connections(51).await;
     let api = target.api;
@@ -50,8 +51,8 @@ async fn reset_request(stream: &mut OpenStream) -> String {
     soon("the request to leave", asked).await
 }
 
-/// An operator first moves all clients except one to another node, then the last one by its connection id. The server
-/// disconnects none of them.
+/// An operator first moves all clients except one to another node, then the last one by its
+/// connection id. The server disconnects none of them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn operator_moves_clients_to_chosen_server() {
     let target = Target::start().await;
@@ -73,8 +74,8 @@ async fn operator_moves_clients_to_chosen_server() {
         let text = reset_request(stream).await;
         assert!(text.contains(r#""serverIp":"10.0.0.2","serverPort":"8848""#), "{text}");
     }
-    // The oldest client has not been moved yet. The reset request that it receives names no target server, because the operator
-    // gives no address and the cluster has no other member.
+    // The oldest client has not been moved yet. The reset request that it receives names no target
+    // server, because the operator gives no address and the cluster has no other member.
     let name = shown.split('"').nth(1).expect("a name");
     assert_eq!(ask(&format!("reloadClient?connectionId={name}")).await, "success");
     let text = reset_request(&mut clients[0].1).await;

@@ -60,7 +60,8 @@ async fn pushes_to_slow_reader_are_merged() {
     let reader = Client::connect(target.grpc, &target.token).await;
     let mut stream = reader.set_up().await;
     subscribe(&reader, "busy").await;
-    // Each list has about 30 KB. Without merging, these pushes would far exceed the limit of a connection.
+    // Each list has about 30 KB. Without merging, these pushes would far exceed the limit of a
+    // connection.
     for port in 1..=100 {
         change(&target, "busy", port).await;
     }
@@ -156,11 +157,13 @@ async fn client_that_reads_no_pushes_is_disconnected() {
     }
     let reader = Client::connect(target.grpc, &target.token).await;
     let mut stream = reader.set_up().await;
-    // This client subscribes to only one list, which is smaller than the limit. So it stays connected even on a slow machine.
+    // This client subscribes to only one list, which is smaller than the limit. So it stays
+    // connected even on a slow machine.
     subscribe(&reader, &services[0]).await;
     change(&target, &services[0], 1).await;
     soon("the list", read_until(&mut stream, &services[..1], 1_001)).await;
-    // Once the slow client has been blocked long enough, the next push disconnects it. Each new subscription causes a push.
+    // Once the slow client has been blocked long enough, the next push disconnects it. Each new
+    // subscription causes a push.
     for number in 0..100 {
         if slow.connection.is_finished() {
             break;
@@ -181,7 +184,8 @@ const LARGE_BYTES: usize = 9_000_000;
 
 const FOLLOW_LARGE: &str = "/v1/events?topics=config:public/g/large";
 
-/// Requests the config `large`. The socket has a small receive buffer, and nothing was read from it yet.
+/// Requests the config `large`. The socket has a small receive buffer, and nothing was read from it
+/// yet.
 async fn request_large(target: &Target, path: &str) -> TcpStream {
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.set_recv_buffer_size(64 * 1024).expect("a small buffer");

@@ -11,7 +11,8 @@ use tempfile::TempDir;
 use tls::TlsClient;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// First bytes of a TLS hello: a handshake record of 512 bytes with a hello of 508 bytes for TLS 1.2.
+/// First bytes of a TLS hello: a handshake record of 512 bytes with a hello of 508 bytes for TLS
+/// 1.2.
 const HELLO: [u8; 11] = [0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3];
 
 /// Files of a self-signed certificate for 127.0.0.1.

@@ -11,13 +11,15 @@ const QUERY: &str = "serviceName=svc&groupName=g&ip=127.0.0.1&port=1&dataId=a&na
     &customNamespaceId=n1&clientId=127.0.0.1:1%23false&grayName=east&username=a&role=r&resource=*&action=r\
     &pluginType=auth&pluginName=ldap&mcpName=m&skillName=k&name=k";
 
-/// Read routes that are not compared across nodes. Their responses depend on the answering node or on the time of the request.
+/// Read routes that are not compared across nodes. Their responses depend on the answering node or
+/// on the time of the request.
 const PER_NODE: [&str; 5] = [
     // The node itself.
     "admin/core/cluster/node/self",
     // The connections of the node, from which `reloadCurrent` chooses.
     "admin/core/loader/current",
-    // The load of the machines at the time of the request, which includes the request's own connection.
+    // The load of the machines at the time of the request, which includes the request's own
+    // connection.
     "admin/core/loader/cluster",
     // The settings of the node, such as its port.
     "admin/core/state",

@@ -9,7 +9,8 @@ use tokio::{
     net::TcpStream,
 };
 
-/// Waits until exactly one running node has opened its cache port, and returns the index of that node.
+/// Waits until exactly one running node has opened its cache port, and returns the index of that
+/// node.
 async fn owner(cluster: &Cluster) -> usize {
     let decided = async {
         loop {

@@ -1,8 +1,9 @@
 //! Runs the scripts in `tests/scripts`. They replay the requests of the official Nacos consoles,
 //! page by page, against a new server that requires a login. Steps:
 //!
-//! * `VERB TARGET [HEADER=VALUE …] [| BODY]`: a request. `$ID` is the first id of the last response that had one, and
-//!   `$TOKEN` the token of the last login. The body `$ARCHIVE` uploads the last export.
+//! * `VERB TARGET [HEADER=VALUE …] [| BODY]`: a request. `$ID` is the first id of the last response
+//!   that had one, and `$TOKEN` the token of the last login. The body `$ARCHIVE` uploads the last
+//!   export.
 //! * `port api|console`: selects the port for the next requests.
 //!
 //! After a login, each request has the token in its headers, as in the consoles.

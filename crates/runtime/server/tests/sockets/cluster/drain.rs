@@ -1,4 +1,5 @@
-//! Draining an instance. The event stream reports when a subscriber, on any node, has received a list without the instance.
+//! Draining an instance. The event stream reports when a subscriber, on any node, has received a
+//! list without the instance.
 
 use super::{
     grpc_client::{Client, OpenStream, body, kind, message},
@@ -97,7 +98,8 @@ impl Drain {
         soon("an event of the drain", event).await
     }
 
-    /// Reads events until `count` of them report a subscriber in this state. Returns the nodes of these subscribers.
+    /// Reads events until `count` of them report a subscriber in this state. Returns the nodes of
+    /// these subscribers.
     async fn until_state(&mut self, state: &str, count: usize) -> Vec<String> {
         let mut nodes = Vec::new();
         while nodes.len() < count {
@@ -128,7 +130,8 @@ async fn drain_waits_for_subscribers_of_all_nodes() {
     let mut drain = Drain::start(cluster.api(0), r#"{"settle_ms":10}"#).await;
     fast.confirm_until(1).await;
     let first = drain.until_state("confirmed", 1).await;
-    // Only the fast subscriber has confirmed the new list, so the event must be about this subscriber.
+    // Only the fast subscriber has confirmed the new list, so the event must be about this
+    // subscriber.
     let subscribers = cluster.page(2, "/v1/services/svc/subscribers").await;
     let subscribers: Value = serde_json::from_str(&subscribers).expect("JSON");
     assert_eq!(subscribers["count"], 3, "{subscribers}");

@@ -1,5 +1,6 @@
-//! Every HTTP response has freshness headers: consistency level, maximum age, applied log index, and node. gRPC
-//! responses only contain them if the requested level was not reached, because SDKs do not read them.
+//! Every HTTP response has freshness headers: consistency level, maximum age, applied log index,
+//! and node. gRPC responses only contain them if the requested level was not reached, because SDKs
+//! do not read them.
 
 use super::setup::{Cluster, Response};
 use std::collections::BTreeSet;
@@ -91,7 +92,8 @@ async fn early_refusals_and_polls_have_freshness_headers() {
     cluster.end().await;
 }
 
-/// On a single node, all reads are linearizable. In a cluster, reads of the registry are always marked as stale.
+/// On a single node, all reads are linearizable. In a cluster, reads of the registry are always
+/// marked as stale.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn read_reports_its_consistency_level() {
     let cluster = Cluster::start(2).await;

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use std::net::SocketAddr;
 use tokio::task::JoinHandle;
 
-/// A client with one instance, which moves like the official SDK: it connects to the other node, closes the old
-/// connection, and only then registers its instance again.
+/// A client with one instance, which moves like the official SDK: it connects to the other node,
+/// closes the old connection, and only then registers its instance again.
 struct MovingClient {
     client: Client,
     stream: OpenStream,

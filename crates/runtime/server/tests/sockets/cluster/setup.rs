@@ -163,8 +163,8 @@ impl Cluster {
         self.nodes[node].as_ref().expect("it runs").api.expect("open")
     }
 
-    /// Removes the member `name` permanently, through `node`, even if it runs the cache. Retries until it succeeds, which
-    /// needs a leader.
+    /// Removes the member `name` permanently, through `node`, even if it runs the cache. Retries
+    /// until it succeeds, which needs a leader.
     pub async fn remove(&self, node: usize, name: &str) {
         let path = format!("/v1/cluster/members/{name}?force=true");
         let removed = async {

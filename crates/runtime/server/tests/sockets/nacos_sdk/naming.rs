@@ -72,8 +72,8 @@ async fn instances_of_dead_client_are_removed() {
     let consumer = naming(&running).await;
     let name = "mortal".to_owned();
     let mut pushes = subscribe(&consumer, &name).await;
-    // The test cannot stop the tasks of the SDK, because they run in its own runtime. Instead it closes the network
-    // connections, as if the application had exited.
+    // The test cannot stop the tasks of the SDK, because they run in its own runtime. Instead it
+    // closes the network connections, as if the application had exited.
     let wire = Wire::to(running.api.expect("open"), running.grpc.expect("open")).await;
     let provider = naming_at(wire.address.clone()).await;
     provider.register_instance(name, Some(group()), instance(9090)).await.expect("registered");
@@ -141,8 +141,8 @@ async fn persistent_instance_survives_server_restart() {
     assert!(why.contains("is persistent service, can't register ephemeral instance."), "{why}");
     first.stop().await;
 
-    // The new server has different ports, so the earlier clients cannot reconnect. If it lists the instance, it must have
-    // read it from disk.
+    // The new server has different ports, so the earlier clients cannot reconnect. If it lists the
+    // instance, it must have read it from disk.
     let second = running(at).await;
     let consumer = naming(&second).await;
     let mut pushes = subscribe(&consumer, &name).await;

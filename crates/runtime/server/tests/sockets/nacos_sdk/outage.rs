@@ -1,6 +1,7 @@
 use super::setup::{config, group, instance, naming, running, settings, subscribe, until};
 
-/// All servers stop for a while. The application still resolves services from its cache, and reconnects by itself.
+/// All servers stop for a while. The application still resolves services from its cache, and
+/// reconnects by itself.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sdk_recovers_after_outage_of_all_servers() {
     let data = tempfile::tempdir().expect("a directory");

@@ -1,4 +1,5 @@
-//! A primary and a replica of a linearizable cache, whose disks and connection work only when the test lets them.
+//! A primary and a replica of a linearizable cache, whose disks and connection work only when the
+//! test lets them.
 
 use super::{FIRST, Machine, Mode, SECOND, SLOW, exchange, link, view};
 use crate::{
@@ -82,7 +83,8 @@ impl Pair {
         self.primary.answer.take()
     }
 
-    /// Moves the slot of `b` until the target has everything. The primary never learns how the move ends.
+    /// Moves the slot of `b` until the target has everything. The primary never learns how the move
+    /// ends.
     fn export_slot(&mut self) {
         self.export_slot_in(linearizable(Mode::Auto));
     }
@@ -389,7 +391,8 @@ fn migrate_replies_after_its_deletion_is_committed() {
     assert_eq!(pair.primary.take(client), "+OK");
 }
 
-/// A pair whose background expiry rests, so that only commands remove what `write` lets expire after 20 ms.
+/// A pair whose background expiry rests, so that only commands remove what `write` lets expire
+/// after 20 ms.
 fn pair_between_sweeps(write: &str) -> Pair {
     let mut pair = Pair::new(Mode::Auto);
     pair.hold("set f 1 px 1");

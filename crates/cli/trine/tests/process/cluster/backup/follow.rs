@@ -53,7 +53,8 @@ fn metric(cluster: &Cluster, k: usize, name: &str) -> f64 {
     value.expect("the metric").trim().parse().expect("a number")
 }
 
-/// Waits until this many further rounds have been reported. The first may have begun before the call.
+/// Waits until this many further rounds have been reported. The first may have begun before the
+/// call.
 fn wait_rounds(cluster: &Cluster, count: usize) {
     for _ in 0..count {
         let before = metric(cluster, 0, SAVED_INDEX);
@@ -68,7 +69,8 @@ fn destroy(cluster: &mut Cluster) {
     }
 }
 
-/// Destroys all nodes under writes, some time after the follower's last round, and restores the cluster as the manual says.
+/// Destroys all nodes under writes, some time after the follower's last round, and restores the
+/// cluster as the manual says.
 fn lose_cluster(flags: &str, rounds: usize, time_after_round: Duration) {
     let mut cluster = Cluster::on_loopback(3).started();
     let home = cluster.home.clone();
@@ -169,7 +171,8 @@ fn only_changes_of_the_same_cluster_are_saved() {
     assert_eq!(metric(&empty, 0, SAVED_INDEX), 0.0);
 }
 
-/// A limit on the size of files stands in for a full disk, which only root could provide. `age` inherits it.
+/// A limit on the size of files stands in for a full disk, which only root could provide. `age`
+/// inherits it.
 #[test]
 fn failed_writes_keep_the_backups_and_are_repeated() {
     let cluster = Cluster::on_loopback(1).started();

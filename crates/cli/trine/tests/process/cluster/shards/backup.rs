@@ -6,7 +6,8 @@ use std::{io::Read, net::SocketAddr, thread};
 
 /// Number of small keys.
 const SMALL: usize = 100;
-/// Scripts that create large values. `{b}` is in the first of three shards, `{c}` in the second, and `{a}` in the third.
+/// Scripts that create large values. `{b}` is in the first of three shards, `{c}` in the second,
+/// and `{a}` in the third.
 const LARGE: [(&str, &str); 8] = [
     ("{b}text", "redis.call('setrange',k,3000000,'\\255') redis.call('pexpire',k,9000000)"),
     ("{b}element", "redis.call('rpush',k,'',string.rep('x',1500000),'last')"),
@@ -76,8 +77,8 @@ fn single(home: &Home) -> Server {
     server
 }
 
-/// The backup stalls in the snapshot of the first shard, because nobody reads its output. Meanwhile, slots leave and enter that
-/// shard, and then its primary dies.
+/// The backup stalls in the snapshot of the first shard, because nobody reads its output.
+/// Meanwhile, slots leave and enter that shard, and then its primary dies.
 fn backup_through_moves_and_failover(cluster: &mut Cluster) -> Vec<u8> {
     let primary = json(cluster, 0, "cache shards")["shards"][0]["primary"]["store"].clone();
     let (victim, _) = node_of(cluster, &primary);

@@ -35,7 +35,8 @@ fn roles(cluster: &Cluster) -> [usize; 3] {
     [primary, replica, 3 - primary - replica]
 }
 
-/// Keeps commands in flight until the connection closes. Returns the last value of the counter that it has received.
+/// Keeps commands in flight until the connection closes. Returns the last value of the counter that
+/// it has received.
 fn count_until_closed(mut client: Connection, key: &str) -> String {
     let command = format!("incr {key}");
     for _ in 0..50 {
@@ -50,7 +51,8 @@ fn count_until_closed(mut client: Connection, key: &str) -> String {
     last
 }
 
-/// Counts through each of `nodes` while `event` closes the connections. Checks at `witness` that every increment was answered.
+/// Counts through each of `nodes` while `event` closes the connections. Checks at `witness` that
+/// every increment was answered.
 fn assert_all_answered(
     cluster: &mut Cluster,
     nodes: &[usize],

@@ -58,7 +58,8 @@ fn outdated_replica_waits_for_its_primary() {
     check(&cluster, 2);
 }
 
-/// Kills the source when a third store has keys of the slot. Returns whether that has cancelled the move.
+/// Kills the source when a third store has keys of the slot. Returns whether that has cancelled the
+/// move.
 fn interrupt_move(cluster: &mut Cluster, from: usize) -> bool {
     let [source, other] = nodes_of(cluster, from);
     let mut stores: Vec<_> = cluster.stores().into_iter().map(Connection::open).collect();

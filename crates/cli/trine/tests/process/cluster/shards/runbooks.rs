@@ -1,4 +1,5 @@
-//! Follows the pages in `docs/operate/runbooks` step by step, and counts configs, instances and keys before and after.
+//! Follows the pages in `docs/operate/runbooks` step by step, and counts configs, instances and
+//! keys before and after.
 //!
 //! Each step begins at the first moment that the manual allows.
 
@@ -29,7 +30,8 @@ fn filled(cluster: Cluster, value_bytes: usize) -> Cluster {
     cluster
 }
 
-/// The last step of every runbook: all shards have their replicas again. Nothing may be missing, or reported as lost.
+/// The last step of every runbook: all shards have their replicas again. Nothing may be missing, or
+/// reported as lost.
 fn assert_repaired(cluster: &Cluster, nodes: &[usize]) {
     wait_until("all replicas have caught up", || {
         let (_, output, _) = run(cluster, nodes[0], "cache shards -o json");
@@ -149,7 +151,8 @@ enum Return {
     Together,
 }
 
-/// The survivor has no store of shard 0. Only the node of that shard's primary keeps its cache directories.
+/// The survivor has no store of shard 0. Only the node of that shard's primary keeps its cache
+/// directories.
 fn recover_from_quorum_loss(flags: &'static str, order: Return) {
     println!("{flags}, {order:?}");
     let mut cluster = filled(three_nodes(flags), VALUE_BYTES);
@@ -246,7 +249,8 @@ fn full_disk_is_freed_without_a_restart() {
     }
 }
 
-/// Leaves shard 0 with only a replica that lacks the keys named `second`. Returns the dead primary's node, and the replica's.
+/// Leaves shard 0 with only a replica that lacks the keys named `second`. Returns the dead
+/// primary's node, and the replica's.
 fn take_shard_down(cluster: &mut Cluster) -> [usize; 2] {
     let [primary, replica, third] = roles(cluster);
     cluster.terminate(replica);

@@ -1,4 +1,5 @@
-//! A changed setting keeps the cache's keys, or the first changed node refuses to start and changes nothing.
+//! A changed setting keeps the cache's keys, or the first changed node refuses to start and changes
+//! nothing.
 
 use super::{Cluster, await_sync, run, started};
 use crate::harness::{Home, redis::Connection, wait_for, wait_until};
@@ -20,7 +21,8 @@ const REFUSED_BY_SHARDS: [(&str, &[&str]); 2] = [
     (AUTO, &[SINGLE, "--cache-name other", "--cache-stores 1", "--cache-persist never"]),
     (ONE_STORE, &[SINGLE, "--cache-cluster off"]),
 ];
-/// The settings of the cache that do not decide which keys a node serves, or whose purpose is to remove keys.
+/// The settings of the cache that do not decide which keys a node serves, or whose purpose is to
+/// remove keys.
 const HARMLESS: &str = "acks balance zone replace-after node-timeout max-memory eviction max-key-size events replica-of answer-as-cluster scripts \
     script-time-limit primary-user primary-password-file bus-port bus-allow announce-ip announce-hostname announce-port announce-bus-port endpoint \
     anonymous-from";

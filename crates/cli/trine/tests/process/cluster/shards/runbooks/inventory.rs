@@ -30,7 +30,8 @@ pub fn fill(cluster: &Cluster, value_bytes: usize) {
     write_keys(cluster, "first", value_bytes);
 }
 
-/// Checks that each of these nodes has everything that [`fill`] has written, and that the cache has, too.
+/// Checks that each of these nodes has everything that [`fill`] has written, and that the cache
+/// has, too.
 pub fn assert_complete(cluster: &Cluster, nodes: &[usize]) {
     for node in nodes {
         let api = cluster.api(*node);
@@ -96,7 +97,8 @@ pub fn count_keys(cluster: &Cluster, name: &str) -> usize {
     sum_over_keys(cluster, name, "redis.call('persist', key) + redis.call('exists', key)")
 }
 
-/// Adds up a Lua expression over all keys. Tries every store, which works in both `auto` and `single` mode.
+/// Adds up a Lua expression over all keys. Tries every store, which works in both `auto` and
+/// `single` mode.
 fn sum_over_keys(cluster: &Cluster, name: &str, expression: &str) -> usize {
     let script = format!(
         "local sum = 0 for n = 1, {KEYS_PER_TAG} do local key = KEYS[1]..n sum = sum + {expression} end return sum"

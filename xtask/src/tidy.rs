@@ -6,6 +6,7 @@
 
 mod architecture;
 mod code;
+mod comments;
 mod crate_roots;
 mod dead_files;
 mod documents;
@@ -61,6 +62,7 @@ const CHECKS: &[Check] = &[
     locks::check,
     limits::check,
     size::check,
+    comments::check,
     architecture::check,
     select::check,
     sleep::check,

@@ -8,7 +8,9 @@ import { createServer } from 'vite'
 
 const [story = 'bob-and-tom', folder = '../docs/img'] = process.argv.slice(2)
 const binary = process.env.TRINE_BIN ?? join(process.env.CARGO_TARGET_DIR ?? '../target', 'debug/trine')
-const trace = JSON.parse(execFileSync(binary, ['lab', 'run', story, '-o', 'json'], { encoding: 'utf8', maxBuffer: Infinity }))
+const trace = JSON.parse(
+  execFileSync(binary, ['lab', 'run', story, '-o', 'json'], { encoding: 'utf8', maxBuffer: Infinity }),
+)
 
 // The preferences of the console read these from the browser.
 globalThis.navigator ??= { language: 'en' }
@@ -23,7 +25,10 @@ const vite = await createServer({
 })
 try {
   const { renderPicture } = await vite.ssrLoadModule('/src/lab/picture/render.ts')
-  for (const [language, ending] of [['en', '.svg'], ['zh', '.zh.svg']]) {
+  for (const [language, ending] of [
+    ['en', '.svg'],
+    ['zh', '.zh.svg'],
+  ]) {
     const file = join(folder, trace.story + ending)
     writeFileSync(file, renderPicture(trace, language))
     console.log(file)

@@ -8,7 +8,10 @@ import { chromium } from 'playwright-core'
 
 const CONSOLE = 'http://127.0.0.1:8848'
 const FOLDER = '../docs/img/console'
-const LANGUAGES = [['en-GB', '.png'], ['zh-CN', '.zh.png']]
+const LANGUAGES = [
+  ['en-GB', '.png'],
+  ['zh-CN', '.zh.png'],
+]
 /** Time for a page to load its data, and for the cluster to react to its start or to a fault. */
 const PAGE_SETTLE_MS = 3_000
 const CLUSTER_SETTLE_MS = 15_000
@@ -34,8 +37,15 @@ try {
   await once(dev.stdout, 'data', { signal: AbortSignal.timeout(60_000) })
   await sleep(CLUSTER_SETTLE_MS)
   await capture('overview', '')
-  await capture('service', 'service/DEFAULT_GROUP/orders', (page) => page.getByRole('button', { name: /\.\d+:\d+$/ }).first().click())
-  await capture('config', 'config/DEFAULT_GROUP/orders.yaml', (page) => page.locator('.cm-content').fill('timeout: 5s\nretries: 2\npage-size: 50'))
+  await capture('service', 'service/DEFAULT_GROUP/orders', (page) =>
+    page
+      .getByRole('button', { name: /\.\d+:\d+$/ })
+      .first()
+      .click(),
+  )
+  await capture('config', 'config/DEFAULT_GROUP/orders.yaml', (page) =>
+    page.locator('.cm-content').fill('timeout: 5s\nretries: 2\npage-size: 50'),
+  )
   await capture('cache', 'cache')
   execFileSync(binary, ['--server', CONSOLE, 'lab', 'split', 'n3'])
   await sleep(CLUSTER_SETTLE_MS)

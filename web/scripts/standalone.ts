@@ -33,11 +33,18 @@ async function bundle(root: string): Promise<string> {
     configFile: false,
     logLevel: 'warn',
     plugins: [svelte({ configFile: false })],
-    build: { write: false, target: 'es2023', modulePreload: false, license: true, rolldownOptions: { input: 'src/lab/standalone.ts' } },
+    build: {
+      write: false,
+      target: 'es2023',
+      modulePreload: false,
+      license: true,
+      rolldownOptions: { input: 'src/lab/standalone.ts' },
+    },
   })) as Rolldown.RolldownOutput
   const [script, style, licenses] = ['.js', '.css', '.md'].map((ending) => {
     const files = output.filter(({ fileName }) => fileName.endsWith(ending))
-    if (files.length !== 1) throw new Error(`standalone.html needs one ${ending} file, but the build has ${files.length}`)
+    if (files.length !== 1)
+      throw new Error(`standalone.html needs one ${ending} file, but the build has ${files.length}`)
     return (files[0].type === 'chunk' ? files[0].code : String(files[0].source)).trim()
   })
   // The HTML parser would end the element there, or miss its end.

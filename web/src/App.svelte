@@ -64,7 +64,10 @@
     if (hasLab.current && live.problem?.status === 404) location.replace('#/lab')
   })
   $effect(() => {
-    const nodes = cluster.nodes.map((node) => ({ colour: cluster.colourNumber(node), isApart: cluster.apart.includes(node) }))
+    const nodes = cluster.nodes.map((node) => ({
+      colour: cluster.colourNumber(node),
+      isApart: cluster.apart.includes(node),
+    }))
     drawFavicon(nodes, preferences.theme)
   })
 </script>
@@ -74,7 +77,16 @@
 {#if session.isRefused && !cluster.status}
   <Login />
 {:else if cluster.status && rights.isKnown}
-  <a class="skip" href="#main" onclick={(event) => { event.preventDefault(); document.getElementById('main')?.focus() }}>{t('frame.skip')}</a>
+  <a
+    class="skip"
+    href="#main"
+    onclick={(event) => {
+      event.preventDefault()
+      document.getElementById('main')?.focus()
+    }}
+  >
+    {t('frame.skip')}
+  </a>
   <div class={['frame', { past: past.at !== undefined }]}>
     <Side find={() => (isFinding = true)} />
     <main id="main" tabindex="-1">
@@ -98,8 +110,18 @@
     {#if devCluster.exists}{#await import('./components/Faults.svelte') then { default: Faults }}<Faults />{/await}{/if}
   </main>
 {/if}
-<div class="says" role="status">{#if notice.text}<p>{notice.text}</p>{/if}</div>
+<div class="says" role="status">
+  {#if notice.text}<p>{notice.text}</p>{/if}
+</div>
 
 <style>
-  .unreachable { display: grid; gap: var(--s5); height: auto; max-width: 640px; margin: 20vh auto; border: 0; padding: var(--s4); }
+  .unreachable {
+    display: grid;
+    gap: var(--s5);
+    height: auto;
+    max-width: 640px;
+    margin: 20vh auto;
+    border: 0;
+    padding: var(--s4);
+  }
 </style>

@@ -17,7 +17,11 @@ let tab: Tab
 let secret: string
 
 const button = (name: string, { page } = tab) => page.getByRole('button', { name, exact: true })
-const rows = (name: string) => tab.page.getByRole('table', { name }).getByRole('row').filter({ has: tab.page.getByRole('cell') })
+const rows = (name: string) =>
+  tab.page
+    .getByRole('table', { name })
+    .getByRole('row')
+    .filter({ has: tab.page.getByRole('cell') })
 const records = () => rows('Audit log').allInnerTexts()
 
 /** Status of a request with the token. */
@@ -102,8 +106,15 @@ test('name of an existing token is refused with the reason', async () => {
 test('revocations first show the instances that they end', async () => {
   const body = new URLSearchParams({ serviceName: 'builds', ip: '127.0.0.9', port: '80', accessToken: secret })
   await cluster.call('PUT', 'v1/roles/deployer/permissions?resource=public:*:naming/builds&action=rw')
-  await expect.poll(async () => (await fetch(new URL('/nacos/v1/ns/instance', tab.page.url()), { method: 'POST', body })).status, PATIENCE).toBe(200)
-  await expect.poll(async () => (await cluster.call('GET', 'v1/registrations?user=token:pipeline')).items.length, PATIENCE).toBe(1)
+  await expect
+    .poll(
+      async () => (await fetch(new URL('/nacos/v1/ns/instance', tab.page.url()), { method: 'POST', body })).status,
+      PATIENCE,
+    )
+    .toBe(200)
+  await expect
+    .poll(async () => (await cluster.call('GET', 'v1/registrations?user=token:pipeline')).items.length, PATIENCE)
+    .toBe(1)
   await openPlace(tab, ['/access', 'pipeline', 'Revoke'])
   await tab.page.getByRole('dialog').getByText('Instances that leave traffic: 1, for example of builds').waitFor()
 })
@@ -121,13 +132,17 @@ test('list marks tokens that have expired or have lost their role', async () => 
   await button('I have saved it').click()
   await cluster.call('DELETE', 'v1/roles/deployer')
   const listed = () => openPlace(tab, ['/access']).then(() => rows('API tokens').allInnerTexts())
-  await expect.poll(listed, PATIENCE).toEqual([expect.stringMatching(/brief.*expired/s), expect.stringMatching(/orphan.*role deleted.*never/s)])
+  await expect
+    .poll(listed, PATIENCE)
+    .toEqual([expect.stringMatching(/brief.*expired/s), expect.stringMatching(/orphan.*role deleted.*never/s)])
 })
 
 test('only local users have edits of password and roles', async () => {
   const edits = ({ page }: Tab) => page.locator('.detail').getByRole('button').allInnerTexts()
   await openPlace(tab, ['/access', 'ann'])
-  await expect.poll(() => edits(tab), PATIENCE).toEqual(['Edit the role', 'Take this role away', 'Give a role', 'Set password', 'Delete'])
+  await expect
+    .poll(() => edits(tab), PATIENCE)
+    .toEqual(['Edit the role', 'Take this role away', 'Give a role', 'Set password', 'Delete'])
   const admin = await openWithExternalAnn('nacos')
   await openPlace(admin, ['/access', 'ann'])
   await expect.poll(() => edits(admin), PATIENCE).toEqual(['Edit the role', 'Delete'])
@@ -152,7 +167,11 @@ test('audit log is searched by action, resource, result and user', async () => {
   await page.getByRole('link', { name: 'Audit log' }).click()
   await page.getByRole('searchbox', { name: 'Action' }).fill('token.')
   await page.getByRole('searchbox', { name: 'Resource' }).fill('pipeline')
-  const [revoked, refused, created] = [/nacos.*token\.revoke.*ok$/s, /token\.create.*failed$/s, /token\.create.*ok$/s].map((text) => expect.stringMatching(text))
+  const [revoked, refused, created] = [
+    /nacos.*token\.revoke.*ok$/s,
+    /token\.create.*failed$/s,
+    /token\.create.*ok$/s,
+  ].map((text) => expect.stringMatching(text))
   await expect.poll(records, PATIENCE).toEqual([revoked, refused, created])
   await page.getByLabel('Result').selectOption('failed')
   await page.reload()

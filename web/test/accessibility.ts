@@ -17,14 +17,25 @@ export async function violations(page: Page): Promise<string[]> {
   const found = await page.evaluate(async () => {
     const { axe } = globalThis as unknown as { axe: Axe }
     const { violations } = await axe.run(document, { preload: false })
-    return violations.map(({ id, nodes }) => `${id}: ${nodes.slice(0, 3).map(({ html }) => html.slice(0, 160)).join(' | ')}`)
+    return violations.map(
+      ({ id, nodes }) =>
+        `${id}: ${nodes
+          .slice(0, 3)
+          .map(({ html }) => html.slice(0, 160))
+          .join(' | ')}`,
+    )
   })
   const wide = await page.evaluate(() =>
     // A slider is wider, so that the middle of its handle reaches both ends.
     [...document.querySelectorAll('body :not(.ribbon-lines, .timeline)')]
       // Texts of drawings have no place of their own, and are measured with rounded numbers.
       .filter((place) => place instanceof HTMLElement)
-      .filter((place) => place.clientWidth > 0 && place.scrollWidth > place.clientWidth + 1 && getComputedStyle(place).overflowX === 'visible')
+      .filter(
+        (place) =>
+          place.clientWidth > 0 &&
+          place.scrollWidth > place.clientWidth + 1 &&
+          getComputedStyle(place).overflowX === 'visible',
+      )
       .map((place) => `wider than its place: ${place.outerHTML.slice(0, 160)}`),
   )
   return [...found, ...wide]

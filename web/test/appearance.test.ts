@@ -39,7 +39,8 @@ test.each(WIDTHS)('pages at a width of %i are accessible and fit', async (width)
     for (const look of LOOKS) {
       await setLook(tab, look)
       found.push(...(await violations(tab.page)).map((text) => [...place, ...look, text].join(' ')))
-      if (process.env.PICTURES) await tab.page.screenshot({ path: join(process.env.PICTURES, `${at}-${width}-${look.join('-')}.png`) })
+      if (process.env.PICTURES)
+        await tab.page.screenshot({ path: join(process.env.PICTURES, `${at}-${width}-${look.join('-')}.png`) })
     }
   }
   expect(found).toEqual([])

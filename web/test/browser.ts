@@ -8,7 +8,9 @@ import type { Place } from './subjects'
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome']
 
 function executable(): string {
-  const candidates = (process.env.PATH ?? '').split(delimiter).flatMap((folder) => NAMES.map((name) => join(folder, name)))
+  const candidates = (process.env.PATH ?? '')
+    .split(delimiter)
+    .flatMap((folder) => NAMES.map((name) => join(folder, name)))
   const isExecutable = (path: string) => {
     try {
       accessSync(path, constants.X_OK)
@@ -49,7 +51,8 @@ export async function openTab(browser: Browser, url: string, width = 1280, heigh
   })
   page.on('request', (request) => {
     const target = request.url()
-    if (new URL(target).origin !== new URL(url).origin && !/^(data|blob):/.test(target)) faults.push(`foreign request: ${target}`)
+    if (new URL(target).origin !== new URL(url).origin && !/^(data|blob):/.test(target))
+      faults.push(`foreign request: ${target}`)
   })
   if (process.env.DIST && url.startsWith('http')) await serveFrom(process.env.DIST, page, url)
   await page.goto(url)
@@ -66,7 +69,10 @@ async function serveFrom(folder: string, page: Page, url: string) {
   await page.route(isFile, (route) => {
     const { pathname } = new URL(route.request().url())
     const name = pathname === '/' ? '/index.html' : pathname
-    return route.fulfill({ body: readFileSync(join(folder, name)), headers: { [POLICY]: policy, 'content-type': MEDIA_TYPES[extname(name)] } })
+    return route.fulfill({
+      body: readFileSync(join(folder, name)),
+      headers: { [POLICY]: policy, 'content-type': MEDIA_TYPES[extname(name)] },
+    })
   })
 }
 
@@ -83,7 +89,9 @@ export async function openPlace({ page }: Tab, [hash, ...pressed]: Place) {
   await page.evaluate(() => (location.hash = '/-'))
   await page.getByRole('button', { name: 'Search' }).or(page.locator('.dock')).first().waitFor()
   await page.evaluate((hash) => (location.hash = hash), hash)
-  await page.waitForFunction(() => document.querySelector('#page')?.childElementCount && !document.querySelector('.skeleton'))
+  await page.waitForFunction(
+    () => document.querySelector('#page')?.childElementCount && !document.querySelector('.skeleton'),
+  )
   for (const name of pressed) {
     await page.getByRole('button', { name }).or(page.getByRole('tab', { name })).first().click()
   }

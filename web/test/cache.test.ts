@@ -15,7 +15,8 @@ let tab: Tab
 
 const shards = () => tab.page.getByRole('table', { name: 'Shards' })
 const contents = () => tab.page.getByRole('table', { name: 'Contents' }).locator('tbody tr')
-const picture = (name: string) => process.env.PICTURES && tab.page.screenshot({ path: `${process.env.PICTURES}/cache-${name}.png` })
+const picture = (name: string) =>
+  process.env.PICTURES && tab.page.screenshot({ path: `${process.env.PICTURES}/cache-${name}.png` })
 
 beforeAll(async () => {
   ;[cluster, browser] = await Promise.all([Cluster.start('auto', { withTeam: false }), launch()])
@@ -36,17 +37,30 @@ test('shards show their replicas with the lag, and the plan', async () => {
 
 test('collections show their elements, and a long one in pages', async () => {
   const items = Array.from({ length: 150 }, (_, index) => `item${index}`).join(' ')
-  for (const command of ['hset a-hash colour <b>blue</b>', 'sadd a-set red', 'zadd a-zset 1.5 bob', `rpush a-list ${items}`]) {
+  for (const command of [
+    'hset a-hash colour <b>blue</b>',
+    'sadd a-set red',
+    'zadd a-zset 1.5 bob',
+    `rpush a-list ${items}`,
+  ]) {
     expect(await cluster.redis(command)).toMatch(/^:/)
   }
-  for (const [key, first] of [['a-hash', 'colour\t<b>blue</b>'], ['a-set', 'red'], ['a-zset', 'bob\t1.5'], ['a-list', '0\titem0']]) {
+  for (const [key, first] of [
+    ['a-hash', 'colour\t<b>blue</b>'],
+    ['a-set', 'red'],
+    ['a-zset', 'bob\t1.5'],
+    ['a-list', '0\titem0'],
+  ]) {
     await openPlace(tab, ['/cache?pattern=a-', key])
     expect(await contents().first().innerText()).toBe(first)
   }
   expect(await contents().count()).toBe(100)
   await tab.page.getByRole('button', { name: 'Next page' }).click()
   await expect.poll(() => contents().first().innerText(), PATIENCE).toBe('100\titem100')
-  expect([await contents().count(), await tab.page.getByRole('button', { name: 'Next page' }).isDisabled()]).toEqual([50, true])
+  expect([await contents().count(), await tab.page.getByRole('button', { name: 'Next page' }).isDisabled()]).toEqual([
+    50,
+    true,
+  ])
   await tab.page.getByRole('button', { name: 'Previous page' }).click()
   await expect.poll(() => contents().count(), PATIENCE).toBe(100)
 })
@@ -82,7 +96,15 @@ test('a move is listed, with its progress while it runs', async () => {
   // A real move is over before the page asks. The simulator's test `progress_and_end_of_a_move_are_shown` checks the numbers.
   await page.route(/v1\/cache\/shards/, async (route) => {
     const map: CacheShards = await cluster.call('GET', 'v1/cache/shards?progress=true')
-    map.moves.push({ index: 999, from: 2, to: 0, slots: [[11_000, 12_023]], purpose: 'load', copied: { keys: 500, bytes: 2 ** 24 }, total: { keys: 2000, bytes: 2 ** 26 } })
+    map.moves.push({
+      index: 999,
+      from: 2,
+      to: 0,
+      slots: [[11_000, 12_023]],
+      purpose: 'load',
+      copied: { keys: 500, bytes: 2 ** 24 },
+      total: { keys: 2000, bytes: 2 ** 26 },
+    })
     await route.fulfill({ json: map })
   })
   await page.getByText('500 of 2,000 keys, 16.0 MiB of 64.0 MiB').waitFor()
@@ -93,7 +115,16 @@ test('a move is listed, with its progress while it runs', async () => {
 
 test('a lost node leaves replicas that are down', async () => {
   cut(2)
-  await expect.poll(() => shards().getByRole('row').filter({ hasText: /n3\/\d\s+down/ }).count(), PATIENCE).toBe(2)
+  await expect
+    .poll(
+      () =>
+        shards()
+          .getByRole('row')
+          .filter({ hasText: /n3\/\d\s+down/ })
+          .count(),
+      PATIENCE,
+    )
+    .toBe(2)
   await picture('failover')
   expect(tab.faults).toEqual([])
 })

@@ -36,7 +36,10 @@ export class Cluster {
     cluster.#write('secret', 'a secret of this test, long enough')
     cluster.#write('signing-key', `whsec_${'A'.repeat(32)}`)
     // Nothing listens there, so a change in the namespace `announced` makes the webhook fail.
-    cluster.#write('trine.toml', `[webhooks.chat]\nurl = 'http://127.0.0.1:9'\nsecret_file = '${cluster.#path('signing-key')}'\nnamespaces = ['announced']`)
+    cluster.#write(
+      'trine.toml',
+      `[webhooks.chat]\nurl = 'http://127.0.0.1:9'\nsecret_file = '${cluster.#path('signing-key')}'\nnamespaces = ['announced']`,
+    )
     await Promise.all(Array.from({ length: NODES }, (_, node) => cluster.#startNode(node, cache)))
     const login = await cluster.call('POST', 'v1/login', { username: 'nacos', password: PASSWORD })
     cluster.#token = login.token
@@ -51,16 +54,39 @@ export class Cluster {
   #run(node: number, command: string[]) {
     const [program, ...options] = [...inside(node), ...command]
     const env = { ...process.env, PASSWORD, SCRATCH: this.#directory }
-    const child = spawn(program, options, { env, stdio: ['ignore', 'pipe', process.env.VERBOSE ? 'inherit' : 'ignore'] })
+    const child = spawn(program, options, {
+      env,
+      stdio: ['ignore', 'pipe', process.env.VERBOSE ? 'inherit' : 'ignore'],
+    })
     this.#processes.push(child)
     return createInterface({ input: child.stdout! })
   }
 
   async #startNode(node: number, mode: string) {
     const founders = Array.from({ length: NODES }, (_, node) => ['--join', address(node)]).flat()
-    const files = ['--file', this.#path('trine.toml'), '--cluster-secret-file', this.#path('secret'), '--admin-password-file', this.#path('password')]
+    const files = [
+      '--file',
+      this.#path('trine.toml'),
+      '--cluster-secret-file',
+      this.#path('secret'),
+      '--admin-password-file',
+      this.#path('password'),
+    ]
     const cache = node === 0 || mode === 'auto' ? ['--cache-cluster', mode] : []
-    const lines = this.#run(node, [BINARY, 'server', '--name', `n${node + 1}`, '--memory', '--preserve-hold-time', '30s', '--expect', `${NODES}`, ...founders, ...files, ...cache])
+    const lines = this.#run(node, [
+      BINARY,
+      'server',
+      '--name',
+      `n${node + 1}`,
+      '--memory',
+      '--preserve-hold-time',
+      '30s',
+      '--expect',
+      `${NODES}`,
+      ...founders,
+      ...files,
+      ...cache,
+    ])
     await new Promise<void>((resolve, reject) => {
       lines.on('line', (line) => line.trim().startsWith('ready') && resolve())
       lines.on('close', () => reject(new Error(`${BINARY} did not start`)))
@@ -74,7 +100,11 @@ export class Cluster {
   /** Sends a request to the first node. Text is sent as it is, everything else as JSON. */
   async call(method: string, path: string, body?: unknown) {
     const headers = this.#token ? { authorization: `Bearer ${this.#token}` } : undefined
-    const response = await fetch(this.url + path, { method, headers, body: typeof body === 'string' ? body : JSON.stringify(body) })
+    const response = await fetch(this.url + path, {
+      method,
+      headers,
+      body: typeof body === 'string' ? body : JSON.stringify(body),
+    })
     const text = await response.text()
     if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${text}`)
     return text.startsWith('{') ? JSON.parse(text) : text
@@ -103,7 +133,10 @@ export class Cluster {
    * Starts an application beside a node, and connects it to this node alone. It registers its address, if it has one, and
    * subscribes to the service. Returns a function for the newest list that it has received.
    */
-  async runApplication(node: number, { namespace = 'public', group = 'DEFAULT_GROUP', name, address: own }: Registration): Promise<() => string[]> {
+  async runApplication(
+    node: number,
+    { namespace = 'public', group = 'DEFAULT_GROUP', name, address: own }: Registration,
+  ): Promise<() => string[]> {
     const options = [`${address(node)}:8848`, namespace, group, name, ...(own ? [own] : [])]
     const lines = this.#run(node, [PYTHON, 'test/application.py', ...options])
     let newest: string[] = []

@@ -13,9 +13,12 @@ let cluster: Cluster
 let browser: Browser
 let tab: Tab
 
-const yaml = (discount: number, stage: string) => `discount-percent: ${discount}\ndatabase:\n  url: mysql://${stage}-db/shop\n  password: hunter-${stage}\n`
-const put = (namespace: string, text: string) => cluster.call('PUT', `v1/configs/catalog.yaml?namespace=${namespace}&type=yaml`, text)
-const content = async (namespace: string) => (await cluster.call('GET', `v1/configs/catalog.yaml?namespace=${namespace}`)).content
+const yaml = (discount: number, stage: string) =>
+  `discount-percent: ${discount}\ndatabase:\n  url: mysql://${stage}-db/shop\n  password: hunter-${stage}\n`
+const put = (namespace: string, text: string) =>
+  cluster.call('PUT', `v1/configs/catalog.yaml?namespace=${namespace}&type=yaml`, text)
+const content = async (namespace: string) =>
+  (await cluster.call('GET', `v1/configs/catalog.yaml?namespace=${namespace}`)).content
 const click = (name: string) => tab.page.getByRole('button', { name, exact: true }).last().click()
 const see = (text: string) => tab.page.getByText(text).first().waitFor()
 
@@ -44,8 +47,17 @@ beforeAll(async () => {
     await put(namespace, yaml(namespace === 'dev' ? 25 : 0, namespace))
   }
   await cluster.call('PUT', 'v1/configs/routes.json?namespace=dev', '{}')
-  await cluster.call('POST', 'v1/configs', Array.from({ length: 30 }, (_, at) => ({ data_id: `bulk-${at}`, content: 'a' })))
-  await cluster.call('POST', 'v1/services/catalog/instances?namespace=prod', { ip: '10.0.0.7', port: 80, ephemeral: false, metadata: { token: 'hunter-7' } })
+  await cluster.call(
+    'POST',
+    'v1/configs',
+    Array.from({ length: 30 }, (_, at) => ({ data_id: `bulk-${at}`, content: 'a' })),
+  )
+  await cluster.call('POST', 'v1/services/catalog/instances?namespace=prod', {
+    ip: '10.0.0.7',
+    port: 80,
+    ephemeral: false,
+    metadata: { token: 'hunter-7' },
+  })
   tab = await openTab(browser, cluster.url)
   await logIn(tab)
 })
@@ -119,7 +131,9 @@ test('invalid text shows its position, and needs an explicit override', async ()
   await inspect('invalid')
   await click('Publish anyway')
   await expect.poll(() => content('test'), PATIENCE).toBe('a: 1\na: 2')
-  expect((await cluster.call('GET', 'v1/configs/catalog.yaml/history?namespace=test')).changes[0].note).toBe('On purpose')
+  expect((await cluster.call('GET', 'v1/configs/catalog.yaml/history?namespace=test')).changes[0].note).toBe(
+    'On purpose',
+  )
 })
 
 test('cloning onto an existing config shows the difference, and replaces it', async () => {

@@ -24,7 +24,8 @@ const go = (hash: string, { page } = tab) => page.evaluate((hash) => (location.h
 beforeAll(async () => {
   ;[cluster, browser] = await Promise.all([Cluster.start(), launch()])
   // Ports of the nodes, so that their health checks succeed.
-  for (const node of [0, 1, 2]) await cluster.register({ group: 'TRADE', name: 'payment-gateway', address: `${address(node)}:8848` })
+  for (const node of [0, 1, 2])
+    await cluster.register({ group: 'TRADE', name: 'payment-gateway', address: `${address(node)}:8848` })
   await cluster.register({ name: 'user-center', address: '10.0.0.2:80' })
   await cluster.call('PUT', 'v1/configs/orders.yaml?type=yaml', YAML)
   tab = await openTab(browser, cluster.url)
@@ -109,7 +110,11 @@ test('gray version is published for some clients, then for all', async () => {
 test('rollout is shown and rolled back', async () => {
   const { page } = tab
   await cluster.call('PUT', 'v1/configs/steps.yaml', 'a: 1')
-  await cluster.call('POST', 'v1/configs/steps.yaml/rollout', { content: 'a: 2', steps: [50, 100], interval_ms: 600_000 })
+  await cluster.call('POST', 'v1/configs/steps.yaml/rollout', {
+    content: 'a: 2',
+    steps: [50, 100],
+    interval_ms: 600_000,
+  })
   await go('/config/DEFAULT_GROUP/steps.yaml')
   await page.getByRole('heading', { name: 'A rollout has reached 50% of the clients' }).waitFor()
   await page.getByText('The next step is 100%').waitFor()
@@ -157,7 +162,9 @@ test('publish of a second browser is merged, not overwritten', async () => {
   await tab.page.getByRole('button', { name: 'Merge both' }).click()
   await tab.page.getByRole('button', { name: 'Publish' }).click()
   await tab.page.getByText('What publishing changes').waitFor({ state: 'detached' })
-  expect((await cluster.call('GET', 'v1/configs/orders.yaml')).content).toBe(YAML.replace('3000', '1').replace('10', '20'))
+  expect((await cluster.call('GET', 'v1/configs/orders.yaml')).content).toBe(
+    YAML.replace('3000', '1').replace('10', '20'),
+  )
   expect(other.faults).toEqual([])
   await other.page.close()
 })
@@ -168,7 +175,8 @@ test('publish over an unseen version is refused, not lost', async () => {
   // The other version is published after this page has sent its own one, so only the server can notice.
   const config = /\/v1\/configs\/orders\.yaml/
   await page.route(config, async (route) => {
-    if (route.request().method() === 'PUT') await cluster.call('PUT', 'v1/configs/orders.yaml', YAML.replace('3000', '3'))
+    if (route.request().method() === 'PUT')
+      await cluster.call('PUT', 'v1/configs/orders.yaml', YAML.replace('3000', '3'))
     await route.continue()
   })
   const refused = page.waitForResponse((response) => response.status() === 412)
@@ -277,7 +285,10 @@ test('consistency of the default namespace is set and removed', async () => {
   const dialog = page.getByRole('dialog')
   await go('/access')
   await table.getByRole('button', { name: 'public', exact: true }).click()
-  for (const [level, state] of [['auto(2s,50ms)', 'visible'], ['', 'detached']] as const) {
+  for (const [level, state] of [
+    ['auto(2s,50ms)', 'visible'],
+    ['', 'detached'],
+  ] as const) {
     await table.getByRole('button', { name: 'Consistency', exact: true }).click()
     await dialog.getByLabel('Consistency').fill(level)
     await dialog.getByRole('button', { name: 'Save' }).click()
@@ -318,9 +329,15 @@ test('node that is cut off is reported and explained, also later', async () => {
     return `${name} after ${Date.now() - began} ms`
   })
   console.log(`a cut is shown by ${(await Promise.all(shown)).join(', ')}`)
-  await page.getByText(/Its instances are preserved until \w/).first().waitFor()
+  await page
+    .getByText(/Its instances are preserved until \w/)
+    .first()
+    .waitFor()
   await go('/explain/instance/TRADE/refunds/10.0.0.3:80')
-  await page.getByText(/It is preserved until \w/).first().waitFor()
+  await page
+    .getByText(/It is preserved until \w/)
+    .first()
+    .waitFor()
   await page.getByRole('heading', { name: /does not list 10.0.0.3:80/ }).waitFor()
   const seenAt = Date.now()
   // The ribbon chooses whole seconds.

@@ -29,14 +29,20 @@ function exchangeNames([plain, hostile]: string[]) {
   const restore = (text: string) => text.replaceAll(hostile, plain)
   globalThis.fetch = async (input, options) => {
     const url = new URL(String(input))
-    url.pathname = url.pathname.split('/').map((part) => encodeURIComponent(restore(decodeURIComponent(part)))).join('/')
+    url.pathname = url.pathname
+      .split('/')
+      .map((part) => encodeURIComponent(restore(decodeURIComponent(part))))
+      .join('/')
     url.search = String(new URLSearchParams([...url.searchParams].map(([name, value]) => [name, restore(value)])))
     const body = typeof options?.body === 'string' ? options.body.replaceAll(escaped, plain) : options?.body
     const response = await fetch(url, { ...options, body })
     const exchange = new TransformStream<string, string>({
       transform: (text, controller) => controller.enqueue(text.replaceAll(plain, escaped)),
     })
-    const text = response.body?.pipeThrough(new TextDecoderStream()).pipeThrough(exchange).pipeThrough(new TextEncoderStream())
+    const text = response.body
+      ?.pipeThrough(new TextDecoderStream())
+      .pipeThrough(exchange)
+      .pipeThrough(new TextEncoderStream())
     return new Response(text, response)
   }
 }

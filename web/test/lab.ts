@@ -17,11 +17,13 @@ export async function startLab(command: 'lab serve' | 'dev' = 'lab serve'): Prom
 
 /** Result of the next POST to a route of the lab, which `act` causes. */
 export async function answerTo<T>(page: Page, route: string, act: () => Promise<unknown>): Promise<T> {
-  const isAnswer = (response: Response) => response.url().endsWith(`/v1/lab/${route}`) && response.request().method() === 'POST'
+  const isAnswer = (response: Response) =>
+    response.url().endsWith(`/v1/lab/${route}`) && response.request().method() === 'POST'
   const [response] = await Promise.all([page.waitForResponse(isAnswer, { timeout: 280_000 }), act()])
   if (!response.ok()) throw new Error(`${route}: ${response.status()} ${await response.text()}`)
   return response.json()
 }
 
 /** Waits until the player shows a step. The first is 0. */
-export const atStep = (page: Page, step: number) => page.locator(`.script li:nth-child(${step + 1}) [aria-current]`).waitFor({ state: 'attached' })
+export const atStep = (page: Page, step: number) =>
+  page.locator(`.script li:nth-child(${step + 1}) [aria-current]`).waitFor({ state: 'attached' })

@@ -102,7 +102,12 @@ test('keys step, rewind and play', async () => {
   const panel = () => page.locator('.panel').innerHTML()
   const before = await panel()
   const last = trace.steps.length - 1
-  for (const [key, step] of [['End', last], ['ArrowLeft', last - 1], ['Home', 0], ['ArrowRight', 1]] as const) {
+  for (const [key, step] of [
+    ['End', last],
+    ['ArrowLeft', last - 1],
+    ['Home', 0],
+    ['ArrowRight', 1],
+  ] as const) {
     await page.keyboard.press(key)
     await atStep(page, step)
     expect(await clock()).toBeCloseTo(trace.steps[step].at / 1000, 2)
@@ -162,7 +167,9 @@ test('click on a link cuts it, also on a phone', async () => {
 
 test('refused line leaves the story as it is', async () => {
   const page = await openStep(2)
-  await page.route('**/v1/lab/runs', (route) => route.continue({ postData: route.request().postData()!.replace('kill n2', 'kil n2') }))
+  await page.route('**/v1/lab/runs', (route) =>
+    route.continue({ postData: route.request().postData()!.replace('kill n2', 'kil n2') }),
+  )
   await button('Act on n2').click()
   await button('Kill process kill n2').click()
   expect(await page.getByRole('alert').textContent()).toContain('kil')
@@ -197,7 +204,9 @@ test('comparison gives advice, and opens a cell as a story', async () => {
   expect(await page.getByRole('link', { name: 'Watch it' }).getAttribute('href')).toBe('#/lab/two-plus-one')
 
   const fault = faults.at(-1)!
-  const cell = await answerTo<Trace>(page, 'runs', () => page.locator('.matrix tr').last().getByRole('link').first().click())
+  const cell = await answerTo<Trace>(page, 'runs', () =>
+    page.locator('.matrix tr').last().getByRole('link').first().click(),
+  )
   expect(cell.failures).toEqual([])
   await page.getByRole('heading', { name: cell.title.en }).waitFor()
   await page.getByRole('link', { name: 'Back to the comparison' }).click()
@@ -237,7 +246,10 @@ test('paxos-duel draws delayed messages, and counts each ballot by itself', asyn
   expect(await page.locator('.message .cross').count()).toBe(0)
   await page.goto(`${lab.url}#/lab/paxos-duel?step=7`)
   await atStep(page, 6)
-  expect(await page.locator('th', { hasText: 'Slot 5' }).locator('.tally').allTextContents()).toEqual(['ballot 3: 2 of 3 voters', 'ballot 4: 1 of 3 voters'])
+  expect(await page.locator('th', { hasText: 'Slot 5' }).locator('.tally').allTextContents()).toEqual([
+    'ballot 3: 2 of 3 voters',
+    'ballot 4: 1 of 3 voters',
+  ])
 })
 
 // A debug build needs minutes for these two.
@@ -255,7 +267,9 @@ test.runIf(process.env.CI_FULL)('file of the comparison contains its cells', asy
   run('compare', '--html', file)
   const page = await open(pathToFileURL(file).href)
   await page.locator('.matrix').waitFor()
-  const cells = await page.locator('.matrix a').evaluateAll((links) => links.map((link) => (link as HTMLAnchorElement).href))
+  const cells = await page
+    .locator('.matrix a')
+    .evaluateAll((links) => links.map((link) => (link as HTMLAnchorElement).href))
   expect(cells).not.toEqual([])
   for (const cell of cells) {
     await page.goto(cell)
@@ -274,12 +288,15 @@ test('animated picture shows each step in turn', async () => {
   expect(await tab.page.locator('.step:visible').count(), 'without motion').toBe(1)
   await tab.page.emulateMedia({ reducedMotion: 'no-preference' })
   for (const [step, { say }] of trace.steps.entries()) {
-    await tab.page.evaluate((share) => {
-      for (const animation of document.getAnimations()) {
-        animation.pause()
-        animation.currentTime = share * Number(animation.effect!.getTiming().duration)
-      }
-    }, (step + 0.5) / trace.steps.length)
+    await tab.page.evaluate(
+      (share) => {
+        for (const animation of document.getAnimations()) {
+          animation.pause()
+          animation.currentTime = share * Number(animation.effect!.getTiming().duration)
+        }
+      },
+      (step + 0.5) / trace.steps.length,
+    )
     expect((await shown()).join('').replace(/\s/g, '')).toBe(say.en.replace(/[\s`]/g, ''))
     expect(await collisions(tab.page), `step ${step + 1}`).toEqual([])
   }

@@ -19,7 +19,8 @@ afterAll(async () => {
 })
 
 const { stories } = (await (await fetch(`${lab.url}v1/lab/stories`)).json()) as { stories: StorySummary[] }
-const names = process.env.STORIES?.split(' ') ?? (process.env.CI_FULL ? stories.map(({ story }) => story) : ['bob-and-tom'])
+const names =
+  process.env.STORIES?.split(' ') ?? (process.env.CI_FULL ? stories.map(({ story }) => story) : ['bob-and-tom'])
 
 /** The messages that a step waits for, by its recorded output, but that the stage does not name. */
 async function missingMessages({ page }: Tab, { lines }: Step): Promise<string[]> {
@@ -37,7 +38,12 @@ async function walk(tab: Tab, { steps }: Trace, view: string, language: 'en' | '
     await page.keyboard.press(step === 0 ? 'Home' : 'ArrowRight')
     await atStep(page, step)
     expect(await page.locator('#caption .caption').textContent(), name).toBe(say[language].replaceAll('`', ''))
-    tops.add(await page.locator('figure').first().evaluate((figure) => figure.getBoundingClientRect().top))
+    tops.add(
+      await page
+        .locator('figure')
+        .first()
+        .evaluate((figure) => figure.getBoundingClientRect().top),
+    )
     // Axe is slow, and the steps have the same structure.
     const faults = [...(await collisions(page)), ...(step === steps.length >> 1 ? await violations(page) : [])]
     if (view === 'stage') faults.push(...(await missingMessages(tab, steps[step])))

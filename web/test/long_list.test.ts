@@ -34,17 +34,21 @@ afterAll(async () => {
 
 /** Changes the page, and waits until the first row has this name. Returns the milliseconds in between. */
 function measure({ page }: Tab, change: { hash?: string; filter?: string }, first: string): Promise<number> {
-  return page.evaluate(async ([{ hash, filter }, first]) => {
-    const began = performance.now()
-    if (hash) location.hash = hash
-    if (filter !== undefined) {
-      const field = document.querySelector<HTMLInputElement>('#page input[type=search]')!
-      field.value = filter
-      field.dispatchEvent(new Event('input'))
-    }
-    while (!document.querySelector('.long .line')?.textContent?.includes(first)) await new Promise(requestAnimationFrame)
-    return performance.now() - began
-  }, [change, first] as const)
+  return page.evaluate(
+    async ([{ hash, filter }, first]) => {
+      const began = performance.now()
+      if (hash) location.hash = hash
+      if (filter !== undefined) {
+        const field = document.querySelector<HTMLInputElement>('#page input[type=search]')!
+        field.value = filter
+        field.dispatchEvent(new Event('input'))
+      }
+      while (!document.querySelector('.long .line')?.textContent?.includes(first))
+        await new Promise(requestAnimationFrame)
+      return performance.now() - began
+    },
+    [change, first] as const,
+  )
 }
 
 test('list of very many services draws and reads only what is visible', async () => {
@@ -56,7 +60,8 @@ test('list of very many services draws and reads only what is visible', async ()
   })
   const times = { open: await measure(tab, { hash: '/services' }, name(0)), filter: [] as number[], scroll: 0 }
   expect(reads).toBeLessThanOrEqual(2)
-  for (const at of [4321, 5432, 6543, 7654, 8765]) times.filter.push(await measure(tab, { filter: String(at) }, name(at)))
+  for (const at of [4321, 5432, 6543, 7654, 8765])
+    times.filter.push(await measure(tab, { filter: String(at) }, name(at)))
   await measure(tab, { filter: '' }, name(0))
   reads = 0
   const began = Date.now()
@@ -65,6 +70,8 @@ test('list of very many services draws and reads only what is visible', async ()
   times.scroll = Date.now() - began
   expect(await page.locator('.long .line').count()).toBeLessThan(ROWS_MAX)
   expect(reads).toBeLessThanOrEqual(4)
-  console.log(`${COUNT} services, milliseconds until the rows are shown: ${JSON.stringify(times, (_, value) => (typeof value === 'number' ? Math.round(value) : value))}`)
+  console.log(
+    `${COUNT} services, milliseconds until the rows are shown: ${JSON.stringify(times, (_, value) => (typeof value === 'number' ? Math.round(value) : value))}`,
+  )
   expect(tab.faults).toEqual([])
 })

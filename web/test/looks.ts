@@ -4,16 +4,24 @@ import type { Page } from 'playwright-core'
 import type { Tab } from './browser'
 
 export const WIDTHS = [1280, 390]
-const ALL_LOOKS = [['light', 'en'], ['dark', 'zh'], ['dark', 'en'], ['light', 'zh']]
+const ALL_LOOKS = [
+  ['light', 'en'],
+  ['dark', 'zh'],
+  ['dark', 'en'],
+  ['light', 'zh'],
+]
 export const LOOKS = process.env.CI_FULL ? ALL_LOOKS : ALL_LOOKS.slice(0, 2)
 
 export async function setLook({ page }: Tab, [theme, language]: string[]) {
-  await page.evaluate(([theme, language]) => {
-    const root = document.documentElement
-    const buttons = document.querySelectorAll<HTMLElement>('.me button')
-    if (root.dataset.theme !== theme) buttons[1].click()
-    if (!root.lang.startsWith(language)) buttons[0].click()
-  }, [theme, language])
+  await page.evaluate(
+    ([theme, language]) => {
+      const root = document.documentElement
+      const buttons = document.querySelectorAll<HTMLElement>('.me button')
+      if (root.dataset.theme !== theme) buttons[1].click()
+      if (!root.lang.startsWith(language)) buttons[0].click()
+    },
+    [theme, language],
+  )
   await page.locator(`html[data-theme=${theme}]:lang(${language})`).waitFor({ state: 'attached' })
 }
 
@@ -22,12 +30,17 @@ export function collisions(page: Page): Promise<string[]> {
   return page.evaluate(() => {
     const shared = (a: DOMRect, b: DOMRect) => {
       const [left, top] = [Math.max(a.left, b.left), Math.max(a.top, b.top)]
-      return new DOMRect(left, top, Math.max(0, Math.min(a.right, b.right) - left), Math.max(0, Math.min(a.bottom, b.bottom) - top))
+      return new DOMRect(
+        left,
+        top,
+        Math.max(0, Math.min(a.right, b.right) - left),
+        Math.max(0, Math.min(a.bottom, b.bottom) - top),
+      )
     }
     const found: string[] = []
     const texts: { text: string; box: DOMRect }[] = []
     const walker = document.createTreeWalker(document.documentElement, NodeFilter.SHOW_TEXT)
-    for (let node; (node = walker.nextNode()); ) {
+    for (let node; (node = walker.nextNode());) {
       const [text, parent] = [node.textContent!.trim(), node.parentElement!]
       if (!text || parent.closest('.unseen, .skip') || !parent.checkVisibility({ visibilityProperty: true })) continue
       const range = document.createRange()
@@ -37,12 +50,17 @@ export function collisions(page: Page): Promise<string[]> {
       for (const { x, y, width, height } of range.getClientRects()) {
         // The box of a line is higher than its letters.
         let box = new DOMRect(x, y + height / 6, width, (height * 2) / 3)
-        const place = (parent.closest('.client')?.querySelector('rect') ?? parent.closest('svg.drawing, figure svg'))?.getBoundingClientRect()
-        if (place && (shared(box, place).width < box.width - 1 || shared(box, place).height < box.height - 1)) found.push(`leaves its place: ${text}`)
+        const place = (
+          parent.closest('.client')?.querySelector('rect') ?? parent.closest('svg.drawing, figure svg')
+        )?.getBoundingClientRect()
+        if (place && (shared(box, place).width < box.width - 1 || shared(box, place).height < box.height - 1))
+          found.push(`leaves its place: ${text}`)
         for (let outer: Element | null = parent; outer; outer = outer.parentElement) {
           if (getComputedStyle(outer).overflowX !== 'visible') box = shared(box, outer.getBoundingClientRect())
         }
-        for (const other of others) if (shared(box, other.box).width > 1 && shared(box, other.box).height > 1) found.push(`overlap: ${other.text} | ${text}`)
+        for (const other of others)
+          if (shared(box, other.box).width > 1 && shared(box, other.box).height > 1)
+            found.push(`overlap: ${other.text} | ${text}`)
         texts.push({ text, box })
       }
     }

@@ -16,7 +16,8 @@ let bob: Tab
 
 const button = ({ page }: Tab, name: string) => page.getByRole('button', { name, exact: true }).last()
 const content = async () => (await cluster.call('GET', 'v1/configs/app.yaml?namespace=prod')).content
-const picture = ({ page }: Tab, name: string) => process.env.PICTURES && page.screenshot({ path: join(process.env.PICTURES, `review-${name}.png`) })
+const picture = ({ page }: Tab, name: string) =>
+  process.env.PICTURES && page.screenshot({ path: join(process.env.PICTURES, `review-${name}.png`) })
 
 async function open(user: string) {
   const tab = await openTab(browser, cluster.url)
@@ -55,11 +56,17 @@ async function decide(tab: Tab, verdict: string, state: string) {
 
 beforeAll(async () => {
   ;[cluster, browser] = await Promise.all([Cluster.start(), launch()])
-  for (const [namespace, text] of [['prod', 'timeout: 1'], ['dev', 'timeout: 9']]) {
+  for (const [namespace, text] of [
+    ['prod', 'timeout: 1'],
+    ['dev', 'timeout: 9'],
+  ]) {
     await cluster.call('PUT', `v1/namespaces/${namespace}`)
     await cluster.call('PUT', `v1/configs/app.yaml?namespace=${namespace}&type=yaml`, text)
   }
-  for (const [user, action] of [['ann', 'rw'], ['bob', 'r']]) {
+  for (const [user, action] of [
+    ['ann', 'rw'],
+    ['bob', 'r'],
+  ]) {
     await cluster.call('PUT', `v1/users/${user}`, { password: PASSWORD })
     await cluster.call('PUT', `v1/roles/${user}/users/${user}`)
     await cluster.call('PUT', `v1/roles/${user}/permissions?resource=*:*:*&action=${action}`)
@@ -99,7 +106,10 @@ test('an edit in a protected namespace waits for a second person', async () => {
 test('the list of configs shows the protection, and its toolbar fits on one line', async () => {
   await openPlace(ann, ['/configs?namespace=prod'])
   await ann.page.getByText('Protected', { exact: true }).waitFor()
-  const [filter, last] = await Promise.all([ann.page.getByRole('searchbox').boundingBox(), button(ann, 'New config').boundingBox()])
+  const [filter, last] = await Promise.all([
+    ann.page.getByRole('searchbox').boundingBox(),
+    button(ann, 'New config').boundingBox(),
+  ])
   expect(last!.y).toBeLessThan(filter!.y + filter!.height)
 })
 

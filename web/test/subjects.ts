@@ -10,11 +10,20 @@ export async function createSubjects(cluster: Cluster, name: string) {
   }
   await cluster.call('PUT', `v1/services/empty?${scope}`)
   for (const text of [`${name}: 1\n`, `${name}: 2\nurl: ${'x'.repeat(300)}\n`]) {
-    await cluster.call('PUT', `v1/configs/${name}?${scope}&type=yaml&description=${name}&tags=${name}&app=${name}`, text)
+    await cluster.call(
+      'PUT',
+      `v1/configs/${name}?${scope}&type=yaml&description=${name}&tags=${name}&app=${name}`,
+      text,
+    )
   }
   await cluster.call('PUT', `v1/configs/${name}/gray/tag_${name.slice(0, 16)}?${scope}`, { content: `${name}: 3\n` })
   const guard = { service: `${name}@@persistent`, max_unhealthy: 10 }
-  await cluster.call('POST', `v1/configs/${name}/rollout?${scope}`, { content: `${name}: 4\n`, steps: [50, 100], interval_ms: 3_600_000, guard })
+  await cluster.call('POST', `v1/configs/${name}/rollout?${scope}`, {
+    content: `${name}: 4\n`,
+    steps: [50, 100],
+    interval_ms: 3_600_000,
+    guard,
+  })
   await cluster.call('PUT', `v1/configs/${name}.old?${scope}`, name)
   await cluster.call('DELETE', `v1/configs/${name}.old?${scope}`)
   await cluster.call('PUT', `v1/locks/${name}`, { owner: name, ttl_ms: 600_000 })

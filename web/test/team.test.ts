@@ -14,7 +14,8 @@ let browser: Browser
 let admin: Tab
 let courier: Tab
 
-const picture = ({ page }: Tab, name: string) => process.env.PICTURES && page.screenshot({ path: `${process.env.PICTURES}/team-${name}.png` })
+const picture = ({ page }: Tab, name: string) =>
+  process.env.PICTURES && page.screenshot({ path: `${process.env.PICTURES}/team-${name}.png` })
 
 beforeAll(async () => {
   ;[cluster, browser] = await Promise.all([Cluster.start('auto'), launch()])
@@ -29,7 +30,9 @@ afterAll(async () => {
 })
 
 test('fixture has the size of a team', async () => {
-  await expect.poll(async () => (await cluster.call('GET', 'v1/status')).counts, PATIENCE).toMatchObject({ configs: 1080, instances: 1100 })
+  await expect
+    .poll(async () => (await cluster.call('GET', 'v1/status')).counts, PATIENCE)
+    .toMatchObject({ configs: 1080, instances: 1100 })
   expect((await cluster.call('GET', 'v1/users')).count).toBe(26 + 1)
 })
 
@@ -44,8 +47,16 @@ test('user of one group starts in its namespace, and sees only that group', asyn
 
 test('overview shows an unhealthy instance of another namespace to those who may read it', async () => {
   await admin.page.getByText('No node or instance is unhealthy').waitFor()
-  const metadata = { 'preserved.heart.beat.interval': '500', 'preserved.heart.beat.timeout': '1000', 'preserved.ip.delete.timeout': '600000' }
-  await cluster.call('POST', 'v1/services/pay-3/instances?namespace=mall-prod&group=PAY', { ip: '127.9.9.9', port: 80, metadata })
+  const metadata = {
+    'preserved.heart.beat.interval': '500',
+    'preserved.heart.beat.timeout': '1000',
+    'preserved.ip.delete.timeout': '600000',
+  }
+  await cluster.call('POST', 'v1/services/pay-3/instances?namespace=mall-prod&group=PAY', {
+    ip: '127.9.9.9',
+    port: 80,
+    metadata,
+  })
   const warning = admin.page.getByRole('link', { name: /pay-3 ?: 1 of 6 instances is unhealthy.*mall-prod/ })
   await warning.scrollIntoViewIfNeeded()
   expect(await admin.page.getByText('No node or instance is unhealthy').count()).toBe(0)
@@ -102,8 +113,14 @@ test('audit log exports all pages of a time range', async () => {
   await page.getByLabel('From', { exact: true }).fill('2998-01-01T00:00')
   await page.getByText('No records match').waitFor()
   await page.getByLabel('From', { exact: true }).fill('2001-01-01T00:00')
-  const [file] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Export' }).click()])
-  const ids = readFileSync(await file.path(), 'utf8').trimEnd().split('\n').map((line) => JSON.parse(line).id)
+  const [file] = await Promise.all([
+    page.waitForEvent('download'),
+    page.getByRole('button', { name: 'Export' }).click(),
+  ])
+  const ids = readFileSync(await file.path(), 'utf8')
+    .trimEnd()
+    .split('\n')
+    .map((line) => JSON.parse(line).id)
   expect([ids.length, new Set(ids).size]).toEqual([1100, 1100])
   await picture(admin, 'audit')
 })

@@ -23,9 +23,18 @@ export async function createTeam(cluster: Cluster) {
   for (const group of GROUPS) {
     const team = group.toLowerCase()
     const users = numbers(DEVELOPERS_PER_GROUP).map((number) => `${team}-dev-${number}`)
-    const permissions = { 'mall-dev:*:*': 'rw', 'mall-test:*:*': 'rw', 'mall-staging:*:*': 'r', [`mall-prod:${group}:*`]: 'r' }
+    const permissions = {
+      'mall-dev:*:*': 'rw',
+      'mall-test:*:*': 'rw',
+      'mall-staging:*:*': 'r',
+      [`mall-prod:${group}:*`]: 'r',
+    }
     jobs.push(() => createRole(cluster, `${team}-team`, users, permissions))
-    for (const namespace of ENVIRONMENTS) jobs.push(() => createConfigs(cluster, namespace, group), () => createInstances(cluster, namespace, group))
+    for (const namespace of ENVIRONMENTS)
+      jobs.push(
+        () => createConfigs(cluster, namespace, group),
+        () => createInstances(cluster, namespace, group),
+      )
   }
   const work = async () => {
     while (jobs.length > 0) await jobs.pop()!()
@@ -55,6 +64,7 @@ async function createInstances(cluster: Cluster, namespace: string, group: strin
   const network = `127.${ENVIRONMENTS.indexOf(namespace) + 1}.${GROUPS.indexOf(group)}`
   for (const service of numbers(SERVICES_PER_GROUP)) {
     const route = `v1/services/${group.toLowerCase()}-${service}/instances?${new URLSearchParams({ namespace, group })}`
-    for (const host of numbers(INSTANCES_PER_SERVICE)) await cluster.call('POST', route, { ip: `${network}.${host}`, port: 8000 + service, metadata: LASTING })
+    for (const host of numbers(INSTANCES_PER_SERVICE))
+      await cluster.call('POST', route, { ip: `${network}.${host}`, port: 8000 + service, metadata: LASTING })
   }
 }

@@ -25,10 +25,17 @@ export async function findKeys(pattern: string, signal: AbortSignal): Promise<Fo
   do {
     // Parts grow, so that a common pattern gives short responses, and a rare one needs few requests.
     const limit = Math.min(SHOWN_MAX * 2 ** parts, EXAMINED_PER_PART_MAX)
-    part = await get<CacheKeys>('v1/cache/keys', { node: undefined, pattern, limit, store: part?.next_store, cursor: part?.next }, signal)
+    part = await get<CacheKeys>(
+      'v1/cache/keys',
+      { node: undefined, pattern, limit, store: part?.next_store, cursor: part?.next },
+      signal,
+    )
     for (const [index, key] of part.keys.entries()) found.set(key, part.details?.[index])
     parts++
   } while (part.next !== undefined && parts < PARTS_MAX && found.size < SHOWN_MAX)
-  const keys = [...found.keys()].sort().slice(0, SHOWN_MAX).map((key) => ({ key, details: found.get(key) }))
+  const keys = [...found.keys()]
+    .sort()
+    .slice(0, SHOWN_MAX)
+    .map((key) => ({ key, details: found.get(key) }))
   return { keys, hasMore: part.next !== undefined || found.size > SHOWN_MAX, missing: part.missing }
 }

@@ -36,7 +36,15 @@ export function problemOf(error: unknown): Problem {
 export function path(parts: TemplateStringsArray, ...values: string[]): string {
   // The browser would remove these from the URL, and the request would act on something else.
   const dots = values.find((value) => value === '.' || value === '..')
-  if (dots) throw new RequestError({ status: 400, code: 'invalid', what: `"${dots}"`, where: parts.join('…'), why: '', next: '' })
+  if (dots)
+    throw new RequestError({
+      status: 400,
+      code: 'invalid',
+      what: `"${dots}"`,
+      where: parts.join('…'),
+      why: '',
+      next: '',
+    })
   return parts.map((part, at) => part + (at < values.length ? encodeURIComponent(values[at]) : '')).join('')
 }
 
@@ -61,10 +69,24 @@ export async function send(method: Method, path: string, options: Options = {}):
   const query = canChooseNode ? { node: answering.node, ...options.query } : options.query
   let response
   try {
-    response = await fetch(address(path, query), { method, headers, body, signal, cache: 'no-store', credentials: 'omit' })
+    response = await fetch(address(path, query), {
+      method,
+      headers,
+      body,
+      signal,
+      cache: 'no-store',
+      credentials: 'omit',
+    })
   } catch (error) {
     if (options.signal?.aborted) throw error
-    throw new RequestError({ status: 0, code: 'unreachable', what: '', where: `${method} /${path}`, why: String(error), next: '' })
+    throw new RequestError({
+      status: 0,
+      code: 'unreachable',
+      what: '',
+      where: `${method} /${path}`,
+      why: String(error),
+      next: '',
+    })
   }
   if (!options.query || !('node' in options.query)) freshness.record(response.headers)
   if (response.ok) return response
@@ -81,7 +103,14 @@ async function readProblem(response: Response, where: string): Promise<Problem> 
   } catch {
     // Not JSON.
   }
-  return { status: response.status, code: 'other', what: `${response.status} ${response.statusText}`, where, why: text.slice(0, 400), next: '' }
+  return {
+    status: response.status,
+    code: 'other',
+    what: `${response.status} ${response.statusText}`,
+    where,
+    why: text.slice(0, 400),
+    next: '',
+  }
 }
 
 export async function get<T>(path: string, query?: Query, signal?: AbortSignal): Promise<T> {

@@ -15,7 +15,11 @@ export class Loader<T> {
   problem = $state.raw<Problem>()
   #reloads = $state(0)
 
-  constructor(read: (signal: AbortSignal) => Promise<T> | undefined, every?: number, { isReported } = { isReported: true }) {
+  constructor(
+    read: (signal: AbortSignal) => Promise<T> | undefined,
+    every?: number,
+    { isReported } = { isReported: true },
+  ) {
     $effect(() => {
       void this.#reloads
       void session.login

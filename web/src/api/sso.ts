@@ -32,7 +32,15 @@ export async function finishSso(): Promise<void> {
   const { secret, hash } = JSON.parse(stored) as Pending
   if (hash) location.replace(hash)
   const code = query.get('code')
-  if (!code) throw new RequestError({ status: 403, code: 'login-refused', what: '', where: '', why: query.get('error') ?? '', next: '' })
+  if (!code)
+    throw new RequestError({
+      status: 403,
+      code: 'login-refused',
+      what: '',
+      where: '',
+      why: query.get('error') ?? '',
+      next: '',
+    })
   const response = await send('POST', 'v1/login/oidc/code', { body: { secret, state: query.get('state'), code } })
   const { token, username: user } = (await response.json()) as Token
   session.begin({ token, user })

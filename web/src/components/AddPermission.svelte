@@ -17,24 +17,39 @@
   const isForReview = $derived(action.endsWith('/'))
   const resource = $derived((isForReview ? action : '') + resourceOf(namespace, group, kind))
 
-  const submit = () => send('PUT', path`v1/roles/${role}/permissions`, { query: { resource, action: isForReview ? 'w' : action } })
+  const submit = () =>
+    send('PUT', path`v1/roles/${role}/permissions`, { query: { resource, action: isForReview ? 'w' : action } })
 </script>
 
 <Dialog title={t('roles.permit', { role })} action={t('act.save')} {submit} {close}>
   <label>
     {t('frame.namespace')}
-    <select bind:value={namespace}><option value="*">{t('roles.all_namespaces')}</option>{#each live.namespaces as { id } (id)}<option>{id}</option>{/each}</select>
+    <select bind:value={namespace}>
+      <option value="*">{t('roles.all_namespaces')}</option>
+      {#each live.namespaces as { id } (id)}
+        <option>{id}</option>
+      {/each}
+    </select>
   </label>
-  <label>{t('head.group')}<input bind:value={group} required spellcheck="false"></label>
+  <label>{t('head.group')}<input bind:value={group} required spellcheck="false" /></label>
   <label>
     {t('roles.what')}
-    <select bind:value={kind}><option value="*">{t('roles.everything')}</option><option value="naming">{t('nav.services')}</option><option value="config">{t('nav.configs')}</option></select>
+    <select bind:value={kind}>
+      <option value="*">{t('roles.everything')}</option>
+      <option value="naming">{t('nav.services')}</option>
+      <option value="config">{t('nav.configs')}</option>
+    </select>
   </label>
   <label>
     {t('roles.action')}
     <select bind:value={action}>
-      <option value="r">{t('right.read')}</option><option value="w">{t('right.write')}</option><option value="rw">{t('roles.both')}</option>
-      {#if kind !== 'naming'}<option value="approve/">{reviewText('review.may_approve')}</option><option value="direct/">{reviewText('review.may_write_directly')}</option>{/if}
+      <option value="r">{t('right.read')}</option>
+      <option value="w">{t('right.write')}</option>
+      <option value="rw">{t('roles.both')}</option>
+      {#if kind !== 'naming'}
+        <option value="approve/">{reviewText('review.may_approve')}</option>
+        <option value="direct/">{reviewText('review.may_write_directly')}</option>
+      {/if}
     </select>
   </label>
   <p class="mono">{resource}</p>

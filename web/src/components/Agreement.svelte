@@ -39,10 +39,19 @@
       {#each others as node (node)}
         <li>
           <NodeName {node} />
-          {#if verification.problem || !verification.data.answered.includes(node)}<span class="warn">{t('agree.silent')}</span>
-          {:else if differences(node) === 0 && verification.data.more_differences}<span class="warn">{t('agree.unknown')}</span>
+          {#if verification.problem || !verification.data.answered.includes(node)}<span class="warn">
+              {t('agree.silent')}
+            </span>
+          {:else if differences(node) === 0 && verification.data.more_differences}<span class="warn">
+              {t('agree.unknown')}
+            </span>
           {:else if differences(node) === 0}<span>{t('agree.same')}</span>
-          {:else}<span class="warn">{t('agree.differs', { n: differences(node) })}</span><button class="button" onclick={() => repair(node)}>{t('agree.repair')}</button>{/if}
+          {:else}<span class="warn">{t('agree.differs', { n: differences(node) })}</span><button
+              class="button"
+              onclick={() => repair(node)}
+            >
+              {t('agree.repair')}
+            </button>{/if}
         </li>
       {/each}
     </ul>
@@ -51,8 +60,21 @@
 {/if}
 
 <style>
-  p { font: var(--t-row); }
-  ul { margin-top: var(--s2); }
-  li { display: flex; align-items: center; gap: var(--s3); min-height: 38px; border-bottom: 1px solid var(--line); font: var(--t-row); }
-  li span { flex: 1; }
+  p {
+    font: var(--t-row);
+  }
+  ul {
+    margin-top: var(--s2);
+  }
+  li {
+    display: flex;
+    align-items: center;
+    gap: var(--s3);
+    min-height: 38px;
+    border-bottom: 1px solid var(--line);
+    font: var(--t-row);
+  }
+  li span {
+    flex: 1;
+  }
 </style>

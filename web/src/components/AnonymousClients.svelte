@@ -15,7 +15,16 @@
 {#if clients.data?.items.length}
   <h2>{t('anonymous.title')}</h2>
   <p class="quiet">{t('anonymous.why')}</p>
-  <Table kind="anonymous" label={t('anonymous.title')} columns={[{ text: t('anonymous.address') }, { text: 'SDK' }, { text: t('anonymous.uses') }, { text: t('anonymous.last') }]}>
+  <Table
+    kind="anonymous"
+    label={t('anonymous.title')}
+    columns={[
+      { text: t('anonymous.address') },
+      { text: 'SDK' },
+      { text: t('anonymous.uses') },
+      { text: t('anonymous.last') },
+    ]}
+  >
     {#each clients.data.items as client (client.address + client.agent)}
       <Row>
         {#snippet name()}<span class="mono">{client.address}</span>{/snippet}
@@ -28,5 +37,7 @@
 {/if}
 
 <style>
-  :global(.anonymous .line) { grid-template-columns: minmax(0, 1fr) minmax(0, 1fr) minmax(0, 2fr) 130px; }
+  :global(.anonymous .line) {
+    grid-template-columns: minmax(0, 1fr) minmax(0, 1fr) minmax(0, 2fr) 130px;
+  }
 </style>

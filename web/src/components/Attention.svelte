@@ -16,17 +16,25 @@
   let { warnings, unhealthy }: { warnings: Warnings; unhealthy: List<ServiceSummary> } = $props()
   const shown = $derived(withStopped(warnings.items, cluster.stopped))
   const partly = $derived(partlyHealthy(unhealthy.items))
-  const omitted = $derived(unhealthy.count - partly.length - shown.filter(({ kind }) => kind === 'service-unhealthy').length)
+  const omitted = $derived(
+    unhealthy.count - partly.length - shown.filter(({ kind }) => kind === 'service-unhealthy').length,
+  )
 </script>
 
 <section class="events">
   <h2>{t('warning.title')}</h2>
-  {#if shown.length + unhealthy.count === 0}<p class="quiet">{t(rights.isAdmin ? 'warning.none' : 'warning.none_readable')}</p>{/if}
+  {#if shown.length + unhealthy.count === 0}<p class="quiet">
+      {t(rights.isAdmin ? 'warning.none' : 'warning.none_readable')}
+    </p>{/if}
   <ul>
     {#each shown as warning}
       {const { service, command } = $derived(warning)}
       <li>
-        <a href={service ? link('service', [service.group, service.name], { namespace: service.namespace }) : link(isOfCache(warning) ? 'cache' : 'cluster')}>
+        <a
+          href={service
+            ? link('service', [service.group, service.name], { namespace: service.namespace })
+            : link(isOfCache(warning) ? 'cache' : 'cluster')}
+        >
           <i class={['mark', { bad: !isRisk(warning) }]}></i>
           <span>
             <WarningText {warning} />
@@ -40,12 +48,17 @@
         <a href={link('service', [group, name], { namespace })}>
           <i class="mark"></i>
           <span>
-            <Say text="warning.service_partly" values={{ service: { bold: name }, n: instances - healthy, of: instances }} />
+            <Say
+              text="warning.service_partly"
+              values={{ service: { bold: name }, n: instances - healthy, of: instances }}
+            />
             <small>{namespace} · {group} · {ago(changed_at, clock.now)}</small>
           </span>
         </a>
       </li>
     {/each}
   </ul>
-  {#if omitted > 0}<p class="quiet">{t('warning.more_services', { n: omitted })} <code>trine service list -A --state unhealthy</code></p>{/if}
+  {#if omitted > 0}<p class="quiet">
+      {t('warning.more_services', { n: omitted })} <code>trine service list -A --state unhealthy</code>
+    </p>{/if}
 </section>

@@ -23,7 +23,13 @@
     <p class="quiet">{t('clients.why')}</p>
     <div>
       {#each counted as { node, streams = 0 } (node)}
-        {#if streams > 0}<i class={cluster.colour(node)} style:flex-grow={streams} title="{cluster.name(node)}: {streams}"><b>{count(streams)}</b></i>{/if}
+        {#if streams > 0}<i
+            class={cluster.colour(node)}
+            style:flex-grow={streams}
+            title="{cluster.name(node)}: {streams}"
+          >
+            <b>{count(streams)}</b>
+          </i>{/if}
       {/each}
     </div>
     <p>{t('clients.excess', { most: excess.toFixed(0) })}</p>
@@ -32,9 +38,28 @@
 </section>
 
 <style>
-  p { font: var(--t-row); }
-  div { display: flex; gap: 3px; margin: var(--s3) 0; }
-  i { flex-basis: 0; height: 34px; border-radius: 4px; background: var(--who); display: grid; place-items: center; font-style: normal; color: var(--sheet); }
-  b { font: 600 13px var(--sans); }
-  .button { margin-top: var(--s2); }
+  p {
+    font: var(--t-row);
+  }
+  div {
+    display: flex;
+    gap: 3px;
+    margin: var(--s3) 0;
+  }
+  i {
+    flex-basis: 0;
+    height: 34px;
+    border-radius: 4px;
+    background: var(--who);
+    display: grid;
+    place-items: center;
+    font-style: normal;
+    color: var(--sheet);
+  }
+  b {
+    font: 600 13px var(--sans);
+  }
+  .button {
+    margin-top: var(--s2);
+  }
 </style>

@@ -20,8 +20,22 @@
   /** Without `replaced`, the target must not exist. */
   async function publish(replaced?: Config) {
     const { content, type, description, tags, app, encrypted_data_key } = config
-    const body = [{ namespace, group, data_id, content, type, description, tags, app, encrypted_data_key, cas_md5: replaced?.md5 ?? '' }]
-    if (await sendChange(namespace, 'POST', 'v1/configs', { query: { note: note || undefined }, body })) notify(t('config.cloned', { name: data_id }))
+    const body = [
+      {
+        namespace,
+        group,
+        data_id,
+        content,
+        type,
+        description,
+        tags,
+        app,
+        encrypted_data_key,
+        cas_md5: replaced?.md5 ?? '',
+      },
+    ]
+    if (await sendChange(namespace, 'POST', 'v1/configs', { query: { note: note || undefined }, body }))
+      notify(t('config.cloned', { name: data_id }))
   }
 
   async function submit() {
@@ -36,17 +50,33 @@
 </script>
 
 {#if !existing}
-  <Dialog title={t('config.clone', { name: config.data_id })} action={t('act.clone')} {submit} close={() => existing || close()}>
+  <Dialog
+    title={t('config.clone', { name: config.data_id })}
+    action={t('act.clone')}
+    {submit}
+    close={() => existing || close()}
+  >
     <label>
       {t('frame.namespace')}
-      <select bind:value={namespace}>{#each live.namespaces as { id, name } (id)}<option value={id}>{name === id ? id : `${name} (${id})`}</option>{/each}</select>
+      <select bind:value={namespace}>
+        {#each live.namespaces as { id, name } (id)}
+          <option value={id}>{name === id ? id : `${name} (${id})`}</option>
+        {/each}
+      </select>
     </label>
-    <label>{t('head.group')}<input bind:value={group} required spellcheck="false"></label>
-    <label>Data ID<input bind:value={data_id} required spellcheck="false"></label>
+    <label>{t('head.group')}<input bind:value={group} required spellcheck="false" /></label>
+    <label>Data ID<input bind:value={data_id} required spellcheck="false" /></label>
     {#if !needsReview(namespace)}<NoteField bind:value={note} />{/if}
   </Dialog>
 {:else}
-  <Dialog title={t('config.clone', { name: config.data_id })} {namespace} action={t('config.replace')} isDangerous submit={() => publish(existing).then(close)} close={() => (existing = undefined)}>
+  <Dialog
+    title={t('config.clone', { name: config.data_id })}
+    {namespace}
+    action={t('config.replace')}
+    isDangerous
+    submit={() => publish(existing).then(close)}
+    close={() => (existing = undefined)}
+  >
     <p>{t('config.clone_exists', { name: data_id, namespace })}</p>
     <Diff before={existing.content} after={config.content} />
   </Dialog>

@@ -14,8 +14,14 @@
   const points = $derived(places.map(({ x, y }) => [x, y]))
   const links = $derived(pairs(members.map((_, at) => at)))
   const isApart = (member: Member) => cluster.apart.includes(member.node)
-  const cutOff = $derived(cluster.apart.length > 0 ? cluster.apart : cluster.nodes.filter((node) => cluster.nodes.some((other) => !cluster.isLinked(node, other))))
-  const description = $derived(cutOff.length > 0 ? t('picture.cut', { names: cutOff.join(', ') }) : t('picture.whole', { n: members.length }))
+  const cutOff = $derived(
+    cluster.apart.length > 0
+      ? cluster.apart
+      : cluster.nodes.filter((node) => cluster.nodes.some((other) => !cluster.isLinked(node, other))),
+  )
+  const description = $derived(
+    cutOff.length > 0 ? t('picture.cut', { names: cutOff.join(', ') }) : t('picture.whole', { n: members.length }),
+  )
 
   /** Second line of a label. The leader's has room for only the number of its clients. */
   function detail(node: string): string {
@@ -31,9 +37,20 @@
     {const isCut = $derived(!cluster.isLinked(members[a].node, members[b].node))}
     <path class={['link', { cut: isCut }]} d={line} />
     {const time = $derived(cluster.opinion(members[a].node, members[b].node)?.round_trip_us)}
-    {#if !isCut}<circle class="message" r="2.2" style:offset-path="path('{line}')" style:animation-delay="{turn * 1.3}s" />{/if}
+    {#if !isCut}<circle
+        class="message"
+        r="2.2"
+        style:offset-path="path('{line}')"
+        style:animation-delay="{turn * 1.3}s"
+      />{/if}
     {#if hasLinkLabels(members.length) && (isCut || time !== undefined)}
-      <text class={['time', { cut: isCut }]} x={(points[a][0] + points[b][0]) / 2} y={(points[a][1] + points[b][1]) / 2 + 4}>{isCut ? t('picture.no_link') : roundTrip(time!)}</text>
+      <text
+        class={['time', { cut: isCut }]}
+        x={(points[a][0] + points[b][0]) / 2}
+        y={(points[a][1] + points[b][1]) / 2 + 4}
+      >
+        {isCut ? t('picture.no_link') : roundTrip(time!)}
+      </text>
     {/if}
   {/each}
   {#each members as member, at (member.node)}
@@ -47,17 +64,79 @@
 </svg>
 
 <style>
-  .cluster-picture { width: 100%; }
-  .link { stroke: var(--edge); stroke-width: 1.5; }
-  .link.cut { stroke: var(--warn-fill); stroke-dasharray: 2 7; stroke-linecap: round; stroke-width: 2; }
-  .seat { fill: var(--who); }
-  .seat.apart { fill: var(--sheet); stroke: var(--who); stroke-width: 4; }
-  .leader { fill: none; stroke: var(--who); stroke-width: 1.5; }
-  text { font: 600 13px var(--sans); fill: var(--ink); }
-  .role { font-weight: 400; font-size: 12px; fill: var(--ink-3); }
-  .time { font: 12px var(--sans); fill: var(--ink-3); text-anchor: middle; paint-order: stroke; stroke: var(--sheet); stroke-width: 9px; }
-  .time.cut { fill: var(--warn); }
-  .message { fill: var(--ink); offset-rotate: 0deg; animation: message 5.2s linear infinite; opacity: 0; }
-  @keyframes message { 0% { offset-distance: 8%; opacity: 0; } 3% { opacity: 0.7; } 15% { opacity: 0.7; } 18%, 100% { offset-distance: 92%; opacity: 0; } }
-  @media (max-width: 760px) { .cluster-picture { max-width: 400px; justify-self: center; } }
+  .cluster-picture {
+    width: 100%;
+  }
+  .link {
+    stroke: var(--edge);
+    stroke-width: 1.5;
+  }
+  .link.cut {
+    stroke: var(--warn-fill);
+    stroke-dasharray: 2 7;
+    stroke-linecap: round;
+    stroke-width: 2;
+  }
+  .seat {
+    fill: var(--who);
+  }
+  .seat.apart {
+    fill: var(--sheet);
+    stroke: var(--who);
+    stroke-width: 4;
+  }
+  .leader {
+    fill: none;
+    stroke: var(--who);
+    stroke-width: 1.5;
+  }
+  text {
+    font: 600 13px var(--sans);
+    fill: var(--ink);
+  }
+  .role {
+    font-weight: 400;
+    font-size: 12px;
+    fill: var(--ink-3);
+  }
+  .time {
+    font: 12px var(--sans);
+    fill: var(--ink-3);
+    text-anchor: middle;
+    paint-order: stroke;
+    stroke: var(--sheet);
+    stroke-width: 9px;
+  }
+  .time.cut {
+    fill: var(--warn);
+  }
+  .message {
+    fill: var(--ink);
+    offset-rotate: 0deg;
+    animation: message 5.2s linear infinite;
+    opacity: 0;
+  }
+  @keyframes message {
+    0% {
+      offset-distance: 8%;
+      opacity: 0;
+    }
+    3% {
+      opacity: 0.7;
+    }
+    15% {
+      opacity: 0.7;
+    }
+    18%,
+    100% {
+      offset-distance: 92%;
+      opacity: 0;
+    }
+  }
+  @media (max-width: 760px) {
+    .cluster-picture {
+      max-width: 400px;
+      justify-self: center;
+    }
+  }
 </style>

@@ -7,5 +7,14 @@
 <code tabindex="0">{text}</code>
 
 <style>
-  code { display: block; padding: var(--s3) var(--s4); background: var(--paper); border-radius: var(--round); overflow-x: auto; white-space: pre; text-align: start; max-width: 100%; }
+  code {
+    display: block;
+    padding: var(--s3) var(--s4);
+    background: var(--paper);
+    border-radius: var(--round);
+    overflow-x: auto;
+    white-space: pre;
+    text-align: start;
+    max-width: 100%;
+  }
 </style>

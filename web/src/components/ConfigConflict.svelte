@@ -17,7 +17,10 @@
 <section>
   <p class="notice">
     <span>
-      <Say text="conflict.published" values={{ revision: config.revision, by: { bold: config.modified_by || t('conflict.somebody') } }} />
+      <Say
+        text="conflict.published"
+        values={{ revision: config.revision, by: { bold: config.modified_by || t('conflict.somebody') } }}
+      />
       {merged === undefined ? t('conflict.same_lines') : t('conflict.other_lines')}
     </span>
     {#if merged !== undefined}<button onclick={() => rebase(merged)}>{t('conflict.merge')}</button>{/if}
@@ -33,5 +36,10 @@
 </section>
 
 <style>
-  section { display: grid; gap: var(--s3); max-height: 50%; overflow: auto; }
+  section {
+    display: grid;
+    gap: var(--s3);
+    max-height: 50%;
+    overflow: auto;
+  }
 </style>

@@ -16,13 +16,23 @@
   async function submit() {
     const { namespace, group, data_id, md5, content } = config
     const headers = { 'if-match': `"${md5}"` }
-    await sendChange(namespace, 'PUT', path`v1/configs/${data_id}`, { query: { namespace, group, type, description, tags, app }, body: content, headers })
+    await sendChange(namespace, 'PUT', path`v1/configs/${data_id}`, {
+      query: { namespace, group, type, description, tags, app },
+      body: content,
+      headers,
+    })
   }
 </script>
 
 <Dialog namespace={router.namespace} title={config.data_id} action={t('act.save')} {submit} {close}>
-  <label>{t('head.format')}<select bind:value={type}>{#each new Set([...CONFIG_TYPES, config.type]) as name (name)}<option>{name}</option>{/each}</select></label>
-  <label>{t('config.description')}<input bind:value={description}></label>
-  <label>{t('config.tags')}<input bind:value={tags} placeholder="a,b"></label>
-  <label>{t('head.application')}<input bind:value={app}></label>
+  <label>
+    {t('head.format')}<select bind:value={type}>
+      {#each new Set([...CONFIG_TYPES, config.type]) as name (name)}
+        <option>{name}</option>
+      {/each}
+    </select>
+  </label>
+  <label>{t('config.description')}<input bind:value={description} /></label>
+  <label>{t('config.tags')}<input bind:value={tags} placeholder="a,b" /></label>
+  <label>{t('head.application')}<input bind:value={app} /></label>
 </Dialog>

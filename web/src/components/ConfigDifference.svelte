@@ -14,7 +14,7 @@
 
 {#if exists_in === 'source'}<p class="warn">{t('compare.missing', { to })}</p>
 {:else if exists_in === 'target'}<p class="quiet">{t('compare.extra', { to })}</p>
-<!-- A single line does not tell whether it is part of a secret. -->
+  <!-- A single line does not tell whether it is part of a secret. -->
 {:else if compared_by !== 'keys'}<p>{t('compare.lines')}</p>
 {:else}
   <details open={keys.length <= OPEN_KEYS_MAX}>
@@ -25,7 +25,11 @@
         {#each keys as { key, before, after }}
           <tr>
             <td>{key}</td>
-            {#each [after, before] as value}<td>{#if value === undefined}<span class="quiet">—</span>{:else}<MaskedText {...maskValue(key, value)} />{/if}</td>{/each}
+            {#each [after, before] as value}<td>
+                {#if value === undefined}<span class="quiet">—</span>{:else}<MaskedText
+                    {...maskValue(key, value)}
+                  />{/if}
+              </td>{/each}
           </tr>
         {/each}
       </tbody>
@@ -35,8 +39,23 @@
 {/if}
 
 <style>
-  summary { padding: 2px 0; cursor: pointer; }
-  table { width: 100%; table-layout: fixed; border-collapse: collapse; }
-  th { font: var(--t-small); color: var(--ink-3); text-align: start; }
-  th, td { padding: 3px var(--s3) 3px 0; vertical-align: top; }
+  summary {
+    padding: 2px 0;
+    cursor: pointer;
+  }
+  table {
+    width: 100%;
+    table-layout: fixed;
+    border-collapse: collapse;
+  }
+  th {
+    font: var(--t-small);
+    color: var(--ink-3);
+    text-align: start;
+  }
+  th,
+  td {
+    padding: 3px var(--s3) 3px 0;
+    vertical-align: top;
+  }
 </style>

@@ -16,7 +16,10 @@
   <h2>{t('config.who')}</h2>
   {#if listeners.length > 0}
     <div class="cells" role="img" aria-label={t('config.listeners_n', { n: listeners.length })}>
-      {#each listeners as { address, application, current }}<i class={['on', { late: !current }]} title="{application} {address}"></i>{/each}
+      {#each listeners as { address, application, current }}<i
+          class={['on', { late: !current }]}
+          title="{application} {address}"
+        ></i>{/each}
     </div>
   {/if}
   <p>
@@ -32,16 +35,42 @@
   </p>
 {/if}
 <dl class="facts">
-  <div><dt>{t('head.revision')}</dt><dd class="mono">{config.revision}</dd></div>
-  <div><dt>{t('config.published')}</dt><dd title={config.modified_at}>{config.modified_by} {ago(config.modified_at, clock.now)}</dd></div>
-  <div><dt>{t('config.size')}</dt><dd>{bytes(config.bytes)}</dd></div>
-  <div><dt>{t('head.format')}</dt><dd>{config.type}</dd></div>
-  <div><dt>md5</dt><dd class="mono">{config.md5}</dd></div>
-  {#if config.app}<div><dt>{t('head.application')}</dt><dd>{config.app}</dd></div>{/if}
-  {#if config.tags}<div><dt>{t('config.tags')}</dt><dd>{config.tags}</dd></div>{/if}
-  {#if config.description}<div><dt>{t('config.description')}</dt><dd>{config.description}</dd></div>{/if}
+  <div>
+    <dt>{t('head.revision')}</dt>
+    <dd class="mono">{config.revision}</dd>
+  </div>
+  <div>
+    <dt>{t('config.published')}</dt>
+    <dd title={config.modified_at}>{config.modified_by} {ago(config.modified_at, clock.now)}</dd>
+  </div>
+  <div>
+    <dt>{t('config.size')}</dt>
+    <dd>{bytes(config.bytes)}</dd>
+  </div>
+  <div>
+    <dt>{t('head.format')}</dt>
+    <dd>{config.type}</dd>
+  </div>
+  <div>
+    <dt>md5</dt>
+    <dd class="mono">{config.md5}</dd>
+  </div>
+  {#if config.app}<div>
+      <dt>{t('head.application')}</dt>
+      <dd>{config.app}</dd>
+    </div>{/if}
+  {#if config.tags}<div>
+      <dt>{t('config.tags')}</dt>
+      <dd>{config.tags}</dd>
+    </div>{/if}
+  {#if config.description}<div>
+      <dt>{t('config.description')}</dt>
+      <dd>{config.description}</dd>
+    </div>{/if}
 </dl>
 
 <style>
-  p a { color: var(--ink-2); }
+  p a {
+    color: var(--ink-2);
+  }
 </style>

@@ -31,7 +31,11 @@
 
   const history = new Loader((signal) => {
     void current?.revision
-    return get<ConfigHistory>(path`v1/configs/${dataId}/history`, { namespace, group, limit: LIMIT, content: true }, signal)
+    return get<ConfigHistory>(
+      path`v1/configs/${dataId}/history`,
+      { namespace, group, limit: LIMIT, content: true },
+      signal,
+    )
   })
   const changes = $derived((history.data?.changes ?? []).filter(({ gray }) => gray === undefined))
   const previous = $derived(change && versionBefore(changes, change))
@@ -45,7 +49,9 @@
 
   /** A content that began as a gray version or a rollout has its note in that earlier row. */
   function noteOf({ note, revision, md5 }: ConfigChange) {
-    const earlier = history.data?.changes.find((row) => row.revision < revision && (row.gray === undefined || row.md5 === md5))
+    const earlier = history.data?.changes.find(
+      (row) => row.revision < revision && (row.gray === undefined || row.md5 === md5),
+    )
     return note ?? (earlier?.gray && earlier.note)
   }
 
@@ -54,7 +60,8 @@
     const isStart = ({ revision, rollout }: ConfigChange) => revision < row.revision && rollout === 'started'
     const isInherited = row.rollout === 'published' && !row.bypass_reason
     const reviewed = isInherited ? history.data?.changes.find(isStart) : row
-    if (reviewed?.approved_by) return t('history.approved', { id: reviewed.change_request!, user: reviewed.approved_by })
+    if (reviewed?.approved_by)
+      return t('history.approved', { id: reviewed.change_request!, user: reviewed.approved_by })
     return reviewed?.bypass_reason && t('history.bypassed', { reason: reviewed.bypass_reason })
   }
 
@@ -77,24 +84,40 @@
             <b class="mono">{revision}</b><span>{modified_by || address}</span>
             {#if review}<strong>{review}</strong>{/if}
             {#if note}<q>{note}</q>{/if}
-            <small title={modified_at}>{ago(modified_at, clock.now)}{#if operation !== 'update'}{' · '}{t(operation === 'insert' ? 'history.created' : 'history.deleted')}{/if}</small>
+            <small title={modified_at}>
+              {ago(modified_at, clock.now)}{#if operation !== 'update'}{' · '}{t(
+                  operation === 'insert' ? 'history.created' : 'history.deleted',
+                )}{/if}
+            </small>
           </button>
         </li>
       {/each}
     </ol>
     <div class="compare">
       <header>
-        <Tabs bind:chosen={against} label={t('history.against')} choices={[{ value: 'previous', text: t('history.previous') }, { value: 'current', text: t('history.current') }]} />
+        <Tabs
+          bind:chosen={against}
+          label={t('history.against')}
+          choices={[
+            { value: 'previous', text: t('history.previous') },
+            { value: 'current', text: t('history.current') },
+          ]}
+        />
         <span class="grow"></span>
-        {#if change.content === current?.content}<span class="quiet">{t('history.is_current', { revision: change.revision })}</span>
+        {#if change.content === current?.content}<span class="quiet">
+            {t('history.is_current', { revision: change.revision })}
+          </span>
         {:else if !restore}<span class="quiet">{t('access.reader')}</span>
         {:else if change.content !== undefined}
           {#if hasDraft}<span class="warn">{t('history.replaces')}</span>{/if}
-          <button class="button" onclick={() => restoreVersion(change!)}>{t('history.restore', { revision: change.revision })}</button>
+          <button class="button" onclick={() => restoreVersion(change!)}>
+            {t('history.restore', { revision: change.revision })}
+          </button>
         {/if}
       </header>
       {#if against === 'current'}<Diff before={change.content ?? ''} after={current?.content ?? ''} />
-      {:else if isOldest}<p class="quiet">{t('history.oldest')}</p><Diff before="" after={content(change)} />
+      {:else if isOldest}<p class="quiet">{t('history.oldest')}</p>
+        <Diff before="" after={content(change)} />
       {:else}<Diff before={content(previous)} after={content(change)} />{/if}
     </div>
   </div>
@@ -102,16 +125,55 @@
 {:else if !history.problem}<Skeleton />{/if}
 
 <style>
-  .history { display: grid; grid-template-columns: 220px minmax(0, 1fr); gap: var(--s5); }
-  li button { display: grid; grid-template-columns: auto 1fr; column-gap: var(--s2); width: 100%; padding: 7px 10px; border-radius: var(--round); font: var(--t-row); }
-  small, q, strong { grid-column: 1 / -1; overflow-wrap: anywhere; }
-  li span { text-align: end; color: var(--ink-2); overflow-wrap: anywhere; }
-  li button:hover { background: var(--hover); }
-  [aria-pressed='true'] { background: var(--pick); }
-  [aria-pressed='true'] small { color: var(--ink-2); }
-  header { display: flex; flex-wrap: wrap; align-items: center; gap: var(--s2); min-height: 36px; margin-bottom: var(--s2); }
+  .history {
+    display: grid;
+    grid-template-columns: 220px minmax(0, 1fr);
+    gap: var(--s5);
+  }
+  li button {
+    display: grid;
+    grid-template-columns: auto 1fr;
+    column-gap: var(--s2);
+    width: 100%;
+    padding: 7px 10px;
+    border-radius: var(--round);
+    font: var(--t-row);
+  }
+  small,
+  q,
+  strong {
+    grid-column: 1 / -1;
+    overflow-wrap: anywhere;
+  }
+  li span {
+    text-align: end;
+    color: var(--ink-2);
+    overflow-wrap: anywhere;
+  }
+  li button:hover {
+    background: var(--hover);
+  }
+  [aria-pressed='true'] {
+    background: var(--pick);
+  }
+  [aria-pressed='true'] small {
+    color: var(--ink-2);
+  }
+  header {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: var(--s2);
+    min-height: 36px;
+    margin-bottom: var(--s2);
+  }
   @media (max-width: 760px) {
-    .history { grid-template-columns: minmax(0, 1fr); }
-    ol { max-height: 200px; overflow: auto; }
+    .history {
+      grid-template-columns: minmax(0, 1fr);
+    }
+    ol {
+      max-height: 200px;
+      overflow: auto;
+    }
   }
 </style>

@@ -46,29 +46,65 @@
 {#if change}
   <ul>
     {#each change.keys.slice(0, KEYS_MAX) as { key, before, after }}
-      <li><code>{change.compared_by === 'lines' ? t('plan.line', { n: key }) : key}</code><p>{#if before !== undefined}<del><MaskedText {...maskValue(key, before)} /></del>{/if} {#if after !== undefined}<ins><MaskedText {...maskValue(key, after)} /></ins>{/if}</p></li>
+      <li>
+        <code>{change.compared_by === 'lines' ? t('plan.line', { n: key }) : key}</code>
+        <p>
+          {#if before !== undefined}<del><MaskedText {...maskValue(key, before)} /></del>{/if}
+          {#if after !== undefined}<ins><MaskedText {...maskValue(key, after)} /></ins>{/if}
+        </p>
+      </li>
     {/each}
   </ul>
-  {#if change.keys.length + change.more_keys > KEYS_MAX}<p class="quiet">{t('plan.more_keys', { n: change.keys.length + change.more_keys - KEYS_MAX })}</p>{/if}
+  {#if change.keys.length + change.more_keys > KEYS_MAX}<p class="quiet">
+      {t('plan.more_keys', { n: change.keys.length + change.more_keys - KEYS_MAX })}
+    </p>{/if}
   <p>{change.listeners === 0 ? t('config.nobody') : t('plan.reach', { n: change.listeners })}</p>
   {#if change.ends_rollout}<p class="warn">{t('plan.ends_rollout')}</p>{/if}
   {#if gray > 0}<p class="quiet">{t('plan.gray', { n: gray })}</p>{/if}
-  {#if plan.data!.silent.length > 0}<p class="warn"><Say text="subscribers.silent" values={{ nodes: { nodes: plan.data!.silent } }} /></p>{/if}
+  {#if plan.data!.silent.length > 0}<p class="warn">
+      <Say text="subscribers.silent" values={{ nodes: { nodes: plan.data!.silent } }} />
+    </p>{/if}
 {/if}
 {#if shown}<ProblemView problem={shown} />{/if}
 {#if !isReviewed}<NoteField bind:value={note} />{/if}
 <div class="acts">
-  <button class="button strong" onclick={publish}>{isReviewed ? reviewText('review.request') : t('plan.publish')}</button>
-  {#if draft.base.md5}<button class="button" onclick={publishGray}>{isReviewed ? reviewText('review.rollout_request') : t('plan.some')}</button>{/if}
+  <button class="button strong" onclick={publish}>
+    {isReviewed ? reviewText('review.request') : t('plan.publish')}
+  </button>
+  {#if draft.base.md5}<button class="button" onclick={publishGray}>
+      {isReviewed ? reviewText('review.rollout_request') : t('plan.some')}
+    </button>{/if}
   <button class="button" onclick={compare}>{t('plan.compare')}</button>
   <button class="button" onclick={discard}>{t('plan.discard')}</button>
 </div>
 
 <style>
-  ul { display: grid; gap: var(--s2); }
-  code { overflow-wrap: anywhere; }
-  li p { display: flex; flex-wrap: wrap; gap: 6px; }
-  del, ins { text-decoration: none; padding: 0 6px; border-radius: 3px; font: var(--t-code); overflow-wrap: anywhere; }
-  del { background: var(--minus-wash); color: var(--minus); }
-  ins { background: var(--plus-wash); color: var(--plus); }
+  ul {
+    display: grid;
+    gap: var(--s2);
+  }
+  code {
+    overflow-wrap: anywhere;
+  }
+  li p {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 6px;
+  }
+  del,
+  ins {
+    text-decoration: none;
+    padding: 0 6px;
+    border-radius: 3px;
+    font: var(--t-code);
+    overflow-wrap: anywhere;
+  }
+  del {
+    background: var(--minus-wash);
+    color: var(--minus);
+  }
+  ins {
+    background: var(--plus-wash);
+    color: var(--plus);
+  }
 </style>

@@ -9,7 +9,15 @@
   let isAccepted = $state(false)
 </script>
 
-<Dialog namespace={syntax.namespace} title={t('config.invalid', { ...syntax })} action={t('config.publish_invalid')} isDangerous isDisabled={!isAccepted} {submit} {close}>
+<Dialog
+  namespace={syntax.namespace}
+  title={t('config.invalid', { ...syntax })}
+  action={t('config.publish_invalid')}
+  isDangerous
+  isDisabled={!isAccepted}
+  {submit}
+  {close}
+>
   <p>{t('config.invalid_at', { ...syntax })}</p>
-  <label><input type="checkbox" bind:checked={isAccepted}> {t('config.invalid_accept')}</label>
+  <label><input type="checkbox" bind:checked={isAccepted} /> {t('config.invalid_accept')}</label>
 </Dialog>

@@ -21,14 +21,22 @@
 </script>
 
 <Dialog title={t('tokens.new')} action={t('act.create')} {submit} {close}>
-  <label>{t('tokens.name')}<input bind:value={name} required autocomplete="off" spellcheck="false" placeholder="deploy"></label>
-  <label>{t('roles.name')}<input bind:value={role} required list="roles" spellcheck="false"></label>
-  <datalist id="roles">{#each roles as { name } (name)}<option value={name}></option>{/each}</datalist>
+  <label>
+    {t('tokens.name')}<input bind:value={name} required autocomplete="off" spellcheck="false" placeholder="deploy" />
+  </label>
+  <label>{t('roles.name')}<input bind:value={role} required list="roles" spellcheck="false" /></label>
+  <datalist id="roles">
+    {#each roles as { name } (name)}
+      <option value={name}></option>
+    {/each}
+  </datalist>
   <p>{t('roles.grant_why')}</p>
   <label>
     {t('tokens.expires')}
     <select bind:value={days}>
-      {#each LIFETIMES_DAYS as n (n)}<option value={n}>{t('tokens.in_days', { n })}</option>{/each}
+      {#each LIFETIMES_DAYS as n (n)}
+        <option value={n}>{t('tokens.in_days', { n })}</option>
+      {/each}
       <option value="never">{t('tokens.never')}</option>
     </select>
   </label>

@@ -20,7 +20,17 @@
     close: () => void
     children?: Snippet
   }
-  let { title, namespace, action, isDangerous = false, isDisabled = false, submit, force, close, children }: Props = $props()
+  let {
+    title,
+    namespace,
+    action,
+    isDangerous = false,
+    isDisabled = false,
+    submit,
+    force,
+    close,
+    children,
+  }: Props = $props()
 
   let dialog: HTMLDialogElement
   let problem = $state.raw<Problem>()
@@ -51,7 +61,13 @@
     {#if problem}<ProblemView {problem} />{/if}
     <p class="acts">
       <button class="button {isDangerous ? 'danger' : 'strong'}" disabled={isBusy || isDisabled}>{action}</button>
-      {#if force && problem?.status === 409}<button class="button danger" type="button" onclick={(event) => run(event, force.submit)}>{force.action}</button>{/if}
+      {#if force && problem?.status === 409}<button
+          class="button danger"
+          type="button"
+          onclick={(event) => run(event, force.submit)}
+        >
+          {force.action}
+        </button>{/if}
       <button class="button" type="button" onclick={close}>{t('act.cancel')}</button>
     </p>
   </form>

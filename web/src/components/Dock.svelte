@@ -11,7 +11,9 @@
 
 <nav class="dock" aria-label={t('frame.nav')}>
   {#each navigation().filter(({ page }) => SHOWN.includes(page)) as { page, text, icon } (page)}
-    <a href={link(page)} aria-current={parentPage(router.route.page) === page ? 'page' : undefined}><Icon name={icon} /><span>{t(text)}</span></a>
+    <a href={link(page)} aria-current={parentPage(router.route.page) === page ? 'page' : undefined}>
+      <Icon name={icon} /><span>{t(text)}</span>
+    </a>
   {/each}
   <button onclick={more}><Icon name="more" /><span>{t('frame.more')}</span></button>
 </nav>

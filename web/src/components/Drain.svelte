@@ -35,13 +35,22 @@
   onMount(() => {
     const abort = new AbortController()
     const { namespace, group, name } = service
-    void run(path`v1/services/${name}/instances/${address}/drain`, { namespace, group, cluster: instance.cluster }, abort.signal)
+    void run(
+      path`v1/services/${name}/instances/${address}/drain`,
+      { namespace, group, cluster: instance.cluster },
+      abort.signal,
+    )
     return () => abort.abort()
   })
 
   async function run(route: string, query: Record<string, string>, signal: AbortSignal) {
     try {
-      const response = await send('POST', route, { query, body: { settle_ms: settleMs, last: isLast }, signal, isLong: true })
+      const response = await send('POST', route, {
+        query,
+        body: { settle_ms: settleMs, last: isLast },
+        signal,
+        isLong: true,
+      })
       await readEvents(response, ({ name, data }) => receive(name, JSON.parse(data)))
     } catch (error) {
       if (!signal.aborted) problem = problemOf(error)
@@ -62,7 +71,10 @@
   async function putBack() {
     const { namespace, group, name } = service
     try {
-      await send('PATCH', path`v1/services/${name}/instances/${address}`, { query: { namespace, group, cluster: instance.cluster }, body: { enabled: true } })
+      await send('PATCH', path`v1/services/${name}/instances/${address}`, {
+        query: { namespace, group, cluster: instance.cluster },
+        body: { enabled: true },
+      })
       close()
     } catch (error) {
       problem = problemOf(error)
@@ -79,22 +91,40 @@
     {:else}{t('drain.waits', { n: waiting.length })}{/if}
   </h3>
   {#if subscribers.size > 0}
-    <div class="cells">{#each subscribers.values() as { connection, state } (connection)}<i class={{ on: state === 'confirmed', late: state === 'gone' }}></i>{/each}</div>
+    <div class="cells">
+      {#each subscribers.values() as { connection, state } (connection)}<i
+          class={{ on: state === 'confirmed', late: state === 'gone' }}
+        ></i>{/each}
+    </div>
   {/if}
   {#if waiting.length > 0}
-    <p>{#each waiting.slice(0, NAMED) as { application, address }, at}{at > 0 ? ', ' : ''}{application} <code>{address}</code>{/each}{waiting.length > NAMED ? ' …' : ''}</p>
+    <p>
+      {#each waiting.slice(0, NAMED) as { application, address }, at}{at > 0 ? ', ' : ''}{application}
+        <code>{address}</code>{/each}{waiting.length > NAMED ? ' …' : ''}
+    </p>
   {/if}
   {#if isLast}<p class="warn">{t('drain.last')}</p>{/if}
   {#if result?.unlisted}<p class="warn">{t('drain.unlisted', { n: result.unlisted })}</p>{/if}
-  {#if result?.behind.length}<p class="warn"><Say text="drain.behind" values={{ nodes: { nodes: result.behind } }} /></p>{/if}
+  {#if result?.behind.length}<p class="warn">
+      <Say text="drain.behind" values={{ nodes: { nodes: result.behind } }} />
+    </p>{/if}
   {#if result?.drained}
-    <p class="quiet">{subscribers.size === 0 ? t('drain.no_subscribers') : t('drain.safe_why', { n: subscribers.size })}</p>
-    <p class={settleMs > 0 ? 'quiet' : 'warn'}>{settleMs > 0 ? t('drain.settled', { span: span(settleMs) }) : t('drain.not_settled')}</p>
+    <p class="quiet">
+      {subscribers.size === 0 ? t('drain.no_subscribers') : t('drain.safe_why', { n: subscribers.size })}
+    </p>
+    <p class={settleMs > 0 ? 'quiet' : 'warn'}>
+      {settleMs > 0 ? t('drain.settled', { span: span(settleMs) }) : t('drain.not_settled')}
+    </p>
   {:else}<p class="quiet">{t('drain.waits_why')}</p>{/if}
   {#if problem}<ProblemView {problem} />{/if}
   <button class="button" onclick={putBack}>{t('drain.back')}</button>
 </div>
 
 <style>
-  .drain { display: grid; gap: var(--s2); justify-items: start; align-content: start; }
+  .drain {
+    display: grid;
+    gap: var(--s2);
+    justify-items: start;
+    align-content: start;
+  }
 </style>

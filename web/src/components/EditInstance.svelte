@@ -6,7 +6,8 @@
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
 
-  let { route, query, instance, close }: { route: string; query: Query; instance: Instance; close: () => void } = $props()
+  let { route, query, instance, close }: { route: string; query: Query; instance: Instance; close: () => void } =
+    $props()
 
   // svelte-ignore state_referenced_locally
   const before = formatMetadata(instance.metadata)
@@ -21,14 +22,20 @@
 
   /** Unchanged fields are not sent: they would stay as they are even if the application registers other values. */
   async function submit() {
-    const body = { weight: weight === weightBefore ? undefined : weight, metadata: text === before ? undefined : metadata }
+    const body = {
+      weight: weight === weightBefore ? undefined : weight,
+      metadata: text === before ? undefined : metadata,
+    }
     if (body.weight !== undefined || body.metadata) await send('PATCH', route, { query, body })
   }
 </script>
 
 <Dialog namespace={router.namespace} title="{instance.ip}:{instance.port}" action={t('act.save')} {submit} {close}>
-  <label>{t('head.weight')}<input type="number" bind:value={weight} min="0" max="10000" step="any" required></label>
+  <label>{t('head.weight')}<input type="number" bind:value={weight} min="0" max="10000" step="any" required /></label>
   <p>{t('instance.weight_why')}</p>
-  <label>{t('instance.metadata')}<textarea bind:this={field} bind:value={text} spellcheck="false" placeholder="version=1.4.2"></textarea></label>
+  <label>
+    {t('instance.metadata')}<textarea bind:this={field} bind:value={text} spellcheck="false" placeholder="version=1.4.2"
+    ></textarea>
+  </label>
   <p>{t('instance.metadata_why')}</p>
 </Dialog>

@@ -42,7 +42,19 @@
 {#if isMissing}<ReloadNotice />{/if}
 
 <style>
-  .editor { border: 1px solid var(--line); border-radius: var(--round); overflow: hidden; min-height: 300px; height: 100%; }
-  .editor:focus-within { border-color: var(--edge); }
-  @media (max-width: 760px) { .editor { height: 420px; } }
+  .editor {
+    border: 1px solid var(--line);
+    border-radius: var(--round);
+    overflow: hidden;
+    min-height: 300px;
+    height: 100%;
+  }
+  .editor:focus-within {
+    border-color: var(--edge);
+  }
+  @media (max-width: 760px) {
+    .editor {
+      height: 420px;
+    }
+  }
 </style>

@@ -9,7 +9,11 @@
   // svelte-ignore state_referenced_locally
   let chosen = $state<Kind>(kind === 'config' || kind === 'lock' ? kind : 'instance')
   // svelte-ignore state_referenced_locally
-  let [group, name, address] = $state(kind === 'lock' ? ['DEFAULT_GROUP', parts[0] ?? '', ''] : [parts[0] ?? 'DEFAULT_GROUP', parts[1] ?? '', parts[2] ?? ''])
+  let [group, name, address] = $state(
+    kind === 'lock'
+      ? ['DEFAULT_GROUP', parts[0] ?? '', '']
+      : [parts[0] ?? 'DEFAULT_GROUP', parts[1] ?? '', parts[2] ?? ''],
+  )
 
   function submit(event: SubmitEvent) {
     event.preventDefault()
@@ -20,19 +24,60 @@
 </script>
 
 <form onsubmit={submit}>
-  <Tabs bind:chosen label={t('explain.kind')} choices={[
-    { value: 'instance', text: t('head.instance') }, { value: 'config', text: t('explain.config') }, { value: 'lock', text: t('head.lock') },
-  ]} />
-  {#if chosen !== 'lock'}<input class="group" bind:value={group} aria-label={t('head.group')} placeholder={t('head.group')} required spellcheck="false">{/if}
-  <input bind:value={name} aria-label={nameLabel} placeholder={nameLabel} required spellcheck="false">
-  {#if chosen === 'instance'}<input bind:value={address} aria-label={t('explain.address')} placeholder="10.0.0.1:8080" required pattern=".+:\d+" spellcheck="false">{/if}
+  <Tabs
+    bind:chosen
+    label={t('explain.kind')}
+    choices={[
+      { value: 'instance', text: t('head.instance') },
+      { value: 'config', text: t('explain.config') },
+      { value: 'lock', text: t('head.lock') },
+    ]}
+  />
+  {#if chosen !== 'lock'}<input
+      class="group"
+      bind:value={group}
+      aria-label={t('head.group')}
+      placeholder={t('head.group')}
+      required
+      spellcheck="false"
+    />{/if}
+  <input bind:value={name} aria-label={nameLabel} placeholder={nameLabel} required spellcheck="false" />
+  {#if chosen === 'instance'}<input
+      bind:value={address}
+      aria-label={t('explain.address')}
+      placeholder="10.0.0.1:8080"
+      required
+      pattern=".+:\d+"
+      spellcheck="false"
+    />{/if}
   <button class="button strong">{t('act.explain')}</button>
   {#if router.namespace !== 'public'}<small>{router.namespace}</small>{/if}
 </form>
 
 <style>
-  form { display: flex; flex-wrap: wrap; align-items: center; gap: var(--s2); }
-  input { height: 32px; width: 210px; padding: 0 var(--s2); border: 1px solid var(--edge); border-radius: var(--round); background: var(--sheet); font: var(--t-row); }
-  .group { width: 150px; }
-  @media (max-width: 760px) { input, .group { width: 100%; height: 40px; } }
+  form {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: var(--s2);
+  }
+  input {
+    height: 32px;
+    width: 210px;
+    padding: 0 var(--s2);
+    border: 1px solid var(--edge);
+    border-radius: var(--round);
+    background: var(--sheet);
+    font: var(--t-row);
+  }
+  .group {
+    width: 150px;
+  }
+  @media (max-width: 760px) {
+    input,
+    .group {
+      width: 100%;
+      height: 40px;
+    }
+  }
 </style>

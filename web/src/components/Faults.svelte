@@ -9,7 +9,12 @@
   import ProblemView from './ProblemView.svelte'
 
   const INTERVAL_MS = 1000
-  const STATES = { running: 'faults.running', stopping: 'faults.stopping', stopped: 'faults.stopped', killed: 'faults.killed' } as const
+  const STATES = {
+    running: 'faults.running',
+    stopping: 'faults.stopping',
+    stopped: 'faults.stopped',
+    killed: 'faults.killed',
+  } as const
 
   const faults = new Loader(readFaults, INTERVAL_MS, ALWAYS)
   const names = $derived(faults.data?.nodes.map(({ node }) => node) ?? [])
@@ -75,20 +80,50 @@
     </ul>
     {#if names.length > 1}
       <form class="tools" onsubmit={cut}>
-        <select aria-label={t('faults.from')} bind:value={from}>{#each names as name, at (name)}<option value={at}>{name}</option>{/each}</select>
+        <select aria-label={t('faults.from')} bind:value={from}>
+          {#each names as name, at (name)}
+            <option value={at}>{name}</option>
+          {/each}
+        </select>
         <span aria-hidden="true">{isOneWay ? '→' : '↔'}</span>
-        <select aria-label={t('faults.to')} bind:value={to}>{#each names as name, at (name)}<option value={at}>{name}</option>{/each}</select>
+        <select aria-label={t('faults.to')} bind:value={to}>
+          {#each names as name, at (name)}
+            <option value={at}>{name}</option>
+          {/each}
+        </select>
         <label class="acts"><input type="checkbox" bind:checked={isOneWay} />{t('faults.one_way')}</label>
         <button class="button" disabled={from === to}>{t('faults.cut')}</button>
-        <button class="button" type="button" disabled={cuts.length === 0} onclick={() => change({ action: 'heal' })}>{t('faults.heal_all')}</button>
+        <button class="button" type="button" disabled={cuts.length === 0} onclick={() => change({ action: 'heal' })}>
+          {t('faults.heal_all')}
+        </button>
       </form>
     {/if}
   </section>
 {/if}
 
 <style>
-  section { display: grid; gap: var(--s2); font: var(--t-row); }
-  ul { margin: 0; padding: 0; list-style: none; }
-  li { display: grid; grid-template-columns: 110px 90px minmax(0, 1fr); align-items: center; gap: var(--s2); min-height: 40px; padding-block: var(--s1); border-bottom: 1px solid var(--line); }
-  @media (max-width: 760px) { li { grid-template-columns: 64px 64px minmax(0, 1fr); } }
+  section {
+    display: grid;
+    gap: var(--s2);
+    font: var(--t-row);
+  }
+  ul {
+    margin: 0;
+    padding: 0;
+    list-style: none;
+  }
+  li {
+    display: grid;
+    grid-template-columns: 110px 90px minmax(0, 1fr);
+    align-items: center;
+    gap: var(--s2);
+    min-height: 40px;
+    padding-block: var(--s1);
+    border-bottom: 1px solid var(--line);
+  }
+  @media (max-width: 760px) {
+    li {
+      grid-template-columns: 64px 64px minmax(0, 1fr);
+    }
+  }
 </style>

@@ -4,4 +4,12 @@
   let { value = $bindable(), label }: { value: string; label: string } = $props()
 </script>
 
-<label class="field"><Icon name="search" /><input type="search" bind:value placeholder={label} aria-label={label} spellcheck="false"><kbd>/</kbd></label>
+<label class="field">
+  <Icon name="search" /><input
+    type="search"
+    bind:value
+    placeholder={label}
+    aria-label={label}
+    spellcheck="false"
+  /><kbd>/</kbd>
+</label>

@@ -28,9 +28,18 @@
       problem = problemOf(error)
     }
   }
-  const end = ({ name }: GrayVersion) => attempt(() => sendChange(config.namespace, 'DELETE', `${route}/${encodeURIComponent(name)}`, { isBypassOnly: true, query }))
+  const end = ({ name }: GrayVersion) =>
+    attempt(() =>
+      sendChange(config.namespace, 'DELETE', `${route}/${encodeURIComponent(name)}`, { isBypassOnly: true, query }),
+    )
   const publish = ({ name }: GrayVersion) =>
-    attempt(() => sendChange(config.namespace, 'POST', `${route}/${encodeURIComponent(name)}/publish`, { isBypassOnly: true, query, headers: { 'if-match': `"${config.md5}"` } }))
+    attempt(() =>
+      sendChange(config.namespace, 'POST', `${route}/${encodeURIComponent(name)}/publish`, {
+        isBypassOnly: true,
+        query,
+        headers: { 'if-match': `"${config.md5}"` },
+      }),
+    )
 </script>
 
 {#if problem}<ProblemView {problem} />{/if}
@@ -41,7 +50,13 @@
   {#each versions.data.items as version (version.name)}
     <section>
       <div class="tools">
-        <h2>{version.labels ? t('gray.for_labels', { ...version.labels }) : version.ips.length > 0 ? t('gray.for_ips', { ips: version.ips.join(', ') }) : t('gray.for_tag', { tag: version.name.replace(/^tag_/, '') })}</h2>
+        <h2>
+          {version.labels
+            ? t('gray.for_labels', { ...version.labels })
+            : version.ips.length > 0
+              ? t('gray.for_ips', { ips: version.ips.join(', ') })
+              : t('gray.for_tag', { tag: version.name.replace(/^tag_/, '') })}
+        </h2>
         <span class="grow"></span>
         {#if mayChange}
           <button class="button strong" onclick={() => publish(version)}>{t('gray.publish')}</button>
@@ -56,5 +71,8 @@
 {:else if !versions.problem}<Skeleton />{/if}
 
 <style>
-  section { display: grid; gap: var(--s3); }
+  section {
+    display: grid;
+    gap: var(--s3);
+  }
 </style>

@@ -22,9 +22,14 @@
   const fault = $derived(anyFault(warnings ?? []))
   const risk = $derived(worstRisk(warnings ?? []))
   const others = $derived(cluster.nodes.filter((node) => !cluster.apart.includes(node)))
-  const counts = $derived({ services: count(cluster.status?.counts.services ?? 0), configs: count(cluster.status?.counts.configs ?? 0) })
+  const counts = $derived({
+    services: count(cluster.status?.counts.services ?? 0),
+    configs: count(cluster.status?.counts.configs ?? 0),
+  })
   const last = $derived(agreement.spans.findLast(({ from, to }) => to !== undefined && to - from >= SHORT_MS))
-  const isCalm = $derived(cluster.apart.length + cluster.stopped.length === 0 && agreement.differing.length === 0 && !fault)
+  const isCalm = $derived(
+    cluster.apart.length + cluster.stopped.length === 0 && agreement.differing.length === 0 && !fault,
+  )
 </script>
 
 <div class="headline">
@@ -45,10 +50,14 @@
     <p class="because"><WarningText warning={outage} /></p>
   {:else if cluster.apart.length > 0}
     <h1><Say text="headline.cut" values={{ nodes: { nodes: cluster.apart } }} /></h1>
-    <p class="because"><Say text="headline.cut_why" values={{ others: { nodes: others }, nodes: { nodes: cluster.apart } }} /></p>
+    <p class="because">
+      <Say text="headline.cut_why" values={{ others: { nodes: others }, nodes: { nodes: cluster.apart } }} />
+    </p>
   {:else if cluster.stopped.length > 0}
     <h1><Say text="headline.stopped" values={{ nodes: { nodes: cluster.stopped } }} /></h1>
-    <p class="because"><Say text="headline.stopped_why" values={{ others: { nodes: others }, nodes: { nodes: cluster.stopped } }} /></p>
+    <p class="because">
+      <Say text="headline.stopped_why" values={{ others: { nodes: others }, nodes: { nodes: cluster.stopped } }} />
+    </p>
   {:else if agreement.differing.length > 0}
     <h1><Say text="headline.differs" values={{ nodes: { nodes: agreement.differing } }} /></h1>
     <p class="because">{t('headline.differs_why')}</p>
@@ -73,14 +82,37 @@
   {:else if risk}
     <p class="then warn"><WarningText warning={risk} /></p>
   {:else if last?.to}
-    <p class="then"><Say text="headline.last" values={{ node: { node: last.node }, time: time(last.from, clock.now), span: span(last.to - last.from) }} /></p>
+    <p class="then">
+      <Say
+        text="headline.last"
+        values={{ node: { node: last.node }, time: time(last.from, clock.now), span: span(last.to - last.from) }}
+      />
+    </p>
   {/if}
 </div>
 
 <style>
-  h1 { font: var(--t-headline); letter-spacing: -0.022em; }
-  :global(:lang(zh)) h1 { letter-spacing: 0; }
-  .because { max-width: 62ch; text-wrap: pretty; margin-top: var(--s2); color: var(--ink-2); font-size: 15px; line-height: 24px; }
-  .then { margin-top: var(--s4); color: var(--ink-3); font: var(--t-row); }
-  .then.warn { color: var(--warn); }
+  h1 {
+    font: var(--t-headline);
+    letter-spacing: -0.022em;
+  }
+  :global(:lang(zh)) h1 {
+    letter-spacing: 0;
+  }
+  .because {
+    max-width: 62ch;
+    text-wrap: pretty;
+    margin-top: var(--s2);
+    color: var(--ink-2);
+    font-size: 15px;
+    line-height: 24px;
+  }
+  .then {
+    margin-top: var(--s4);
+    color: var(--ink-3);
+    font: var(--t-row);
+  }
+  .then.warn {
+    color: var(--warn);
+  }
 </style>

@@ -14,8 +14,22 @@
 </span>
 
 <style>
-  .health { display: flex; width: 104px; flex: none; }
-  i { height: 12px; background: repeating-linear-gradient(90deg, var(--ink-3) 0 4px, transparent 4px 6px); }
-  .ill { background: repeating-linear-gradient(90deg, var(--bad-fill) 0 4px, transparent 4px 6px); }
-  @media (max-width: 760px) { .health { width: 66px; overflow: hidden; } }
+  .health {
+    display: flex;
+    width: 104px;
+    flex: none;
+  }
+  i {
+    height: 12px;
+    background: repeating-linear-gradient(90deg, var(--ink-3) 0 4px, transparent 4px 6px);
+  }
+  .ill {
+    background: repeating-linear-gradient(90deg, var(--bad-fill) 0 4px, transparent 4px 6px);
+  }
+  @media (max-width: 760px) {
+    .health {
+      width: 66px;
+      overflow: hidden;
+    }
+  }
 </style>

@@ -5,7 +5,11 @@
   import { t, type TextKey } from '../lib/text'
   import Dialog from './Dialog.svelte'
 
-  const POLICIES: [string, TextKey][] = [['abort', 'import.abort'], ['skip', 'import.skip'], ['overwrite', 'import.overwrite']]
+  const POLICIES: [string, TextKey][] = [
+    ['abort', 'import.abort'],
+    ['skip', 'import.skip'],
+    ['overwrite', 'import.overwrite'],
+  ]
 
   let { close, done }: { close: () => void; done: (result: ImportResult) => void } = $props()
 
@@ -13,22 +17,39 @@
   let policy = $state('abort')
 
   async function submit() {
-    const response = await sendChange(router.namespace, 'POST', 'v1/config-archive', { query: { namespace: router.namespace, policy }, body: files![0], isLong: true })
+    const response = await sendChange(router.namespace, 'POST', 'v1/config-archive', {
+      query: { namespace: router.namespace, policy },
+      body: files![0],
+      isLong: true,
+    })
     if (response) done((await response.json()) as ImportResult)
   }
 </script>
 
 <Dialog namespace={router.namespace} title={t('import.title')} action={t('configs.import')} {submit} {close}>
   <p>{t('import.why', { namespace: router.namespace })}</p>
-  <label>{t('import.file')}<br><input type="file" accept=".zip" bind:files required></label>
+  <label>{t('import.file')}<br /><input type="file" accept=".zip" bind:files required /></label>
   <fieldset>
     <legend>{t('import.existing')}</legend>
-    {#each POLICIES as [value, text] (value)}<label><input type="radio" name="policy" {value} bind:group={policy}> {t(text)}</label>{/each}
+    {#each POLICIES as [value, text] (value)}<label>
+        <input type="radio" name="policy" {value} bind:group={policy} />
+        {t(text)}
+      </label>{/each}
   </fieldset>
 </Dialog>
 
 <style>
-  fieldset { border: 0; padding: 0; }
-  legend { font: var(--t-row); color: var(--ink-2); padding: 0 0 var(--s1); }
-  fieldset label { min-height: 28px; color: var(--ink); }
+  fieldset {
+    border: 0;
+    padding: 0;
+  }
+  legend {
+    font: var(--t-row);
+    color: var(--ink-2);
+    padding: 0 0 var(--s1);
+  }
+  fieldset label {
+    min-height: 28px;
+    color: var(--ink);
+  }
 </style>

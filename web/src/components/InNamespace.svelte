@@ -11,5 +11,11 @@
 <p>{t('frame.namespace')} <b>{name === id ? id : `${name} (${id})`}</b></p>
 
 <style>
-  b { padding: 2px 6px; border-radius: 3px; background: var(--pick); color: var(--ink); overflow-wrap: anywhere; }
+  b {
+    padding: 2px 6px;
+    border-radius: 3px;
+    background: var(--pick);
+    color: var(--ink);
+    overflow-wrap: anywhere;
+  }
 </style>

@@ -46,23 +46,47 @@
 <div class="detail" role="row">
   <div role="cell">
     <dl class="facts">
-      {#if instance.sdk}<div><dt>{t('instance.client')}</dt><dd>{instance.application} {instance.sdk}</dd></div>{/if}
-      {#if instance.user}<div><dt>{t('login.user')}</dt><dd>{instance.user}</dd></div>{/if}
-      {#if instance.since}<div><dt>{t('instance.since')}</dt><dd title={instance.since}>{ago(instance.since, clock.now)}</dd></div>{/if}
-      <div><dt>{t('head.cluster')}</dt><dd>{instance.cluster}, {t(instance.ephemeral ? 'instance.ephemeral' : 'instance.persistent')}</dd></div>
-      {#each Object.entries(instance.metadata) as [name, value] (name)}<div><dt class="mono">{name}</dt><dd class="mono">{value}</dd></div>{/each}
+      {#if instance.sdk}<div>
+          <dt>{t('instance.client')}</dt>
+          <dd>{instance.application} {instance.sdk}</dd>
+        </div>{/if}
+      {#if instance.user}<div>
+          <dt>{t('login.user')}</dt>
+          <dd>{instance.user}</dd>
+        </div>{/if}
+      {#if instance.since}<div>
+          <dt>{t('instance.since')}</dt>
+          <dd title={instance.since}>{ago(instance.since, clock.now)}</dd>
+        </div>{/if}
+      <div>
+        <dt>{t('head.cluster')}</dt>
+        <dd>{instance.cluster}, {t(instance.ephemeral ? 'instance.ephemeral' : 'instance.persistent')}</dd>
+      </div>
+      {#each Object.entries(instance.metadata) as [name, value] (name)}<div>
+          <dt class="mono">{name}</dt>
+          <dd class="mono">{value}</dd>
+        </div>{/each}
     </dl>
     {#if isDraining}
       <Drain {service} {instance} settleMs={settle_s * 1000} {isLast} close={() => (isDraining = false)} />
     {:else}
       <div class="acts">
-        {#if mayChange && instance.isListed && instance.enabled}<button class="button strong" onclick={startDrain}>{t('act.drain')}</button>{/if}
+        {#if mayChange && instance.isListed && instance.enabled}<button class="button strong" onclick={startDrain}>
+            {t('act.drain')}
+          </button>{/if}
         {#if mayChange && instance.isListed}
-          <button class="button" onclick={() => setEnabled(!instance.enabled)}>{t(instance.enabled ? 'act.disable' : 'act.enable')}</button>
+          <button class="button" onclick={() => setEnabled(!instance.enabled)}>
+            {t(instance.enabled ? 'act.disable' : 'act.enable')}
+          </button>
           <button class="button" onclick={() => (dialog = 'edit')}>{t('act.edit_instance')}</button>
           <button class="button" onclick={() => (dialog = 'deregister')}>{t('act.deregister')}</button>
         {/if}
-        <a class="button" href={link('explain', ['instance', service.group, service.name, address], { cluster: instance.cluster })}>{t('act.explain')}</a>
+        <a
+          class="button"
+          href={link('explain', ['instance', service.group, service.name, address], { cluster: instance.cluster })}
+        >
+          {t('act.explain')}
+        </a>
         {#if !mayChange}<p class="quiet">{t('access.read_only')}</p>{/if}
         {#if mayChange && instance.enabled}<p class="quiet">{t('drain.why')}</p>{/if}
         {#if problem}<ProblemView {problem} />{/if}
@@ -72,24 +96,54 @@
 </div>
 
 {#if dialog === 'drain'}
-  <Dialog namespace={router.namespace} title={t('drain.title', { address })} action={t('act.drain')} submit={async () => (isDraining = true)} close={() => (dialog = undefined)}>
+  <Dialog
+    namespace={router.namespace}
+    title={t('drain.title', { address })}
+    action={t('act.drain')}
+    submit={async () => (isDraining = true)}
+    close={() => (dialog = undefined)}
+  >
     <p>{t('drain.why')}</p>
     {#if isLast}<p class="warn">{t('drain.last')}</p>{/if}
-    <label>{t('drain.settle')}<input type="number" bind:value={settle_s} min="0" max="3600" required></label>
+    <label>{t('drain.settle')}<input type="number" bind:value={settle_s} min="0" max="3600" required /></label>
     <p>{t('drain.settle_why')}</p>
   </Dialog>
 {/if}
 {#if dialog === 'edit'}<EditInstance {route} {query} {instance} close={() => (dialog = undefined)} />{/if}
 {#if dialog === 'deregister'}
-  <Dialog namespace={router.namespace} title={t('instance.deregister', { address })} action={t('act.deregister')} isDangerous submit={() => send('DELETE', route, { query })} close={() => (dialog = undefined)}>
+  <Dialog
+    namespace={router.namespace}
+    title={t('instance.deregister', { address })}
+    action={t('act.deregister')}
+    isDangerous
+    submit={() => send('DELETE', route, { query })}
+    close={() => (dialog = undefined)}
+  >
     <p>{t('instance.deregister_why')}</p>
   </Dialog>
 {/if}
 
 <style>
-  .detail { border-bottom: 1px solid var(--line); background: var(--paper); }
-  .detail > div { display: grid; grid-template-columns: minmax(0, 5fr) minmax(0, 6fr); gap: var(--s5); padding: var(--s4) var(--s2) var(--s5); }
-  .acts { align-content: start; }
-  .acts p { flex-basis: 100%; font: var(--t-row); }
-  @media (max-width: 760px) { .detail > div { grid-template-columns: minmax(0, 1fr); } }
+  .detail {
+    border-bottom: 1px solid var(--line);
+    background: var(--paper);
+  }
+  .detail > div {
+    display: grid;
+    grid-template-columns: minmax(0, 5fr) minmax(0, 6fr);
+    gap: var(--s5);
+    padding: var(--s4) var(--s2) var(--s5);
+  }
+  .acts {
+    align-content: start;
+  }
+  .acts p {
+    flex-basis: 100%;
+    font: var(--t-row);
+  }
+  @media (max-width: 760px) {
+    .detail > div {
+      grid-template-columns: minmax(0, 1fr);
+    }
+  }
 </style>

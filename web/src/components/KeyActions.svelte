@@ -6,7 +6,12 @@
   import Dialog from './Dialog.svelte'
 
   const HOUR_MS = 3_600_000
-  const UNITS = [['key.seconds', 1000], ['key.minutes', 60_000], ['key.hours', HOUR_MS], ['key.days', 24 * HOUR_MS]] as const
+  const UNITS = [
+    ['key.seconds', 1000],
+    ['key.minutes', 60_000],
+    ['key.hours', HOUR_MS],
+    ['key.days', 24 * HOUR_MS],
+  ] as const
 
   let { key, changed, deleted }: { key: string; changed: () => void; deleted: () => void } = $props()
 
@@ -31,19 +36,33 @@
 </p>
 {#if dialog === 'expiry'}
   <Dialog title={key} action={commonText('act.save')} submit={saveExpiry} {close}>
-    <label><input type="radio" value={false} bind:group={expires}> {t('key.persists')}</label>
-    <label><input type="radio" value={true} bind:group={expires}> {t('key.expires')}</label>
+    <label><input type="radio" value={false} bind:group={expires} /> {t('key.persists')}</label>
+    <label><input type="radio" value={true} bind:group={expires} /> {t('key.expires')}</label>
     {#if expires}
-      <label>{t('key.time')}<input type="number" min="1" required bind:value={amount}></label>
-      <label>{t('key.unit')}<select bind:value={unitMs}>{#each UNITS as [name, ms] (name)}<option value={ms}>{t(name)}</option>{/each}</select></label>
+      <label>{t('key.time')}<input type="number" min="1" required bind:value={amount} /></label>
+      <label>
+        {t('key.unit')}<select bind:value={unitMs}>
+          {#each UNITS as [name, ms] (name)}
+            <option value={ms}>{t(name)}</option>
+          {/each}
+        </select>
+      </label>
     {/if}
   </Dialog>
 {:else if dialog === 'delete'}
-  <Dialog title={commonText('config.delete', { name: key })} action={commonText('act.delete')} isDangerous submit={() => send('DELETE', route).then(deleted)} {close}>
+  <Dialog
+    title={commonText('config.delete', { name: key })}
+    action={commonText('act.delete')}
+    isDangerous
+    submit={() => send('DELETE', route).then(deleted)}
+    {close}
+  >
     <p>{t('key.delete_why')}</p>
   </Dialog>
 {/if}
 
 <style>
-  .acts { margin-top: var(--s3); }
+  .acts {
+    margin-top: var(--s3);
+  }
 </style>

@@ -20,29 +20,57 @@
   let cursors = $state.raw<string[]>([])
   const later = new Loader((signal) => {
     const cursor = cursors.at(-1)
-    if (cursor) return get<CacheKey>(path`v1/cache/keys/${first.key}`, { node: undefined, cursor }, signal).then((page) => ({ cursor, page }))
+    if (cursor)
+      return get<CacheKey>(path`v1/cache/keys/${first.key}`, { node: undefined, cursor }, signal).then((page) => ({
+        cursor,
+        page,
+      }))
   })
-  const page = $derived(cursors.length === 0 ? first : later.data?.page ?? first)
+  const page = $derived(cursors.length === 0 ? first : (later.data?.page ?? first))
   const isLoaded = $derived(cursors.length === 0 || later.data?.cursor === cursors.at(-1))
   const heads = $derived(HEADS[page.type as keyof typeof HEADS] ?? (['contents.member'] as const))
 </script>
 
 {#if later.problem && !isLoaded}<ProblemView problem={later.problem} retry={later.reload} />{/if}
 <table aria-label={t('contents.title')}>
-  <thead><tr>{#each heads as head}<th>{t(head)}</th>{/each}</tr></thead>
+  <thead>
+    <tr>
+      {#each heads as head}<th>{t(head)}</th>{/each}
+    </tr>
+  </thead>
   <tbody class="mono">
-    {#each page.elements ?? [] as { name, value }}<tr><td>{name}</td>{#if value !== undefined}<td>{value}</td>{/if}</tr>{/each}
+    {#each page.elements ?? [] as { name, value }}<tr>
+        <td>{name}</td>{#if value !== undefined}<td>{value}</td>{/if}
+      </tr>{/each}
   </tbody>
 </table>
 {#if first.next}
   <div class="tools">
-    <button class="button" disabled={cursors.length === 0} onclick={() => (cursors = cursors.slice(0, -1))}>{t('contents.previous')}</button>
-    <button class="button" disabled={!isLoaded || !page.next} onclick={() => (cursors = [...cursors, page.next!])}>{t('contents.next')}</button>
+    <button class="button" disabled={cursors.length === 0} onclick={() => (cursors = cursors.slice(0, -1))}>
+      {t('contents.previous')}
+    </button>
+    <button class="button" disabled={!isLoaded || !page.next} onclick={() => (cursors = [...cursors, page.next!])}>
+      {t('contents.next')}
+    </button>
   </div>
 {/if}
 
 <style>
-  table { margin: var(--s3) 0; border-collapse: collapse; }
-  th { color: var(--ink-3); font: var(--t-small); text-align: start; }
-  th, td { min-width: 76px; padding: 0 var(--s4) 0 0; vertical-align: top; white-space: pre-wrap; overflow-wrap: anywhere; }
+  table {
+    margin: var(--s3) 0;
+    border-collapse: collapse;
+  }
+  th {
+    color: var(--ink-3);
+    font: var(--t-small);
+    text-align: start;
+  }
+  th,
+  td {
+    min-width: 76px;
+    padding: 0 var(--s4) 0 0;
+    vertical-align: top;
+    white-space: pre-wrap;
+    overflow-wrap: anywhere;
+  }
 </style>

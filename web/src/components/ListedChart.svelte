@@ -25,7 +25,10 @@
 {#if steps.size > 0}
   <figure>
     <svg viewBox="0 0 {WIDTH} 50" preserveAspectRatio="none" aria-hidden="true">
-      {#each cluster.nodes as node, row (node)}{#if steps.has(node)}<path class={cluster.colour(node)} d={line(steps.get(node)!, row)} />{/if}{/each}
+      {#each cluster.nodes as node, row (node)}{#if steps.has(node)}<path
+            class={cluster.colour(node)}
+            d={line(steps.get(node)!, row)}
+          />{/if}{/each}
       {#if past.at !== undefined}<path class="moment" d="M{x(past.at)} 0V50" />{/if}
     </svg>
     <figcaption>{t('service.listed')} <b>{instances}</b></figcaption>
@@ -33,10 +36,35 @@
 {/if}
 
 <style>
-  figure { display: flex; gap: var(--s4); align-items: center; border-block: 1px solid var(--line); }
-  svg { flex: 1; min-width: 0; height: 62px; }
-  path { fill: none; stroke: var(--who); stroke-width: 1.8; vector-effect: non-scaling-stroke; }
-  .moment { stroke: var(--ink); }
-  figcaption { width: 70px; font: var(--t-small); color: var(--ink-3); text-align: end; }
-  b { display: block; font: 600 20px/24px var(--sans); color: var(--ink); }
+  figure {
+    display: flex;
+    gap: var(--s4);
+    align-items: center;
+    border-block: 1px solid var(--line);
+  }
+  svg {
+    flex: 1;
+    min-width: 0;
+    height: 62px;
+  }
+  path {
+    fill: none;
+    stroke: var(--who);
+    stroke-width: 1.8;
+    vector-effect: non-scaling-stroke;
+  }
+  .moment {
+    stroke: var(--ink);
+  }
+  figcaption {
+    width: 70px;
+    font: var(--t-small);
+    color: var(--ink-3);
+    text-align: end;
+  }
+  b {
+    display: block;
+    font: 600 20px/24px var(--sans);
+    color: var(--ink);
+  }
 </style>

@@ -19,17 +19,39 @@
       {const behind = $derived(known ? Math.max(0, newest - known.applied_index) : CELLS)}
       <div>
         <NodeName {node} />
-        <span class="cells">{#each { length: CELLS } as _, at}<i class={{ on: at < CELLS - behind }}></i>{/each}</span>
-        <small>{!known ? t('reach.unknown') : behind === 0 ? t('log.complete') : t('log.behind', { n: count(behind) })}</small>
+        <span class="cells">
+          {#each { length: CELLS } as _, at}<i class={{ on: at < CELLS - behind }}></i>{/each}
+        </span>
+        <small>
+          {!known ? t('reach.unknown') : behind === 0 ? t('log.complete') : t('log.behind', { n: count(behind) })}
+        </small>
       </div>
     {/each}
   </section>
 {/if}
 
 <style>
-  section { display: grid; gap: var(--s2); align-content: start; }
-  p { font: var(--t-row); margin-bottom: var(--s1); }
-  div { display: grid; grid-template-columns: 64px minmax(0, 1fr) 84px; align-items: center; gap: var(--s2); }
-  .cells { flex-wrap: nowrap; }
-  .cells i { flex: 1; height: 14px; min-width: 3px; }
+  section {
+    display: grid;
+    gap: var(--s2);
+    align-content: start;
+  }
+  p {
+    font: var(--t-row);
+    margin-bottom: var(--s1);
+  }
+  div {
+    display: grid;
+    grid-template-columns: 64px minmax(0, 1fr) 84px;
+    align-items: center;
+    gap: var(--s2);
+  }
+  .cells {
+    flex-wrap: nowrap;
+  }
+  .cells i {
+    flex: 1;
+    height: 14px;
+    min-width: 3px;
+  }
 </style>

@@ -29,7 +29,13 @@
   $effect(() => list.show(first, last))
 </script>
 
-<div class="long" role="rowgroup" bind:this={place} bind:clientHeight={height} onscroll={() => (scrolled = place.scrollTop)}>
+<div
+  class="long"
+  role="rowgroup"
+  bind:this={place}
+  bind:clientHeight={height}
+  onscroll={() => (scrolled = place.scrollTop)}
+>
   <div class="long-body" role="presentation" style:height="{count * rowHeight}px">
     {#each { length: Math.max(0, last - first) } as _, at (first + at)}
       {const item = $derived(list.item(first + at))}

@@ -5,8 +5,16 @@
   const parts = $derived(shorten(text))
 </script>
 
-{#if parts.start}<span class={['start', { package: parts.isClass }]} title={text}>{parts.start}</span>{/if}<span class={{ first: parts.isClass }}>{parts.end}</span>
+{#if parts.start}<span class={['start', { package: parts.isClass }]} title={text}>{parts.start}</span>{/if}<span
+  class={{ first: parts.isClass }}
+>
+  {parts.end}
+</span>
 
 <style>
-  @media (max-width: 760px) { .package { display: none; } }
+  @media (max-width: 760px) {
+    .package {
+      display: none;
+    }
+  }
 </style>

@@ -9,8 +9,17 @@
   let revealed = $state('')
 </script>
 
-{open}{#if secret.trim() === '' || secret === revealed}{secret}{:else}<button type="button" title={t('config.reveal')} aria-label={t('config.reveal')} onclick={() => (revealed = secret)}>••••••</button>{/if}
+{open}{#if secret.trim() === '' || secret === revealed}{secret}{:else}<button
+    type="button"
+    title={t('config.reveal')}
+    aria-label={t('config.reveal')}
+    onclick={() => (revealed = secret)}
+  >
+    ••••••
+  </button>{/if}
 
 <style>
-  button:hover { text-decoration: underline; }
+  button:hover {
+    text-decoration: underline;
+  }
 </style>

@@ -31,7 +31,10 @@
     await send('PUT', path`v1/namespaces/${id}`, { body: { name: name || id, description } })
   }
 
-  const saveFloor = () => send('PUT', path`v1/namespaces/${floor!.id}/consistency`, { body: { consistency: floor!.consistency.trim() || 'default' } })
+  const saveFloor = () =>
+    send('PUT', path`v1/namespaces/${floor!.id}/consistency`, {
+      body: { consistency: floor!.consistency.trim() || 'default' },
+    })
 
   const remove = (force?: true) => send('DELETE', path`v1/namespaces/${removed!.id}`, { query: { force, reason } })
 </script>
@@ -42,19 +45,41 @@
   {#if rights.isAdmin}<button class="button" onclick={() => edit(NEW, true)}>{t('namespaces.new')}</button>
   {:else}<span class="quiet">{t('namespaces.read_only')}</span>{/if}
 </div>
-<Table kind="namespaces" label={t('namespaces.title')} columns={[{ text: 'ID' }, { text: t('namespaces.name') }, { text: t('config.description') }, { text: t('namespaces.consistency') }]}>
+<Table
+  kind="namespaces"
+  label={t('namespaces.title')}
+  columns={[
+    { text: 'ID' },
+    { text: t('namespaces.name') },
+    { text: t('config.description') },
+    { text: t('namespaces.consistency') },
+  ]}
+>
   {#each live.namespaces as namespace (namespace.id)}
-    <Row onclick={!rights.isAdmin ? undefined : () => (open = open === namespace.id ? '' : namespace.id)} isOpen={open === namespace.id}>
+    <Row
+      onclick={!rights.isAdmin ? undefined : () => (open = open === namespace.id ? '' : namespace.id)}
+      isOpen={open === namespace.id}
+    >
       {#snippet name()}<span class="mono">{namespace.id}</span>{/snippet}
-      <span role="cell">{namespace.name} {#if namespace.protected}<span class="quiet">· {reviewText('review.protected')}</span>{/if}</span>
+      <span role="cell">
+        {namespace.name}
+        {#if namespace.protected}<span class="quiet">· {reviewText('review.protected')}</span>{/if}
+      </span>
       <span role="cell" class="quiet">{namespace.description}</span>
       <span role="cell" class="mono">{namespace.consistency ?? ''}</span>
     </Row>
     {#if open === namespace.id}
       <div class="detail" role="row">
         <div class="acts" role="cell">
-          <button class="button" onclick={() => (floor = { id: namespace.id, consistency: namespace.consistency ?? '' })}>{t('namespaces.consistency')}</button>
-          <button class="button" onclick={() => (protection = namespace)}>{reviewText(namespace.protected ? 'review.unprotect' : 'review.protect')}</button>
+          <button
+            class="button"
+            onclick={() => (floor = { id: namespace.id, consistency: namespace.consistency ?? '' })}
+          >
+            {t('namespaces.consistency')}
+          </button>
+          <button class="button" onclick={() => (protection = namespace)}>
+            {reviewText(namespace.protected ? 'review.unprotect' : 'review.protect')}
+          </button>
           {#if namespace.id !== DEFAULT_NAMESPACE}
             <button class="button" onclick={() => edit(namespace)}>{t('act.edit')}</button>
             <button class="button" onclick={() => (removed = namespace)}>{t('act.delete')}</button>
@@ -66,31 +91,61 @@
 </Table>
 
 {#if edited}
-  <Dialog title={isNew ? t('namespaces.new') : edited.id} action={isNew ? t('act.create') : t('act.save')} submit={save} close={() => (edited = undefined)}>
-    {#if isNew}<label>ID<input bind:value={edited.id} required spellcheck="false" placeholder="prod"></label>{/if}
-    <label>{t('namespaces.name')}<input bind:value={edited.name}></label>
-    <label>{t('config.description')}<input bind:value={edited.description}></label>
+  <Dialog
+    title={isNew ? t('namespaces.new') : edited.id}
+    action={isNew ? t('act.create') : t('act.save')}
+    submit={save}
+    close={() => (edited = undefined)}
+  >
+    {#if isNew}<label>ID<input bind:value={edited.id} required spellcheck="false" placeholder="prod" /></label>{/if}
+    <label>{t('namespaces.name')}<input bind:value={edited.name} /></label>
+    <label>{t('config.description')}<input bind:value={edited.description} /></label>
   </Dialog>
 {/if}
 {#if protection}<NamespaceProtection namespace={protection} close={() => (protection = undefined)} />{/if}
 {#if floor}
   <Dialog title={floor.id} action={t('act.save')} submit={saveFloor} close={() => (floor = undefined)}>
-    <label>{t('namespaces.consistency')}<input bind:value={floor.consistency} spellcheck="false" placeholder="auto(2s,50ms)"></label>
+    <label>
+      {t('namespaces.consistency')}<input
+        bind:value={floor.consistency}
+        spellcheck="false"
+        placeholder="auto(2s,50ms)"
+      />
+    </label>
     <p class="quiet">{t('namespaces.consistency_why')}</p>
   </Dialog>
 {/if}
 {#if removed}
-  <Dialog title={t('config.delete', { name: removed.id })} action={t('act.delete')} isDangerous submit={() => remove()} force={{ action: t('namespaces.delete_force'), submit: () => remove(true) }} close={() => (removed = reason = undefined)}>
+  <Dialog
+    title={t('config.delete', { name: removed.id })}
+    action={t('act.delete')}
+    isDangerous
+    submit={() => remove()}
+    force={{ action: t('namespaces.delete_force'), submit: () => remove(true) }}
+    close={() => (removed = reason = undefined)}
+  >
     <p>{t('namespaces.delete_why')}</p>
-    {#if removed.protected}<label>{reviewText('review.reason')}<input bind:value={reason} required maxlength="512"></label>{/if}
+    {#if removed.protected}<label>
+        {reviewText('review.reason')}<input bind:value={reason} required maxlength="512" />
+      </label>{/if}
   </Dialog>
 {/if}
 
 <style>
-  :global(.namespaces .line) { grid-template-columns: minmax(0, 1fr) minmax(0, 1fr) minmax(0, 2fr) minmax(0, 1fr); }
-  .detail { padding: var(--s3) var(--s2); border-bottom: 1px solid var(--line); background: var(--paper); }
+  :global(.namespaces .line) {
+    grid-template-columns: minmax(0, 1fr) minmax(0, 1fr) minmax(0, 2fr) minmax(0, 1fr);
+  }
+  .detail {
+    padding: var(--s3) var(--s2);
+    border-bottom: 1px solid var(--line);
+    background: var(--paper);
+  }
   @media (max-width: 760px) {
-    :global(.namespaces .line) { grid-template-columns: minmax(0, 1fr) minmax(0, 1fr); }
-    :global(.namespaces .line > :nth-child(n + 3)) { display: none; }
+    :global(.namespaces .line) {
+      grid-template-columns: minmax(0, 1fr) minmax(0, 1fr);
+    }
+    :global(.namespaces .line > :nth-child(n + 3)) {
+      display: none;
+    }
   }
 </style>

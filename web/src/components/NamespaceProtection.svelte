@@ -12,12 +12,23 @@
 </script>
 
 {#if namespace.protected}
-  <Dialog title={t('review.unprotect_title', { namespace: namespace.id })} action={t('review.unprotect')} isDangerous submit={() => send('DELETE', route, { query: { reason } })} {close}>
+  <Dialog
+    title={t('review.unprotect_title', { namespace: namespace.id })}
+    action={t('review.unprotect')}
+    isDangerous
+    submit={() => send('DELETE', route, { query: { reason } })}
+    {close}
+  >
     <p>{t('review.unprotect_why')}</p>
-    <label>{t('review.reason')}<input bind:value={reason} required maxlength="512"></label>
+    <label>{t('review.reason')}<input bind:value={reason} required maxlength="512" /></label>
   </Dialog>
 {:else}
-  <Dialog title={t('review.protect_title', { namespace: namespace.id })} action={t('review.protect')} submit={() => send('PUT', route)} {close}>
+  <Dialog
+    title={t('review.protect_title', { namespace: namespace.id })}
+    action={t('review.protect')}
+    submit={() => send('PUT', route)}
+    {close}
+  >
     <p>{t('review.protect_why')}</p>
   </Dialog>
 {/if}

@@ -13,6 +13,13 @@
 {/if}
 
 <style>
-  p { border-radius: 0; padding-inline: var(--s6); }
-  @media (max-width: 760px) { p { padding-inline: var(--s4); } }
+  p {
+    border-radius: 0;
+    padding-inline: var(--s6);
+  }
+  @media (max-width: 760px) {
+    p {
+      padding-inline: var(--s4);
+    }
+  }
 </style>

@@ -6,4 +6,4 @@
   let { value = $bindable() }: { value: string } = $props()
 </script>
 
-<label>{t('config.note')}<input bind:value maxlength={CHARS_MAX} placeholder={t('config.note_hint')}></label>
+<label>{t('config.note')}<input bind:value maxlength={CHARS_MAX} placeholder={t('config.note_hint')} /></label>

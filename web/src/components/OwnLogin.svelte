@@ -25,7 +25,9 @@
   <div class="tools">
     <p class="lead">{t('access.user', { name: session.login.user })}</p>
     <span class="grow"></span>
-    {#if rights.ownPassword}<button class="button" onclick={() => (isChanging = true)}>{t('access.change_password')}</button>{/if}
+    {#if rights.ownPassword}<button class="button" onclick={() => (isChanging = true)}>
+        {t('access.change_password')}
+      </button>{/if}
     <button class="button" onclick={logOut}>{t('palette.leave')}</button>
   </div>
 {:else}
@@ -33,8 +35,24 @@
 {/if}
 
 {#if isChanging}
-  <RevokeDialog title={t('access.change_password')} action={t('act.save')} revoked={{}} submit={change} close={() => (isChanging = false)}>
-    <label>{t('access.old_password')}<input type="password" bind:value={old} required autocomplete="current-password"></label>
-    <label>{t('access.new_password')}<input type="password" bind:value={password} required minlength="8" autocomplete="new-password"></label>
+  <RevokeDialog
+    title={t('access.change_password')}
+    action={t('act.save')}
+    revoked={{}}
+    submit={change}
+    close={() => (isChanging = false)}
+  >
+    <label>
+      {t('access.old_password')}<input type="password" bind:value={old} required autocomplete="current-password" />
+    </label>
+    <label>
+      {t('access.new_password')}<input
+        type="password"
+        bind:value={password}
+        required
+        minlength="8"
+        autocomplete="new-password"
+      />
+    </label>
   </RevokeDialog>
 {/if}

@@ -31,14 +31,43 @@
 
   const open = (href: string) => () => (location.hash = href)
   const own = $derived<Entry[]>([
-    ...navigation().map(({ page, text, icon }) => ({ text: t(text), detail: t('palette.page'), icon, run: open(link(page)) })),
+    ...navigation().map(({ page, text, icon }) => ({
+      text: t(text),
+      detail: t('palette.page'),
+      icon,
+      run: open(link(page)),
+    })),
     { text: t('palette.theme'), detail: t('palette.action'), icon: 'theme', run: preferences.switchTheme },
     { text: t('palette.language'), detail: t('palette.action'), icon: 'more', run: preferences.switchLanguage },
-    ...(session.login ? [{ text: t('palette.leave'), detail: t('palette.action'), icon: 'leave' as const, command: 'trine logout', run: logOut }] : []),
+    ...(session.login
+      ? [
+          {
+            text: t('palette.leave'),
+            detail: t('palette.action'),
+            icon: 'leave' as const,
+            command: 'trine logout',
+            run: logOut,
+          },
+        ]
+      : []),
   ])
-  const everywhere = $derived<Entry>({ text: t('nav.search'), detail: t('palette.page'), icon: 'search', run: open(link('search', [], { text: text.trim() })) })
+  const everywhere = $derived<Entry>({
+    text: t('nav.search'),
+    detail: t('palette.page'),
+    icon: 'search',
+    run: open(link('search', [], { text: text.trim() })),
+  })
   const entries = $derived(
-    [...own.map((entry) => ({ entry, score: match(entry.text, text) })).filter(({ score }) => score > 0).sort((a, b) => b.score - a.score).map(({ entry }) => entry), ...found].slice(0, SHOWN_MAX - 1).concat(everywhere),
+    [
+      ...own
+        .map((entry) => ({ entry, score: match(entry.text, text) }))
+        .filter(({ score }) => score > 0)
+        .sort((a, b) => b.score - a.score)
+        .map(({ entry }) => entry),
+      ...found,
+    ]
+      .slice(0, SHOWN_MAX - 1)
+      .concat(everywhere),
   )
 
   $effect(() => dialog.showModal())
@@ -50,12 +79,27 @@
     }
     const abort = new AbortController()
     const timer = setTimeout(async () => {
-      const lists = [get<List<ServiceSummary>>('v1/services', query, abort.signal), get<List<ConfigSummary>>('v1/configs', query, abort.signal)] as const
+      const lists = [
+        get<List<ServiceSummary>>('v1/services', query, abort.signal),
+        get<List<ConfigSummary>>('v1/configs', query, abort.signal),
+      ] as const
       const [services, configs] = await Promise.all(lists).catch(() => [])
       if (abort.signal.aborted) return
       found = [
-        ...(services?.items ?? []).map(({ group, name }): Entry => ({ text: name, detail: group, icon: 'services', command: serviceCommand(group, name).cli, run: open(link('service', [group, name])) })),
-        ...(configs?.items ?? []).map(({ group, data_id }): Entry => ({ text: data_id, detail: group, icon: 'configs', command: configCommand(group, data_id).cli, run: open(link('config', [group, data_id])) })),
+        ...(services?.items ?? []).map(({ group, name }): Entry => ({
+          text: name,
+          detail: group,
+          icon: 'services',
+          command: serviceCommand(group, name).cli,
+          run: open(link('service', [group, name])),
+        })),
+        ...(configs?.items ?? []).map(({ group, data_id }): Entry => ({
+          text: data_id,
+          detail: group,
+          icon: 'configs',
+          command: configCommand(group, data_id).cli,
+          run: open(link('config', [group, data_id])),
+        })),
       ]
     }, TYPING_MS)
     return () => {
@@ -79,11 +123,27 @@
   }
 </script>
 
-<dialog bind:this={dialog} onclose={close} onclick={(event) => event.target === dialog && close()} aria-label={t('frame.find')}>
+<dialog
+  bind:this={dialog}
+  onclose={close}
+  onclick={(event) => event.target === dialog && close()}
+  aria-label={t('frame.find')}
+>
   <label class="field wide">
     <Icon name="search" />
-    <input type="search" bind:value={text} oninput={() => (chosen = 0)} onkeydown={press} aria-label={t('palette.find')} placeholder={t('palette.find')}
-      role="combobox" aria-expanded="true" aria-controls="found" aria-activedescendant="found-{chosen}" autocomplete="off">
+    <input
+      type="search"
+      bind:value={text}
+      oninput={() => (chosen = 0)}
+      onkeydown={press}
+      aria-label={t('palette.find')}
+      placeholder={t('palette.find')}
+      role="combobox"
+      aria-expanded="true"
+      aria-controls="found"
+      aria-activedescendant="found-{chosen}"
+      autocomplete="off"
+    />
   </label>
   <ul id="found" role="listbox" aria-label={t('frame.find')}>
     {#each entries as entry, at}
@@ -93,5 +153,7 @@
       </li>
     {/each}
   </ul>
-  <footer><code>{entries[chosen]?.command ?? ''}</code><span><kbd>↑</kbd> <kbd>↓</kbd> <kbd>↵</kbd> <kbd>esc</kbd></span></footer>
+  <footer>
+    <code>{entries[chosen]?.command ?? ''}</code><span><kbd>↑</kbd> <kbd>↓</kbd> <kbd>↵</kbd> <kbd>esc</kbd></span>
+  </footer>
 </dialog>

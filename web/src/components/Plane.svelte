@@ -17,26 +17,83 @@
   <h2><a {href}>{title}</a></h2>
   <p>{@render children()}</p>
   {#if load}<Spark {...load} />{/if}
-  <dl>{#each figures as [name, value]}<div><dt>{name}</dt><dd>{value}</dd></div>{/each}</dl>
+  <dl>
+    {#each figures as [name, value]}<div>
+        <dt>{name}</dt>
+        <dd>{value}</dd>
+      </div>{/each}
+  </dl>
 </section>
 
 <style>
-  section { position: relative; display: flex; flex-direction: column; gap: 2px; padding: var(--s4); border-left: 1px solid var(--line); }
-  section:first-child { border: 0; padding-left: 0; }
-  section:last-child { padding-right: 0; }
-  a { text-decoration: none; }
-  a::after { content: ''; position: absolute; inset: 0; }
-  section:hover a { text-decoration: underline; text-underline-offset: 3px; }
-  p { flex: 1; color: var(--ink-2); font: var(--t-row); min-height: 20px; }
-  dl { display: flex; flex-wrap: wrap; justify-content: space-between; gap: var(--s2); }
-  div { display: flex; flex-direction: column-reverse; }
-  dd { font: 600 20px/26px var(--sans); letter-spacing: -0.01em; font-variant-numeric: tabular-nums; }
-  dt { font: var(--t-small); color: var(--ink-3); }
+  section {
+    position: relative;
+    display: flex;
+    flex-direction: column;
+    gap: 2px;
+    padding: var(--s4);
+    border-left: 1px solid var(--line);
+  }
+  section:first-child {
+    border: 0;
+    padding-left: 0;
+  }
+  section:last-child {
+    padding-right: 0;
+  }
+  a {
+    text-decoration: none;
+  }
+  a::after {
+    content: '';
+    position: absolute;
+    inset: 0;
+  }
+  section:hover a {
+    text-decoration: underline;
+    text-underline-offset: 3px;
+  }
+  p {
+    flex: 1;
+    color: var(--ink-2);
+    font: var(--t-row);
+    min-height: 20px;
+  }
+  dl {
+    display: flex;
+    flex-wrap: wrap;
+    justify-content: space-between;
+    gap: var(--s2);
+  }
+  div {
+    display: flex;
+    flex-direction: column-reverse;
+  }
+  dd {
+    font: 600 20px/26px var(--sans);
+    letter-spacing: -0.01em;
+    font-variant-numeric: tabular-nums;
+  }
+  dt {
+    font: var(--t-small);
+    color: var(--ink-3);
+  }
   @media (min-width: 761px) and (max-width: 1180px) {
-    section:nth-child(3) { border-left: 0; padding-left: 0; }
+    section:nth-child(3) {
+      border-left: 0;
+      padding-left: 0;
+    }
   }
   @media (max-width: 760px) {
-    section, section:first-child, section:last-child { padding: var(--s3) 0; border: 0; border-top: 1px solid var(--line); }
-    section:first-child { border: 0; }
+    section,
+    section:first-child,
+    section:last-child {
+      padding: var(--s3) 0;
+      border: 0;
+      border-top: 1px solid var(--line);
+    }
+    section:first-child {
+      border: 0;
+    }
   }
 </style>

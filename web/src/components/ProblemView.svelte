@@ -17,7 +17,12 @@
     if (problem.code in TEXTS) return [t(TEXTS[problem.code])]
     if (problem.code === 'unreachable') return [t('error.unreachable'), t('error.unreachable_why')]
     if (problem.code === 'forbidden') return [t('error.forbidden'), t('error.forbidden_next')]
-    if (problem.syntax) return [t('config.invalid', { ...problem.syntax }), t('config.invalid_at', { ...problem.syntax }), t('config.invalid_why')]
+    if (problem.syntax)
+      return [
+        t('config.invalid', { ...problem.syntax }),
+        t('config.invalid_at', { ...problem.syntax }),
+        t('config.invalid_why'),
+      ]
     return [problem.what, problem.why, problem.next]
   })
 </script>
@@ -26,12 +31,26 @@
   <h2>{lines[0]}</h2>
   {#each lines.slice(1).filter(Boolean) as line}<p>{line}</p>{/each}
   <p class="quiet mono">{problem.where}</p>
-  {#if problem.oldest}<button class="button" onclick={() => past.select(Date.parse(problem.oldest!))}>{t('past.oldest')}</button>{/if}
+  {#if problem.oldest}<button class="button" onclick={() => past.select(Date.parse(problem.oldest!))}>
+      {t('past.oldest')}
+    </button>{/if}
   {#if retry}<button class="button" onclick={retry}>{t('error.again')}</button>{/if}
 </div>
 
 <style>
-  .problem { display: grid; gap: var(--s1); justify-items: start; padding: var(--s3) var(--s4); border-radius: var(--round); background: var(--bad-wash); overflow-wrap: anywhere; }
-  h2 { color: var(--bad); }
-  button { margin-top: var(--s2); }
+  .problem {
+    display: grid;
+    gap: var(--s1);
+    justify-items: start;
+    padding: var(--s3) var(--s4);
+    border-radius: var(--round);
+    background: var(--bad-wash);
+    overflow-wrap: anywhere;
+  }
+  h2 {
+    color: var(--bad);
+  }
+  button {
+    margin-top: var(--s2);
+  }
 </style>

@@ -15,7 +15,21 @@
   import PromotedConfig from './PromotedConfig.svelte'
   import Skeleton from './Skeleton.svelte'
 
-  let { from, to, configs, skip, done, back }: { from: string; to: string; configs: SelectedConfig[]; skip: SvelteSet<string>; done: () => void; back: () => void } = $props()
+  let {
+    from,
+    to,
+    configs,
+    skip,
+    done,
+    back,
+  }: {
+    from: string
+    to: string
+    configs: SelectedConfig[]
+    skip: SvelteSet<string>
+    done: () => void
+    back: () => void
+  } = $props()
 
   let note = $state('')
   let isBusy = $state(false)
@@ -27,7 +41,10 @@
   })
   const changes = $derived(plan.data?.changes ?? [])
   /** False until the server has answered the last click on a block. */
-  const isCurrent = $derived(!plan.problem && plan.data?.configs.every(({ blocks }) => blocks.every(({ id, skipped }) => skipped === skip.has(id))))
+  const isCurrent = $derived(
+    !plan.problem &&
+      plan.data?.configs.every(({ blocks }) => blocks.every(({ id, skipped }) => skipped === skip.has(id))),
+  )
   const mayPublish = $derived(changes.every(({ group, data_id }) => rights.mayChangeConfig(group!, data_id, to)))
   const shown = $derived(plan.problem ?? problem)
 
@@ -57,20 +74,37 @@
 
 <h2>{t('promote.title', { from, to })}</h2>
 <p class="lead">{t('promote.why', { to })}</p>
-{#each plan.data?.configs ?? [] as config}<PromotedConfig {config} {to} {skip} />{:else}{#if !shown}<Skeleton />{/if}{/each}
-{#if shown?.status === 409 || shown?.status === 412}<p class="notice" role="alert">{t('promote.outdated')}<button onclick={previewAgain}>{t('promote.again')}</button></p>
+{#each plan.data?.configs ?? [] as config}<PromotedConfig {config} {to} {skip} />{:else}{#if !shown}<Skeleton
+    />{/if}{/each}
+{#if shown?.status === 409 || shown?.status === 412}<p class="notice" role="alert">
+    {t('promote.outdated')}<button onclick={previewAgain}>{t('promote.again')}</button>
+  </p>
 {:else if shown}<ProblemView problem={shown} retry={previewAgain} />{/if}
 {#if mayPublish && !needsReview(to)}<div class="note"><NoteField bind:value={note} /></div>{/if}
 <div class="acts">
   {#if !mayPublish}<span class="quiet">{t('promote.forbidden', { to })}</span>
   {:else if changes.length > 0}
-    <button class="button strong" disabled={isBusy || !isCurrent} onclick={publish}>{needsReview(to) ? reviewText('review.request') : t('promote.publish', { n: changes.length, to })}</button>
+    <button class="button strong" disabled={isBusy || !isCurrent} onclick={publish}>
+      {needsReview(to) ? reviewText('review.request') : t('promote.publish', { n: changes.length, to })}
+    </button>
   {:else if plan.data}<span class="quiet">{t('promote.nothing')}</span>{/if}
   <button class="button" onclick={back}>{t('promote.back')}</button>
 </div>
 
 <style>
-  h2, p, span { overflow-wrap: anywhere; }
-  .note { max-width: 560px; font: var(--t-row); }
-  .strong { height: auto; min-height: 30px; white-space: normal; overflow-wrap: anywhere; }
+  h2,
+  p,
+  span {
+    overflow-wrap: anywhere;
+  }
+  .note {
+    max-width: 560px;
+    font: var(--t-row);
+  }
+  .strong {
+    height: auto;
+    min-height: 30px;
+    white-space: normal;
+    overflow-wrap: anywhere;
+  }
 </style>

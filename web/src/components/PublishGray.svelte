@@ -4,7 +4,21 @@
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
 
-  let { route, query, note, content, done, close }: { route: string; query: { namespace: string; group: string }; note: string; content: string; done: () => void; close: () => void } = $props()
+  let {
+    route,
+    query,
+    note,
+    content,
+    done,
+    close,
+  }: {
+    route: string
+    query: { namespace: string; group: string }
+    note: string
+    content: string
+    done: () => void
+    close: () => void
+  } = $props()
 
   let by = $state<'ips' | 'tag'>('ips')
   let ips = $state('')
@@ -13,15 +27,21 @@
   async function submit() {
     const name = by === 'ips' ? 'beta' : `tag_${tag}`
     const addresses = ips.split(/[\s,]+/).filter(Boolean)
-    const written = await sendChange(query.namespace, 'PUT', `${route}/gray/${encodeURIComponent(name)}`, { isBypassOnly: true, query: { ...query, note: note || undefined }, body: { content, ips: by === 'ips' ? addresses : undefined } })
+    const written = await sendChange(query.namespace, 'PUT', `${route}/gray/${encodeURIComponent(name)}`, {
+      isBypassOnly: true,
+      query: { ...query, note: note || undefined },
+      body: { content, ips: by === 'ips' ? addresses : undefined },
+    })
     if (written) done()
   }
 </script>
 
 <Dialog namespace={router.namespace} title={t('gray.title')} action={t('plan.publish')} {submit} {close}>
-  <label><input type="radio" value="ips" bind:group={by}> {t('gray.by_ips')}</label>
-  <label><input type="radio" value="tag" bind:group={by}> {t('gray.by_tag')}</label>
-  {#if by === 'ips'}<label>{t('gray.ips')}<input bind:value={ips} required placeholder="10.0.0.1, 10.0.0.2" spellcheck="false"></label>
-  {:else}<label>{t('gray.tag')}<input bind:value={tag} required pattern="[\w.\-]+" spellcheck="false"></label>{/if}
+  <label><input type="radio" value="ips" bind:group={by} /> {t('gray.by_ips')}</label>
+  <label><input type="radio" value="tag" bind:group={by} /> {t('gray.by_tag')}</label>
+  {#if by === 'ips'}<label>
+      {t('gray.ips')}<input bind:value={ips} required placeholder="10.0.0.1, 10.0.0.2" spellcheck="false" />
+    </label>
+  {:else}<label>{t('gray.tag')}<input bind:value={tag} required pattern="[\w.\-]+" spellcheck="false" /></label>{/if}
   <p>{t('gray.why')}</p>
 </Dialog>

@@ -22,7 +22,12 @@
         <li>
           <a href={link(kind, [group, name])} title={name}>
             <time datetime={at} title={at}>{time(at, clock.now)}</time>
-            <span><Say text={kind === 'service' ? 'lately.service' : by ? 'lately.config_by' : 'lately.config'} values={{ name: { bold: short(name) }, by }} /></span>
+            <span>
+              <Say
+                text={kind === 'service' ? 'lately.service' : by ? 'lately.config_by' : 'lately.config'}
+                values={{ name: { bold: short(name) }, by }}
+              />
+            </span>
           </a>
         </li>
       {/each}

@@ -3,4 +3,6 @@
   import { t } from '../lib/text'
 </script>
 
-<p class="notice"><span>{t('frame.updated')}</span><button onclick={() => location.reload()}>{t('frame.reload')}</button></p>
+<p class="notice">
+  <span>{t('frame.updated')}</span><button onclick={() => location.reload()}>{t('frame.reload')}</button>
+</p>

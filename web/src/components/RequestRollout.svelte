@@ -20,14 +20,19 @@
   let service = $state('')
 
   async function submit() {
-    const body = { content: draft.text, steps: steps.match(/\d+/g)?.map(Number) ?? [], interval_ms: minutes * 60_000, guard: service ? { service } : undefined }
+    const body = {
+      content: draft.text,
+      steps: steps.match(/\d+/g)?.map(Number) ?? [],
+      interval_ms: minutes * 60_000,
+      guard: service ? { service } : undefined,
+    }
     const headers = { 'if-match': `"${draft.base.md5}"` }
     if (await sendChange(query.namespace, 'POST', `${route}/rollout`, { query, body, headers, requested: done })) done()
   }
 </script>
 
 <Dialog namespace={router.namespace} title={t('review.rollout_request')} action={t('review.continue')} {submit} {close}>
-  <label>{t('review.steps')}<input bind:value={steps} required pattern="(\d+, *)*100"></label>
-  <label>{t('review.minutes')}<input type="number" bind:value={minutes} required min="1"></label>
-  <label>{t('review.guard')}<input bind:value={service} spellcheck="false" placeholder="GROUP@@orders"></label>
+  <label>{t('review.steps')}<input bind:value={steps} required pattern="(\d+, *)*100" /></label>
+  <label>{t('review.minutes')}<input type="number" bind:value={minutes} required min="1" /></label>
+  <label>{t('review.guard')}<input bind:value={service} spellcheck="false" placeholder="GROUP@@orders" /></label>
 </Dialog>

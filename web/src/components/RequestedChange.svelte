@@ -14,7 +14,11 @@
   const oldText = $derived(before?.content ?? '')
   const newText = $derived(after?.content ?? '')
   const href = $derived(link('config', [group, data_id], { namespace: request.namespace }))
-  const attributes = $derived(Object.keys({ ...before?.attributes, ...after?.attributes }).filter((name) => before?.attributes[name] !== after?.attributes[name]))
+  const attributes = $derived(
+    Object.keys({ ...before?.attributes, ...after?.attributes }).filter(
+      (name) => before?.attributes[name] !== after?.attributes[name],
+    ),
+  )
   const draft = $derived(new Draft(session.user, request.namespace, group, data_id))
 
   /** A request cannot be edited, so its author starts a new one from its text. */
@@ -27,7 +31,11 @@
 <section>
   <div class="tools">
     <h3><a {href}>{group}/{data_id}</a></h3>
-    <span class={after ? 'quiet' : 'bad'}>{t(!after ? 'review.deletes' : before ? 'review.updates' : 'review.creates', { revision: change.base_revision ?? '' })}</span>
+    <span class={after ? 'quiet' : 'bad'}>
+      {t(!after ? 'review.deletes' : before ? 'review.updates' : 'review.creates', {
+        revision: change.base_revision ?? '',
+      })}
+    </span>
     {#if change.outdated}<span class="warn">{t('review.changed')}</span>{/if}
     <span class="grow"></span>
     {#if after && request.author === session.user && request.state !== 'approved'}
@@ -37,7 +45,13 @@
   {#if after && attributes.length > 0}
     <dl class="facts">
       {#each attributes as name (name)}
-        <div><dt class="mono">{name}</dt><dd>{#if before}<del>{before.attributes[name] ?? '–'}</del> →{/if} {after.attributes[name] ?? '–'}</dd></div>
+        <div>
+          <dt class="mono">{name}</dt>
+          <dd>
+            {#if before}<del>{before.attributes[name] ?? '–'}</del> →{/if}
+            {after.attributes[name] ?? '–'}
+          </dd>
+        </div>
       {/each}
     </dl>
   {/if}
@@ -45,6 +59,12 @@
 </section>
 
 <style>
-  section { display: grid; grid-template-columns: minmax(0, 1fr); gap: var(--s2); }
-  h3 { overflow-wrap: anywhere; }
+  section {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--s2);
+  }
+  h3 {
+    overflow-wrap: anywhere;
+  }
 </style>

@@ -21,7 +21,9 @@
 
   let unconfirmed = $state.raw<string[]>([])
 
-  const affected = new Loader((signal) => get<Registrations>('v1/registrations', { ...revoked, node: undefined }, signal))
+  const affected = new Loader((signal) =>
+    get<Registrations>('v1/registrations', { ...revoked, node: undefined }, signal),
+  )
   const { items, omitted, silent } = $derived<Registrations>(affected.data ?? { items: [], omitted: 0, silent: [] })
 
   async function revoke() {
@@ -35,9 +37,18 @@
     <p class="warn" role="alert">{t('revoke.unconfirmed', { nodes: unconfirmed.join(', ') })}</p>
   </Dialog>
 {:else}
-  <Dialog {title} {action} isDangerous isDisabled={!affected.data && !affected.problem} submit={revoke} close={() => unconfirmed.length || close()}>
+  <Dialog
+    {title}
+    {action}
+    isDangerous
+    isDisabled={!affected.data && !affected.problem}
+    submit={revoke}
+    close={() => unconfirmed.length || close()}
+  >
     {@render children?.()}
-    {#if items.length}<p class="warn" role="alert">{t('revoke.instances', { n: items.length + omitted, service: items[0].service })}</p>{/if}
+    {#if items.length}<p class="warn" role="alert">
+        {t('revoke.instances', { n: items.length + omitted, service: items[0].service })}
+      </p>{/if}
     {#if silent.length}<p class="warn">{t('revoke.silent', { nodes: silent.join(', ') })}</p>{/if}
     {#if affected.problem}<ProblemView problem={affected.problem} retry={affected.reload} />{/if}
   </Dialog>

@@ -28,13 +28,19 @@
   /** A node that cannot be reached is marked at once. Its first difference is noticed only some seconds later. */
   const marked = $derived([
     ...agreement.spans,
-    ...cluster.apart.filter((node) => !agreement.differing.includes(node)).map((node): Span => ({ node, from: clock.now })),
+    ...cluster.apart
+      .filter((node) => !agreement.differing.includes(node))
+      .map((node): Span => ({ node, from: clock.now })),
   ])
 
   /** Line of a node since its start. */
   function line({ node, started_at }: Member, since: string, row: number): string {
     const start = Math.max(Date.parse(since), Date.parse(started_at ?? since))
-    const times = agreedTimes(agreement.spans.filter((span) => span.node === node), start, clock.now)
+    const times = agreedTimes(
+      agreement.spans.filter((span) => span.node === node),
+      start,
+      clock.now,
+    )
     return times.map(([from, to]) => `M${x(from)} ${7 + row * 6}H${x(to)}`).join('')
   }
 
@@ -51,21 +57,44 @@
 
 <div class="ribbon">
   <div class="ribbon-lines" title={t('time.hint')}>
-    <svg viewBox="0 0 {WIDTH} 26" preserveAspectRatio="none" role="img" aria-label={agreement.spans.length > 0 ? t('time.differed', { n: agreement.spans.length }) : t(agreement.data?.agree ? 'time.agreed' : 'headline.unknown')}>
+    <svg
+      viewBox="0 0 {WIDTH} 26"
+      preserveAspectRatio="none"
+      role="img"
+      aria-label={agreement.spans.length > 0
+        ? t('time.differed', { n: agreement.spans.length })
+        : t(agreement.data?.agree ? 'time.agreed' : 'headline.unknown')}
+    >
       {#each marked as { from, to }}
         <rect class="trouble" x={x(from) - 2} y="0" width={x(to ?? clock.now) - x(from) + 4} height="26" />
       {/each}
-      {#if agreement.data}{#each cluster.members as member, row (member.node)}<path class={cluster.colour(member.node)} d={line(member, agreement.data.since, row)} />{/each}{/if}
+      {#if agreement.data}{#each cluster.members as member, row (member.node)}<path
+            class={cluster.colour(member.node)}
+            d={line(member, agreement.data.since, row)}
+          />{/each}{/if}
     </svg>
     {#each ticks as at (at)}<small style:left="{x(at) / 10}%">{time(at, at).slice(0, 5)}</small>{/each}
     <i class="here" style:left="{x(at ?? clock.now) / 10}%"></i>
-    <input type="range" min={from} max={clock.now} step="1000" value={at ?? clock.now} oninput={drag} aria-label={t('time.choose')} aria-valuetext={time(at ?? clock.now, clock.now)}>
+    <input
+      type="range"
+      min={from}
+      max={clock.now}
+      step="1000"
+      value={at ?? clock.now}
+      oninput={drag}
+      aria-label={t('time.choose')}
+      aria-valuetext={time(at ?? clock.now, clock.now)}
+    />
   </div>
   {#if at === undefined}
     <p class={['clock', { lost: live.lostAt !== undefined }]}>
-      <b>{time(clock.now, clock.now)}</b><span>{live.lostAt === undefined ? t('time.live') : t('time.lost', { time: time(live.lostAt, clock.now) })}</span>
+      <b>{time(clock.now, clock.now)}</b><span>
+        {live.lostAt === undefined ? t('time.live') : t('time.lost', { time: time(live.lostAt, clock.now) })}
+      </span>
     </p>
   {:else}
-    <button class="clock" onclick={() => past.select()}><b>{time(at, clock.now)}</b><span>{t('time.back')}</span></button>
+    <button class="clock" onclick={() => past.select()}>
+      <b>{time(at, clock.now)}</b><span>{t('time.back')}</span>
+    </button>
   {/if}
 </div>

@@ -12,7 +12,19 @@
 </span>
 
 <style>
-  .right { display: inline-flex; gap: 4px; }
-  i { font: var(--t-small); font-style: normal; padding: 0 6px; border-radius: 3px; background: var(--pick); }
-  .part { background: none; box-shadow: inset 0 0 0 1px var(--edge); }
+  .right {
+    display: inline-flex;
+    gap: 4px;
+  }
+  i {
+    font: var(--t-small);
+    font-style: normal;
+    padding: 0 6px;
+    border-radius: 3px;
+    background: var(--pick);
+  }
+  .part {
+    background: none;
+    box-shadow: inset 0 0 0 1px var(--edge);
+  }
 </style>

@@ -18,5 +18,7 @@
 {:else if roles.data}<p>{t('roles.nobody')}</p>{/if}
 
 <style>
-  p { overflow-wrap: anywhere; }
+  p {
+    overflow-wrap: anywhere;
+  }
 </style>

@@ -21,7 +21,9 @@
   let detail = $state<HTMLElement>()
 
   const open = $derived(router.route.query.get('role') ?? '')
-  const found = $derived(roles.filter(({ name, users }) => name === open || [name, ...users].some((text) => text.includes(contains))))
+  const found = $derived(
+    roles.filter(({ name, users }) => name === open || [name, ...users].some((text) => text.includes(contains))),
+  )
   const shown = $derived(found.filter(({ name }, index) => index < LIMIT || name === open))
 
   $effect(() => {
@@ -38,18 +40,26 @@
   <h2>{t('roles.title')}</h2>
   <FilterField bind:value={contains} label={t('roles.find')} />
 </div>
-<Table kind="roles" label={t('roles.title')} columns={[{ text: t('roles.name') }, { text: t('roles.holders') }, { text: t('roles.permissions'), isEnd: true }]}>
+<Table
+  kind="roles"
+  label={t('roles.title')}
+  columns={[{ text: t('roles.name') }, { text: t('roles.holders') }, { text: t('roles.permissions'), isEnd: true }]}
+>
   {#each shown as role (role.name)}
     <Row onclick={() => router.update({ role: open === role.name ? '' : role.name })} isOpen={open === role.name}>
       {#snippet name()}<span>{role.name}</span>{/snippet}
       <span role="cell" class="quiet holders">{role.users.join(', ') || '–'}</span>
-      <span role="cell" class="end quiet">{role.name === ADMIN_ROLE ? t('roles.everything') : role.permissions.length}</span>
+      <span role="cell" class="end quiet">
+        {role.name === ADMIN_ROLE ? t('roles.everything') : role.permissions.length}
+      </span>
     </Row>
     {#if open === role.name}
       <div class="detail" role="row" bind:this={detail}>
         <div role="cell">
           <RolePermissions name={role.name} {roles} isEditable {changed} />
-          {#if role.name !== ADMIN_ROLE}<p class="acts"><button class="button" onclick={() => (isDeleting = true)}>{t('act.delete')}</button></p>{/if}
+          {#if role.name !== ADMIN_ROLE}<p class="acts">
+              <button class="button" onclick={() => (isDeleting = true)}>{t('act.delete')}</button>
+            </p>{/if}
         </div>
       </div>
     {/if}
@@ -58,14 +68,33 @@
 {#if shown.length < found.length}<p class="quiet">{t('roles.more', { n: shown.length, of: found.length })}</p>{/if}
 
 {#if isDeleting}
-  <RevokeDialog title={t('config.delete', { name: open })} action={t('act.delete')} revoked={{ role: open }} submit={() => send('DELETE', path`v1/roles/${open}`)} {close}>
+  <RevokeDialog
+    title={t('config.delete', { name: open })}
+    action={t('act.delete')}
+    revoked={{ role: open }}
+    submit={() => send('DELETE', path`v1/roles/${open}`)}
+    {close}
+  >
     <RoleHolders role={open} />
   </RevokeDialog>
 {/if}
 
 <style>
-  :global(.roles .line) { grid-template-columns: minmax(0, 1fr) minmax(0, 3fr) 90px; }
-  span.holders { padding-block: var(--s1); white-space: normal; overflow-wrap: anywhere; }
-  .detail { padding: var(--s4) var(--s2); border-bottom: 1px solid var(--line); background: var(--paper); }
-  .detail > div { display: grid; gap: var(--s4); }
+  :global(.roles .line) {
+    grid-template-columns: minmax(0, 1fr) minmax(0, 3fr) 90px;
+  }
+  span.holders {
+    padding-block: var(--s1);
+    white-space: normal;
+    overflow-wrap: anywhere;
+  }
+  .detail {
+    padding: var(--s4) var(--s2);
+    border-bottom: 1px solid var(--line);
+    background: var(--paper);
+  }
+  .detail > div {
+    display: grid;
+    gap: var(--s4);
+  }
 </style>

@@ -52,16 +52,43 @@
 </section>
 {#if isAdding}<AddPermission role={name} {close} />
 {:else if removed}
-  <RevokeDialog title={removed.resource} action={t('act.remove')} revoked={{ role: name, ...removed }} submit={() => send('DELETE', path`v1/roles/${name}/permissions`, { query: { ...removed } })} {close}>
+  <RevokeDialog
+    title={removed.resource}
+    action={t('act.remove')}
+    revoked={{ role: name, ...removed }}
+    submit={() => send('DELETE', path`v1/roles/${name}/permissions`, { query: { ...removed } })}
+    {close}
+  >
     <p>{t('roles.remove_why', { name })}</p>
     <RoleHolders role={name} />
   </RevokeDialog>
 {:else if isRevoking && holder}
-  <RevokeDialog title="{holder}: {name}" action={t('roles.revoke')} revoked={{ role: name, user: holder }} submit={() => send('DELETE', path`v1/roles/${name}/users/${holder}`)} {close} />
+  <RevokeDialog
+    title="{holder}: {name}"
+    action={t('roles.revoke')}
+    revoked={{ role: name, user: holder }}
+    submit={() => send('DELETE', path`v1/roles/${name}/users/${holder}`)}
+    {close}
+  />
 {/if}
 
 <style>
-  section { display: grid; gap: 2px; font: var(--t-row); }
-  p { display: flex; flex-wrap: wrap; align-items: center; gap: var(--s3); min-height: 26px; }
-  button { min-height: 24px; color: var(--ink-2); text-decoration: underline; text-underline-offset: 3px; }
+  section {
+    display: grid;
+    gap: 2px;
+    font: var(--t-row);
+  }
+  p {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: var(--s3);
+    min-height: 26px;
+  }
+  button {
+    min-height: 24px;
+    color: var(--ink-2);
+    text-decoration: underline;
+    text-underline-offset: 3px;
+  }
 </style>

@@ -21,7 +21,9 @@
   style:top={index === undefined ? undefined : `calc(${index} * var(--row))`}
 >
   <span class="name" role="cell">
-    {#if href !== undefined}<a {href}>{@render name()}</a>{:else if onclick}<button {onclick} aria-expanded={isOpen}>{@render name()}</button>{:else}{@render name()}{/if}
+    {#if href !== undefined}<a {href}>{@render name()}</a>{:else if onclick}<button {onclick} aria-expanded={isOpen}>
+        {@render name()}
+      </button>{:else}{@render name()}{/if}
   </span>
   {@render children()}
 </div>

@@ -11,5 +11,9 @@
   {const value = $derived(at % 2 === 1 ? values[part] : part)}
   {#if value === undefined}
     <!-- Nothing is known. -->
-  {:else if typeof value !== 'object'}{value}{:else if 'node' in value}<NodeName node={value.node} />{:else if 'nodes' in value}{#each value.nodes as node, index}{index > 0 ? ' ' : ''}<NodeName {node} />{/each}{:else if 'code' in value}<b class="mono">{value.code}</b>{:else}<b>{value.bold}</b>{/if}
+  {:else if typeof value !== 'object'}{value}{:else if 'node' in value}<NodeName
+      node={value.node}
+    />{:else if 'nodes' in value}{#each value.nodes as node, index}{index > 0 ? ' ' : ''}<NodeName
+        {node}
+      />{/each}{:else if 'code' in value}<b class="mono">{value.code}</b>{:else}<b>{value.bold}</b>{/if}
 {/each}

@@ -15,9 +15,17 @@
   const INTERVAL_MS = 2000
   const ANY_NODE = { node: undefined }
 
-  const map = new Loader((signal) => get<CacheShards>('v1/cache/shards', { ...ANY_NODE, progress: true }, signal), INTERVAL_MS, ALWAYS)
+  const map = new Loader(
+    (signal) => get<CacheShards>('v1/cache/shards', { ...ANY_NODE, progress: true }, signal),
+    INTERVAL_MS,
+    ALWAYS,
+  )
   const isAuto = $derived(map.data !== undefined)
-  const plan = new Loader((signal) => (isAuto ? get<CachePlan>('v1/cache/plan', ANY_NODE, signal) : undefined), INTERVAL_MS, ALWAYS)
+  const plan = new Loader(
+    (signal) => (isAuto ? get<CachePlan>('v1/cache/plan', ANY_NODE, signal) : undefined),
+    INTERVAL_MS,
+    ALWAYS,
+  )
   const problem = $derived(map.problem ?? plan.problem)
 
   function sync({ up, in_sync, lag_bytes }: ShardReplica) {
@@ -44,21 +52,34 @@
     {#each map.data.shards as shard (shard.id)}
       <Row>
         {#snippet name()}{shard.id}{hasNames ? ` · ${shard.cache}` : ''}{/snippet}
-        <span role="cell">{#if shard.primary}<StoreName store={shard.primary.store} />{:else}–{/if}</span>
+        <span role="cell">
+          {#if shard.primary}<StoreName store={shard.primary.store} />{:else}–{/if}
+        </span>
         <span role="cell" class="replicas">
           {#each shard.replicas as replica (replica.store)}
-            <span><StoreName store={replica.store} /> <span class={replica.up && replica.in_sync ? 'quiet' : 'warn'}>{sync(replica)}</span></span>
+            <span>
+              <StoreName store={replica.store} />
+              <span class={replica.up && replica.in_sync ? 'quiet' : 'warn'}>{sync(replica)}</span>
+            </span>
           {:else}–{/each}
         </span>
-        <span role="cell" class="end" title={shard.slots.map((range) => range.join('–')).join(', ')}>{count(slotCount(shard.slots))}</span>
-        <span role="cell" class="end">{shard.memory_bytes === undefined ? '–' : `${(shard.memory_bytes / 2 ** 20).toFixed(1)}\u00a0MiB`}</span>
+        <span role="cell" class="end" title={shard.slots.map((range) => range.join('–')).join(', ')}>
+          {count(slotCount(shard.slots))}
+        </span>
+        <span role="cell" class="end">
+          {shard.memory_bytes === undefined ? '–' : `${(shard.memory_bytes / 2 ** 20).toFixed(1)}\u00a0MiB`}
+        </span>
         <span role="cell" class="end">{shard.cpu_percent === undefined ? '–' : `${shard.cpu_percent}\u00a0%`}</span>
         <span role="cell">{t(shard.consistency === 'linearizable' ? 'shards.linearizable' : 'shards.eventual')}</span>
         <span
           role="cell"
           class={{ warn: shard.state === 'suspect', bad: shard.state === 'failed' }}
-          title={shard.reported_by.length > 0 ? t('shards.reported', { voters: shard.reported_by.join(', ') }) : undefined}
-        >{t(shard.state === 'ok' ? 'shards.ok' : shard.state === 'suspect' ? 'shards.suspect' : 'shards.failed')}</span>
+          title={shard.reported_by.length > 0
+            ? t('shards.reported', { voters: shard.reported_by.join(', ') })
+            : undefined}
+        >
+          {t(shard.state === 'ok' ? 'shards.ok' : shard.state === 'suspect' ? 'shards.suspect' : 'shards.failed')}
+        </span>
       </Row>
     {/each}
   </Table>
@@ -72,12 +93,27 @@
 {/if}
 
 <style>
-  :global(.shards .line) { grid-template-columns: minmax(40px, 0.6fr) minmax(0, 1fr) minmax(0, 2.4fr) 64px 88px 56px 96px minmax(0, 1.4fr); }
-  .replicas { display: grid; padding: var(--s1) 0; white-space: normal; }
-  section { display: grid; gap: var(--s2); }
-  p { font: var(--t-row); }
+  :global(.shards .line) {
+    grid-template-columns: minmax(40px, 0.6fr) minmax(0, 1fr) minmax(0, 2.4fr) 64px 88px 56px 96px minmax(0, 1.4fr);
+  }
+  .replicas {
+    display: grid;
+    padding: var(--s1) 0;
+    white-space: normal;
+  }
+  section {
+    display: grid;
+    gap: var(--s2);
+  }
+  p {
+    font: var(--t-row);
+  }
   @media (max-width: 760px) {
-    :global(.shards .line) { grid-template-columns: 40px minmax(0, 1fr) minmax(0, 2fr) minmax(0, 1fr); }
-    :global(.shards .line > :is(:nth-child(4), :nth-child(5), :nth-child(6), :nth-child(7))) { display: none; }
+    :global(.shards .line) {
+      grid-template-columns: 40px minmax(0, 1fr) minmax(0, 2fr) minmax(0, 1fr);
+    }
+    :global(.shards .line > :is(:nth-child(4), :nth-child(5), :nth-child(6), :nth-child(7))) {
+      display: none;
+    }
   }
 </style>

@@ -57,7 +57,9 @@
   </label>
   <div class="me">
     <a href={link('access')}>{session.login?.user ?? t('frame.no_login')}</a>
-    <button onclick={preferences.switchLanguage} lang={preferences.language === 'zh' ? 'en' : 'zh'}>{preferences.language === 'zh' ? 'EN' : '中文'}</button>
+    <button onclick={preferences.switchLanguage} lang={preferences.language === 'zh' ? 'en' : 'zh'}>
+      {preferences.language === 'zh' ? 'EN' : '中文'}
+    </button>
     <button onclick={preferences.switchTheme} aria-label={t('palette.theme')}><Icon name="theme" /></button>
   </div>
 </header>

@@ -33,9 +33,14 @@
   })
 </script>
 
-{#if isOffered}<button type="button" class="button" disabled={isBusy} onclick={() => run(beginSso)}>{t('go')}</button>{/if}
+{#if isOffered}<button type="button" class="button" disabled={isBusy} onclick={() => run(beginSso)}>
+    {t('go')}
+  </button>{/if}
 {#if problem}<p class="bad" role="alert">{t('failed', { why: problem.why })}</p>{/if}
 
 <style>
-  .button { height: 38px; justify-content: center; }
+  .button {
+    height: 38px;
+    justify-content: center;
+  }
 </style>

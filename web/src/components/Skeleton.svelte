@@ -8,8 +8,20 @@
 </div>
 
 <style>
-  .skeleton { animation: appear 0s 150ms both; }
-  .line { grid-template-columns: 1fr 80px 60px; }
-  i { height: 9px; border-radius: 3px; background: var(--pick); }
-  @keyframes appear { from { visibility: hidden; } }
+  .skeleton {
+    animation: appear 0s 150ms both;
+  }
+  .line {
+    grid-template-columns: 1fr 80px 60px;
+  }
+  i {
+    height: 9px;
+    border-radius: 3px;
+    background: var(--pick);
+  }
+  @keyframes appear {
+    from {
+      visibility: hidden;
+    }
+  }
 </style>

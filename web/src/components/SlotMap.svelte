@@ -14,7 +14,8 @@
   let by = $state<'owner' | 'heat'>('owner')
   const owners = $derived(stores.filter(({ slots }) => slots.length > 0))
   const colour = (store?: CacheStore) => (store?.node ? cluster.colour(store.node) : '')
-  const shade = (store: CacheStore) => SHADES[owners.filter(({ node }) => node === store.node).indexOf(store) % SHADES.length]
+  const shade = (store: CacheStore) =>
+    SHADES[owners.filter(({ node }) => node === store.node).indexOf(store) % SHADES.length]
   const heat = $derived.by(() => {
     const samples = new Map<number, number>()
     for (const key of hot) samples.set(key.slot, (samples.get(key.slot) ?? 0) + key.samples)
@@ -25,14 +26,25 @@
 </script>
 
 <figure>
-  <Tabs label={t('cache.map')} bind:chosen={by} choices={[{ value: 'owner', text: t('cache.by_owner') }, { value: 'heat', text: t('cache.by_heat') }]} />
+  <Tabs
+    label={t('cache.map')}
+    bind:chosen={by}
+    choices={[
+      { value: 'owner', text: t('cache.by_owner') },
+      { value: 'heat', text: t('cache.by_heat') },
+    ]}
+  />
   <svg viewBox="0 0 {SIDE} {SIDE}" role="img" aria-label={t('cache.map')}>
     {#each owners as store (store.id ?? store.name)}
-      <path class={colour(store)} d={rangesPath(store.slots)} opacity={shade(store) * (by === 'heat' ? 0.15 : 1)}><title>{store.name}</title></path>
+      <path class={colour(store)} d={rangesPath(store.slots)} opacity={shade(store) * (by === 'heat' ? 0.15 : 1)}>
+        <title>{store.name}</title>
+      </path>
     {/each}
     {#if by === 'heat'}
       {#each heat as { slot, share, x, y } (slot)}
-        <circle class="heat" cx={x + 0.5} cy={y + 0.5} r={0.6 + 2.4 * Math.sqrt(share)}><title>{t('cache.slot')} {slot}</title></circle>
+        <circle class="heat" cx={x + 0.5} cy={y + 0.5} r={0.6 + 2.4 * Math.sqrt(share)}>
+          <title>{t('cache.slot')} {slot}</title>
+        </circle>
       {/each}
     {/if}
     {#if mark}<circle class="mark" cx={mark.x + 0.5} cy={mark.y + 0.5} r="2.5" />{/if}
@@ -40,9 +52,29 @@
 </figure>
 
 <style>
-  figure { display: grid; gap: var(--s3); width: min(100%, 280px); }
-  svg { display: block; width: 100%; aspect-ratio: 1; overflow: visible; background: var(--paper); }
-  path { fill: var(--who, var(--ink-3)); shape-rendering: crispEdges; }
-  .heat { fill: var(--ink); opacity: 0.7; }
-  .mark { fill: var(--sheet); stroke: var(--ink); stroke-width: 1.2; }
+  figure {
+    display: grid;
+    gap: var(--s3);
+    width: min(100%, 280px);
+  }
+  svg {
+    display: block;
+    width: 100%;
+    aspect-ratio: 1;
+    overflow: visible;
+    background: var(--paper);
+  }
+  path {
+    fill: var(--who, var(--ink-3));
+    shape-rendering: crispEdges;
+  }
+  .heat {
+    fill: var(--ink);
+    opacity: 0.7;
+  }
+  .mark {
+    fill: var(--sheet);
+    stroke: var(--ink);
+    stroke-width: 1.2;
+  }
 </style>

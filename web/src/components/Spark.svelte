@@ -19,7 +19,18 @@
 </svg>
 
 <style>
-  svg { width: 100%; height: 34px; margin: var(--s2) 0 var(--s1); }
-  .area { fill: var(--hover); }
-  .line { fill: none; stroke: var(--ink-2); stroke-width: 1.3; vector-effect: non-scaling-stroke; }
+  svg {
+    width: 100%;
+    height: 34px;
+    margin: var(--s2) 0 var(--s1);
+  }
+  .area {
+    fill: var(--hover);
+  }
+  .line {
+    fill: none;
+    stroke: var(--ink-2);
+    stroke-width: 1.3;
+    vector-effect: non-scaling-stroke;
+  }
 </style>

@@ -16,12 +16,25 @@
 {:else if isOld}
   <p class="notice stale">
     <span>
-      {#if freshness.staleness === undefined}<Say text="stale.unknown" values={{ node: { node: freshness.node } }} />{:else}<Say text="stale.known" values={{ node: { node: freshness.node }, span: span(freshness.staleness) }} />{/if}
+      {#if freshness.staleness === undefined}<Say
+          text="stale.unknown"
+          values={{ node: { node: freshness.node } }}
+        />{:else}<Say
+          text="stale.known"
+          values={{ node: { node: freshness.node }, span: span(freshness.staleness) }}
+        />{/if}
     </span>
   </p>
 {/if}
 
 <style>
-  .stale { border-radius: 0; padding-inline: var(--s6); }
-  @media (max-width: 760px) { .stale { padding-inline: var(--s4); } }
+  .stale {
+    border-radius: 0;
+    padding-inline: var(--s6);
+  }
+  @media (max-width: 760px) {
+    .stale {
+      padding-inline: var(--s4);
+    }
+  }
 </style>

@@ -10,7 +10,8 @@
   let { stores }: { stores: CacheStore[] } = $props()
 
   const number = (store: CacheStore) => store.name.slice(store.node?.length)
-  const ranges = (store: CacheStore) => store.slots.map(([from, to]) => (from === to ? from : `${from}–${to}`)).join(', ')
+  const ranges = (store: CacheStore) =>
+    store.slots.map(([from, to]) => (from === to ? from : `${from}–${to}`)).join(', ')
 
   function role(store: CacheStore) {
     if (store.role !== 'replica') return t(store.role === 'spare' ? 'store.spare' : 'store.primary')
@@ -20,13 +21,15 @@
 
   /** The most serious problem. */
   function problem({ health, numbers }: CacheStore) {
-    if (health !== 'ok') return t(({ unknown: 'store.unknown', suspect: 'store.suspect', failed: 'store.failed' } as const)[health])
+    if (health !== 'ok')
+      return t(({ unknown: 'store.unknown', suspect: 'store.suspect', failed: 'store.failed' } as const)[health])
     if (numbers?.cluster_down) return t('store.cluster_down')
     if (numbers?.lease_ms === 0) return t('store.no_lease')
     return numbers?.link_up === false ? t('store.link_down') : undefined
   }
 
-  const state = ({ numbers }: CacheStore) => (numbers?.lease_ms ? t('store.lease', { span: span(numbers.lease_ms) }) : t('store.ok'))
+  const state = ({ numbers }: CacheStore) =>
+    numbers?.lease_ms ? t('store.lease', { span: span(numbers.lease_ms) }) : t('store.ok')
   const columns = $derived([
     { text: t('store.name') },
     { text: t('head.address') },
@@ -41,7 +44,9 @@
 <Table kind="stores" label={t('store.list')} {columns}>
   {#each stores as store (store.id ?? store.name)}
     <Row>
-      {#snippet name()}{#if store.node}<NodeName node={store.node} />{number(store)}{:else}<span class="mono">{store.name}</span>{/if}{/snippet}
+      {#snippet name()}{#if store.node}<NodeName node={store.node} />{number(store)}{:else}<span class="mono">
+            {store.name}
+          </span>{/if}{/snippet}
       <span role="cell" class="mono">{store.address}</span>
       <span role="cell">{role(store)}</span>
       <span role="cell" class="mono" title={ranges(store)}>{ranges(store)}</span>
@@ -53,9 +58,15 @@
 </Table>
 
 <style>
-  :global(.stores .line) { grid-template-columns: repeat(4, minmax(0, 1fr)) 56px 80px minmax(0, 1fr); }
+  :global(.stores .line) {
+    grid-template-columns: repeat(4, minmax(0, 1fr)) 56px 80px minmax(0, 1fr);
+  }
   @media (max-width: 760px) {
-    :global(.stores .line) { grid-template-columns: repeat(3, minmax(0, 1fr)); }
-    :global(.stores .line > :is(:nth-child(2), :nth-child(4), :nth-child(5), :nth-child(6))) { display: none; }
+    :global(.stores .line) {
+      grid-template-columns: repeat(3, minmax(0, 1fr));
+    }
+    :global(.stores .line > :is(:nth-child(2), :nth-child(4), :nth-child(5), :nth-child(6))) {
+      display: none;
+    }
   }
 </style>

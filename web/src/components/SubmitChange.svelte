@@ -19,17 +19,28 @@
   const isPossible = $derived(!isBypassOnly || rights.isAdmin)
 </script>
 
-<Dialog title={t(isBypass ? 'review.bypass_title' : 'review.request_title', { namespace })} action={t(isBypass ? 'review.bypass_action' : 'review.submit')}
-  isDangerous={isBypass} isDisabled={!isPossible} submit={() => submit(isBypass ? { bypass: text } : { request: text })} {close}>
+<Dialog
+  title={t(isBypass ? 'review.bypass_title' : 'review.request_title', { namespace })}
+  action={t(isBypass ? 'review.bypass_action' : 'review.submit')}
+  isDangerous={isBypass}
+  isDisabled={!isPossible}
+  submit={() => submit(isBypass ? { bypass: text } : { request: text })}
+  {close}
+>
   {#if isBypassOnly}<p>{t('review.bypass_only')}</p>{/if}
   {#if isPossible}
     <p>{t(isBypass ? 'review.bypass_why' : 'review.request_why')}</p>
-    <label>{t(isBypass ? 'review.reason' : 'review.note')}<input bind:value={text} required maxlength="512"></label>
+    <label>{t(isBypass ? 'review.reason' : 'review.note')}<input bind:value={text} required maxlength="512" /></label>
   {/if}
-  {#if rights.isAdmin && !isBypassOnly}<label><input type="checkbox" bind:checked={isBypass}> {t('review.bypass')}</label>{/if}
+  {#if rights.isAdmin && !isBypassOnly}<label>
+      <input type="checkbox" bind:checked={isBypass} />
+      {t('review.bypass')}
+    </label>{/if}
 </Dialog>
 
 <style>
   /* This dialog is a child of the body, and takes the place of one that has led to it. */
-  :global(body:has(> dialog[open]) main dialog) { visibility: hidden; }
+  :global(body:has(> dialog[open]) main dialog) {
+    visibility: hidden;
+  }
 </style>

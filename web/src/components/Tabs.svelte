@@ -1,7 +1,11 @@
 <script lang="ts" generics="T extends string">
   import { count } from '../lib/format'
 
-  interface Choice { value: T; text: string; count?: number }
+  interface Choice {
+    value: T
+    text: string
+    count?: number
+  }
   let { choices, chosen = $bindable(), label }: { choices: Choice[]; chosen: T; label: string } = $props()
 
   function move(event: KeyboardEvent) {
@@ -16,7 +20,12 @@
 
 <div class="tabs" role="tablist" aria-label={label} tabindex="-1" onkeydown={move}>
   {#each choices as choice (choice.value)}
-    <button role="tab" aria-selected={choice.value === chosen} tabindex={choice.value === chosen ? 0 : -1} onclick={() => (chosen = choice.value)}>
+    <button
+      role="tab"
+      aria-selected={choice.value === chosen}
+      tabindex={choice.value === chosen ? 0 : -1}
+      onclick={() => (chosen = choice.value)}
+    >
       {choice.text}{#if choice.count !== undefined}<small>{count(choice.count)}</small>{/if}
     </button>
   {/each}

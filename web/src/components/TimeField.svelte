@@ -7,7 +7,9 @@
   function toLocal(utc: string): string {
     const date = new Date(utc)
     if (Number.isNaN(date.getTime())) return ''
-    return new Date(date.getTime() - date.getTimezoneOffset() * MINUTE_MS).toISOString().slice(0, 'YYYY-MM-DDThh:mm'.length)
+    return new Date(date.getTime() - date.getTimezoneOffset() * MINUTE_MS)
+      .toISOString()
+      .slice(0, 'YYYY-MM-DDThh:mm'.length)
   }
 
   /** A year is out of range while it is being typed. */
@@ -18,9 +20,17 @@
 
 <label class="field">
   <span>{label}</span>
-  <input type="datetime-local" min="1971-01-01T00:00" max="9998-12-31T00:00" value={toLocal(value)} onchange={(event) => enter(event.currentTarget)}>
+  <input
+    type="datetime-local"
+    min="1971-01-01T00:00"
+    max="9998-12-31T00:00"
+    value={toLocal(value)}
+    onchange={(event) => enter(event.currentTarget)}
+  />
 </label>
 
 <style>
-  span { white-space: nowrap; }
+  span {
+    white-space: nowrap;
+  }
 </style>

@@ -99,18 +99,44 @@
 {#if dialog === 'create'}
   <CreateToken {roles} created={(token) => (created = token)} {close} />
 {:else if dialog === 'revoke'}
-  <RevokeDialog title={t('tokens.revoke_title', { name: open })} action={t('tokens.revoke')} revoked={{ user: `token:${open}` }} submit={revoke} {close}>
+  <RevokeDialog
+    title={t('tokens.revoke_title', { name: open })}
+    action={t('tokens.revoke')}
+    revoked={{ user: `token:${open}` }}
+    submit={revoke}
+    {close}
+  >
     <p>{t('tokens.revoke_why')}</p>
   </RevokeDialog>
 {/if}
 
 <style>
-  :global(.tokens .line) { grid-template-columns: minmax(0, 1fr) minmax(0, 1fr) 130px 130px; }
-  .created { display: grid; gap: var(--s3); padding: var(--s4); border: 1px solid var(--edge); border-radius: var(--round); overflow-wrap: anywhere; }
-  .detail { padding: var(--s4) var(--s2); border-bottom: 1px solid var(--line); background: var(--paper); }
-  .detail > div { display: grid; gap: var(--s4); }
+  :global(.tokens .line) {
+    grid-template-columns: minmax(0, 1fr) minmax(0, 1fr) 130px 130px;
+  }
+  .created {
+    display: grid;
+    gap: var(--s3);
+    padding: var(--s4);
+    border: 1px solid var(--edge);
+    border-radius: var(--round);
+    overflow-wrap: anywhere;
+  }
+  .detail {
+    padding: var(--s4) var(--s2);
+    border-bottom: 1px solid var(--line);
+    background: var(--paper);
+  }
+  .detail > div {
+    display: grid;
+    gap: var(--s4);
+  }
   @media (max-width: 760px) {
-    :global(.tokens .line) { grid-template-columns: minmax(0, 1fr) minmax(0, 1fr) 110px; }
-    :global(.tokens .line > :nth-child(3)) { display: none; }
+    :global(.tokens .line) {
+      grid-template-columns: minmax(0, 1fr) minmax(0, 1fr) 110px;
+    }
+    :global(.tokens .line > :nth-child(3)) {
+      display: none;
+    }
   }
 </style>

@@ -36,22 +36,52 @@
 </div>
 
 {#if dialog === 'role'}
-  <Dialog title={t('roles.grant')} action={t('act.save')} submit={() => send('PUT', path`v1/roles/${role}/users/${user.name}`)} {close}>
+  <Dialog
+    title={t('roles.grant')}
+    action={t('act.save')}
+    submit={() => send('PUT', path`v1/roles/${role}/users/${user.name}`)}
+    {close}
+  >
     <p>{t('roles.grant_why')}</p>
-    <label>{t('roles.name')}<input bind:value={role} required list="roles" spellcheck="false"></label>
-    <datalist id="roles">{#each roles as { name } (name)}<option value={name}></option>{/each}</datalist>
+    <label>{t('roles.name')}<input bind:value={role} required list="roles" spellcheck="false" /></label>
+    <datalist id="roles">
+      {#each roles as { name } (name)}
+        <option value={name}></option>
+      {/each}
+    </datalist>
   </Dialog>
 {:else if dialog === 'password'}
-  <RevokeDialog title={t('users.set_password')} action={t('act.save')} revoked={{ user: user.name }} submit={() => send('PUT', path`v1/users/${user.name}`, { body: { password } })} {close}>
-    <label>{t('access.new_password')}<input type="password" bind:value={password} required autocomplete="new-password"></label>
+  <RevokeDialog
+    title={t('users.set_password')}
+    action={t('act.save')}
+    revoked={{ user: user.name }}
+    submit={() => send('PUT', path`v1/users/${user.name}`, { body: { password } })}
+    {close}
+  >
+    <label>
+      {t('access.new_password')}<input type="password" bind:value={password} required autocomplete="new-password" />
+    </label>
   </RevokeDialog>
 {:else if dialog === 'delete'}
-  <RevokeDialog title={t('config.delete', { name: user.name })} action={t('act.delete')} revoked={{ user: user.name }} submit={() => send('DELETE', path`v1/users/${user.name}`)} {close}>
+  <RevokeDialog
+    title={t('config.delete', { name: user.name })}
+    action={t('act.delete')}
+    revoked={{ user: user.name }}
+    submit={() => send('DELETE', path`v1/users/${user.name}`)}
+    {close}
+  >
     <p>{t(user.provider ? 'users.delete_external_why' : 'users.delete_why')}</p>
   </RevokeDialog>
 {/if}
 
 <style>
-  .detail { padding: var(--s4) var(--s2); border-bottom: 1px solid var(--line); background: var(--paper); }
-  .detail > div { display: grid; gap: var(--s4); }
+  .detail {
+    padding: var(--s4) var(--s2);
+    border-bottom: 1px solid var(--line);
+    background: var(--paper);
+  }
+  .detail > div {
+    display: grid;
+    gap: var(--s4);
+  }
 </style>

@@ -43,12 +43,20 @@
 </div>
 {#if users.problem}<ProblemView problem={users.problem} retry={reload} />{/if}
 {#if users.data}
-  <Table kind="users" label={t('users.title')} columns={[{ text: t('login.user') }, { text: t('roles.title') }, { text: t('namespaces.title') }]}>
+  <Table
+    kind="users"
+    label={t('users.title')}
+    columns={[{ text: t('login.user') }, { text: t('roles.title') }, { text: t('namespaces.title') }]}
+  >
     {#each users.data.items as user (user.name)}
       <Row onclick={() => (open = open === user.name ? '' : user.name)} isOpen={open === user.name}>
-        {#snippet name()}<span>{user.name}</span>{#if user.provider}<span class="quiet">&nbsp;{user.provider.toUpperCase()}</span>{/if}{/snippet}
+        {#snippet name()}<span>{user.name}</span>{#if user.provider}<span class="quiet">
+              &nbsp;{user.provider.toUpperCase()}
+            </span>{/if}{/snippet}
         <span role="cell" class="quiet">{user.roles.join(', ') || '–'}</span>
-        <span role="cell" class="rights"><NamespaceRights roles={rolesOf(user)} isExpanded={open === user.name} /></span>
+        <span role="cell" class="rights">
+          <NamespaceRights roles={rolesOf(user)} isExpanded={open === user.name} />
+        </span>
       </Row>
       {#if open === user.name}<UserDetail {user} {roles} changed={reload} />{/if}
     {/each}
@@ -57,14 +65,33 @@
 {:else if !users.problem}<Skeleton />{/if}
 
 {#if isCreating}
-  <Dialog title={t('users.new')} action={t('act.create')} submit={() => send('PUT', path`v1/users/${name}`, { body: { password } })} close={() => { isCreating = false; reload() }}>
-    <label>{t('login.user')}<input bind:value={name} required autocomplete="off" spellcheck="false"></label>
-    <label>{t('login.password')}<input type="password" bind:value={password} required autocomplete="new-password"></label>
+  <Dialog
+    title={t('users.new')}
+    action={t('act.create')}
+    submit={() => send('PUT', path`v1/users/${name}`, { body: { password } })}
+    close={() => {
+      isCreating = false
+      reload()
+    }}
+  >
+    <label>{t('login.user')}<input bind:value={name} required autocomplete="off" spellcheck="false" /></label>
+    <label>
+      {t('login.password')}<input type="password" bind:value={password} required autocomplete="new-password" />
+    </label>
     <p>{t('users.new_why')}</p>
   </Dialog>
 {/if}
 
 <style>
-  :global(.users .line) { grid-template-columns: minmax(0, 2fr) minmax(0, 3fr); grid-auto-flow: column; grid-auto-columns: minmax(0, 9fr); }
-  @media (max-width: 760px) { .rights, :global(.users .head > :nth-child(n + 3)) { display: none; } }
+  :global(.users .line) {
+    grid-template-columns: minmax(0, 2fr) minmax(0, 3fr);
+    grid-auto-flow: column;
+    grid-auto-columns: minmax(0, 9fr);
+  }
+  @media (max-width: 760px) {
+    .rights,
+    :global(.users .head > :nth-child(n + 3)) {
+      display: none;
+    }
+  }
 </style>

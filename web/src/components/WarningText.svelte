@@ -6,7 +6,17 @@
 
   let { warning }: { warning: Warning } = $props()
   const text = $derived(warningText(warning))
-  const values = $derived(Object.fromEntries(Object.entries(warning.values ?? {}).map(([name, value]) => [name, name.endsWith('_until') ? time(value) : value])))
+  const values = $derived(
+    Object.fromEntries(
+      Object.entries(warning.values ?? {}).map(([name, value]) => [
+        name,
+        name.endsWith('_until') ? time(value) : value,
+      ]),
+    ),
+  )
 </script>
 
-{#if text}<Say {text} values={{ ...values, nodes: { nodes: warning.nodes ?? [] }, service: { bold: warning.service?.name ?? '' } }} />{:else}{warning.text}{/if}
+{#if text}<Say
+    {text}
+    values={{ ...values, nodes: { nodes: warning.nodes ?? [] }, service: { bold: warning.service?.name ?? '' } }}
+  />{:else}{warning.text}{/if}

@@ -7,7 +7,10 @@ export const clamp = (value: number, low: number, high: number) => Math.max(low,
 export const range = (count: number) => Array.from({ length: count }, (_, at) => at)
 export const distinct = <T>(values: T[]) => [...new Set(values)]
 
-export const between = (a: Point, b: Point, share: number): Point => ({ x: a.x + (b.x - a.x) * share, y: a.y + (b.y - a.y) * share })
+export const between = (a: Point, b: Point, share: number): Point => ({
+  x: a.x + (b.x - a.x) * share,
+  y: a.y + (b.y - a.y) * share,
+})
 export const distance = (a: Point, b: Point) => Math.hypot(b.x - a.x, b.y - a.y)
 export const towards = (a: Point, b: Point, length: number) => between(a, b, length / (distance(a, b) || 1))
 

@@ -19,11 +19,40 @@ const WORDS = { en: '', zh: '' }
 function record(rests: number[], events: TraceEvent[], head: Partial<Trace> = {}): Recording {
   const nodes = range(3).map((at) => ({ id: `n${at + 1}`, colour: at + 1 }))
   const steps = rests.map((at) => ({ at, lines: [], say: WORDS }))
-  return new Recording({ story: 'test', title: WORDS, seed: 1, panel: 'logs', hop: 5, nodes, clients: [], steps, events, text: '', failures: [], ...head })
+  return new Recording({
+    story: 'test',
+    title: WORDS,
+    seed: 1,
+    panel: 'logs',
+    hop: 5,
+    nodes,
+    clients: [],
+    steps,
+    events,
+    text: '',
+    failures: [],
+    ...head,
+  })
 }
 
-const message = (at: number, more = {}): TraceEvent => ({ at, kind: 'message', from: 'n1', to: 'n2', type: 'Append', end: at + 5, fate: 'arrived', ...more })
-const append = (at: number, index: number, term: number, value?: string): TraceEvent => ({ at, kind: 'append', node: 'n1', index, term, value })
+const message = (at: number, more = {}): TraceEvent => ({
+  at,
+  kind: 'message',
+  from: 'n1',
+  to: 'n2',
+  type: 'Append',
+  end: at + 5,
+  fate: 'arrived',
+  ...more,
+})
+const append = (at: number, index: number, term: number, value?: string): TraceEvent => ({
+  at,
+  kind: 'append',
+  node: 'n1',
+  index,
+  term,
+  value,
+})
 
 test('both languages of a text have the same values', () => {
   const values = (text: string) => new Set([...text.matchAll(/\{(\w+)\}/g)].map((found) => found[1]))
@@ -31,16 +60,27 @@ test('both languages of a text have the same values', () => {
 })
 
 test('every text is used', () => {
-  const files = readdirSync('src/lab', { recursive: true, encoding: 'utf8' }).filter((name) => /\.(svelte|ts)$/.test(name) && !/(texts|test)\.ts$/.test(name))
+  const files = readdirSync('src/lab', { recursive: true, encoding: 'utf8' }).filter(
+    (name) => /\.(svelte|ts)$/.test(name) && !/(texts|test)\.ts$/.test(name),
+  )
   const code = files.map((name) => readFileSync(`src/lab/${name}`, 'utf8')).join('\n')
-  const isUsed = (key: string) => [`'${key}'`, `"${key}"`, `\`${key.split('.')[0]}.\${`, `}.${key.split('.')[1]}\``].some((form) => code.includes(form))
+  const isUsed = (key: string) =>
+    [`'${key}'`, `"${key}"`, `\`${key.split('.')[0]}.\${`, `}.${key.split('.')[1]}\``].some((form) =>
+      code.includes(form),
+    )
   expect(Object.keys(texts).filter((key) => !isUsed(key))).toEqual([])
 })
 
 test('rewinding restores a removed entry', () => {
-  const recording = record([10, 20, 30], [
-    append(5, 7, 1, 'bob'), { at: 15, kind: 'truncate', node: 'n1', index: 7 }, append(15, 7, 2, 'tom'), { at: 18, kind: 'commit', node: 'n1', index: 7 },
-  ])
+  const recording = record(
+    [10, 20, 30],
+    [
+      append(5, 7, 1, 'bob'),
+      { at: 15, kind: 'truncate', node: 'n1', index: 7 },
+      append(15, 7, 2, 'tom'),
+      { at: 18, kind: 'commit', node: 'n1', index: 7 },
+    ],
+  )
   const [last, second, first] = [2, 1, 0].map((step) => recording.stateAt(step).nodes[0])
   expect([first, second, last].map((node) => entryLook(node, node.log.get(7)!))).toEqual(['dashed', 'solid', 'tinted'])
   expect([first.log.get(7)?.value, removedAt(first, 7), appliedEntry(first)]).toEqual(['bob', undefined, undefined])
@@ -48,19 +88,34 @@ test('rewinding restores a removed entry', () => {
 })
 
 test('window of the log follows the newest entry', () => {
-  const recording = record([1, 20], range(20).map((at) => append(at, at + 30, 1)))
+  const recording = record(
+    [1, 20],
+    range(20).map((at) => append(at, at + 30, 1)),
+  )
   expect(indexesOf(recording, recording.stateAt(0), 4)).toEqual([30, 31, 32, 33])
   expect(indexesOf(recording, recording.stateAt(1), 4)).toEqual([46, 47, 48, 49])
 })
 
 test('answer is unknown before its time', () => {
-  const recording = record([10], [{ at: 1, kind: 'request', id: 1, client: 'Bob', node: 'n1', text: 'read' }, { at: 8, kind: 'answer', id: 1, outcome: 'ok' }])
+  const recording = record(
+    [10],
+    [
+      { at: 1, kind: 'request', id: 1, client: 'Bob', node: 'n1', text: 'read' },
+      { at: 8, kind: 'answer', id: 1, outcome: 'ok' },
+    ],
+  )
   expect([7, 8].map((now) => recording.stateAt(0, now).calls[0].answer?.outcome)).toEqual([undefined, 'ok'])
   expect(recording.clients).toEqual([{ id: 'Bob', node: 'n1' }])
 })
 
 test('stopped leader does not lead', () => {
-  const recording = record([30], [{ at: 10, kind: 'role', node: 'n1', role: 'leader' }, { at: 20, kind: 'process', node: 'n1', state: 'stopped' }])
+  const recording = record(
+    [30],
+    [
+      { at: 10, kind: 'role', node: 'n1', role: 'leader' },
+      { at: 20, kind: 'process', node: 'n1', state: 'stopped' },
+    ],
+  )
   expect(recording.leads('n1', 30)).toMatchObject([{ at: 10, until: 20 }])
 })
 
@@ -73,18 +128,28 @@ test('hop is stretched, a wait squeezed, and a heartbeat ignored', () => {
 })
 
 test('message with a value outlasts later ones in its step', () => {
-  const recording = record([30, 40], [message(0, { value: 'bob' }), message(10), message(20, { to: 'n3', routine: true })])
+  const recording = record(
+    [30, 40],
+    [message(0, { value: 'bob' }), message(10), message(20, { to: 'n3', routine: true })],
+  )
   expect(shownMessages(recording.stateAt(0), false).map(({ at }) => at)).toEqual([0])
   expect(shownMessages(recording.stateAt(0), true).map(({ at }) => at)).toEqual([0, 20])
   expect(shownMessages(recording.stateAt(1), true)).toEqual([])
 })
 
 test('step shows and names every message that it waits for, and no other', () => {
-  const recording = record([10, 30], [
-    message(0, { type: 'TRUNC', awaited: [5] }), message(0, { type: 'PROPOSAL', value: 'c' }), message(8, { type: 'NEWLEADER', awaited: [8] }), message(20, { type: 'COMMIT' }),
-  ])
+  const recording = record(
+    [10, 30],
+    [
+      message(0, { type: 'TRUNC', awaited: [5] }),
+      message(0, { type: 'PROPOSAL', value: 'c' }),
+      message(8, { type: 'NEWLEADER', awaited: [8] }),
+      message(20, { type: 'COMMIT' }),
+    ],
+  )
   for (const width of [358, 752]) {
-    const names = (step: number) => stageOf(recording, recording.stateAt(step), layoutOf(recording, width), false).tags.map(({ text }) => text)
+    const names = (step: number) =>
+      stageOf(recording, recording.stateAt(step), layoutOf(recording, width), false).tags.map(({ text }) => text)
     expect([names(0), names(1)]).toEqual([['TRUNC', 'NEWLEADER'], ['COMMIT']])
   }
 })
@@ -100,30 +165,76 @@ test('copy on a non-voter does not count', () => {
 })
 
 test('broken link has a mark, unless a wall crosses it', () => {
-  const recording = record([1, 2], [
-    { at: 1, kind: 'network', sides: [], cut: [['n1', 'n2']] }, { at: 2, kind: 'network', sides: [['n1'], ['n2', 'n3']], cut: [['n1', 'n2'], ['n1', 'n3']] },
-  ])
-  expect([0, 1].map((step) => stageOf(recording, recording.stateAt(step), layoutOf(recording, 752), false).links.filter(({ gap }) => gap).length)).toEqual([1, 0])
+  const recording = record(
+    [1, 2],
+    [
+      { at: 1, kind: 'network', sides: [], cut: [['n1', 'n2']] },
+      {
+        at: 2,
+        kind: 'network',
+        sides: [['n1'], ['n2', 'n3']],
+        cut: [
+          ['n1', 'n2'],
+          ['n1', 'n3'],
+        ],
+      },
+    ],
+  )
+  expect(
+    [0, 1].map(
+      (step) =>
+        stageOf(recording, recording.stateAt(step), layoutOf(recording, 752), false).links.filter(({ gap }) => gap)
+          .length,
+    ),
+  ).toEqual([1, 0])
 })
 
 test('page of the manual becomes blocks', () => {
-  expect(blocksOf('# A\n\n**b** [`c`](d.md)\ne\n\n| f | g |\n|---|---|\n| h | |\n\n- i\n  j\n- k\n\n```sh\nl\n\nm\n```\n')).toEqual([
-    { kind: 'heading', text: 'A' }, { kind: 'paragraph', text: 'b `c` e' }, { kind: 'table', rows: [['f', 'g'], ['h', '']] }, { kind: 'list', items: ['i j', 'k'] }, { kind: 'code', text: 'l\n\nm' },
+  expect(
+    blocksOf('# A\n\n**b** [`c`](d.md)\ne\n\n| f | g |\n|---|---|\n| h | |\n\n- i\n  j\n- k\n\n```sh\nl\n\nm\n```\n'),
+  ).toEqual([
+    { kind: 'heading', text: 'A' },
+    { kind: 'paragraph', text: 'b `c` e' },
+    {
+      kind: 'table',
+      rows: [
+        ['f', 'g'],
+        ['h', ''],
+      ],
+    },
+    { kind: 'list', items: ['i j', 'k'] },
+    { kind: 'code', text: 'l\n\nm' },
   ])
 })
 
 test.each([1, 2, 3, 7, 24])('drawings of %i nodes have finite coordinates', (count) => {
   const nodes = range(count).map((at) => ({ id: `n${at + 1}` }))
-  const split: TraceEvent = { at: 0, kind: 'network', sides: [['n1'], nodes.slice(1).map(({ id }) => id)], cut: [['n1', 'n2']] }
-  const recording = record([0], count > 1 ? [split, message(0, { end: 0, fate: 'lost' })] : [], { nodes, clients: [{ id: 'Bob', node: 'n1' }] })
+  const split: TraceEvent = {
+    at: 0,
+    kind: 'network',
+    sides: [['n1'], nodes.slice(1).map(({ id }) => id)],
+    cut: [['n1', 'n2']],
+  }
+  const recording = record([0], count > 1 ? [split, message(0, { end: 0, fate: 'lost' })] : [], {
+    nodes,
+    clients: [{ id: 'Bob', node: 'n1' }],
+  })
   for (const width of [358, 752]) {
-    const drawings = [stageOf, spacetimeOf].map((draw) => draw(recording, recording.stateAt(0), layoutOf(recording, width), true))
+    const drawings = [stageOf, spacetimeOf].map((draw) =>
+      draw(recording, recording.stateAt(0), layoutOf(recording, width), true),
+    )
     expect(JSON.stringify(drawings)).not.toMatch(/NaN|Infinity|null/)
   }
 })
 
 test('menu offers only what is possible', () => {
-  const recording = record([1], [{ at: 0, kind: 'process', node: 'n1', state: 'stopped' }, { at: 0, kind: 'network', sides: [], cut: [['n3', 'n2']] }])
+  const recording = record(
+    [1],
+    [
+      { at: 0, kind: 'process', node: 'n1', state: 'stopped' },
+      { at: 0, kind: 'network', sides: [], cut: [['n3', 'n2']] },
+    ],
+  )
   const lines = (...ids: string[]) => choicesOf(recording.stateAt(0), ids, 'write {node} eve').map(([, line]) => line)
   expect(lines('n1')).toEqual(['start n1', 'heal'])
   expect(lines('n2', 'n3')).toEqual(['heal n2 n3', 'heal'])
@@ -137,15 +248,37 @@ test('wrapped text fits its width', () => {
 })
 
 test('every combination of answers has its advice', () => {
-  const advice = range(8).map((bits) => adviceFor({ keeps_all: bits > 3, writes_alone: bits % 4 > 1, fits: bits % 2 > 0 }))
-  expect(advice).toEqual(['gossip', 'gossip', 'elsewhere', 'distro', 'linearizable', 'raft', 'impossible', 'impossible'])
+  const advice = range(8).map((bits) =>
+    adviceFor({ keeps_all: bits > 3, writes_alone: bits % 4 > 1, fits: bits % 2 > 0 }),
+  )
+  expect(advice).toEqual([
+    'gossip',
+    'gossip',
+    'elsewhere',
+    'distro',
+    'linearizable',
+    'raft',
+    'impossible',
+    'impossible',
+  ])
   expect(adviceFor({ keeps_all: true, fits: true })).toBe('open')
 })
 
 test('acceptances of one value in different ballots are not added up', () => {
-  const accept = (node: string, ballot: number): TraceEvent => ({ at: 1, kind: 'append', node, index: 5, term: 3, ballot, value: 'milk' })
+  const accept = (node: string, ballot: number): TraceEvent => ({
+    at: 1,
+    kind: 'append',
+    node,
+    index: 5,
+    term: 3,
+    ballot,
+    value: 'milk',
+  })
   const recording = record([10], [accept('n1', 4), accept('n2', 3), accept('n3', 3)])
-  expect(copiesOf(recording.stateAt(0), 5)).toEqual([{ term: 3, count: 2 }, { term: 4, count: 1 }])
+  expect(copiesOf(recording.stateAt(0), 5)).toEqual([
+    { term: 3, count: 2 },
+    { term: 4, count: 1 },
+  ])
 })
 
 test.each(['held', 'lost'])('%s message has its own sign in each drawing', (fate) => {

@@ -37,7 +37,9 @@ function directions(recording: Recording): Point[] {
   const ids = recording.trace.nodes.map(({ id }) => id)
   const side = recording.events('network').find(({ sides }) => sides.length > 1)?.sides[0] ?? [ids[0]]
   const first = ids.findIndex((id, at) => side.includes(id) && !side.includes(ids.at(at - 1)!))
-  const angles = range(ids.length).map((at) => Math.PI + ((Math.max(0, first) + (side.length - 1) / 2 - at) * 2 * Math.PI) / ids.length)
+  const angles = range(ids.length).map(
+    (at) => Math.PI + ((Math.max(0, first) + (side.length - 1) / 2 - at) * 2 * Math.PI) / ids.length,
+  )
   const stretch = (values: number[]) => {
     const [low, high] = [Math.min(...values), Math.max(...values)]
     return values.map((value) => (high - low < 0.01 ? 0 : (2 * (value - low)) / (high - low) - 1))
@@ -59,11 +61,18 @@ function cardsBelow(recording: Recording, width: number, top: number): [string, 
   const columns = Math.min(recording.clients.length, Math.floor(width / 160) || 1)
   const each = (width - 8 * (columns - 1)) / columns
   const height = Math.max(...recording.clients.map(({ id }) => cardHeight(recording, id, each)))
-  return recording.clients.map(({ id }, at) => [id, { x: (at % columns) * (each + 8), y: top + Math.floor(at / columns) * (height + 8), width: each, height }])
+  return recording.clients.map(({ id }, at) => [
+    id,
+    { x: (at % columns) * (each + 8), y: top + Math.floor(at / columns) * (height + 8), width: each, height },
+  ])
 }
 
 /** Cards of one side, each as near to its node as the others allow. Spare height is room for an earlier call. */
-function cardsBeside(recording: Recording, wishes: { id: string; y: number }[], { x, width, height }: Box): [string, Box][] {
+function cardsBeside(
+  recording: Recording,
+  wishes: { id: string; y: number }[],
+  { x, width, height }: Box,
+): [string, Box][] {
   const least = wishes.map(({ id }) => cardHeight(recording, id, width))
   const sum = (heights: number[]) => heights.reduce((sum, height) => sum + height + 8, -8)
   const spare = 2 * CARD.line + CARD.gap
@@ -76,12 +85,23 @@ function cardsBeside(recording: Recording, wishes: { id: string; y: number }[], 
   })
 }
 
-function cardsAround(recording: Recording, places: Record<string, Place>, width: number, ring: number, margin: number): [string, Box][] {
+function cardsAround(
+  recording: Recording,
+  places: Record<string, Place>,
+  width: number,
+  ring: number,
+  margin: number,
+): [string, Box][] {
   const half = Math.max(3, Math.ceil(recording.clients.length / 2))
   const byX = recording.clients.map(({ id, node }) => ({ ...places[node], id })).sort((a, b) => a.dx - b.dx)
   const onLeft = clamp(byX.filter(({ dx }) => dx < 0).length, byX.length - half, half)
   return [byX.slice(0, onLeft), byX.slice(onLeft)].flatMap((wishes, side) =>
-    cardsBeside(recording, wishes.sort((a, b) => a.y - b.y), { x: side * (width - margin), y: 0, width: margin, height: ring }))
+    cardsBeside(
+      recording,
+      wishes.sort((a, b) => a.y - b.y),
+      { x: side * (width - margin), y: 0, width: margin, height: ring },
+    ),
+  )
 }
 
 export function layoutOf(recording: Recording, width: number): Layout {
@@ -90,12 +110,22 @@ export function layoutOf(recording: Recording, width: number): Layout {
   const isNarrow = width < 640
   const ring = isNarrow ? (isCrowd ? Math.min(width, 340) : ids.length > 6 ? 340 : 290) : 350
   const needed = recording.calls.flatMap(({ text, answer }) => [textWidth(text, 'code'), textWidth(answerText(answer))])
-  const margin = isNarrow || recording.clients.length === 0 ? 0 : clamp(Math.max(0, ...needed) + 2 * CARD.padding + 1, 156, Math.max(156, width / 4))
+  const margin =
+    isNarrow || recording.clients.length === 0
+      ? 0
+      : clamp(Math.max(0, ...needed) + 2 * CARD.padding + 1, 156, Math.max(156, width / 4))
   const rx = isCrowd ? Math.min(width / 2 - margin - 24, 260) : Math.min(width / 2 - margin - 54, isNarrow ? 170 : 200)
   const ry = ring / 2 - (isCrowd ? 24 : 64)
-  const places = Object.fromEntries(directions(recording).map(({ x, y }, at) => [ids[at], { x: width / 2 + x * rx, y: ring / 2 + y * ry, dx: x, dy: y }]))
+  const places = Object.fromEntries(
+    directions(recording).map(({ x, y }, at) => [
+      ids[at],
+      { x: width / 2 + x * rx, y: ring / 2 + y * ry, dx: x, dy: y },
+    ]),
+  )
   const links = isCrowd ? [] : ids.flatMap((a, at) => ids.slice(at + 1).map((b): Link => [a, b]))
-  const cards = new Map(isNarrow ? cardsBelow(recording, width, ring + 5) : cardsAround(recording, places, width, ring, margin))
+  const cards = new Map(
+    isNarrow ? cardsBelow(recording, width, ring + 5) : cardsAround(recording, places, width, ring, margin),
+  )
   const height = Math.max(ring, ...[...cards.values()].map((box) => box.y + box.height))
   return { width, height, ring, radius: isCrowd ? 13 : 18, isCrowd, isNarrow, margin, places, links, cards }
 }

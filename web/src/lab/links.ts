@@ -30,5 +30,8 @@ export function compareLink({ nodes, network }: Setup, ...cell: string[]) {
 
 export function currentSetup(): Setup {
   const { query } = router.route
-  return { nodes: SIZES.find((nodes) => String(nodes) === query.get('nodes')) ?? 5, network: query.get('network') === 'wan' ? 'wan' : 'lan' }
+  return {
+    nodes: SIZES.find((nodes) => String(nodes) === query.get('nodes')) ?? 5,
+    network: query.get('network') === 'wan' ? 'wan' : 'lan',
+  }
 }

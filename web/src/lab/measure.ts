@@ -18,7 +18,8 @@ function newPen(font: Font): CanvasRenderingContext2D {
 
 /** Width in pixels. Without a browser, an estimate for a wide font. */
 export function textWidth(text: string, font: Font = 'text'): number {
-  if (typeof document === 'undefined') return [...text].reduce((sum, letter) => sum + (WIDE.test(letter) ? 12 : font === 'code' ? 7.6 : 7), 0)
+  if (typeof document === 'undefined')
+    return [...text].reduce((sum, letter) => sum + (WIDE.test(letter) ? 12 : font === 'code' ? 7.6 : 7), 0)
   return (pens[font] ??= newPen(font)).measureText(text).width
 }
 
@@ -35,7 +36,8 @@ export function wrap(text: string, width: number, linesMax: number, font?: Font)
   const lines = ['']
   for (const word of text.split(/(?<=[ \u2e80-\uffef])(?![，。：；、）”])/)) {
     const last = lines.length - 1
-    if (lines[last] && lines.length < linesMax && textWidth((lines[last] + word).trimEnd(), font) > width) lines.push(word)
+    if (lines[last] && lines.length < linesMax && textWidth((lines[last] + word).trimEnd(), font) > width)
+      lines.push(word)
     else lines[last] += word
   }
   return lines.map((line) => shorten(line.trimEnd(), width, font))

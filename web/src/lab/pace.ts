@@ -28,7 +28,9 @@ export class Pace {
   constructor({ events, steps, hop }: Trace) {
     const shown = events.filter((event) => !event.routine && event.kind !== 'timer')
     const flights = shown.filter((event) => event.kind === 'message')
-    this.#times = distinct([0, ...[...steps, ...shown].map(({ at }) => at), ...flights.map(({ end }) => end)]).sort((a, b) => a - b)
+    this.#times = distinct([0, ...[...steps, ...shown].map(({ at }) => at), ...flights.map(({ end }) => end)]).sort(
+      (a, b) => a - b,
+    )
     let [next, busyUntil] = [0, 0]
     for (const [at, time] of this.#times.slice(1).entries()) {
       const before = this.#times[at]

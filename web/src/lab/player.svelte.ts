@@ -75,7 +75,9 @@ export class Player {
     const { at, say, note } = this.#steps[this.step]
     const { pace } = this.recording
     const [began, from, until] = [performance.now(), pace.screen(this.now), pace.screen(at)]
-    const duration_ms = matchMedia('(prefers-reduced-motion: reduce)').matches ? 0 : 1000 * Math.min(STEP_MAX_S, until - from)
+    const duration_ms = matchMedia('(prefers-reduced-motion: reduce)').matches
+      ? 0
+      : 1000 * Math.min(STEP_MAX_S, until - from)
     const draw = () => {
       const passed_ms = performance.now() - began
       if (passed_ms < duration_ms) {

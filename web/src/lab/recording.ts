@@ -61,7 +61,8 @@ export interface State extends Cluster {
   calls: Call[]
 }
 
-export const removes = (event: TraceEvent<'truncate' | 'overwrite'>, { index }: Entry) => (event.kind === 'truncate' ? index >= event.index : index === event.index)
+export const removes = (event: TraceEvent<'truncate' | 'overwrite'>, { index }: Entry) =>
+  event.kind === 'truncate' ? index >= event.index : index === event.index
 
 /** Events of other kinds change no node. */
 function apply(node: NodeState, event: TraceEvent) {
@@ -70,29 +71,67 @@ function apply(node: NodeState, event: TraceEvent) {
       node.process = event.state
       node.isAbsent = event.state === 'stopped' && event.at === 0
       break
-    case 'voter': node.isVoter = event.votes; break
-    case 'member': node.members = { ...node.members, [event.about]: event }; break
-    case 'disk': node.hasSlowDisk = event.slow; break
-    case 'role': node.role = event; break
-    case 'timer': node.timer = event.until ? event : undefined; break
-    case 'append': node.log.set(event.index, event); break
-    case 'record': node.records.set(event.key, event); break
-    case 'digest': node.digests.set(event.owner, event.sum); break
-    case 'learn': node.learned = event; break
-    case 'forget': node.learned = undefined; break
-    case 'slots': node.ranges = event.ranges; break
-    case 'owner': node.owners = { ...node.owners, [event.about]: event }; break
-    case 'keys': node.keys = event.names; break
-    case 'load': node.load = event.percent; break
-    case 'hot': node.hotKey = event.key; break
-    case 'consistency': node.isLinearizable = event.linearizable; break
-    case 'opinion': node.opinions.set(event.about, event.state); break
-    case 'vote': node.vote = event; break
+    case 'voter':
+      node.isVoter = event.votes
+      break
+    case 'member':
+      node.members = { ...node.members, [event.about]: event }
+      break
+    case 'disk':
+      node.hasSlowDisk = event.slow
+      break
+    case 'role':
+      node.role = event
+      break
+    case 'timer':
+      node.timer = event.until ? event : undefined
+      break
+    case 'append':
+      node.log.set(event.index, event)
+      break
+    case 'record':
+      node.records.set(event.key, event)
+      break
+    case 'digest':
+      node.digests.set(event.owner, event.sum)
+      break
+    case 'learn':
+      node.learned = event
+      break
+    case 'forget':
+      node.learned = undefined
+      break
+    case 'slots':
+      node.ranges = event.ranges
+      break
+    case 'owner':
+      node.owners = { ...node.owners, [event.about]: event }
+      break
+    case 'keys':
+      node.keys = event.names
+      break
+    case 'load':
+      node.load = event.percent
+      break
+    case 'hot':
+      node.hotKey = event.key
+      break
+    case 'consistency':
+      node.isLinearizable = event.linearizable
+      break
+    case 'opinion':
+      node.opinions.set(event.about, event.state)
+      break
+    case 'vote':
+      node.vote = event
+      break
     case 'commit':
       if (event.routine && node.earlierCommit === node.commit) node.earlierCommit = event.index
       node.commit = event.index
       break
-    case 'skip': node.skipped = [...node.skipped, event.index]; break
+    case 'skip':
+      node.skipped = [...node.skipped, event.index]
+      break
     case 'overwrite':
     case 'truncate': {
       const removed = [...node.log.values()].filter((entry) => removes(event, entry))
@@ -105,7 +144,12 @@ function apply(node: NodeState, event: TraceEvent) {
 /** The cluster after further events of one step. */
 function fold(before: Cluster, events: TraceEvent[]): Cluster {
   const nodes = before.nodes.map((node) => ({
-    ...node, earlierCommit: node.commit, log: new Map(node.log), records: new Map(node.records), digests: new Map(node.digests), opinions: new Map(node.opinions),
+    ...node,
+    earlierCommit: node.commit,
+    log: new Map(node.log),
+    records: new Map(node.records),
+    digests: new Map(node.digests),
+    opinions: new Map(node.opinions),
   }))
   const byId = new Map(nodes.map((node) => [node.id, node]))
   let { sides, cut } = before
@@ -118,14 +162,32 @@ function fold(before: Cluster, events: TraceEvent[]): Cluster {
 }
 
 const newNode = ({ id }: { id: string }): NodeState => ({
-  id, process: 'up', isVoter: true, members: {}, log: new Map(), removed: [], skipped: [], commit: 0, earlierCommit: 0, records: new Map(), digests: new Map(), ranges: [], owners: {}, keys: [], load: 0, opinions: new Map(),
+  id,
+  process: 'up',
+  isVoter: true,
+  members: {},
+  log: new Map(),
+  removed: [],
+  skipped: [],
+  commit: 0,
+  earlierCommit: 0,
+  records: new Map(),
+  digests: new Map(),
+  ranges: [],
+  owners: {},
+  keys: [],
+  load: 0,
+  opinions: new Map(),
 })
 
-export const isCut = ({ cut }: { cut: Link[] }, a: string, b: string) => cut.some(([from, to]) => (from === a && to === b) || (from === b && to === a))
+export const isCut = ({ cut }: { cut: Link[] }, a: string, b: string) =>
+  cut.some(([from, to]) => (from === a && to === b) || (from === b && to === a))
 /** Whether a partition separates two nodes. A single broken link does not. */
-export const isSplit = ({ sides }: Cluster, a: string, b: string) => sides.some((side) => side.includes(a) !== side.includes(b))
+export const isSplit = ({ sides }: Cluster, a: string, b: string) =>
+  sides.some((side) => side.includes(a) !== side.includes(b))
 /** Share of a node's timer that is left. */
-export const timeLeft = ({ timer }: NodeState, now: number) => (timer ? clamp((timer.until! - now) / timer.full!, 0, 1) : 0)
+export const timeLeft = ({ timer }: NodeState, now: number) =>
+  timer ? clamp((timer.until! - now) / timer.full!, 0, 1) : 0
 
 /** The legend of `shards` explains the second store of a node, which a cluster with a single shard lacks. */
 export function legendOf({ panel, nodes }: Trace) {
@@ -139,7 +201,8 @@ export interface Span {
 }
 
 /** The stretches of time from each of the events to the next one. */
-const spans = <T extends { at: number }>(events: T[], end: number) => events.map((event, at) => ({ ...event, until: events[at + 1]?.at ?? end }))
+const spans = <T extends { at: number }>(events: T[], end: number) =>
+  events.map((event, at) => ({ ...event, until: events[at + 1]?.at ?? end }))
 
 export class Recording {
   readonly pace: Pace
@@ -157,7 +220,8 @@ export class Recording {
     const answers = new Map(this.events('answer').map((answer) => [answer.id, answer]))
     this.calls = this.events('request').map((request) => ({ ...request, answer: answers.get(request.id) }))
     this.clients = [...trace.clients]
-    for (const { client, node } of this.calls) if (!this.clients.some(({ id }) => id === client)) this.clients.push({ id: client, node })
+    for (const { client, node } of this.calls)
+      if (!this.clients.some(({ id }) => id === client)) this.clients.push({ id: client, node })
     let before: Cluster = { sides: [], cut: [], nodes: trace.nodes.map(newNode) }
     for (const [step, { at }] of trace.steps.entries()) {
       const events = trace.events.filter((event) => event.at > this.#since(step) && event.at <= at)
@@ -169,7 +233,11 @@ export class Recording {
   #since = (step: number) => this.trace.steps[step - 1]?.at ?? -1
 
   events<K extends Kind>(kind: K): TraceEvent<K>[] {
-    if (!this.#byKind.has(kind)) this.#byKind.set(kind, this.trace.events.filter((event) => event.kind === kind))
+    if (!this.#byKind.has(kind))
+      this.#byKind.set(
+        kind,
+        this.trace.events.filter((event) => event.kind === kind),
+      )
     return this.#byKind.get(kind) as TraceEvent<K>[]
   }
 
@@ -179,14 +247,31 @@ export class Recording {
     const { before, events } = this.#steps[step]
     const since = this.#since(step)
     const messages = this.events('message').filter(({ at, end }) => at <= now && end > since)
-    const calls = this.calls.filter(({ at }) => at <= now).map((call) => (call.answer && call.answer.at > now ? { ...call, answer: undefined } : call))
-    return { ...fold(before, events.filter(({ at }) => at <= now)), step, now, since, until: this.trace.steps[step].at, messages, calls }
+    const calls = this.calls
+      .filter(({ at }) => at <= now)
+      .map((call) => (call.answer && call.answer.at > now ? { ...call, answer: undefined } : call))
+    return {
+      ...fold(
+        before,
+        events.filter(({ at }) => at <= now),
+      ),
+      step,
+      now,
+      since,
+      until: this.trace.steps[step].at,
+      messages,
+      calls,
+    }
   }
 
   /** The protocol's word for the reign of a leader. */
   get unit() {
     const { protocol, panel } = this.trace
-    return protocol === 'paxos' ? 'ballot' : protocol === 'zab' || ['slots', 'keys', 'maps', 'shards'].includes(panel) ? 'epoch' : 'term'
+    return protocol === 'paxos'
+      ? 'ballot'
+      : protocol === 'zab' || ['slots', 'keys', 'maps', 'shards'].includes(panel)
+        ? 'epoch'
+        : 'term'
   }
 
   /** Whether the story leaves out terms, timers and the names of messages. */
@@ -207,14 +292,22 @@ export class Recording {
 
   /** Times during which links are cut. */
   cuts(until: number) {
-    return spans(this.events('network').filter(({ at }) => at <= until), until).filter(({ cut }) => cut.length > 0)
+    return spans(
+      this.events('network').filter(({ at }) => at <= until),
+      until,
+    ).filter(({ cut }) => cut.length > 0)
   }
 
   /** Times during which a node is leader or primary, and is not stopped. */
   leads(node: string, until: number): Span[] {
-    const changes = [...this.events('role'), ...this.events('process')].filter((event) => event.node === node && event.at <= until)
+    const changes = [...this.events('role'), ...this.events('process')].filter(
+      (event) => event.node === node && event.at <= until,
+    )
     let [hasRole, isStopped] = [false, false]
-    return spans(changes.sort((a, b) => a.at - b.at), until).filter((event) => {
+    return spans(
+      changes.sort((a, b) => a.at - b.at),
+      until,
+    ).filter((event) => {
       if (event.kind === 'role') hasRole = event.role === 'leader' || event.role === 'primary'
       else isStopped = event.state === 'stopped'
       return hasRole && !isStopped

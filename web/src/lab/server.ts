@@ -18,7 +18,11 @@ export async function request<T>(path: string, body?: object, signal?: AbortSign
 }
 
 /** `trine lab serve` has no node. */
-const hasNode = () => send('GET', 'v1/me').then(() => true, (error) => problemOf(error).status !== 404)
+const hasNode = () =>
+  send('GET', 'v1/me').then(
+    () => true,
+    (error) => problemOf(error).status !== 404,
+  )
 
 /** Kept, because the user returns to the comparison after each of its cells. */
 const comparisons = new Map<string, Comparison>()

@@ -31,14 +31,18 @@ export const TAG_HEIGHT = 18
 export const DETAIL_HEIGHT = 14
 
 export const messageName = ({ type, value }: Message) => (value ? `${type} ${value}` : type)
-export const messageLook = (message: Message, hue: string) => [hue, message.fate, ...(['reply', 'routine', 'duplicate'] as const).filter((flag) => message[flag])].join(' ')
+export const messageLook = (message: Message, hue: string) =>
+  [hue, message.fate, ...(['reply', 'routine', 'duplicate'] as const).filter((flag) => message[flag])].join(' ')
 
 /** The free room of a drawing. A label takes the first of its spots that is free, or is left out. */
 export class Room {
   readonly tags: Tag[] = []
   #taken: (Point & { width: number; height: number })[] = []
 
-  constructor(readonly width: number, readonly height: number) {}
+  constructor(
+    readonly width: number,
+    readonly height: number,
+  ) {}
 
   take({ x, y }: Point, width: number, height: number) {
     this.#taken.push({ x, y, width, height })
@@ -55,6 +59,11 @@ export class Room {
 
   #isFree({ x, y }: Point, width: number, height: number): boolean {
     const isInside = x >= width / 2 && x <= this.width - width / 2 && y >= height / 2 && y <= this.height - height / 2
-    return isInside && this.#taken.every((box) => Math.abs(box.x - x) >= (box.width + width) / 2 || Math.abs(box.y - y) >= (box.height + height) / 2)
+    return (
+      isInside &&
+      this.#taken.every(
+        (box) => Math.abs(box.x - x) >= (box.width + width) / 2 || Math.abs(box.y - y) >= (box.height + height) / 2,
+      )
+    )
   }
 }

@@ -22,7 +22,10 @@ export interface Source {
 
 /** A failure of a source, in words for the user. */
 export class SourceError extends Error {
-  constructor(what: string, readonly details: string[] = []) {
+  constructor(
+    what: string,
+    readonly details: string[] = [],
+  ) {
     super(what)
   }
 }

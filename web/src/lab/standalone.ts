@@ -30,10 +30,15 @@ async function download(name: string): Promise<Trace | undefined> {
   return response.ok ? response.json() : undefined
 }
 
-const story = async (name: string) => present(stories ? await download(name) : traces.find((trace) => trace.story === name), name)
+const story = async (name: string) =>
+  present(stories ? await download(name) : traces.find((trace) => trace.story === name), name)
 
 const source: Source = {
-  contents: async () => ({ stories: stories ?? traces.filter((trace) => !cells.has(trace.story)), hasComparison: Boolean(comparison), hasConsole: false }),
+  contents: async () => ({
+    stories: stories ?? traces.filter((trace) => !cells.has(trace.story)),
+    hasComparison: Boolean(comparison),
+    hasConsole: false,
+  }),
   story,
   comparison: () => present(comparison, t('compare.name')),
   cell: (run) => story(run.story),

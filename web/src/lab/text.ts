@@ -24,7 +24,13 @@ export function size(bytes: number): string {
   return `${value.toFixed(power > 0 && value < 10 ? 1 : 0)}\u00a0${['B', 'KiB', 'MiB', 'GiB'][power]}`
 }
 
-export const SIGNS: Record<Outcome | 'waiting', string> = { ok: '✓', stale: '≈', refused: '✕', unknown: '?', waiting: '…' }
+export const SIGNS: Record<Outcome | 'waiting', string> = {
+  ok: '✓',
+  stale: '≈',
+  refused: '✕',
+  unknown: '?',
+  waiting: '…',
+}
 
 export function answerText(answer?: TraceEvent<'answer'>): string {
   const outcome = answer?.outcome ?? 'waiting'

@@ -15,7 +15,8 @@ export interface StorySummary {
 }
 
 export type Role = 'leader' | 'follower' | 'candidate' | 'pre-candidate' | 'peer' | 'primary' | 'replica'
-export type Phase = 'phase 1' | 'recovery' | 'election' | 'discovery' | 'synchronization' | 'exports' | 'imports' | 'holds'
+export type Phase =
+  'phase 1' | 'recovery' | 'election' | 'discovery' | 'synchronization' | 'exports' | 'imports' | 'holds'
 export type Outcome = 'ok' | 'stale' | 'refused' | 'unknown'
 export type Link = [from: string, to: string]
 export type Field = [name: string, value: string]
@@ -72,14 +73,29 @@ interface Fields {
   /** An election timer or a lease. Without `until`, the node has none. */
   timer: { node: string; until?: number; full?: number }
   /** Without `value`, a no-op, or an `internal` entry of Trine. Multi-Paxos has accepted it in `ballot`; ZAB's zxid is `term` and `counter`. */
-  append: { node: string; index: number; term: number; ballot?: number; counter?: number; value?: string; internal?: boolean }
+  append: {
+    node: string
+    index: number
+    term: number
+    ballot?: number
+    counter?: number
+    value?: string
+    internal?: boolean
+  }
   truncate: { node: string; index: number }
   /** Removes only this entry. */
   overwrite: { node: string; index: number }
   /** The entry is committed, but has no effect. */
   skip: { node: string; index: number; value: string }
   commit: { node: string; index: number }
-  record: { node: string; key: string; owner: string; version: Version; state: 'listed' | 'hidden' | 'gone'; value?: string }
+  record: {
+    node: string
+    key: string
+    owner: string
+    version: Version
+    state: 'listed' | 'hidden' | 'gone'
+    value?: string
+  }
   /** Rendezvous hash of the node and an instance's address. */
   hash: { node: string; key: string; address: string; hash: number }
   /** Without `state`, the node does not know the member. */
@@ -103,7 +119,9 @@ interface Fields {
 
 export type Kind = keyof Fields
 /** `routine` marks heartbeats and the like. */
-export type TraceEvent<K extends Kind = Kind> = { [Each in K]: { at: number; kind: Each; routine?: boolean } & Fields[Each] }[K]
+export type TraceEvent<K extends Kind = Kind> = {
+  [Each in K]: { at: number; kind: Each; routine?: boolean } & Fields[Each]
+}[K]
 export type Message = TraceEvent<'message'>
 
 export interface Step {
@@ -158,7 +176,16 @@ export type Trouble = [from: number, until: number, state: 'refused' | 'stale']
 
 export interface Run {
   /** `latency` is in milliseconds, and `null` if no write succeeds. */
-  sides: { write: Trouble[]; read: Trouble[]; writes: Spread; reads: Spread; stale: Spread; pause: Spread; latency: Spread | null; staleness: Spread }[]
+  sides: {
+    write: Trouble[]
+    read: Trouble[]
+    writes: Spread
+    reads: Spread
+    stale: Spread
+    pause: Spread
+    latency: Spread | null
+    staleness: Spread
+  }[]
   lost: Spread
   /** `null` if the nodes never agreed. */
   agree: Spread | null

@@ -23,7 +23,9 @@ class AgreementState {
   /** All differences, oldest first. */
   spans = $derived(
     (this.data?.nodes ?? [])
-      .flatMap(({ node, differed }) => differed.map(({ from, to }): Span => ({ node, from: Date.parse(from), to: to ? Date.parse(to) : undefined })))
+      .flatMap(({ node, differed }) =>
+        differed.map(({ from, to }): Span => ({ node, from: Date.parse(from), to: to ? Date.parse(to) : undefined })),
+      )
       .sort((a, b) => a.from - b.from),
   )
   /** Nodes that differ now. */

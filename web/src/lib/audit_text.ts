@@ -17,5 +17,8 @@ export const { t } = translator({
   'audit.exported': ['Exported {n} {n|record|records}', '已导出 {n} 条记录'],
   'audit.newest': ['Newest records', '最新记录'],
   'audit.older': ['Older records', '更早的记录'],
-  'audit.empty': ['No records match. User and address must match exactly.', '没有匹配的记录。用户和来源地址必须完全一致。'],
+  'audit.empty': [
+    'No records match. User and address must match exactly.',
+    '没有匹配的记录。用户和来源地址必须完全一致。',
+  ],
 } as const)

@@ -34,5 +34,8 @@ export interface CauseText {
 export function causeText({ id, values }: Cause): CauseText | undefined {
   const text = `cause.${id}`
   if (!(text in texts)) return undefined
-  return { text: text as TextKey, values: Object.fromEntries(Object.entries(values).map(([name, value]) => [name, shown(name, value)])) }
+  return {
+    text: text as TextKey,
+    values: Object.fromEntries(Object.entries(values).map(([name, value]) => [name, shown(name, value)])),
+  }
 }

@@ -9,4 +9,5 @@ export function pointsOnCircle(count: number, [x, y]: Point, radius: number): Po
   })
 }
 
-export const pairs = <T,>(items: T[]): [T, T][] => items.flatMap((a, at) => items.slice(at + 1).map((b): [T, T] => [a, b]))
+export const pairs = <T>(items: T[]): [T, T][] =>
+  items.flatMap((a, at) => items.slice(at + 1).map((b): [T, T] => [a, b]))

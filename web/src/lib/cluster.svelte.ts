@@ -10,7 +10,9 @@ const isApart = (member: Member) => !member.linked || member.state === 'down' ||
 
 class ClusterState {
   status = $derived(live.status)
-  #known = $derived((this.status?.cluster.members ?? []).toSorted((a, b) => a.node.localeCompare(b.node, 'en', { numeric: true })))
+  #known = $derived(
+    (this.status?.cluster.members ?? []).toSorted((a, b) => a.node.localeCompare(b.node, 'en', { numeric: true })),
+  )
   /** All members, except stopped ones. */
   members = $derived(this.#known.filter(({ state }) => state !== 'left'))
   nodes = $derived(this.members.map((member) => member.node))
@@ -28,7 +30,10 @@ class ClusterState {
     this.perspectives.find(({ node }) => node === by)?.members.find(({ node }) => node === about)
 
   isLinked = (a: string, b: string) =>
-    !this.apart.includes(a) && !this.apart.includes(b) && this.opinion(a, b)?.linked !== false && this.opinion(b, a)?.linked !== false
+    !this.apart.includes(a) &&
+    !this.apart.includes(b) &&
+    this.opinion(a, b)?.linked !== false &&
+    this.opinion(b, a)?.linked !== false
 
   /** Name of a node. Headers and the ids of connections contain its id instead. */
   name = (node: string) => this.#known.find((member) => member.id === node)?.node ?? node

@@ -2,7 +2,10 @@ import { expect, test } from 'vitest'
 import { diffLines, displayedDiff, merge } from './diff'
 
 const signs = { same: ' ', plus: '+', minus: '-' }
-const show = (before: string, after: string) => diffLines(before, after).map(({ kind, text }) => signs[kind] + text).join('\n')
+const show = (before: string, after: string) =>
+  diffLines(before, after)
+    .map(({ kind, text }) => signs[kind] + text)
+    .join('\n')
 
 test('diff keeps common lines', () => {
   expect(show('a\nb\nc\nd', 'a\nc\nx\nd')).toBe(' a\n-b\n c\n+x\n d')

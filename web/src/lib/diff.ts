@@ -29,7 +29,9 @@ function commonLengths(a: string[], b: string[]): Uint32Array[] {
 }
 
 function diffMiddle(a: string[], b: string[]): Line[] {
-  const line = (kind: Line['kind']) => (text: string): Line => ({ kind, text })
+  const line =
+    (kind: Line['kind']) =>
+    (text: string): Line => ({ kind, text })
   if (a.length * b.length > PAIRS_MAX) return [...a.map(line('minus')), ...b.map(line('plus'))]
   const common = commonLengths(a, b)
   const lines: Line[] = []
@@ -38,7 +40,8 @@ function diffMiddle(a: string[], b: string[]): Line[] {
     if (i < a.length && j < b.length && a[i] === b[j]) {
       lines.push(line('same')(a[i++]))
       j++
-    } else if (i < a.length && (j >= b.length || common[i + 1][j] >= common[i][j + 1])) lines.push(line('minus')(a[i++]))
+    } else if (i < a.length && (j >= b.length || common[i + 1][j] >= common[i][j + 1]))
+      lines.push(line('minus')(a[i++]))
     else lines.push(line('plus')(b[j++]))
   }
   return lines
@@ -51,7 +54,11 @@ export function diffLines(before: string, after: string): Line[] {
   let end = 0
   while (end < a.length - start && end < b.length - start && a.at(-1 - end) === b.at(-1 - end)) end++
   const same = (lines: string[]) => lines.map((text): Line => ({ kind: 'same', text }))
-  return [...same(a.slice(0, start)), ...diffMiddle(a.slice(start, a.length - end), b.slice(start, b.length - end)), ...same(a.slice(a.length - end))]
+  return [
+    ...same(a.slice(0, start)),
+    ...diffMiddle(a.slice(start, a.length - end), b.slice(start, b.length - end)),
+    ...same(a.slice(a.length - end)),
+  ]
 }
 
 /** Like `diffLines`, but a final line break starts an empty line only if that is a difference. */
@@ -88,6 +95,7 @@ export function merge(base: string, mine: string, theirs: string): string | unde
   const added = other.filter((hunk) => !own.some((one) => equals(one, hunk)))
   if (added.some((hunk) => own.some((one) => touches(one, hunk)))) return undefined
   const lines = split(base)
-  for (const { start, end, lines: text } of [...own, ...added].sort((a, b) => b.start - a.start)) lines.splice(start, end - start, ...text)
+  for (const { start, end, lines: text } of [...own, ...added].sort((a, b) => b.start - a.start))
+    lines.splice(start, end - start, ...text)
   return lines.join('\n')
 }

@@ -4,7 +4,14 @@ import { defaultKeymap, history, historyKeymap } from '@codemirror/commands'
 import { json } from '@codemirror/lang-json'
 import { xml } from '@codemirror/lang-xml'
 import { yaml } from '@codemirror/lang-yaml'
-import { HighlightStyle, StreamLanguage, bracketMatching, indentOnInput, syntaxHighlighting, syntaxTree } from '@codemirror/language'
+import {
+  HighlightStyle,
+  StreamLanguage,
+  bracketMatching,
+  indentOnInput,
+  syntaxHighlighting,
+  syntaxTree,
+} from '@codemirror/language'
 import { properties } from '@codemirror/legacy-modes/mode/properties'
 import { toml } from '@codemirror/legacy-modes/mode/toml'
 import { type Diagnostic, linter } from '@codemirror/lint'
@@ -28,15 +35,23 @@ const syntaxErrors = linter(({ state }) => {
   const errors: Diagnostic[] = []
   syntaxTree(state).iterate({
     enter: ({ type, from, to }) => {
-      if (type.isError && errors.length < ERRORS_MAX) errors.push({ from, to, severity: 'error', message: 'Syntax error' })
+      if (type.isError && errors.length < ERRORS_MAX)
+        errors.push({ from, to, severity: 'error', message: 'Syntax error' })
     },
   })
   return errors
 })
 
 const colours = HighlightStyle.define([
-  { tag: [tags.propertyName, tags.definition(tags.propertyName), tags.tagName, tags.heading], fontWeight: '500', color: 'var(--ink)' },
-  { tag: [tags.string, tags.number, tags.bool, tags.null, tags.atom, tags.quote, tags.content, tags.attributeValue], color: 'var(--value)' },
+  {
+    tag: [tags.propertyName, tags.definition(tags.propertyName), tags.tagName, tags.heading],
+    fontWeight: '500',
+    color: 'var(--ink)',
+  },
+  {
+    tag: [tags.string, tags.number, tags.bool, tags.null, tags.atom, tags.quote, tags.content, tags.attributeValue],
+    color: 'var(--value)',
+  },
   { tag: [tags.comment, tags.meta], color: 'var(--ink-3)' },
 ])
 
@@ -48,9 +63,16 @@ const theme = EditorView.theme({
   '.cm-cursor': { borderLeftColor: 'var(--ink)' },
   '.cm-gutters': { backgroundColor: 'var(--sheet)', color: 'var(--ink-3)', border: 'none', paddingLeft: '8px' },
   '.cm-activeLine': { backgroundColor: 'var(--hover)' },
-  '.cm-selectionBackground, &.cm-focused > .cm-scroller > .cm-selectionLayer .cm-selectionBackground': { background: 'var(--pick)' },
+  '.cm-selectionBackground, &.cm-focused > .cm-scroller > .cm-selectionLayer .cm-selectionBackground': {
+    background: 'var(--pick)',
+  },
   '.cm-panels': { backgroundColor: 'var(--paper)', color: 'var(--ink)', font: 'var(--t-row)' },
-  '.cm-textfield, .cm-button': { background: 'var(--sheet)', color: 'var(--ink)', border: '1px solid var(--edge)', borderRadius: '4px' },
+  '.cm-textfield, .cm-button': {
+    background: 'var(--sheet)',
+    color: 'var(--ink)',
+    border: '1px solid var(--edge)',
+    borderRadius: '4px',
+  },
 })
 
 /** Replaces selected text itself. The browser would do it with an inline style, which the content security policy refuses. */
@@ -73,13 +95,27 @@ export interface EditorOptions {
 }
 
 /** Creates the editor in a shadow root, because the content security policy refuses its styles in the page itself. */
-export function createEditor(host: HTMLElement, { text, type, label, isReadOnly, change, save }: EditorOptions): EditorView {
+export function createEditor(
+  host: HTMLElement,
+  { text, type, label, isReadOnly, change, save }: EditorOptions,
+): EditorView {
   const root = host.shadowRoot ?? host.attachShadow({ mode: 'open' })
   const extensions = [
-    lineNumbers(), history(), drawSelection(), indentOnInput(), bracketMatching(), highlightActiveLine(), highlightSelectionMatches(), search(),
+    lineNumbers(),
+    history(),
+    drawSelection(),
+    indentOnInput(),
+    bracketMatching(),
+    highlightActiveLine(),
+    highlightSelectionMatches(),
+    search(),
     keymap.of([{ key: 'Mod-s', run: () => (save(), true) }, ...defaultKeymap, ...historyKeymap, ...searchKeymap]),
-    syntaxHighlighting(colours), theme, replaceSelection, languages[type]?.() ?? [],
-    EditorState.readOnly.of(isReadOnly), EditorView.editable.of(!isReadOnly),
+    syntaxHighlighting(colours),
+    theme,
+    replaceSelection,
+    languages[type]?.() ?? [],
+    EditorState.readOnly.of(isReadOnly),
+    EditorView.editable.of(!isReadOnly),
     EditorView.contentAttributes.of({ 'aria-label': label, tabindex: '0' }),
     EditorView.updateListener.of((update) => update.docChanged && change(update.state.doc.toString())),
   ]

@@ -41,17 +41,31 @@ export function describeEvent({ kind, values, what }: Pick<JournalEvent, 'kind' 
 
 /** Kind of a change by an operator, if it changed one value. */
 function editKind({ enabled, weight, metadata }: Record<string, unknown>): string {
-  const isSingle = [typeof enabled === 'boolean', typeof weight === 'string', metadata === true].filter(Boolean).length === 1
+  const isSingle =
+    [typeof enabled === 'boolean', typeof weight === 'string', metadata === true].filter(Boolean).length === 1
   if (isSingle && typeof enabled === 'boolean') return enabled ? 'enabled' : 'disabled'
   return isSingle && typeof weight === 'string' ? 'weighted' : 'edited'
 }
 
 /** Events that name their reason. The node noticed it while it processed something else, which would look like the reason. */
-const REASONED = ['became-unhealthy', 'connection-lost', 'expired', 'lease-ended', 'lease-disconnected', 'lease-undelivered', 'notified', 'orphaned', 'orphan-hidden', 'pushed']
+const REASONED = [
+  'became-unhealthy',
+  'connection-lost',
+  'expired',
+  'lease-ended',
+  'lease-disconnected',
+  'lease-undelivered',
+  'notified',
+  'orphaned',
+  'orphan-hidden',
+  'pushed',
+]
 
 /** What an event came from, if that explains it. A timer explains nothing. */
 export function describeSource({ kind, trigger }: Pick<JournalEvent, 'kind' | 'trigger'>): string {
-  return REASONED.includes(kind) || trigger.kind === 'deadline' || trigger.kind === 'start' ? '' : describeTrigger(trigger)
+  return REASONED.includes(kind) || trigger.kind === 'deadline' || trigger.kind === 'start'
+    ? ''
+    : describeTrigger(trigger)
 }
 
 export function describeTrigger(trigger: Trigger): string {

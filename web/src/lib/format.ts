@@ -48,7 +48,9 @@ export function shell(word: string): string {
   if (/^[\w@%+=:,./-]+$/.test(word)) return word
   if (!/\p{Cc}/u.test(word)) return `'${word.replaceAll("'", `'\\''`)}'`
   // Terminals obey pasted control characters, even between quotes.
-  const escaped = word.replace(/[\\']/g, '\\$&').replace(/\p{Cc}/gu, (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  const escaped = word
+    .replace(/[\\']/g, '\\$&')
+    .replace(/\p{Cc}/gu, (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`)
   return `$'${escaped}'`
 }
 

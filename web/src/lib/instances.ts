@@ -31,7 +31,13 @@ export function trafficOf({ instances, protected: isReached = false }: Service):
   const isProtected = isReached && healthy.length < enabled.length
   const visible = isProtected ? enabled : healthy
   const serving = visible.filter(({ weight }) => weight > 0).length
-  return { serving, disabled: instances.length - enabled.length, unhealthy: enabled.length - healthy.length, weightless: visible.length - serving, isProtected }
+  return {
+    serving,
+    disabled: instances.length - enabled.length,
+    unhealthy: enabled.length - healthy.length,
+    weightless: visible.length - serving,
+    isProtected,
+  }
 }
 
 const keyOf = ({ ip, port, cluster }: Instance) => `${ip}:${port}/${cluster}`

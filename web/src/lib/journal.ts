@@ -12,14 +12,17 @@ export interface JournalRow extends JournalEvent {
 }
 
 /** Values that differ between nodes, although they record the same. */
-const comparable = ({ kind, subject, values: { version: _, ...values } }: JournalEvent) => JSON.stringify([kind, subject, values])
+const comparable = ({ kind, subject, values: { version: _, ...values } }: JournalEvent) =>
+  JSON.stringify([kind, subject, values])
 
 /** Joins the events of several nodes. Keeps the order. */
 export function joinEvents(events: JournalEvent[]): JournalRow[] {
   const rows: JournalRow[] = []
   for (const event of events) {
     const isSame = (row: JournalRow) =>
-      comparable(row) === comparable(event) && !row.nodes.includes(event.node) && Date.parse(event.at) - Date.parse(row.at) < TOGETHER_MS
+      comparable(row) === comparable(event) &&
+      !row.nodes.includes(event.node) &&
+      Date.parse(event.at) - Date.parse(row.at) < TOGETHER_MS
     const row = rows.findLast(isSame)
     if (row) {
       row.nodes.push(event.node)
@@ -37,9 +40,13 @@ const DETAILS = ['subscribed', 'unsubscribed', 'pushed', 'notified']
  */
 export function mainEvents(events: JournalEvent[]): JournalEvent[] {
   const isConnection = ({ subject }: JournalEvent) => subject.startsWith('connection ')
-  const main = events.filter(({ kind, caused_by }) => !DETAILS.includes(kind) && (kind !== 'listed' || caused_by !== undefined))
+  const main = events.filter(
+    ({ kind, caused_by }) => !DETAILS.includes(kind) && (kind !== 'listed' || caused_by !== undefined),
+  )
   const triggers = main.filter((event) => !isConnection(event)).map(({ trigger }) => trigger)
-  const causes = new Set(triggers.map((trigger) => (trigger.kind === 'connection' ? `connection ${trigger.connection}` : '')))
+  const causes = new Set(
+    triggers.map((trigger) => (trigger.kind === 'connection' ? `connection ${trigger.connection}` : '')),
+  )
   return main.filter((event) => !isConnection(event) || causes.has(event.subject))
 }
 

@@ -8,5 +8,11 @@ export function countListeners(listeners: ConfigListener[]) {
   const upToDate = listeners.filter(({ current }) => current)
   const rollout = upToDate.filter(({ gray }) => gray === ROLLOUT).length
   const formal = upToDate.filter(({ gray }) => gray === undefined).length
-  return { all: listeners.length, formal, rollout, gray: upToDate.length - formal - rollout, behind: listeners.length - upToDate.length }
+  return {
+    all: listeners.length,
+    formal,
+    rollout,
+    gray: upToDate.length - formal - rollout,
+    behind: listeners.length - upToDate.length,
+  }
 }

@@ -5,7 +5,14 @@ import { get } from '../api/client'
 import { Loader } from '../api/load.svelte'
 import { session } from '../api/session.svelte'
 import type { Me } from '../api/types'
-import { allowsChange, allowsSomeChange, allowsSomeDirectWrite, coversNamespace, type Kind, mayWriteKeys } from './permissions'
+import {
+  allowsChange,
+  allowsSomeChange,
+  allowsSomeDirectWrite,
+  coversNamespace,
+  type Kind,
+  mayWriteKeys,
+} from './permissions'
 import { DEFAULT_NAMESPACE, router } from './router.svelte'
 
 const INTERVAL_MS = 10_000
@@ -35,24 +42,32 @@ class Rights {
   /** The first namespace in which the user may read something. */
   #home = $derived.by(() => {
     const reads = this.#me?.admin ? [] : (this.#me?.permissions.filter(({ action }) => action.includes('r')) ?? [])
-    return this.#me?.namespaces.find(({ id }) => reads.some(({ resource }) => coversNamespace(resource, id)))?.id ?? DEFAULT_NAMESPACE
+    return (
+      this.#me?.namespaces.find(({ id }) => reads.some(({ resource }) => coversNamespace(resource, id)))?.id ??
+      DEFAULT_NAMESPACE
+    )
   })
 
   /** Starts to read. Must be called while a component starts. */
   start() {
     // After the end of a login, the page stays as it is until the next one.
-    this.#loader = new Loader((signal) => (session.isRefused ? undefined : get<Me>('v1/me', { node: undefined }, signal)), INTERVAL_MS)
+    this.#loader = new Loader(
+      (signal) => (session.isRefused ? undefined : get<Me>('v1/me', { node: undefined }, signal)),
+      INTERVAL_MS,
+    )
     $effect(() => {
       // A user without access to the default namespace would otherwise begin with an error.
       const { parts, query } = untrack(() => router.route)
       const namespace = this.#home
-      if (namespace !== DEFAULT_NAMESPACE && parts.length === 0 && !query.has('namespace')) untrack(() => router.update({ namespace }))
+      if (namespace !== DEFAULT_NAMESPACE && parts.length === 0 && !query.has('namespace'))
+        untrack(() => router.update({ namespace }))
     })
   }
 
   mayWriteDirectly = (namespace: string) => allowsSomeDirectWrite(this.#me?.permissions ?? [], namespace)
   mayChangeService = (group: string, name: string) => this.#mayChange(group, 'naming', name)
-  mayChangeConfig = (group: string, dataId: string, namespace?: string) => this.#mayChange(group, 'config', dataId, namespace)
+  mayChangeConfig = (group: string, dataId: string, namespace?: string) =>
+    this.#mayChange(group, 'config', dataId, namespace)
 
   #mayChange(group: string, kind: Kind, name: string, namespace = router.namespace): boolean {
     return this.#me === undefined || this.#me.admin || allowsChange(this.#me.permissions, namespace, group, kind, name)

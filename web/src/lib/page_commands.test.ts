@@ -1,6 +1,14 @@
 import { execFileSync } from 'node:child_process'
 import { beforeEach, expect, test } from 'vitest'
-import { configCommand, explained, listCommand, promoteCommand, publishCommand, registerCommand, serviceCommand } from './page_commands'
+import {
+  configCommand,
+  explained,
+  listCommand,
+  promoteCommand,
+  publishCommand,
+  registerCommand,
+  serviceCommand,
+} from './page_commands'
 import { parse, router } from './router.svelte'
 
 const HOSTILE = 'x;echo 1;$(echo 2)`echo 3`\'"\\ \u0003\necho 4 &'
@@ -9,7 +17,12 @@ const SCOPE = ['-n', HOSTILE, '-g', HOSTILE]
 /** Arguments that a program receives when a shell runs the command. */
 function run(command: string): string[] {
   const programs = `trine() { printf '%s\\0' "$@"; }; curl() { trine "$@"; }`
-  return execFileSync('bash', ['-c', `${programs}\n${command}`], { encoding: 'utf8', env: { ...process.env, LC_ALL: 'C.UTF-8' } }).split('\0').slice(0, -1)
+  return execFileSync('bash', ['-c', `${programs}\n${command}`], {
+    encoding: 'utf8',
+    env: { ...process.env, LC_ALL: 'C.UTF-8' },
+  })
+    .split('\0')
+    .slice(0, -1)
 }
 
 /** Path and parameters of the address at the end of a command. */
@@ -24,7 +37,18 @@ beforeEach(() => {
 
 test('list command quotes hostile filters', () => {
   const { cli, curl } = listCommand('service', { namespace: HOSTILE, contains: HOSTILE, state: HOSTILE, sort: HOSTILE })
-  expect(run(cli)).toEqual(['service', 'list', '--contains', HOSTILE, '--state', HOSTILE, '--sort', HOSTILE, '-n', HOSTILE])
+  expect(run(cli)).toEqual([
+    'service',
+    'list',
+    '--contains',
+    HOSTILE,
+    '--state',
+    HOSTILE,
+    '--sort',
+    HOSTILE,
+    '-n',
+    HOSTILE,
+  ])
   expect(requested(curl)).toEqual(['', 'v1', 'services', HOSTILE, HOSTILE, HOSTILE, HOSTILE])
 })
 
@@ -42,7 +66,14 @@ test('config commands quote hostile names', () => {
   expect(requested(curl)).toEqual(['', 'v1', 'configs', HOSTILE, HOSTILE, HOSTILE])
   const publish = publishCommand(HOSTILE, HOSTILE, HOSTILE)
   expect(run(publish.cli)).toEqual(['config', 'put', HOSTILE, HOSTILE, '--if-md5', HOSTILE, ...SCOPE])
-  expect(run(publish.curl).slice(0, -1)).toEqual(['-X', 'PUT', '-H', `If-Match: "${HOSTILE}"`, '--data-binary', '@FILE'])
+  expect(run(publish.curl).slice(0, -1)).toEqual([
+    '-X',
+    'PUT',
+    '-H',
+    `If-Match: "${HOSTILE}"`,
+    '--data-binary',
+    '@FILE',
+  ])
 })
 
 test('explain commands quote hostile names', () => {
@@ -61,6 +92,16 @@ test('name that looks like an option stays a name', () => {
 test('promote command quotes hostile names', () => {
   const configs = [{ group: HOSTILE, data_id: HOSTILE }]
   const { cli, curl } = promoteCommand(HOSTILE, HOSTILE, configs, ['91e1fcc3'])
-  expect(run(cli)).toEqual(['config', 'promote', `${HOSTILE}/${HOSTILE}`, '--from', HOSTILE, '--to', HOSTILE, '--skip', '91e1fcc3'])
+  expect(run(cli)).toEqual([
+    'config',
+    'promote',
+    `${HOSTILE}/${HOSTILE}`,
+    '--from',
+    HOSTILE,
+    '--to',
+    HOSTILE,
+    '--skip',
+    '91e1fcc3',
+  ])
   expect(JSON.parse(run(curl).at(-2)!)).toEqual({ from: HOSTILE, to: HOSTILE, configs, skip: ['91e1fcc3'] })
 })

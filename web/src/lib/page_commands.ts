@@ -16,17 +16,29 @@ export function listCommand(kind: 'service' | 'config', query: Query): Command {
 
 export function serviceCommand(group: string, name: string, action: 'get' | 'history' = 'get'): Command {
   const route = path`v1/services/${name}` + (action === 'get' ? '' : '/history')
-  return { cli: trine(`service ${action}`, [name], scope(group)), curl: curl(route, { namespace: router.namespace, group }) }
+  return {
+    cli: trine(`service ${action}`, [name], scope(group)),
+    curl: curl(route, { namespace: router.namespace, group }),
+  }
 }
 
 export function pastServiceCommand(group: string, name: string): Command {
   const query = { namespace: router.namespace, group, ...past.query }
-  return { cli: trine('instance providers', [name], [...past.options, ...scope(group)]), curl: curl(path`v1/services/${name}/instances`, query) }
+  return {
+    cli: trine('instance providers', [name], [...past.options, ...scope(group)]),
+    curl: curl(path`v1/services/${name}/instances`, query),
+  }
 }
 
 /** Registers an example instance. */
 export function registerCommand(group: string, name: string): string {
-  const query = new URLSearchParams({ namespaceId: router.namespace, groupName: group, serviceName: name, ip: '10.0.0.1', port: '8080' })
+  const query = new URLSearchParams({
+    namespaceId: router.namespace,
+    groupName: group,
+    serviceName: name,
+    ip: '10.0.0.1',
+    port: '8080',
+  })
   return `curl -X POST ${shell(`${location.origin}/nacos/v1/ns/instance?${query}`)}`
 }
 
@@ -42,14 +54,26 @@ export function publishCommand(group: string, dataId: string, md5 = '', needsRev
   const request = needsReview ? 'NOTE' : undefined
   const header = md5 ? ` -H ${shell(`If-Match: "${md5}"`)}` : ''
   return {
-    cli: trine('config put', [dataId, dataId], [...(md5 ? option('--if-md5', md5) : []), ...(request ? option('--request', request) : []), ...scope(group)]),
-    curl: curl(path`v1/configs/${dataId}`, { namespace: router.namespace, group, request }, ` -X PUT${header} --data-binary @FILE`),
+    cli: trine(
+      'config put',
+      [dataId, dataId],
+      [...(md5 ? option('--if-md5', md5) : []), ...(request ? option('--request', request) : []), ...scope(group)],
+    ),
+    curl: curl(
+      path`v1/configs/${dataId}`,
+      { namespace: router.namespace, group, request },
+      ` -X PUT${header} --data-binary @FILE`,
+    ),
   }
 }
 
 export function compareCommand(query: { from: string; to: string; contains?: string }): Command {
   const { from, to, contains } = query
-  const options = [...option('--from', from), ...option('--to', to), ...(contains ? option('--contains', contains) : [])]
+  const options = [
+    ...option('--from', from),
+    ...option('--to', to),
+    ...(contains ? option('--contains', contains) : []),
+  ]
   return { cli: trine('config compare', [], options), curl: curl('v1/config-comparison', query) }
 }
 
@@ -58,7 +82,10 @@ export function promoteCommand(from: string, to: string, configs: SelectedConfig
   const names = configs.map(({ group, data_id }) => `${group}/${data_id}`)
   const options = [...option('--from', from), ...option('--to', to), ...skip.flatMap((id) => option('--skip', id))]
   const body = shell(JSON.stringify({ from, to, configs, skip }))
-  return { cli: trine('config promote', names, options), curl: curl('v1/config-promotion', {}, ` -H 'Content-Type: application/json' -d ${body}`) }
+  return {
+    cli: trine('config promote', names, options),
+    curl: curl('v1/config-promotion', {}, ` -H 'Content-Type: application/json' -d ${body}`),
+  }
 }
 
 export interface Explained {
@@ -73,10 +100,24 @@ export function explained(kind: string, parts: string[], cluster: string): Expla
   const [group, name, address] = parts
   if (kind === 'instance' && address) {
     const options = [...(cluster === 'DEFAULT' ? [] : option('--cluster', cluster)), ...past.options, ...scope(group)]
-    return { route: path`v1/services/${name}/instances/${address}/explain`, query: { namespace, group, cluster, ...past.query }, cli: trine('explain instance', [name, address], options) }
+    return {
+      route: path`v1/services/${name}/instances/${address}/explain`,
+      query: { namespace, group, cluster, ...past.query },
+      cli: trine('explain instance', [name, address], options),
+    }
   }
-  if (kind === 'config' && name) return { route: path`v1/configs/${name}/explain`, query: { namespace, group, ...past.query }, cli: trine('explain config', [name], [...past.options, ...scope(group)]) }
+  if (kind === 'config' && name)
+    return {
+      route: path`v1/configs/${name}/explain`,
+      query: { namespace, group, ...past.query },
+      cli: trine('explain config', [name], [...past.options, ...scope(group)]),
+    }
   const [lock] = parts
-  if (kind === 'lock' && lock) return { route: path`v1/locks/${lock}/explain`, query: past.query, cli: trine('explain lock', [lock], past.options) }
+  if (kind === 'lock' && lock)
+    return {
+      route: path`v1/locks/${lock}/explain`,
+      query: past.query,
+      cli: trine('explain lock', [lock], past.options),
+    }
   return undefined
 }

@@ -25,4 +25,12 @@ const LAB: PageLink = { page: 'lab', text: 'nav.lab', icon: 'lab' }
 export const navigation = () => (hasLab.current ? [...PAGES, LAB] : PAGES)
 
 /** Page of the navigation that contains a detail page. */
-export const parentPage = (page: string) => ({ service: 'services', config: 'configs', compare: 'configs', deleted: 'configs', review: 'reviews', audit: 'access' })[page] ?? page
+export const parentPage = (page: string) =>
+  ({
+    service: 'services',
+    config: 'configs',
+    compare: 'configs',
+    deleted: 'configs',
+    review: 'reviews',
+    audit: 'access',
+  })[page] ?? page

@@ -6,7 +6,9 @@ export type Kind = 'naming' | 'config'
 
 /** Patterns that start with `:` are about the default namespace, as in Nacos. */
 const patterns = (permissions: Permission[]) =>
-  permissions.filter(({ action, resource }) => action.includes('w') && !/^(approve|direct)\//.test(resource)).map(({ resource }) => (resource.startsWith(':') ? `public${resource}` : resource))
+  permissions
+    .filter(({ action, resource }) => action.includes('w') && !/^(approve|direct)\//.test(resource))
+    .map(({ resource }) => (resource.startsWith(':') ? `public${resource}` : resource))
 
 /** Whether a pattern, in which `*` stands for any text, matches the whole text. */
 function matches(pattern: string, text: string): boolean {
@@ -24,24 +26,36 @@ function matches(pattern: string, text: string): boolean {
 }
 
 /** Whether a service or config may be changed. */
-export const allowsChange = (permissions: Permission[], namespace: string, group: string, kind: Kind, name: string): boolean =>
-  patterns(permissions).some((pattern) => matches(pattern, `${namespace}:${group}:${kind}/${name}`))
+export const allowsChange = (
+  permissions: Permission[],
+  namespace: string,
+  group: string,
+  kind: Kind,
+  name: string,
+): boolean => patterns(permissions).some((pattern) => matches(pattern, `${namespace}:${group}:${kind}/${name}`))
 
 /** Whether any service or config may be changed, in one namespace or in all. */
 export const allowsSomeChange = (permissions: Permission[], kind: Kind, namespace?: string): boolean =>
   patterns(permissions).some((pattern) => {
     const [of, , names = '*'] = pattern.split(':')
-    return (namespace === undefined || matches(of, namespace)) && (names.startsWith('*') || names.startsWith(`${kind}/`))
+    return (
+      (namespace === undefined || matches(of, namespace)) && (names.startsWith('*') || names.startsWith(`${kind}/`))
+    )
   })
 
 /** Whether any config of a protected namespace may be changed without a review. */
 export function allowsSomeDirectWrite(permissions: Permission[], namespace: string): boolean {
   const direct = permissions.filter(({ resource }) => resource.startsWith('direct/'))
-  return allowsSomeChange(direct.map((it) => ({ ...it, resource: it.resource.slice('direct/'.length) })), 'config', namespace)
+  return allowsSomeChange(
+    direct.map((it) => ({ ...it, resource: it.resource.slice('direct/'.length) })),
+    'config',
+    namespace,
+  )
 }
 
 /** Whether a pattern is about the services or configs of a namespace. */
-export const coversNamespace = (resource: string, namespace: string): boolean => matches(resource.split(':')[0] || 'public', namespace)
+export const coversNamespace = (resource: string, namespace: string): boolean =>
+  matches(resource.split(':')[0] || 'public', namespace)
 
 /** Whether a permission can allow changes of cache keys. */
 export const mayWriteKeys = ({ resource, action }: Permission): boolean =>

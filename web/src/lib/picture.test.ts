@@ -14,9 +14,16 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8, 9])('labels of %i nodes overlap nothing, and 
     return [left, y - 12, left + width, y + LINE + 3]
   })
   const nodes = all.map(({ x, y }): Box => [x - SEAT, y - SEAT, x + SEAT, y + SEAT])
-  const times = pairs(hasLinkLabels(count) ? all : []).map(([a, b]): Box => [(a.x + b.x) / 2 - 24, (a.y + b.y) / 2 - 8, (a.x + b.x) / 2 + 24, (a.y + b.y) / 2 + 8])
+  const times = pairs(hasLinkLabels(count) ? all : []).map(([a, b]): Box => [
+    (a.x + b.x) / 2 - 24,
+    (a.y + b.y) / 2 - 8,
+    (a.x + b.x) / 2 + 24,
+    (a.y + b.y) / 2 + 8,
+  ])
   expect(pairs([...labels, ...nodes, ...times]).filter(overlap)).toEqual([])
-  expect(labels.filter(([left, top, right, bottom]) => left < 0 || top < 0 || right > WIDTH || bottom > HEIGHT)).toEqual([])
+  expect(
+    labels.filter(([left, top, right, bottom]) => left < 0 || top < 0 || right > WIDTH || bottom > HEIGHT),
+  ).toEqual([])
 })
 
 test('long name keeps both ends', () => {

@@ -29,13 +29,24 @@ export function clip(name: string, charsMax = CHARS_MAX): string {
 /** Places the nodes on a circle, with their labels outside of it, where no link runs. */
 export function seats(count: number): Seat[] {
   const [middle, centre] = [WIDTH / 2, count === 3 ? 130 : HEIGHT / 2]
-  const points: [number, number][] = count === 2 ? [[middle - 70, centre], [middle + 70, centre]] : pointsOnCircle(count, [middle, centre], count === 3 ? 80 : 70)
+  const points: [number, number][] =
+    count === 2
+      ? [
+          [middle - 70, centre],
+          [middle + 70, centre],
+        ]
+      : pointsOnCircle(count, [middle, centre], count === 3 ? 80 : 70)
   return points.map(([x, y]): Seat => {
     const side = Math.round(x - middle)
-    if (count <= 2 || (side === 0 && y > centre) || (count === 3 && side !== 0)) return { x, y, label: { x, y: y + SEAT + LINE, anchor: 'middle' } }
+    if (count <= 2 || (side === 0 && y > centre) || (count === 3 && side !== 0))
+      return { x, y, label: { x, y: y + SEAT + LINE, anchor: 'middle' } }
     if (side === 0) return { x, y, label: { x, y: y - SEAT - LINE - 5, anchor: 'middle' } }
     // Labels spread a little more than their nodes, which are close together near the top and the bottom.
-    return { x, y, label: { x: x + Math.sign(side) * (SEAT + 5), y: y - 2 + (y - centre) / 8, anchor: side > 0 ? 'start' : 'end' } }
+    return {
+      x,
+      y,
+      label: { x: x + Math.sign(side) * (SEAT + 5), y: y - 2 + (y - centre) / 8, anchor: side > 0 ? 'start' : 'end' },
+    }
   })
 }
 

@@ -26,7 +26,12 @@ interface ChangeOptions extends Options {
 }
 
 /** Like `send`. Returns `undefined` if nothing was written, because the user has submitted a request or has cancelled. */
-export async function sendChange(namespace: string, method: 'PUT' | 'POST' | 'DELETE', path: string, options: ChangeOptions): Promise<Response | undefined> {
+export async function sendChange(
+  namespace: string,
+  method: 'PUT' | 'POST' | 'DELETE',
+  path: string,
+  options: ChangeOptions,
+): Promise<Response | undefined> {
   const { isBypassOnly = false, requested } = options
   if (!needsReview(namespace)) {
     try {
@@ -36,14 +41,21 @@ export async function sendChange(namespace: string, method: 'PUT' | 'POST' | 'DE
     }
   }
   const note = String(options.query?.note ?? '')
-  const response = await ask(namespace, note, isBypassOnly, (choice) => sendChecked(method, path, { ...options, query: { ...options.query, ...choice } }))
+  const response = await ask(namespace, note, isBypassOnly, (choice) =>
+    sendChecked(method, path, { ...options, query: { ...options.query, ...choice } }),
+  )
   if (response?.status !== ACCEPTED) return response
   requested?.()
   location.hash = requestLink((await response.json()) as ChangeRequestSummary)
 }
 
 /** Shows the dialog until the write has succeeded, or the user cancels. */
-function ask(namespace: string, note: string, isBypassOnly: boolean, write: (choice: Query) => Promise<Response>): Promise<Response | undefined> {
+function ask(
+  namespace: string,
+  note: string,
+  isBypassOnly: boolean,
+  write: (choice: Query) => Promise<Response>,
+): Promise<Response | undefined> {
   return new Promise((resolve) => {
     let response: Response | undefined
     const submit = async (choice: Query) => (response = await write(choice))
@@ -52,7 +64,10 @@ function ask(namespace: string, note: string, isBypassOnly: boolean, write: (cho
       void unmount(dialog)
       resolve(response)
     }
-    const dialog = mount(SubmitChange, { target: document.body, props: { namespace, note, isBypassOnly, submit, close } })
+    const dialog = mount(SubmitChange, {
+      target: document.body,
+      props: { namespace, note, isBypassOnly, submit, close },
+    })
     addEventListener('hashchange', close)
   })
 }

@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest'
 import { maskLines, maskValue } from './secrets'
 
-const shown = (text: string) => maskLines(text.split('\n')).map(({ open }) => open).join('\n')
+const shown = (text: string) =>
+  maskLines(text.split('\n'))
+    .map(({ open }) => open)
+    .join('\n')
 
 test.each([
   'db:\n  Password: hunter2',

@@ -16,7 +16,9 @@ export interface Masked {
 const cutAt = (text: string, at = text.length): Masked => ({ open: text.slice(0, at), secret: text.slice(at) })
 
 function secretStart(text: string): number | undefined {
-  const matches = [BEFORE_VALUE, BEFORE_URL_PASSWORD].map((pattern) => pattern.exec(text)).filter((match) => match !== null)
+  const matches = [BEFORE_VALUE, BEFORE_URL_PASSWORD]
+    .map((pattern) => pattern.exec(text))
+    .filter((match) => match !== null)
   return matches.length > 0 ? Math.min(...matches.map((match) => match.index + match[0].length)) : undefined
 }
 

@@ -2,7 +2,11 @@
 
 export const SIDE = 128
 
-export interface Square { x: number; y: number; size: number }
+export interface Square {
+  x: number
+  y: number
+  size: number
+}
 
 /** Position of a slot. */
 export function slotSquare(slot: number): Square {
@@ -20,7 +24,7 @@ export function slotSquare(slot: number): Square {
 /** Few squares that cover a range of slots. Each aligned run of 4ⁿ slots fills a square. */
 export function rangeSquares(from: number, to: number): Square[] {
   const squares = []
-  for (let slot = from; slot <= to; ) {
+  for (let slot = from; slot <= to;) {
     let size = 1
     while (slot % (4 * size * size) === 0 && slot + 4 * size * size - 1 <= to) size *= 2
     const { x, y } = slotSquare(slot)
@@ -32,7 +36,10 @@ export function rangeSquares(from: number, to: number): Square[] {
 
 /** Outline of ranges of slots, as a path of SVG. */
 export const rangesPath = (ranges: [number, number][]) =>
-  ranges.flatMap(([from, to]) => rangeSquares(from, to)).map(({ x, y, size }) => `M${x} ${y}h${size}v${size}h-${size}z`).join('')
+  ranges
+    .flatMap(([from, to]) => rangeSquares(from, to))
+    .map(({ x, y, size }) => `M${x} ${y}h${size}v${size}h-${size}z`)
+    .join('')
 
 /** Number of slots in ranges of first and last slot. */
 export const slotCount = (ranges: number[][]) => ranges.reduce((sum, [first, last]) => sum + last - first + 1, 0)

@@ -35,7 +35,11 @@ export function storyRows(rows: JournalRow[], complete: JournalRow[]): StoryRow[
 }
 
 export function storyLanes(rows: StoryRow[], nodes: string[]): string[] {
-  const used = new Set(rows.flatMap((row) => (isPause(row) ? [] : [...row.nodes, ...[triggerLane(row)].filter((lane) => lane !== undefined)])))
+  const used = new Set(
+    rows.flatMap((row) =>
+      isPause(row) ? [] : [...row.nodes, ...[triggerLane(row)].filter((lane) => lane !== undefined)],
+    ),
+  )
   const others = [...used].filter((lane) => lane !== CLIENT_LANE && !nodes.includes(lane))
   return [...(used.has(CLIENT_LANE) ? [CLIENT_LANE] : []), ...nodes.filter((node) => used.has(node)), ...others]
 }
@@ -57,12 +61,15 @@ export function storyArrows(rows: StoryRow[], at: number, lanes: string[]): Arro
   if (isPause(row)) return []
   const caused = row.events.flatMap(({ node, caused_by }): Arrow[] => {
     const fromRow = caused_by ? rowOf(rows, caused_by) : -1
-    return fromRow < 0 || fromRow === at ? [] : [{ fromLane: lanes.indexOf(caused_by!.node), toLane: lanes.indexOf(node), fromRow }]
+    return fromRow < 0 || fromRow === at
+      ? []
+      : [{ fromLane: lanes.indexOf(caused_by!.node), toLane: lanes.indexOf(node), fromRow }]
   })
   const from = triggerLane(row)
   if (caused.length > 0 || !from) return caused
   const start = lanes.indexOf(from)
   const targets = row.nodes.map((node) => lanes.indexOf(node)).sort((a, b) => a - b)
-  const chain = (side: number[]) => side.map((toLane, index): Arrow => ({ fromLane: index === 0 ? start : side[index - 1], toLane, fromRow: at }))
+  const chain = (side: number[]) =>
+    side.map((toLane, index): Arrow => ({ fromLane: index === 0 ? start : side[index - 1], toLane, fromRow: at }))
   return [...chain(targets.filter((lane) => lane > start)), ...chain(targets.filter((lane) => lane < start).reverse())]
 }

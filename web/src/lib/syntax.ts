@@ -23,7 +23,10 @@ function isOverridden(syntax: InvalidSyntax): Promise<boolean> {
       void unmount(dialog)
       resolve(false)
     }
-    const dialog = mount(ConfirmInvalid, { target: document.body, props: { syntax, submit: async () => resolve(true), close } })
+    const dialog = mount(ConfirmInvalid, {
+      target: document.body,
+      props: { syntax, submit: async () => resolve(true), close },
+    })
     addEventListener('hashchange', close)
   })
 }

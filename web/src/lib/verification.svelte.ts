@@ -9,7 +9,11 @@ export async function verify(signal: AbortSignal): Promise<Verification> {
   const all = { ...page }
   while (page.next) {
     const { namespace, group, service } = page.next
-    page = await get<Verification>('v1/cluster/verify', { after_namespace: namespace, after_group: group, after_service: service }, signal)
+    page = await get<Verification>(
+      'v1/cluster/verify',
+      { after_namespace: namespace, after_group: group, after_service: service },
+      signal,
+    )
     all.services += page.services
     all.differences = [...all.differences, ...page.differences]
     all.answered = all.answered.filter((node) => page.answered.includes(node))

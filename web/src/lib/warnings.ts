@@ -5,13 +5,54 @@ import type { TextKey } from './text'
 import { texts } from './texts'
 
 /** Clients of the cache receive errors. The worst comes first. */
-const CACHE_OUTAGES = ['cache-down', 'cache-silent', 'slots-unassigned', 'shard-down', 'owner-down', 'lease-missing', 'shard-read-only', 'cache-disk-failing', 'cache-loading']
+const CACHE_OUTAGES = [
+  'cache-down',
+  'cache-silent',
+  'slots-unassigned',
+  'shard-down',
+  'owner-down',
+  'lease-missing',
+  'shard-read-only',
+  'cache-disk-failing',
+  'cache-loading',
+]
 /** Everything works, but would not after the loss of one node, or with more keys. */
-const CACHE_RISKS = ['cache-memory-low', 'primaries-on-one-node', 'replica-missing', 'replica-link-down', 'store-down', 'cache-on-one-node',
-  'replicas-lacking', 'no-failover', 'too-few-nodes', 'voters-in-one-zone', 'shard-in-one-zone', 'cache-settings-differ', 'hot-slot', 'move-postponed', 'spare-stores']
-const RISKS = ['disk-filling', 'certificate-expiring', 'clock-wrong', 'two-voters', 'join-missing', 'import-remains', 'history-full', 'webhook-dropped', 'webhook-failing', 'webhook-inactive', ...CACHE_RISKS, 'configs-unencrypted', 'cache-anonymous', 'upgrade-pending']
+const CACHE_RISKS = [
+  'cache-memory-low',
+  'primaries-on-one-node',
+  'replica-missing',
+  'replica-link-down',
+  'store-down',
+  'cache-on-one-node',
+  'replicas-lacking',
+  'no-failover',
+  'too-few-nodes',
+  'voters-in-one-zone',
+  'shard-in-one-zone',
+  'cache-settings-differ',
+  'hot-slot',
+  'move-postponed',
+  'spare-stores',
+]
+const RISKS = [
+  'disk-filling',
+  'certificate-expiring',
+  'clock-wrong',
+  'two-voters',
+  'join-missing',
+  'import-remains',
+  'history-full',
+  'webhook-dropped',
+  'webhook-failing',
+  'webhook-inactive',
+  ...CACHE_RISKS,
+  'configs-unencrypted',
+  'cache-anonymous',
+  'upgrade-pending',
+]
 
-const first = (warnings: Warning[], kinds: string[]) => kinds.map((kind) => warnings.find((one) => one.kind === kind)).find(Boolean)
+const first = (warnings: Warning[], kinds: string[]) =>
+  kinds.map((kind) => warnings.find((one) => one.kind === kind)).find(Boolean)
 
 export const isOfCache = ({ kind }: Warning) => CACHE_OUTAGES.includes(kind) || CACHE_RISKS.includes(kind)
 export const isRisk = ({ kind }: Warning) => RISKS.includes(kind)

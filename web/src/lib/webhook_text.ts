@@ -10,5 +10,8 @@ export const { t } = translator({
   'webhooks.dropped': ['Dropped', '已丢弃'],
   'webhooks.ok': ['no known failure', '未发现故障'],
   'webhooks.failing': ['failing: {reason}', '投递失败：{reason}'],
-  'webhooks.inactive': ['inactive: it needs a quorum, and all nodes must be upgraded', '未生效：需要多数派，且所有节点均已升级'],
+  'webhooks.inactive': [
+    'inactive: it needs a quorum, and all nodes must be upgraded',
+    '未生效：需要多数派，且所有节点均已升级',
+  ],
 } as const)

@@ -23,7 +23,9 @@
 </script>
 
 <Page title={t('nav.access')}>
-  {#if rights.isAdmin}<div class="tools"><a class="button" href={link('audit')}>{auditText('audit.title')}</a></div>{/if}
+  {#if rights.isAdmin}<div class="tools">
+      <a class="button" href={link('audit')}>{auditText('audit.title')}</a>
+    </div>{/if}
   <OwnLogin />
   {#if rights.isAdmin}
     <AnonymousClients />

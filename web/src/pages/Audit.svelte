@@ -15,11 +15,25 @@
   import { link, router } from '../lib/router.svelte'
   import { t as commonText } from '../lib/text'
 
-  const FIELDS = [['actor', 'audit.actor'], ['address', 'audit.address'], ['event', 'audit.action'], ['contains', 'audit.resource']] as const
+  const FIELDS = [
+    ['actor', 'audit.actor'],
+    ['address', 'audit.address'],
+    ['event', 'audit.action'],
+    ['contains', 'audit.resource'],
+  ] as const
   const COLUMNS = ['audit.time', 'audit.actor', 'audit.action', 'audit.resource', 'audit.result'] as const
   const RESULTS = ['ok', 'unchanged', 'begun', 'failed', 'denied', 'unknown']
   /** The flag of `trine audit` for each parameter. */
-  const FLAGS = { actor: '--actor', address: '--address', event: '--action', contains: '--contains', result: '--result', since: '--since', until: '--until', before: '--before' }
+  const FLAGS = {
+    actor: '--actor',
+    address: '--address',
+    event: '--action',
+    contains: '--contains',
+    result: '--result',
+    since: '--since',
+    until: '--until',
+    before: '--before',
+  }
 
   const value = (name: string) => router.route.query.get(name) ?? ''
   const search = (name: string, text: string) => router.update({ [name]: text, before: '' })
@@ -33,19 +47,34 @@
     records.reload()
   }
 
-  showCommand(() => ({ cli: trine('audit', [], used.flatMap(([name, flag]) => option(flag, value(name)))), curl: curl('v1/audit', query) }))
+  showCommand(() => ({
+    cli: trine(
+      'audit',
+      [],
+      used.flatMap(([name, flag]) => option(flag, value(name))),
+    ),
+    curl: curl('v1/audit', query),
+  }))
 </script>
 
 <Page title={t('audit.title')} up={{ href: link('access'), text: commonText('nav.access') }}>
   <div class="tools">
     {#each FIELDS as [name, label] (name)}
       <label class="field">
-        <input type="search" bind:value={() => value(name), (text) => search(name, text)} placeholder={t(label)} aria-label={t(label)} spellcheck="false">
+        <input
+          type="search"
+          bind:value={() => value(name), (text) => search(name, text)}
+          placeholder={t(label)}
+          aria-label={t(label)}
+          spellcheck="false"
+        />
       </label>
     {/each}
     <select bind:value={() => value('result'), (text) => search('result', text)} aria-label={t('audit.result')}>
       <option value="">{t('audit.all')}</option>
-      {#each RESULTS as result (result)}<option>{result}</option>{/each}
+      {#each RESULTS as result (result)}
+        <option>{result}</option>
+      {/each}
     </select>
   </div>
   <div class="tools">
@@ -62,27 +91,44 @@
       <Table kind="audit" label={t('audit.title')} columns={COLUMNS.map((key) => ({ text: t(key) }))}>
         {#each items as record (record.id)}
           <Row>
-            {#snippet name()}<time datetime={record.at} title="{record.at} {record.node}">{time(record.at)}</time>{/snippet}
+            {#snippet name()}<time datetime={record.at} title="{record.at} {record.node}">
+                {time(record.at)}
+              </time>{/snippet}
             <span role="cell">{record.actor || '–'} <span class="quiet mono">{record.address}</span></span>
             <span role="cell" class="mono">{record.action}</span>
             <span role="cell"><bdi class="mono">{record.resource}</bdi> <bdi class="quiet">{record.detail}</bdi></span>
-            <span role="cell" class={{ warn: ['failed', 'denied'].includes(record.result) }}>{record.result}{record.count > 1 ? ` ×${count(record.count)}` : ''}</span>
+            <span role="cell" class={{ warn: ['failed', 'denied'].includes(record.result) }}>
+              {record.result}{record.count > 1 ? ` ×${count(record.count)}` : ''}
+            </span>
           </Row>
         {/each}
       </Table>
     {:else}<p class="quiet">{t('audit.empty')}</p>{/if}
     <div class="tools">
       <button class="button" onclick={showNewest}>{t('audit.newest')}</button>
-      {#if next}<button class="button" onclick={() => router.update({ before: String(next) })}>{t('audit.older')}</button>{/if}
+      {#if next}<button class="button" onclick={() => router.update({ before: String(next) })}>
+          {t('audit.older')}
+        </button>{/if}
     </div>
   {:else}<Skeleton />{/if}
 </Page>
 
 <style>
-  .field { flex: 1 1 140px; min-width: 0; }
-  :global(.audit .line) { grid-template-columns: 150px minmax(0, 1fr) minmax(0, 1fr) minmax(0, 2fr) 110px; padding-block: var(--s1); }
-  :global(.audit .line > span) { white-space: normal; overflow-wrap: anywhere; }
+  .field {
+    flex: 1 1 140px;
+    min-width: 0;
+  }
+  :global(.audit .line) {
+    grid-template-columns: 150px minmax(0, 1fr) minmax(0, 1fr) minmax(0, 2fr) 110px;
+    padding-block: var(--s1);
+  }
+  :global(.audit .line > span) {
+    white-space: normal;
+    overflow-wrap: anywhere;
+  }
   @media (max-width: 760px) {
-    :global(.audit .line) { grid-template-columns: minmax(0, 1fr) minmax(0, 1fr); }
+    :global(.audit .line) {
+      grid-template-columns: minmax(0, 1fr) minmax(0, 1fr);
+    }
   }
 </style>

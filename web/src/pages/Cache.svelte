@@ -35,7 +35,10 @@
 
   const pattern = $derived(router.route.query.get('pattern') ?? '')
   const status = new Loader((signal) => get<CacheStatus>('v1/cache', ANY_NODE, signal), INTERVAL_MS, ALWAYS)
-  const hot = new Loader((signal) => get<HotKeys>('v1/cache/hot', { ...ANY_NODE, limit: HOT_LIMIT }, signal), INTERVAL_MS)
+  const hot = new Loader(
+    (signal) => get<HotKeys>('v1/cache/hot', { ...ANY_NODE, limit: HOT_LIMIT }, signal),
+    INTERVAL_MS,
+  )
   const found = new Loader((signal) => findKeys(keyPattern(pattern), signal))
 
   let tab = $state<'keys' | 'hot'>('keys')
@@ -68,42 +71,84 @@
   const now = $derived(status.data)
   const isRedisCluster = $derived(now?.stores.some(({ id }) => id !== undefined))
   const isMissing = $derived(status.problem?.status === 404)
-  const heads = $derived(tab === 'keys' ? (['cache.type', 'cache.memory', 'cache.expires'] as const) : (['cache.use'] as const))
+  const heads = $derived(
+    tab === 'keys' ? (['cache.type', 'cache.memory', 'cache.expires'] as const) : (['cache.use'] as const),
+  )
   const rows = $derived<{ key: string; details?: CacheKeyDetails; use?: string }[]>(
     tab === 'keys'
       ? (found.data?.keys ?? [])
-      : (hot.data?.keys ?? []).slice(0, HOT_SHOWN).map(({ key, samples, store_samples }) => ({ key, use: share(samples, store_samples) })),
+      : (hot.data?.keys ?? [])
+          .slice(0, HOT_SHOWN)
+          .map(({ key, samples, store_samples }) => ({ key, use: share(samples, store_samples) })),
   )
 
   showCommand(() =>
-    pattern ? { cli: trine('cache scan', [keyPattern(pattern)], ['--long']), curl: curl('v1/cache/keys', { pattern: keyPattern(pattern) }) } : { cli: 'trine cache info', curl: curl('v1/cache') },
+    pattern
+      ? {
+          cli: trine('cache scan', [keyPattern(pattern)], ['--long']),
+          curl: curl('v1/cache/keys', { pattern: keyPattern(pattern) }),
+        }
+      : { cli: 'trine cache info', curl: curl('v1/cache') },
   )
 </script>
 
 <Page title={t('nav.cache')}>
   {#if isMissing}
-    <Empty title={t('cache.none')} why={t('cache.none_why')}><CodeBlock text="trine server --cache-cluster single" /></Empty>
+    <Empty title={t('cache.none')} why={t('cache.none_why')}>
+      <CodeBlock text="trine server --cache-cluster single" />
+    </Empty>
   {:else if status.problem}<ProblemView problem={status.problem} retry={status.reload} />{/if}
   {#if now && !status.problem}
     <div class="summary">
       <SlotMap stores={now.stores} hot={hot.data?.keys ?? []} marked={location?.slot} />
       <dl class="facts">
-        {#if !isRedisCluster}<div><dt>{t('head.node')}</dt><dd><NodeName node={now.node} /></dd></div>{/if}
-        <div><dt>{t('cache.keys')}</dt><dd>{count(now.keys)}</dd></div>
+        {#if !isRedisCluster}<div>
+            <dt>{t('head.node')}</dt>
+            <dd><NodeName node={now.node} /></dd>
+          </div>{/if}
+        <div>
+          <dt>{t('cache.keys')}</dt>
+          <dd>{count(now.keys)}</dd>
+        </div>
         <div>
           <dt>{t('cache.memory')}</dt>
-          <dd>{now.memory_bytes_max ? t('cache.memory_of', { used: bytes(now.memory_bytes), of: bytes(now.memory_bytes_max) }) : bytes(now.memory_bytes)}</dd>
+          <dd>
+            {now.memory_bytes_max
+              ? t('cache.memory_of', { used: bytes(now.memory_bytes), of: bytes(now.memory_bytes_max) })
+              : bytes(now.memory_bytes)}
+          </dd>
         </div>
-        <div><dt>{t('cache.hit_rate')}</dt><dd>{share(now.hits, now.hits + now.misses)}</dd></div>
-        <div><dt>{t('cache.removed')}</dt><dd class={{ warn: now.evicted > 0 }}>{t('cache.removed_n', { evicted: count(now.evicted), expired: count(now.expired) })}</dd></div>
-        <div><dt>{t('cache.clients')}</dt><dd>{count(now.connections)}</dd></div>
+        <div>
+          <dt>{t('cache.hit_rate')}</dt>
+          <dd>{share(now.hits, now.hits + now.misses)}</dd>
+        </div>
+        <div>
+          <dt>{t('cache.removed')}</dt>
+          <dd class={{ warn: now.evicted > 0 }}>
+            {t('cache.removed_n', { evicted: count(now.evicted), expired: count(now.expired) })}
+          </dd>
+        </div>
+        <div>
+          <dt>{t('cache.clients')}</dt>
+          <dd>{count(now.connections)}</dd>
+        </div>
       </dl>
     </div>
     {#if now.silent}<p class="warn">{t('cache.silent', { names: now.silent.join(', ') })}</p>{/if}
     {#if isRedisCluster}<Shards /><StoreList stores={now.stores} />{/if}
     <div class="tools">
-      <Tabs bind:chosen={tab} label={t('cache.keys')} choices={[{ value: 'keys', text: t('cache.keys') }, { value: 'hot', text: t('cache.hot') }]} />
-      {#if tab === 'keys'}<FilterField bind:value={() => pattern, (text) => router.update({ pattern: text })} label={t('cache.find')} />
+      <Tabs
+        bind:chosen={tab}
+        label={t('cache.keys')}
+        choices={[
+          { value: 'keys', text: t('cache.keys') },
+          { value: 'hot', text: t('cache.hot') },
+        ]}
+      />
+      {#if tab === 'keys'}<FilterField
+          bind:value={() => pattern, (text) => router.update({ pattern: text })}
+          label={t('cache.find')}
+        />
       {:else}<span class="quiet">{t('cache.hot_why', { n: hot.data?.samples ?? 0 })}</span>{/if}
     </div>
     {#if location}
@@ -112,9 +157,16 @@
         {#each location.causes as cause (cause.id)}{' '}<CauseLine {cause} />{/each}
       </p>
     {/if}
-    {#if found.problem ?? hot.problem}<ProblemView problem={(found.problem ?? hot.problem)!} retry={found.reload} />{/if}
+    {#if found.problem ?? hot.problem}<ProblemView
+        problem={(found.problem ?? hot.problem)!}
+        retry={found.reload}
+      />{/if}
     {#if rows.length > 0}
-      <Table kind="cache" label={tab === 'keys' ? t('cache.keys') : t('cache.hot')} columns={[{ text: t('cache.key') }, ...heads.map((head) => ({ text: t(head), isEnd: true }))]}>
+      <Table
+        kind="cache"
+        label={tab === 'keys' ? t('cache.keys') : t('cache.hot')}
+        columns={[{ text: t('cache.key') }, ...heads.map((head) => ({ text: t(head), isEnd: true }))]}
+      >
         {#each rows as row}
           <Row onclick={() => (open = open === row.key ? '' : row.key)} isOpen={open === row.key}>
             {#snippet name()}<span class="mono">{row.key}</span>{/snippet}
@@ -131,14 +183,31 @@
                 {#if key.problem}<ProblemView problem={key.problem} />
                 {:else if key.data?.key === open}
                   <dl class="facts">
-                    <div><dt>{t('cache.type')}</dt><dd>{key.data.type}</dd></div>
-                    <div><dt>{t('cache.length')}</dt><dd>{count(key.data.length)}</dd></div>
-                    <div><dt>{t('cache.memory')}</dt><dd>{bytes(key.data.bytes)}</dd></div>
-                    <div><dt>{t('cache.expires')}</dt><dd>{expiry(key.data.ttl_ms)}</dd></div>
-                    <div><dt>{t('cache.slot')}</dt><dd class="mono">{key.data.slot}</dd></div>
+                    <div>
+                      <dt>{t('cache.type')}</dt>
+                      <dd>{key.data.type}</dd>
+                    </div>
+                    <div>
+                      <dt>{t('cache.length')}</dt>
+                      <dd>{count(key.data.length)}</dd>
+                    </div>
+                    <div>
+                      <dt>{t('cache.memory')}</dt>
+                      <dd>{bytes(key.data.bytes)}</dd>
+                    </div>
+                    <div>
+                      <dt>{t('cache.expires')}</dt>
+                      <dd>{expiry(key.data.ttl_ms)}</dd>
+                    </div>
+                    <div>
+                      <dt>{t('cache.slot')}</dt>
+                      <dd class="mono">{key.data.slot}</dd>
+                    </div>
                   </dl>
                   {#if rights.cacheKeys}<KeyActions key={row.key} changed={reloadKeys} deleted={keyDeleted} />{/if}
-                  {#if key.data.value !== undefined}<pre class="mono">{key.data.value}</pre>{:else}<KeyContents first={key.data} />{/if}
+                  {#if key.data.value !== undefined}<pre class="mono">{key.data.value}</pre>{:else}<KeyContents
+                      first={key.data}
+                    />{/if}
                 {/if}
               </div>
             </div>
@@ -146,15 +215,36 @@
         {/each}
       </Table>
     {:else if tab === 'keys' && found.data}<p class="quiet">{t('cache.no_match')}</p>{/if}
-    {#if tab === 'keys' && found.data?.missing}<p class="warn">{t('cache.missing', { names: found.data.missing.join(', ') })}</p>{/if}
+    {#if tab === 'keys' && found.data?.missing}<p class="warn">
+        {t('cache.missing', { names: found.data.missing.join(', ') })}
+      </p>{/if}
     {#if tab === 'keys' && found.data?.hasMore}<p class="quiet">{t('cache.more')}</p>{/if}
   {:else if !status.problem}<Skeleton />{/if}
 </Page>
 
 <style>
-  :global(.cache .line) { grid-template-columns: minmax(0, 1fr); grid-auto-flow: column; grid-auto-columns: min(110px, 17%); }
-  .summary { display: flex; flex-wrap: wrap; align-items: flex-end; gap: var(--s4) var(--s6); }
-  .location { overflow-wrap: anywhere; }
-  .detail { padding: var(--s3) var(--s2); border-bottom: 1px solid var(--line); background: var(--paper); }
-  pre { margin: var(--s3) 0 0; white-space: pre-wrap; overflow-wrap: anywhere; }
+  :global(.cache .line) {
+    grid-template-columns: minmax(0, 1fr);
+    grid-auto-flow: column;
+    grid-auto-columns: min(110px, 17%);
+  }
+  .summary {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: flex-end;
+    gap: var(--s4) var(--s6);
+  }
+  .location {
+    overflow-wrap: anywhere;
+  }
+  .detail {
+    padding: var(--s3) var(--s2);
+    border-bottom: 1px solid var(--line);
+    background: var(--paper);
+  }
+  pre {
+    margin: var(--s3) 0 0;
+    white-space: pre-wrap;
+    overflow-wrap: anywhere;
+  }
 </style>

@@ -42,21 +42,25 @@
     }
   }
 
-  const invite = () => attempt(async () => {
-    invitation = await (await send('POST', 'v1/cluster/join-token')).json()
-  })
-  const lead = (member: Member) => attempt(async () => {
-    await send('PUT', 'v1/cluster/leader', { body: { node: member.node } })
-    notify(t('cluster.leads', { node: cluster.name(member.node) }))
-  })
-  const checkStop = (member: Member) => attempt(async () => {
-    const { ok, reasons } = await get<OkToStop>('v1/cluster/ok-to-stop', { nodes: member.id })
-    notify(t(ok ? 'cluster.may_stop' : 'cluster.must_run', { node: member.node, reasons: reasons.join('; ') }))
-  })
-  const rebalance = () => attempt(async () => {
-    const { asked } = (await (await send('POST', 'v1/cluster/rebalance', { body: {} })).json()) as RebalanceResult
-    notify(t('clients.asked', { n: asked }))
-  })
+  const invite = () =>
+    attempt(async () => {
+      invitation = await (await send('POST', 'v1/cluster/join-token')).json()
+    })
+  const lead = (member: Member) =>
+    attempt(async () => {
+      await send('PUT', 'v1/cluster/leader', { body: { node: member.node } })
+      notify(t('cluster.leads', { node: cluster.name(member.node) }))
+    })
+  const checkStop = (member: Member) =>
+    attempt(async () => {
+      const { ok, reasons } = await get<OkToStop>('v1/cluster/ok-to-stop', { nodes: member.id })
+      notify(t(ok ? 'cluster.may_stop' : 'cluster.must_run', { node: member.node, reasons: reasons.join('; ') }))
+    })
+  const rebalance = () =>
+    attempt(async () => {
+      const { asked } = (await (await send('POST', 'v1/cluster/rebalance', { body: {} })).json()) as RebalanceResult
+      notify(t('clients.asked', { n: asked }))
+    })
   async function remove(force?: true) {
     await send('DELETE', path`v1/cluster/members/${removed!.id}`, { query: { force } })
     members.reload()
@@ -68,15 +72,23 @@
 <Page title={t('nav.cluster')}>
   <div class="tools">
     <p class="lead">
-      {#if cluster.isolatedFrom.length > 0}<Say text="headline.isolated" values={{ nodes: { nodes: cluster.isolatedFrom } }} />
+      {#if cluster.isolatedFrom.length > 0}<Say
+          text="headline.isolated"
+          values={{ nodes: { nodes: cluster.isolatedFrom } }}
+        />
       {:else if cluster.apart.length > 0}<Say text="headline.cut" values={{ nodes: { nodes: cluster.apart } }} />
       {:else if !cluster.leader}{t('headline.no_leader')}
-      {:else if cluster.stopped.length > 0}<Say text="headline.stopped" values={{ nodes: { nodes: cluster.stopped } }} />
+      {:else if cluster.stopped.length > 0}<Say
+          text="headline.stopped"
+          values={{ nodes: { nodes: cluster.stopped } }}
+        />
       {:else if pairs(cluster.nodes).some(([a, b]) => !cluster.isLinked(a, b))}{t('cluster.link_missing')}
       {:else}<Say text="cluster.whole" values={{ node: { node: cluster.leader } }} />{/if}
     </p>
     <span class="grow"></span>
-    {#if rights.server}<button class="button" onclick={invite}>{t('cluster.add')}</button>{:else}<span class="quiet">{t('access.reader')}</span>{/if}
+    {#if rights.server}<button class="button" onclick={invite}>{t('cluster.add')}</button>{:else}<span class="quiet">
+        {t('access.reader')}
+      </span>{/if}
   </div>
   {#if problem}<ProblemView {problem} />{/if}
   {#if members.problem}<ProblemView problem={members.problem} retry={members.reload} />{/if}
@@ -87,7 +99,12 @@
       <p class="quiet">{t('cluster.join_why', { time: time(invitation.expires_at) })}</p>
     </section>
   {/if}
-  {#if members.data}<MemberList members={members.data.members} {checkStop} {lead} remove={(member) => (removed = member)} />{/if}
+  {#if members.data}<MemberList
+      members={members.data.members}
+      {checkStop}
+      {lead}
+      remove={(member) => (removed = member)}
+    />{/if}
   {#if devCluster.exists}<Faults />{/if}
   {#if members.data}
     <div class="grid">
@@ -101,13 +118,32 @@
 </Page>
 
 {#if removed}
-  <Dialog title={t('cluster.remove', { node: removed.node })} action={t('cluster.remove_it')} isDangerous submit={() => remove()} force={{ action: t('cluster.remove_force'), submit: () => remove(true) }} close={() => (removed = undefined)}>
+  <Dialog
+    title={t('cluster.remove', { node: removed.node })}
+    action={t('cluster.remove_it')}
+    isDangerous
+    submit={() => remove()}
+    force={{ action: t('cluster.remove_force'), submit: () => remove(true) }}
+    close={() => (removed = undefined)}
+  >
     <p>{t('cluster.remove_why')}</p>
   </Dialog>
 {/if}
 
 <style>
-  .invitation { display: grid; gap: var(--s2); }
-  .grid { display: grid; grid-template-columns: repeat(2, minmax(0, 1fr)); gap: var(--s6) var(--s7); padding-top: var(--s3); }
-  @media (max-width: 760px) { .grid { grid-template-columns: minmax(0, 1fr); } }
+  .invitation {
+    display: grid;
+    gap: var(--s2);
+  }
+  .grid {
+    display: grid;
+    grid-template-columns: repeat(2, minmax(0, 1fr));
+    gap: var(--s6) var(--s7);
+    padding-top: var(--s3);
+  }
+  @media (max-width: 760px) {
+    .grid {
+      grid-template-columns: minmax(0, 1fr);
+    }
+  }
 </style>

@@ -34,7 +34,9 @@
   const skip = new SvelteSet<string>()
   let isPreviewing = $state(false)
 
-  const comparison = new Loader((signal) => (isChosen ? get<NamespaceComparison>('v1/config-comparison', { ...query, offset, limit: LIMIT }, signal) : undefined))
+  const comparison = new Loader((signal) =>
+    isChosen ? get<NamespaceComparison>('v1/config-comparison', { ...query, offset, limit: LIMIT }, signal) : undefined,
+  )
   const promotable = $derived(comparison.data?.items.filter(({ exists_in }) => exists_in !== 'target') ?? [])
 
   const nameOf = ({ group, data_id }: SelectedConfig) => `${group}/${data_id}`
@@ -58,20 +60,43 @@
     isPreviewing = true
   }
 
-  showCommand(() => (isPreviewing ? promoteCommand(from, to, [...selected.values()], [...skip]) : compareCommand({ ...query, to: to || 'TARGET' })))
+  showCommand(() =>
+    isPreviewing
+      ? promoteCommand(from, to, [...selected.values()], [...skip])
+      : compareCommand({ ...query, to: to || 'TARGET' }),
+  )
 </script>
 
 {#snippet namespaces(except?: string)}
-  {#each live.namespaces.filter(({ id }) => id !== except) as { id, name } (id)}<option value={id}>{name === id ? id : `${name} (${id})`}</option>{/each}
+  {#each live.namespaces.filter(({ id }) => id !== except) as { id, name } (id)}
+    <option value={id}>{name === id ? id : `${name} (${id})`}</option>
+  {/each}
 {/snippet}
 
 <Page title={common('nav.compare')} up={{ href: link('configs'), text: common('nav.configs') }}>
   {#if isPreviewing}
-    {#key to}<Promotion {from} {to} {skip} configs={[...selected.values()]} done={() => startOver(to)} back={() => (isPreviewing = false)} />{/key}
+    {#key to}<Promotion
+        {from}
+        {to}
+        {skip}
+        configs={[...selected.values()]}
+        done={() => startOver(to)}
+        back={() => (isPreviewing = false)}
+      />{/key}
   {:else}
     <div class="tools">
-      <label>{t('compare.from')} <select bind:value={() => from, (namespace) => change({ namespace, to: namespace === to ? from : to })}>{@render namespaces()}</select></label>
-      <label>{t('compare.to')} <select bind:value={() => to, startOver}><option value="">{t('compare.choose')}</option>{@render namespaces(from)}</select></label>
+      <label>
+        {t('compare.from')}
+        <select bind:value={() => from, (namespace) => change({ namespace, to: namespace === to ? from : to })}>
+          {@render namespaces()}
+        </select>
+      </label>
+      <label>
+        {t('compare.to')}
+        <select bind:value={() => to, startOver}>
+          <option value="">{t('compare.choose')}</option>{@render namespaces(from)}
+        </select>
+      </label>
       <FilterField bind:value={() => contains, (contains) => change({ contains })} label={common('configs.find')} />
     </div>
     {#if !isChosen}<p class="lead">{t('compare.hint')}</p>
@@ -82,14 +107,26 @@
       <div class="tools">
         <p>{t('compare.summary', { n: count(total), equal: count(equal) })}</p>
         <span class="grow"></span>
-        <button class="button" disabled={promotable.length === 0} onclick={() => promotable.forEach((config) => select(config, true))}>{t('compare.select_page')}</button>
-        <button class="button strong" disabled={selected.size === 0} onclick={preview}>{t('compare.preview', { n: selected.size })}</button>
+        <button
+          class="button"
+          disabled={promotable.length === 0}
+          onclick={() => promotable.forEach((config) => select(config, true))}
+        >
+          {t('compare.select_page')}
+        </button>
+        <button class="button strong" disabled={selected.size === 0} onclick={preview}>
+          {t('compare.preview', { n: selected.size })}
+        </button>
       </div>
       <ul class="list">
         {#each items as difference (nameOf(difference))}
           <li>
             <label>
-              <input type="checkbox" disabled={difference.exists_in === 'target'} bind:checked={() => selected.has(nameOf(difference)), (isOn) => select(difference, isOn)}>
+              <input
+                type="checkbox"
+                disabled={difference.exists_in === 'target'}
+                bind:checked={() => selected.has(nameOf(difference)), (isOn) => select(difference, isOn)}
+              />
               <span><b>{difference.data_id}</b> <small>{difference.group}</small></span>
             </label>
             <ConfigDifference {difference} {from} {to} />
@@ -102,10 +139,34 @@
 </Page>
 
 <style>
-  label { display: flex; align-items: baseline; gap: var(--s2); font: var(--t-row); }
-  select { max-width: 200px; }
-  input { accent-color: var(--ink); }
-  li { display: grid; grid-template-columns: 240px minmax(0, 1fr); align-items: baseline; gap: var(--s1) var(--s4); padding: var(--s2); border-bottom: 1px solid var(--line); overflow-wrap: anywhere; }
-  b { display: block; font-weight: 600; }
-  @media (max-width: 1080px) { li { grid-template-columns: minmax(0, 1fr); } }
+  label {
+    display: flex;
+    align-items: baseline;
+    gap: var(--s2);
+    font: var(--t-row);
+  }
+  select {
+    max-width: 200px;
+  }
+  input {
+    accent-color: var(--ink);
+  }
+  li {
+    display: grid;
+    grid-template-columns: 240px minmax(0, 1fr);
+    align-items: baseline;
+    gap: var(--s1) var(--s4);
+    padding: var(--s2);
+    border-bottom: 1px solid var(--line);
+    overflow-wrap: anywhere;
+  }
+  b {
+    display: block;
+    font-weight: 600;
+  }
+  @media (max-width: 1080px) {
+    li {
+      grid-template-columns: minmax(0, 1fr);
+    }
+  }
 </style>

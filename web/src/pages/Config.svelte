@@ -46,7 +46,9 @@
   let config = $state.raw<Config | null>()
   let readProblem = $state.raw<Problem>()
   let problem = $state.raw<Problem>()
-  let tab = $state<'text' | 'changes' | 'history' | 'gray' | 'listeners'>(router.route.query.get('tab') === 'history' ? 'history' : 'text')
+  let tab = $state<'text' | 'changes' | 'history' | 'gray' | 'listeners'>(
+    router.route.query.get('tab') === 'history' ? 'history' : 'text',
+  )
   let dialog = $state<'clone' | 'delete' | 'details' | 'gray'>()
   const draft = new Draft(session.user, namespace, group, dataId)
   let note = $state('')
@@ -55,7 +57,9 @@
   /** A draft is hidden while its user may not publish it. */
   const own = $derived(mayChange ? draft.current : undefined)
 
-  const type = $derived(config?.type && config.type !== 'unset' ? config.type : (router.route.query.get('type') ?? typeOf(dataId)))
+  const type = $derived(
+    config?.type && config.type !== 'unset' ? config.type : (router.route.query.get('type') ?? typeOf(dataId)),
+  )
   const text = $derived(own?.text ?? config?.content ?? '')
   const current = $derived({ md5: config?.md5 ?? '', content: config?.content ?? '' })
   const isOutdated = $derived(own !== undefined && config !== undefined && own.base.md5 !== current.md5)
@@ -105,8 +109,17 @@
     problem = undefined
     try {
       const written = base.md5
-        ? await sendChange(namespace, 'PUT', route, { query: { ...query, encrypted_data_key, note: note || undefined }, body: text, headers: { 'if-match': `"${base.md5}"` }, requested: discard })
-        : await sendChange(namespace, 'POST', 'v1/configs', { query: { note: note || undefined }, body: [{ ...query, data_id: dataId, content: text, type, encrypted_data_key, cas_md5: '' }], requested: discard })
+        ? await sendChange(namespace, 'PUT', route, {
+            query: { ...query, encrypted_data_key, note: note || undefined },
+            body: text,
+            headers: { 'if-match': `"${base.md5}"` },
+            requested: discard,
+          })
+        : await sendChange(namespace, 'POST', 'v1/configs', {
+            query: { note: note || undefined },
+            body: [{ ...query, data_id: dataId, content: text, type, encrypted_data_key, cas_md5: '' }],
+            requested: discard,
+          })
       if (!written) return
       // The stream delivers the new version later. Until then, the next draft would have the wrong base.
       config = await get<Config>(route, query)
@@ -131,48 +144,86 @@
   })
 </script>
 
-<Page title={dataId} detail="{namespace} · {group}" up={{ href: link('configs'), text: t('nav.configs') }} fills={tab === 'text'}>
+<Page
+  title={dataId}
+  detail="{namespace} · {group}"
+  up={{ href: link('configs'), text: t('nav.configs') }}
+  fills={tab === 'text'}
+>
   {#if readProblem}<ProblemView problem={readProblem} />{/if}
   {#if config !== undefined}
     <div class="tools">
-      <Tabs bind:chosen={tab} label={dataId} choices={[
-        { value: 'text', text: t('config.text') },
-        ...(own ? [{ value: 'changes' as const, text: t('config.changes') }] : []),
-        { value: 'history', text: t('service.history') },
-        ...(config ? [{ value: 'gray' as const, text: t('config.gray') }] : []),
-        { value: 'listeners', text: t('config.listeners'), count: listeners.data?.items.length },
-      ]} />
+      <Tabs
+        bind:chosen={tab}
+        label={dataId}
+        choices={[
+          { value: 'text', text: t('config.text') },
+          ...(own ? [{ value: 'changes' as const, text: t('config.changes') }] : []),
+          { value: 'history', text: t('service.history') },
+          ...(config ? [{ value: 'gray' as const, text: t('config.gray') }] : []),
+          { value: 'listeners', text: t('config.listeners'), count: listeners.data?.items.length },
+        ]}
+      />
       <span class="grow"></span>
       {#if config}
         <div class="acts">
-          {#if rights.configsAnywhere}<button class="button" onclick={() => (dialog = 'clone')}>{t('act.clone')}</button>{/if}
+          {#if rights.configsAnywhere}<button class="button" onclick={() => (dialog = 'clone')}>
+              {t('act.clone')}
+            </button>{/if}
           {#if mayChange}<button class="button" onclick={() => (dialog = 'delete')}>{t('act.delete')}</button>{/if}
         </div>
       {/if}
     </div>
     {#if rollout.problem}<ProblemView problem={rollout.problem} retry={rollout.reload} />
     {:else if rollout.data && (tab === 'gray' || isNews(rollout.data, config))}
-      <RolloutStatus rollout={rollout.data} listeners={listeners.data?.items} {route} {query} changed={rollout.reload} />
+      <RolloutStatus
+        rollout={rollout.data}
+        listeners={listeners.data?.items}
+        {route}
+        {query}
+        changed={rollout.reload}
+      />
     {/if}
     {#if isOutdated && config && own}<ConfigConflict draft={own} {config} change={(state) => draft.set(state)} />{/if}
-    {#if isOutdated && !config}<p class="notice"><span>{t('config.gone_meanwhile')}</span><button onclick={() => restore(text)}>{t('config.create_again')}</button></p>{/if}
+    {#if isOutdated && !config}<p class="notice">
+        <span>{t('config.gone_meanwhile')}</span><button onclick={() => restore(text)}>
+          {t('config.create_again')}
+        </button>
+      </p>{/if}
     {#if tab === 'text'}
       {#if !config && !own}<p class="lead">{t(mayChange ? 'config.absent' : 'config.none')}</p>{/if}
       <div class="editor-page">
         <Editor {text} {type} label={dataId} isReadOnly={!mayChange} change={edit} save={publish} />
         <aside>
           {#if own}
-            <ConfigPlan config={{ ...query, data_id: dataId, type }} draft={own} problem={isOutdated ? undefined : problem}
-              bind:note {publish} publishGray={() => (dialog = 'gray')} {discard} compare={() => (tab = 'changes')} />
+            <ConfigPlan
+              config={{ ...query, data_id: dataId, type }}
+              draft={own}
+              problem={isOutdated ? undefined : problem}
+              bind:note
+              {publish}
+              publishGray={() => (dialog = 'gray')}
+              {discard}
+              compare={() => (tab = 'changes')}
+            />
           {:else}
             {#if config}<ConfigFacts {config} listeners={listeners.data?.items} />{/if}
             {#if !mayChange}<p class="quiet">{t('access.read_only')}</p>
-            {:else if config}<p class="acts"><button class="button" onclick={() => (dialog = 'details')}>{t('config.edit_details')}</button></p>{/if}
+            {:else if config}<p class="acts">
+                <button class="button" onclick={() => (dialog = 'details')}>{t('config.edit_details')}</button>
+              </p>{/if}
           {/if}
         </aside>
       </div>
     {:else if tab === 'changes'}<Diff before={own?.base.content ?? ''} after={text} />
-    {:else if tab === 'history'}<ConfigHistory {namespace} {group} {dataId} current={config ?? undefined} restore={mayChange ? restore : undefined} hasDraft={own !== undefined} />
+    {:else if tab === 'history'}<ConfigHistory
+        {namespace}
+        {group}
+        {dataId}
+        current={config ?? undefined}
+        restore={mayChange ? restore : undefined}
+        hasDraft={own !== undefined}
+      />
     {:else if tab === 'gray' && config}<GrayVersions {config} />
     {:else if listeners.problem}<ProblemView problem={listeners.problem} />
     {:else if listeners.data}<ListenerList listeners={listeners.data} />{/if}
@@ -184,19 +235,62 @@
 {#if dialog === 'gray' && own && needsReview(namespace)}
   <RequestRollout {route} {query} draft={own} done={discard} close={() => (dialog = undefined)} />
 {:else if dialog === 'gray' && own}
-  <PublishGray {route} {query} {note} content={own.text} done={() => { discard(); tab = 'gray' }} close={() => (dialog = undefined)} />
+  <PublishGray
+    {route}
+    {query}
+    {note}
+    content={own.text}
+    done={() => {
+      discard()
+      tab = 'gray'
+    }}
+    close={() => (dialog = undefined)}
+  />
 {/if}
 {#if dialog === 'delete'}
-  <Dialog namespace={router.namespace} title={t('config.delete', { name: dataId })} action={needsReview(namespace) ? reviewText('review.continue') : t('act.delete')} isDangerous submit={remove} close={() => (dialog = undefined)}>
-    <p>{listeners.data?.items.length ? t('config.delete_listeners', { n: listeners.data.items.length }) : t('config.delete_why')}</p>
+  <Dialog
+    namespace={router.namespace}
+    title={t('config.delete', { name: dataId })}
+    action={needsReview(namespace) ? reviewText('review.continue') : t('act.delete')}
+    isDangerous
+    submit={remove}
+    close={() => (dialog = undefined)}
+  >
+    <p>
+      {listeners.data?.items.length
+        ? t('config.delete_listeners', { n: listeners.data.items.length })
+        : t('config.delete_why')}
+    </p>
   </Dialog>
 {/if}
 
 <style>
-  .editor-page { display: grid; grid-template-columns: minmax(0, 1fr) 300px; gap: var(--s6); flex: 1 1 0 !important; min-height: 300px; }
+  .editor-page {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr) 300px;
+    gap: var(--s6);
+    flex: 1 1 0 !important;
+    min-height: 300px;
+  }
   /* What does not fit, as on a phone, can be scrolled to. */
-  :global(#page.fills:has(> .editor-page)) { overflow: auto; }
-  aside { display: grid; gap: var(--s3); align-content: start; font: var(--t-row); overflow: auto; }
-  aside :global(.facts) { padding-top: var(--s3); border-top: 1px solid var(--line); }
-  @media (max-width: 760px) { .editor-page { grid-template-columns: minmax(0, 1fr); flex: none !important; } }
+  :global(#page.fills:has(> .editor-page)) {
+    overflow: auto;
+  }
+  aside {
+    display: grid;
+    gap: var(--s3);
+    align-content: start;
+    font: var(--t-row);
+    overflow: auto;
+  }
+  aside :global(.facts) {
+    padding-top: var(--s3);
+    border-top: 1px solid var(--line);
+  }
+  @media (max-width: 760px) {
+    .editor-page {
+      grid-template-columns: minmax(0, 1fr);
+      flex: none !important;
+    }
+  }
 </style>

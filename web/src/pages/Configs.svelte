@@ -29,7 +29,9 @@
 
   const contains = $derived(router.route.query.get('contains') ?? '')
   const query = $derived({ namespace: router.namespace, contains: contains || undefined })
-  const list = new PagedList<ConfigSummary>((page, signal) => get<List<ConfigSummary>>('v1/configs', { ...query, ...page, listeners: true }, signal))
+  const list = new PagedList<ConfigSummary>((page, signal) =>
+    get<List<ConfigSummary>>('v1/configs', { ...query, ...page, listeners: true }, signal),
+  )
 
   let dialog = $state<'create' | 'import'>()
   let problem = $state.raw<Problem>()
@@ -64,7 +66,11 @@
   showCommand(() => listCommand('config', query))
 </script>
 
-<Page title={t('nav.configs')} detail={isProtected(router.namespace) ? reviewText('review.protected') : undefined} fills>
+<Page
+  title={t('nav.configs')}
+  detail={isProtected(router.namespace) ? reviewText('review.protected') : undefined}
+  fills
+>
   <div class="tools">
     <FilterField bind:value={() => contains, (text) => router.update({ contains: text })} label={t('configs.find')} />
     <a class="button" href={link('search', [], { text: contains })}>{t('nav.search')}</a>
@@ -73,7 +79,9 @@
     <a class="button" href={link('deleted', [], contains ? { contains } : {})}>{t('configs.deleted')}</a>
     {#if rights.configs}<button class="button" onclick={() => (dialog = 'import')}>{t('configs.import')}</button>{/if}
     <button class="button" onclick={save}>{t('configs.export')}</button>
-    {#if rights.configs}<button class="button strong" onclick={() => (dialog = 'create')}>{t('configs.new')}</button>{:else}<span class="quiet">{t('access.reader')}</span>{/if}
+    {#if rights.configs}<button class="button strong" onclick={() => (dialog = 'create')}>
+        {t('configs.new')}
+      </button>{:else}<span class="quiet">{t('access.reader')}</span>{/if}
   </div>
   {#if problem ?? list.problem}<ProblemView problem={(problem ?? list.problem)!} retry={list.reload} />{/if}
   {#if list.latest?.count === 0 && contains}
@@ -84,9 +92,19 @@
   {:else if list.latest?.count === 0}
     <Empty title={t('configs.empty')} why={t('configs.empty_why')} />
   {:else}
-    <Table kind="configs" label={t('nav.configs')} rows={list.latest?.count} columns={[
-      { text: 'Data ID' }, { text: t('head.group') }, { text: t('head.format') }, { text: t('config.listeners') }, { text: t('head.revision'), isEnd: true }, { text: t('config.published'), isEnd: true },
-    ]}>
+    <Table
+      kind="configs"
+      label={t('nav.configs')}
+      rows={list.latest?.count}
+      columns={[
+        { text: 'Data ID' },
+        { text: t('head.group') },
+        { text: t('head.format') },
+        { text: t('config.listeners') },
+        { text: t('head.revision'), isEnd: true },
+        { text: t('config.published'), isEnd: true },
+      ]}
+    >
       {#if list.latest}
         <LongList {list} filter={contains}>
           {#snippet row(config: ConfigSummary, index: number)}
@@ -106,23 +124,51 @@
 </Page>
 
 {#if dialog === 'create'}
-  <Dialog namespace={router.namespace} title={t('configs.new')} action={t('configs.write')} submit={create} close={() => (dialog = undefined)}>
-    <label>Data ID<input bind:value={dataId} required spellcheck="false" placeholder="order-service.yaml"></label>
-    <label>{t('head.group')}<input bind:value={group} required spellcheck="false"></label>
-    <label>{t('head.format')}<select bind:value={type}>{#each CONFIG_TYPES as name (name)}<option>{name}</option>{/each}</select></label>
+  <Dialog
+    namespace={router.namespace}
+    title={t('configs.new')}
+    action={t('configs.write')}
+    submit={create}
+    close={() => (dialog = undefined)}
+  >
+    <label>Data ID<input bind:value={dataId} required spellcheck="false" placeholder="order-service.yaml" /></label>
+    <label>{t('head.group')}<input bind:value={group} required spellcheck="false" /></label>
+    <label>
+      {t('head.format')}<select bind:value={type}>
+        {#each CONFIG_TYPES as name (name)}
+          <option>{name}</option>
+        {/each}
+      </select>
+    </label>
   </Dialog>
 {:else if dialog === 'import'}<ImportConfigs close={() => (dialog = undefined)} done={imported} />{/if}
 
 <style>
   /* The filter shrinks before the buttons wrap. */
-  @media (min-width: 761px) { .tools :global(.field) { flex: 100 1 160px; min-width: 0; max-width: 268px; } }
-  :global(.configs .line) { grid-template-columns: minmax(0, 1fr) 140px 90px 170px 80px 150px; }
+  @media (min-width: 761px) {
+    .tools :global(.field) {
+      flex: 100 1 160px;
+      min-width: 0;
+      max-width: 268px;
+    }
+  }
+  :global(.configs .line) {
+    grid-template-columns: minmax(0, 1fr) 140px 90px 170px 80px 150px;
+  }
   @media (max-width: 1080px) {
-    :global(.configs .line) { grid-template-columns: minmax(0, 1fr) 170px 80px 130px; }
-    :global(.configs .line > :is(:nth-child(2), :nth-child(3))) { display: none; }
+    :global(.configs .line) {
+      grid-template-columns: minmax(0, 1fr) 170px 80px 130px;
+    }
+    :global(.configs .line > :is(:nth-child(2), :nth-child(3))) {
+      display: none;
+    }
   }
   @media (max-width: 760px) {
-    :global(.configs .line) { grid-template-columns: minmax(0, 1fr) 110px; }
-    :global(.configs .line > :is(:nth-child(4), :nth-child(5))) { display: none; }
+    :global(.configs .line) {
+      grid-template-columns: minmax(0, 1fr) 110px;
+    }
+    :global(.configs .line > :is(:nth-child(4), :nth-child(5))) {
+      display: none;
+    }
   }
 </style>

@@ -18,7 +18,9 @@
 
   const contains = $derived(router.route.query.get('contains') ?? '')
   const query = $derived({ namespace: router.namespace, contains: contains || undefined })
-  const list = new PagedList<DeletedConfig>((page, signal) => get<List<DeletedConfig>>('v1/deleted-configs', { ...query, ...page }, signal))
+  const list = new PagedList<DeletedConfig>((page, signal) =>
+    get<List<DeletedConfig>>('v1/deleted-configs', { ...query, ...page }, signal),
+  )
 
   showCommand(() => ({
     cli: trine('config deleted', [], [...(contains ? option('--contains', contains) : []), ...scope()]),
@@ -26,7 +28,12 @@
   }))
 </script>
 
-<Page title={t('configs.deleted')} detail={router.namespace} up={{ href: link('configs'), text: t('nav.configs') }} fills>
+<Page
+  title={t('configs.deleted')}
+  detail={router.namespace}
+  up={{ href: link('configs'), text: t('nav.configs') }}
+  fills
+>
   <div class="tools">
     <FilterField bind:value={() => contains, (text) => router.update({ contains: text })} label={t('configs.find')} />
     <span class="quiet">{t('configs.deleted_why')}</span>
@@ -34,7 +41,12 @@
   {#if list.problem}<ProblemView problem={list.problem} retry={list.reload} />{/if}
   {#if list.latest?.count === 0}<Empty title={t('configs.nothing')} />
   {:else if list.latest}
-    <Table kind="deletions" label={t('configs.deleted')} rows={list.latest.count} columns={[{ text: 'Data ID' }, { text: t('head.group') }, { text: t('configs.deleted_at'), isEnd: true }]}>
+    <Table
+      kind="deletions"
+      label={t('configs.deleted')}
+      rows={list.latest.count}
+      columns={[{ text: 'Data ID' }, { text: t('head.group') }, { text: t('configs.deleted_at'), isEnd: true }]}
+    >
       <LongList {list} filter={contains}>
         {#snippet row(config: DeletedConfig, index: number)}
           <Row {index} href={link('config', [config.group, config.data_id], { tab: 'history' })}>
@@ -49,5 +61,7 @@
 </Page>
 
 <style>
-  :global(.deletions .line) { grid-template-columns: minmax(0, 3fr) minmax(0, 1fr) 110px; }
+  :global(.deletions .line) {
+    grid-template-columns: minmax(0, 3fr) minmax(0, 1fr) 110px;
+  }
 </style>

@@ -25,21 +25,38 @@
   const STATE_INTERVAL_MS = 3000
   const LOAD_INTERVAL_MS = 30_000
 
-  const warnings = new Loader((signal) => get<Warnings>('v1/warnings', { node: undefined }, signal), STATE_INTERVAL_MS, ALWAYS)
+  const warnings = new Loader(
+    (signal) => get<Warnings>('v1/warnings', { node: undefined }, signal),
+    STATE_INTERVAL_MS,
+    ALWAYS,
+  )
   const cache = new Loader((signal) => get<CacheStatus>('v1/cache', { node: undefined }, signal), LISTS_INTERVAL_MS)
-  const members = new Loader((signal) => get<Cluster>('v1/cluster/members', { clients: true }, signal), LISTS_INTERVAL_MS)
+  const members = new Loader(
+    (signal) => get<Cluster>('v1/cluster/members', { clients: true }, signal),
+    LISTS_INTERVAL_MS,
+  )
   const load = new Loader((signal) => get<Load>('v1/load', { node: undefined }, signal), LOAD_INTERVAL_MS)
-  const unhealthy = new Loader((signal) => readable<ServiceSummary>('v1/services', { all_namespaces: true, state: 'unhealthy' }, signal), LISTS_INTERVAL_MS)
+  const unhealthy = new Loader(
+    (signal) => readable<ServiceSummary>('v1/services', { all_namespaces: true, state: 'unhealthy' }, signal),
+    LISTS_INTERVAL_MS,
+  )
   const lists = new Loader(async (signal) => {
     const query = { namespace: router.namespace, limit: 1000 }
-    const reads = [readable<ServiceSummary>('v1/services', query, signal), readable<ConfigSummary>('v1/configs', query, signal)] as const
+    const reads = [
+      readable<ServiceSummary>('v1/services', query, signal),
+      readable<ConfigSummary>('v1/configs', query, signal),
+    ] as const
     const [services, configs] = await Promise.all(reads)
     return { services, configs }
   }, LISTS_INTERVAL_MS)
 
-  const clients = $derived(Object.fromEntries((members.data?.members ?? []).map(({ node, clients }) => [node, clients])))
+  const clients = $derived(
+    Object.fromEntries((members.data?.members ?? []).map(({ node, clients }) => [node, clients])),
+  )
   const clientsCount = $derived(Object.values(clients).reduce<number>((sum, one) => sum + (one ?? 0), 0))
-  const subscriptions = $derived((members.data?.members ?? []).reduce((sum, { subscriptions = 0 }) => sum + subscriptions, 0))
+  const subscriptions = $derived(
+    (members.data?.members ?? []).reduce((sum, { subscriptions = 0 }) => sum + subscriptions, 0),
+  )
   const status = $derived(cluster.status!)
   const figure = (text: TextKey, n: number): [string, string] => [t(text, { n }), count(n)]
 
@@ -66,25 +83,52 @@
     <ClusterPicture {clients} />
   </div>
   {#if hasLab.current}
-    <p class="invitation"><Icon name="lab" /><span class="grow">{t('lab.invite')}</span><a class="button strong" href="#/lab">{t('lab.open')}</a></p>
+    <p class="invitation">
+      <Icon name="lab" /><span class="grow">{t('lab.invite')}</span><a class="button strong" href="#/lab">
+        {t('lab.open')}
+      </a>
+    </p>
   {/if}
   <div class="planes">
-    <Plane title={t('plane.registry')} href={link('services')} figures={[
-      figure('figure.services', status.counts.services),
-      figure('figure.instances', status.counts.instances),
-      figure('figure.subscriptions', subscriptions),
-    ]} load={{ values: load.data?.pushes ?? [], label: t('load.pushes') }}>{agreement.data?.agree && cluster.apart.length === 0 ? t('plane.registry_same') : t('plane.registry_available')}</Plane>
-    <Plane title={t('plane.config')} href={link('configs')} figures={[
-      figure('figure.configs', status.counts.configs),
-      figure('figure.index', status.raft.applied_index),
-      figure('figure.term', status.raft.term),
-    ]} load={{ values: load.data?.config_writes ?? [], label: t('load.config_writes') }}>{#if cluster.leader}<Say text="plane.config_leader" values={{ node: { node: cluster.leader } }} />{:else}{t('plane.config_read_only')}{/if}</Plane>
+    <Plane
+      title={t('plane.registry')}
+      href={link('services')}
+      figures={[
+        figure('figure.services', status.counts.services),
+        figure('figure.instances', status.counts.instances),
+        figure('figure.subscriptions', subscriptions),
+      ]}
+      load={{ values: load.data?.pushes ?? [], label: t('load.pushes') }}
+    >
+      {agreement.data?.agree && cluster.apart.length === 0 ? t('plane.registry_same') : t('plane.registry_available')}
+    </Plane>
+    <Plane
+      title={t('plane.config')}
+      href={link('configs')}
+      figures={[
+        figure('figure.configs', status.counts.configs),
+        figure('figure.index', status.raft.applied_index),
+        figure('figure.term', status.raft.term),
+      ]}
+      load={{ values: load.data?.config_writes ?? [], label: t('load.config_writes') }}
+    >
+      {#if cluster.leader}<Say text="plane.config_leader" values={{ node: { node: cluster.leader } }} />{:else}{t(
+          'plane.config_read_only',
+        )}{/if}
+    </Plane>
     <Plane title={t('nav.cache')} href={link('cache')} figures={cacheFigures}>{t(cacheText)}</Plane>
-    <Plane title={t('plane.clients')} href={link('cluster')} figures={[
-      figure('figure.clients', clientsCount),
-      figure('figure.connections', status.counts.connections),
-      figure('figure.nodes', cluster.nodes.length),
-    ]} load={{ values: load.data?.requests ?? [], label: t('load.requests') }}>{t('plane.clients_any')}</Plane>
+    <Plane
+      title={t('plane.clients')}
+      href={link('cluster')}
+      figures={[
+        figure('figure.clients', clientsCount),
+        figure('figure.connections', status.counts.connections),
+        figure('figure.nodes', cluster.nodes.length),
+      ]}
+      load={{ values: load.data?.requests ?? [], label: t('load.requests') }}
+    >
+      {t('plane.clients_any')}
+    </Plane>
   </div>
   {#if warnings.problem}<ProblemView problem={warnings.problem} retry={warnings.reload} />{/if}
   {#if known}
@@ -97,17 +141,50 @@
 </Page>
 
 <style>
-  .top { display: grid; grid-template-columns: minmax(0, 1fr) 400px; gap: var(--s5); align-items: center; }
-  .invitation { display: flex; align-items: center; gap: var(--s3); padding: var(--s2) var(--s2) var(--s2) var(--s4); border-radius: var(--round); background: var(--paper); }
-  .planes { display: grid; grid-template-columns: repeat(4, minmax(0, 1fr)); border-block: 1px solid var(--line); }
-  .two { display: grid; grid-template-columns: repeat(2, minmax(0, 1fr)); gap: var(--s7); margin-top: var(--s2); }
+  .top {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr) 400px;
+    gap: var(--s5);
+    align-items: center;
+  }
+  .invitation {
+    display: flex;
+    align-items: center;
+    gap: var(--s3);
+    padding: var(--s2) var(--s2) var(--s2) var(--s4);
+    border-radius: var(--round);
+    background: var(--paper);
+  }
+  .planes {
+    display: grid;
+    grid-template-columns: repeat(4, minmax(0, 1fr));
+    border-block: 1px solid var(--line);
+  }
+  .two {
+    display: grid;
+    grid-template-columns: repeat(2, minmax(0, 1fr));
+    gap: var(--s7);
+    margin-top: var(--s2);
+  }
   @media (max-width: 1180px) {
-    .top { grid-template-columns: minmax(0, 1fr) 300px; }
-    .planes { grid-template-columns: repeat(2, minmax(0, 1fr)); }
+    .top {
+      grid-template-columns: minmax(0, 1fr) 300px;
+    }
+    .planes {
+      grid-template-columns: repeat(2, minmax(0, 1fr));
+    }
   }
   @media (max-width: 760px) {
-    .top, .planes, .two { grid-template-columns: minmax(0, 1fr); }
-    .top { gap: var(--s2); }
-    .two { gap: var(--s5); }
+    .top,
+    .planes,
+    .two {
+      grid-template-columns: minmax(0, 1fr);
+    }
+    .top {
+      gap: var(--s2);
+    }
+    .two {
+      gap: var(--s5);
+    }
   }
 </style>

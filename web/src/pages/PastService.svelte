@@ -26,8 +26,12 @@
   const [group = '', service = ''] = router.route.parts
   const query = { namespace: router.namespace, group }
 
-  const listed = new Loader((signal) => get<ProvidedInstances>(path`v1/services/${service}/instances`, { ...query, ...past.query }, signal))
-  const history = new Loader((signal) => get<History>(path`v1/services/${service}/history`, { ...query, ...past.query, limit: 1000 }, signal))
+  const listed = new Loader((signal) =>
+    get<ProvidedInstances>(path`v1/services/${service}/instances`, { ...query, ...past.query }, signal),
+  )
+  const history = new Loader((signal) =>
+    get<History>(path`v1/services/${service}/history`, { ...query, ...past.query, limit: 1000 }, signal),
+  )
 
   const instances = $derived(listed.data?.items ?? [])
   const answered = $derived(cluster.nodes.filter((node) => !listed.data?.silent.includes(node)))
@@ -42,13 +46,22 @@
   {:else if listed.data}
     <p class="lead">{t('past.instances', { n: instances.length, time: time(past.at!, clock.now) })}</p>
     {#if history.data}<ListedChart events={history.data.events} instances={instances.length} />{/if}
-    {#if listed.data.silent.length > 0}<p class="notice"><span><Say text="past.unknown" values={{ nodes: { nodes: listed.data.silent } }} /></span></p>{/if}
+    {#if listed.data.silent.length > 0}<p class="notice">
+        <span><Say text="past.unknown" values={{ nodes: { nodes: listed.data.silent } }} /></span>
+      </p>{/if}
     {#if instances.length === 0}
       <Empty title={t('past.nothing')} />
     {:else}
-      <Table kind="past-instances" label={t('service.instances')} columns={[
-        { text: t('head.instance') }, { text: t('head.state') }, { text: t('head.listed') }, { text: t('head.weight'), isEnd: true },
-      ]}>
+      <Table
+        kind="past-instances"
+        label={t('service.instances')}
+        columns={[
+          { text: t('head.instance') },
+          { text: t('head.state') },
+          { text: t('head.listed') },
+          { text: t('head.weight'), isEnd: true },
+        ]}
+      >
         {#each instances as instance (`${address(instance)}/${instance.cluster}`)}
           {const [tone, state] = $derived(stateOf(instance))}
           <Row href={link('explain', ['instance', group, service, address(instance)], { cluster: instance.cluster })}>
@@ -65,9 +78,15 @@
 </Page>
 
 <style>
-  :global(.past-instances .line) { grid-template-columns: minmax(160px, 1fr) 110px 90px 60px; }
+  :global(.past-instances .line) {
+    grid-template-columns: minmax(160px, 1fr) 110px 90px 60px;
+  }
   @media (max-width: 760px) {
-    :global(.past-instances .line) { grid-template-columns: minmax(0, 1fr) 80px 64px; }
-    :global(.past-instances .line > :nth-child(4)) { display: none; }
+    :global(.past-instances .line) {
+      grid-template-columns: minmax(0, 1fr) 80px 64px;
+    }
+    :global(.past-instances .line > :nth-child(4)) {
+      display: none;
+    }
   }
 </style>

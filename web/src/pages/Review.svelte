@@ -38,47 +38,80 @@
       <span class="grow"></span>
       <div class="acts">
         {#if request.may_review}
-          <button class="button strong" disabled={request.outdated} onclick={() => (verdict = 'approve')}>{t('review.approve')}</button>
+          <button class="button strong" disabled={request.outdated} onclick={() => (verdict = 'approve')}>
+            {t('review.approve')}
+          </button>
           <button class="button" onclick={() => (verdict = 'reject')}>{t('review.reject')}</button>
         {/if}
-        {#if request.may_withdraw}<button class="button" onclick={() => (verdict = 'withdraw')}>{t('review.withdraw')}</button>{/if}
+        {#if request.may_withdraw}<button class="button" onclick={() => (verdict = 'withdraw')}>
+            {t('review.withdraw')}
+          </button>{/if}
       </div>
     </div>
     <dl class="facts">
       <div>
         <dt>{t('review.state')}</dt>
-        <dd><b>{t(request.outdated ? 'review.outdated' : `review.${request.state}`)}</b> {#if decision}· {decision.user} <span class="quiet" title={decision.at}>{ago(decision.at, clock.now)}</span>{/if}</dd>
+        <dd>
+          <b>{t(request.outdated ? 'review.outdated' : `review.${request.state}`)}</b>
+          {#if decision}· {decision.user}
+            <span class="quiet" title={decision.at}>{ago(decision.at, clock.now)}</span>{/if}
+        </dd>
       </div>
-      {#if decision?.comment}<div><dt>{t('review.comment')}</dt><dd>{decision.comment}</dd></div>{/if}
-      <div><dt>{commonText('frame.namespace')}</dt><dd class="mono">{request.namespace}</dd></div>
+      {#if decision?.comment}<div>
+          <dt>{t('review.comment')}</dt>
+          <dd>{decision.comment}</dd>
+        </div>{/if}
+      <div>
+        <dt>{commonText('frame.namespace')}</dt>
+        <dd class="mono">{request.namespace}</dd>
+      </div>
       <div>
         <dt>{t('review.author')}</dt>
-        <dd>{request.author} {#if request.token}({request.token}){/if} <span class="quiet" title={request.created_at}>{ago(request.created_at, clock.now)}</span></dd>
+        <dd>
+          {request.author}
+          {#if request.token}({request.token}){/if}
+          <span class="quiet" title={request.created_at}>{ago(request.created_at, clock.now)}</span>
+        </dd>
       </div>
       {#if rollout}
         <div>
           <dt>{t('review.rollout')}</dt>
           <dd>
-            {t('review.rollout_plan', { steps: rollout.steps.map((step) => `${step}%`).join(' → '), interval: span(rollout.interval_ms) })}
-            {#if rollout.guard}{t('review.rollout_guard', { n: rollout.guard.max_unhealthy, service: rollout.guard.service })}{/if}
+            {t('review.rollout_plan', {
+              steps: rollout.steps.map((step) => `${step}%`).join(' → '),
+              interval: span(rollout.interval_ms),
+            })}
+            {#if rollout.guard}{t('review.rollout_guard', {
+                n: rollout.guard.max_unhealthy,
+                service: rollout.guard.service,
+              })}{/if}
           </dd>
         </div>
       {/if}
     </dl>
     {#if request.outdated}<p class="notice">{t('review.outdated_why')}</p>
-    {:else if request.state === 'pending' && !request.may_review}<p class="lead">{t(request.may_withdraw ? 'review.waits' : 'review.not_reviewer')}</p>{/if}
+    {:else if request.state === 'pending' && !request.may_review}<p class="lead">
+        {t(request.may_withdraw ? 'review.waits' : 'review.not_reviewer')}
+      </p>{/if}
     {#each request.changes as change}<RequestedChange {request} {change} />
     {:else}<p class="lead">{t('review.purged_why')} {request.configs.join(', ')}</p>{/each}
   {:else}<Skeleton />{/if}
 </Page>
 
 {#if verdict && request}
-  <Dialog title={t(`review.${verdict}_title`, { id, namespace: request.namespace })} action={t(`review.${verdict}`)} submit={decide} close={() => (verdict = undefined)}>
+  <Dialog
+    title={t(`review.${verdict}_title`, { id, namespace: request.namespace })}
+    action={t(`review.${verdict}`)}
+    submit={decide}
+    close={() => (verdict = undefined)}
+  >
     {#if verdict === 'approve'}<p>{t(request.rollout ? 'review.approve_rollout' : 'review.approve_why')}</p>{/if}
-    <label>{t('review.comment')}<input bind:value={comment} maxlength="512"></label>
+    <label>{t('review.comment')}<input bind:value={comment} maxlength="512" /></label>
   </Dialog>
 {/if}
 
 <style>
-  h2 { overflow-wrap: anywhere; }
+  h2 {
+    overflow-wrap: anywhere;
+  }
 </style>

@@ -22,15 +22,35 @@
   let tab = $state<'pending' | 'closed'>('pending')
   let limit = $state(PAGE_ITEMS)
   const pending = $derived(tab === 'pending')
-  const requests = new Loader((signal) => get<List<ChangeRequestSummary>>('v1/change-requests', { pending, limit }, signal), INTERVAL_MS, ALWAYS)
-  const columns = $derived([t('review.one'), commonText('frame.namespace'), commonText('nav.configs'), t('review.author'), t('review.state')])
+  const requests = new Loader(
+    (signal) => get<List<ChangeRequestSummary>>('v1/change-requests', { pending, limit }, signal),
+    INTERVAL_MS,
+    ALWAYS,
+  )
+  const columns = $derived([
+    t('review.one'),
+    commonText('frame.namespace'),
+    commonText('nav.configs'),
+    t('review.author'),
+    t('review.state'),
+  ])
 
-  showCommand(() => ({ cli: trine('review list', [], pending ? [] : ['--all']), curl: curl('v1/change-requests', { pending }) }))
+  showCommand(() => ({
+    cli: trine('review list', [], pending ? [] : ['--all']),
+    curl: curl('v1/change-requests', { pending }),
+  }))
 </script>
 
 <Page title={commonText('nav.reviews')}>
   <div class="tools">
-    <Tabs bind:chosen={tab} label={t('review.state')} choices={[{ value: 'pending', text: t('review.pending') }, { value: 'closed', text: t('review.closed') }]} />
+    <Tabs
+      bind:chosen={tab}
+      label={t('review.state')}
+      choices={[
+        { value: 'pending', text: t('review.pending') },
+        { value: 'closed', text: t('review.closed') },
+      ]}
+    />
     <span class="grow"></span>
     <span class="quiet">{t('review.all_namespaces')}</span>
   </div>
@@ -42,21 +62,38 @@
         <Row href={requestLink(request)}>
           {#snippet name()}<span class="note">#{request.id} <bdi>{request.note}</bdi></span>{/snippet}
           <span role="cell" class="mono">{request.namespace}</span>
-          <span role="cell">{request.configs.length === 1 ? request.configs[0] : t('review.configs', { n: request.configs.length })}</span>
-          <span role="cell" title={request.created_at}>{request.author} <span class="quiet">{ago(request.created_at, clock.now)}</span></span>
-          <span role="cell" class={{ warn: request.outdated }}>{t(request.outdated ? 'review.outdated' : `review.${request.state}`)}</span>
+          <span role="cell">
+            {request.configs.length === 1 ? request.configs[0] : t('review.configs', { n: request.configs.length })}
+          </span>
+          <span role="cell" title={request.created_at}>
+            {request.author} <span class="quiet">{ago(request.created_at, clock.now)}</span>
+          </span>
+          <span role="cell" class={{ warn: request.outdated }}>
+            {t(request.outdated ? 'review.outdated' : `review.${request.state}`)}
+          </span>
         </Row>
       {/each}
     </Table>
-    {#if requests.data.count > limit}<p class="acts"><button class="button" onclick={() => (limit += PAGE_ITEMS)}>{t('review.more')}</button></p>{/if}
+    {#if requests.data.count > limit}<p class="acts">
+        <button class="button" onclick={() => (limit += PAGE_ITEMS)}>{t('review.more')}</button>
+      </p>{/if}
   {:else}<Skeleton />{/if}
 </Page>
 
 <style>
-  .note { overflow: hidden; text-overflow: ellipsis; }
-  :global(.reviews .line) { grid-template-columns: minmax(0, 3fr) minmax(0, 1fr) minmax(0, 2.5fr) minmax(0, 1.5fr) 84px; }
+  .note {
+    overflow: hidden;
+    text-overflow: ellipsis;
+  }
+  :global(.reviews .line) {
+    grid-template-columns: minmax(0, 3fr) minmax(0, 1fr) minmax(0, 2.5fr) minmax(0, 1.5fr) 84px;
+  }
   @media (max-width: 760px) {
-    :global(.reviews .line) { grid-template-columns: minmax(0, 2fr) minmax(0, 1fr) 76px; }
-    :global(.reviews .line > :is(:nth-child(3), :nth-child(4))) { display: none; }
+    :global(.reviews .line) {
+      grid-template-columns: minmax(0, 2fr) minmax(0, 1fr) 76px;
+    }
+    :global(.reviews .line > :is(:nth-child(3), :nth-child(4))) {
+      display: none;
+    }
   }
 </style>

@@ -41,17 +41,26 @@
   })
 
   /** Without the start of a line, its key is unknown. */
-  const mask = ({ text, parents, clipped }: MatchedLine): Masked => (clipped ? { open: '…', secret: text } : maskLines([...parents, text]).at(-1)!)
+  const mask = ({ text, parents, clipped }: MatchedLine): Masked =>
+    clipped ? { open: '…', secret: text } : maskLines([...parents, text]).at(-1)!
 
   showCommand(() => {
     const only = (kind === 'config' && field) || undefined
-    return { cli: trine(`${kind} search`, [text], only ? option('--in', only) : []), curl: curl(`v1/${kind}-search`, { text, in: only }) }
+    return {
+      cli: trine(`${kind} search`, [text], only ? option('--in', only) : []),
+      curl: curl(`v1/${kind}-search`, { text, in: only }),
+    }
   })
 </script>
 
 {#snippet foundConfig({ namespace, group, data_id, tags, lines, more_lines }: ConfigMatch)}
-  <p><a href={link('config', [group, data_id], { namespace })}>{data_id}</a> <span class="quiet">{[namespace, group, tags].filter(Boolean).join(' · ')}</span></p>
-  {#each lines as line (line.line)}<code><span class="number quiet">{line.line}</span><MaskedText {...mask(line)} /></code>{/each}
+  <p>
+    <a href={link('config', [group, data_id], { namespace })}>{data_id}</a>
+    <span class="quiet">{[namespace, group, tags].filter(Boolean).join(' · ')}</span>
+  </p>
+  {#each lines as line (line.line)}<code>
+      <span class="number quiet">{line.line}</span><MaskedText {...mask(line)} />
+    </code>{/each}
   {#if more_lines}<small>{t('search.more_lines')}</small>{/if}
 {/snippet}
 
@@ -68,14 +77,20 @@
 <Page title={common('nav.search')}>
   <div class="tools">
     <FilterField bind:value={() => text, (text) => change({ text })} label={t('search.text')} />
-    <Tabs bind:chosen={() => kind, (kind) => change({ kind })} label={t('search.kind')} choices={[
-      { value: 'config', text: t('search.configs'), count: results.data?.config.count },
-      { value: 'instance', text: t('search.instances'), count: results.data?.instance.count },
-    ]} />
+    <Tabs
+      bind:chosen={() => kind, (kind) => change({ kind })}
+      label={t('search.kind')}
+      choices={[
+        { value: 'config', text: t('search.configs'), count: results.data?.config.count },
+        { value: 'instance', text: t('search.instances'), count: results.data?.instance.count },
+      ]}
+    />
     {#if kind === 'config'}
       <select bind:value={() => field, (field) => change({ in: field })} aria-label={t('search.in')}>
         <option value="">{t('search.in_all')}</option>
-        {#each FIELDS as name (name)}<option value={name}>{t(`search.in_${name}`)}</option>{/each}
+        {#each FIELDS as name (name)}
+          <option value={name}>{t(`search.in_${name}`)}</option>
+        {/each}
       </select>
     {/if}
   </div>
@@ -86,15 +101,36 @@
   {:else}
     <ul class="list">
       {#each results.data[kind].items as item (item)}
-        <li>{#if 'data_id' in item}{@render foundConfig(item)}{:else}{@render foundInstance(item)}{/if}</li>
+        <li>
+          {#if 'data_id' in item}{@render foundConfig(item)}{:else}{@render foundInstance(item)}{/if}
+        </li>
       {/each}
     </ul>
-    <Pager bind:offset={() => offset, (next) => change({ offset: String(next) })} limit={LIMIT} total={results.data[kind].count} />
+    <Pager
+      bind:offset={() => offset, (next) => change({ offset: String(next) })}
+      limit={LIMIT}
+      total={results.data[kind].count}
+    />
   {/if}
 </Page>
 
 <style>
-  li { display: grid; gap: var(--s1); padding: var(--s2); border-bottom: 1px solid var(--line); overflow-wrap: anywhere; }
-  a { margin-right: var(--s2); font-weight: 600; text-underline-offset: 3px; }
-  .number { display: inline-block; min-width: 3ch; margin-right: var(--s3); text-align: end; }
+  li {
+    display: grid;
+    gap: var(--s1);
+    padding: var(--s2);
+    border-bottom: 1px solid var(--line);
+    overflow-wrap: anywhere;
+  }
+  a {
+    margin-right: var(--s2);
+    font-weight: 600;
+    text-underline-offset: 3px;
+  }
+  .number {
+    display: inline-block;
+    min-width: 3ch;
+    margin-right: var(--s3);
+    text-align: end;
+  }
 </style>

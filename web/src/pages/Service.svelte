@@ -40,8 +40,14 @@
       report: (thrown) => (problem = thrown),
     }),
   )
-  const history = new Loader((signal) => get<History>(path`v1/services/${name}/history`, { ...query, limit: 1000 }, signal), INTERVAL_MS)
-  const subscribers = new Loader((signal) => get<Subscribers>(path`v1/services/${name}/subscribers`, query, signal), INTERVAL_MS)
+  const history = new Loader(
+    (signal) => get<History>(path`v1/services/${name}/history`, { ...query, limit: 1000 }, signal),
+    INTERVAL_MS,
+  )
+  const subscribers = new Loader(
+    (signal) => get<Subscribers>(path`v1/services/${name}/subscribers`, query, signal),
+    INTERVAL_MS,
+  )
   /** The instances as all nodes list them, read again after each change. */
   const provided = new Loader((signal) => {
     void service
@@ -75,32 +81,55 @@
 <Page title={name} detail={group} up={{ href: link('services'), text: t('nav.services') }}>
   {#if problem}<ProblemView {problem} />{/if}
   {#if service?.version === 0}
-    <Empty title={t('service.gone')} why={t('service.gone_why')}><a class="button" href={link('services')}>{t('nav.services')}</a></Empty>
+    <Empty title={t('service.gone')} why={t('service.gone_why')}>
+      <a class="button" href={link('services')}>{t('nav.services')}</a>
+    </Empty>
   {:else if service}
     <p class="lead">{summary.join(preferences.language === 'en' ? ' ' : '')}</p>
     {#if history.data}<ListedChart events={history.data.events} instances={instances.length} />{/if}
     <div class="tools">
-      <Tabs bind:chosen={tab} label={name} choices={[
-        { value: 'instances', text: t('service.instances'), count: instances.length },
-        { value: 'subscribers', text: t('service.subscribers'), count: subscribers.data?.items.length },
-        { value: 'history', text: t('service.history') },
-      ]} />
+      <Tabs
+        bind:chosen={tab}
+        label={name}
+        choices={[
+          { value: 'instances', text: t('service.instances'), count: instances.length },
+          { value: 'subscribers', text: t('service.subscribers'), count: subscribers.data?.items.length },
+          { value: 'history', text: t('service.history') },
+        ]}
+      />
       <span class="grow"></span>
-      {#if instances.length === 0 && rights.mayChangeService(group, name)}<button class="button" onclick={() => (isRemoving = true)}>{t('act.delete')}</button>{/if}
+      {#if instances.length === 0 && rights.mayChangeService(group, name)}<button
+          class="button"
+          onclick={() => (isRemoving = true)}
+        >
+          {t('act.delete')}
+        </button>{/if}
     </div>
     {#if tab === 'instances' && instances.length > 0}
       <InstanceList {service} provided={provided.data?.items ?? []} {answered} />
     {:else if tab === 'instances'}
-      <Empty title={t('service.empty')} why={t('service.empty_why')}><CodeBlock text={registerCommand(group, name)} /></Empty>
+      <Empty title={t('service.empty')} why={t('service.empty_why')}>
+        <CodeBlock text={registerCommand(group, name)} />
+      </Empty>
     {:else if tab === 'subscribers'}
-      {#if subscribers.problem}<ProblemView problem={subscribers.problem} />{:else if subscribers.data}<SubscriberList subscribers={subscribers.data.items} silent={subscribers.data.silent} />{:else}<Skeleton />{/if}
+      {#if subscribers.problem}<ProblemView problem={subscribers.problem} />{:else if subscribers.data}<SubscriberList
+          subscribers={subscribers.data.items}
+          silent={subscribers.data.silent}
+        />{:else}<Skeleton />{/if}
     {:else if history.problem}<ProblemView problem={history.problem} />
     {:else if history.data}<EventLog history={history.data} />{:else}<Skeleton />{/if}
   {:else if !problem}<Skeleton />{/if}
 </Page>
 
 {#if isRemoving}
-  <Dialog namespace={router.namespace} title={t('service.delete', { name })} action={t('act.delete')} isDangerous submit={remove} close={() => (isRemoving = false)}>
+  <Dialog
+    namespace={router.namespace}
+    title={t('service.delete', { name })}
+    action={t('act.delete')}
+    isDangerous
+    submit={remove}
+    close={() => (isRemoving = false)}
+  >
     <p>{t('service.delete_why')}</p>
   </Dialog>
 {/if}

@@ -28,8 +28,15 @@
   const contains = $derived(router.route.query.get('contains') ?? '')
   const chosen = $derived(router.route.query.get('state') ?? '')
   const sort = $derived(router.route.query.get('sort') ?? '')
-  const query = $derived({ namespace: router.namespace, contains: contains || undefined, state: chosen || undefined, sort: sort || undefined })
-  const list = new PagedList<ServiceSummary, ServiceList>((page, signal) => get<ServiceList>('v1/services', { ...query, ...page }, signal))
+  const query = $derived({
+    namespace: router.namespace,
+    contains: contains || undefined,
+    state: chosen || undefined,
+    sort: sort || undefined,
+  })
+  const list = new PagedList<ServiceSummary, ServiceList>((page, signal) =>
+    get<ServiceList>('v1/services', { ...query, ...page }, signal),
+  )
   const states = $derived(list.latest?.states)
 
   let isCreating = $state(false)
@@ -47,24 +54,38 @@
 <Page title={t('nav.services')} fills>
   <div class="tools">
     <FilterField bind:value={() => contains, (text) => router.update({ contains: text })} label={t('services.find')} />
-    <Tabs bind:chosen={() => chosen, (value) => router.update({ state: value })} label={t('services.states')} choices={[
-      { value: '', text: t('services.all'), count: states?.all },
-      { value: 'unhealthy', text: t('services.unhealthy'), count: states?.unhealthy },
-      { value: 'empty', text: t('services.without'), count: states?.empty },
-      { value: 'differs', text: t('services.differing') },
-    ]} />
+    <Tabs
+      bind:chosen={() => chosen, (value) => router.update({ state: value })}
+      label={t('services.states')}
+      choices={[
+        { value: '', text: t('services.all'), count: states?.all },
+        { value: 'unhealthy', text: t('services.unhealthy'), count: states?.unhealthy },
+        { value: 'empty', text: t('services.without'), count: states?.empty },
+        { value: 'differs', text: t('services.differing') },
+      ]}
+    />
     <span class="grow"></span>
-    <select value={sort} onchange={(event) => router.update({ sort: event.currentTarget.value })} aria-label={t('services.sort')}>
-      <option value="">{t('services.by_name')}</option><option value="changed">{t('services.by_change')}</option><option value="instances">{t('services.by_instances')}</option>
+    <select
+      value={sort}
+      onchange={(event) => router.update({ sort: event.currentTarget.value })}
+      aria-label={t('services.sort')}
+    >
+      <option value="">{t('services.by_name')}</option>
+      <option value="changed">{t('services.by_change')}</option>
+      <option value="instances">{t('services.by_instances')}</option>
     </select>
-    {#if rights.services}<button class="button" onclick={() => (isCreating = true)}>{t('services.new')}</button>{:else}<span class="quiet">{t('access.reader')}</span>{/if}
+    {#if rights.services}<button class="button" onclick={() => (isCreating = true)}>
+        {t('services.new')}
+      </button>{:else}<span class="quiet">{t('access.reader')}</span>{/if}
   </div>
   {#if list.problem}<ProblemView problem={list.problem} retry={list.reload} />{/if}
   {#if list.latest?.more_differences}
     <p class="notice"><span>{t('services.more_differences')}</span></p>
   {/if}
   {#if chosen === 'differs' && list.latest?.silent}
-    <p class="notice"><span><Say text="services.not_compared" values={{ nodes: { nodes: list.latest.silent } }} /></span></p>
+    <p class="notice">
+      <span><Say text="services.not_compared" values={{ nodes: { nodes: list.latest.silent } }} /></span>
+    </p>
   {/if}
   {#if list.latest?.count === 0 && contains}
     <Empty title={t('services.nothing')}>
@@ -72,15 +93,26 @@
       <button class="button" onclick={() => router.update({ contains: '' })}>{t('services.clear')}</button>
     </Empty>
   {:else if list.latest?.count === 0 && chosen}
-    <Empty title={t(chosen === 'differs' ? 'services.same' : 'services.nothing')}><button class="button" onclick={() => router.update({ state: '' })}>{t('services.clear')}</button></Empty>
+    <Empty title={t(chosen === 'differs' ? 'services.same' : 'services.nothing')}>
+      <button class="button" onclick={() => router.update({ state: '' })}>{t('services.clear')}</button>
+    </Empty>
   {:else if list.latest?.count === 0}
     <Empty title={t('services.empty')} why={t('services.empty_why')}>
       <CodeBlock text="spring.cloud.nacos.server-addr={location.host}" />
     </Empty>
   {:else}
-    <Table kind="services" label={t('nav.services')} rows={list.latest?.count} columns={[
-      { text: t('head.service') }, { text: t('head.group') }, { text: t('head.healthy') }, { text: t('service.subscribers'), isEnd: true }, { text: t(chosen === 'differs' ? 'services.differs_on' : 'head.changed'), isEnd: true },
-    ]}>
+    <Table
+      kind="services"
+      label={t('nav.services')}
+      rows={list.latest?.count}
+      columns={[
+        { text: t('head.service') },
+        { text: t('head.group') },
+        { text: t('head.healthy') },
+        { text: t('service.subscribers'), isEnd: true },
+        { text: t(chosen === 'differs' ? 'services.differs_on' : 'head.changed'), isEnd: true },
+      ]}
+    >
       {#if list.latest}
         <LongList {list} filter="{contains} {chosen} {sort}">
           {#snippet row(service: ServiceSummary, index: number)}
@@ -89,11 +121,19 @@
               <span role="cell" class="quiet">{service.group}</span>
               <span role="cell" class="well">
                 {#if service.instances > 0}
-                  <Health {...service} /><b class={{ bad: service.healthy < service.instances }}>{service.healthy}</b><small>/ {service.instances}</small>
+                  <Health {...service} /><b class={{ bad: service.healthy < service.instances }}>
+                    {service.healthy}
+                  </b><small>/ {service.instances}</small>
                 {:else}<span class="quiet">{t('services.no_instances')}</span>{/if}
               </span>
-              <span role="cell" class="end">{#if service.callers > 0}{count(service.callers)}{:else}<span class="quiet">–</span>{/if}</span>
-              <span role="cell" class="end quiet">{#if service.differs_on}{#each service.differs_on as node (node)}<NodeName {node} />{' '}{/each}{:else}{ago(service.changed_at, clock.now)}{/if}</span>
+              <span role="cell" class="end">
+                {#if service.callers > 0}{count(service.callers)}{:else}<span class="quiet">–</span>{/if}
+              </span>
+              <span role="cell" class="end quiet">
+                {#if service.differs_on}{#each service.differs_on as node (node)}<NodeName
+                      {node}
+                    />{' '}{/each}{:else}{ago(service.changed_at, clock.now)}{/if}
+              </span>
             </Row>
           {/snippet}
         </LongList>
@@ -103,21 +143,37 @@
 </Page>
 
 {#if isCreating}
-  <Dialog namespace={router.namespace} title={t('services.new')} action={t('act.create')} submit={create} close={() => (isCreating = false)}>
+  <Dialog
+    namespace={router.namespace}
+    title={t('services.new')}
+    action={t('act.create')}
+    submit={create}
+    close={() => (isCreating = false)}
+  >
     <p>{t('services.new_why')}</p>
-    <label>{t('head.service')}<input bind:value={name} required spellcheck="false"></label>
-    <label>{t('head.group')}<input bind:value={group} required spellcheck="false"></label>
+    <label>{t('head.service')}<input bind:value={name} required spellcheck="false" /></label>
+    <label>{t('head.group')}<input bind:value={group} required spellcheck="false" /></label>
   </Dialog>
 {/if}
 
 <style>
-  :global(.services .line) { grid-template-columns: minmax(0, 1fr) 160px 180px 90px 110px; }
+  :global(.services .line) {
+    grid-template-columns: minmax(0, 1fr) 160px 180px 90px 110px;
+  }
   @media (max-width: 1080px) {
-    :global(.services .line) { grid-template-columns: minmax(0, 1fr) 130px 170px 90px; }
-    :global(.services .line > :nth-child(4)) { display: none; }
+    :global(.services .line) {
+      grid-template-columns: minmax(0, 1fr) 130px 170px 90px;
+    }
+    :global(.services .line > :nth-child(4)) {
+      display: none;
+    }
   }
   @media (max-width: 760px) {
-    :global(.services .line) { grid-template-columns: minmax(0, 1fr) 116px; }
-    :global(.services .line > :is(:nth-child(2), :nth-child(5))) { display: none; }
+    :global(.services .line) {
+      grid-template-columns: minmax(0, 1fr) 116px;
+    }
+    :global(.services .line > :is(:nth-child(2), :nth-child(5))) {
+      display: none;
+    }
   }
 </style>

@@ -6,5 +6,11 @@
 <div>{text}<i style:width="{100 * share}%"></i></div>
 
 <style>
-  i { display: block; height: 6px; min-width: 2px; border-radius: 1px; background: var(--ink-2); }
+  i {
+    display: block;
+    height: 6px;
+    min-width: 2px;
+    border-radius: 1px;
+    background: var(--ink-2);
+  }
 </style>

@@ -14,12 +14,16 @@
   const slowest = $derived(Math.max(...comparison.protocols.map(({ latency }) => latency.median)))
   const percent = (seconds: number) => `${(100 * seconds) / comparison.length}%`
   const inWords = (troubles: Trouble[]) =>
-    troubles.map(([from, until, state]) => `${t(`compare.${state}`)} ${from.toFixed(1)}–${until.toFixed(1)} s`).join(', ') || t('compare.accepted')
+    troubles
+      .map(([from, until, state]) => `${t(`compare.${state}`)} ${from.toFixed(1)}–${until.toFixed(1)} s`)
+      .join(', ') || t('compare.accepted')
 </script>
 
 {#snippet laneNames({ sides }: Fault, look: string)}
   <div class="lanes {look}" aria-hidden="true">
-    {#each sides as side}<div><b>{local(side)}</b><span>{t('compare.write')}</span><span>{t('compare.read')}</span></div>{/each}
+    {#each sides as side}<div>
+        <b>{local(side)}</b><span>{t('compare.write')}</span><span>{t('compare.read')}</span>
+      </div>{/each}
   </div>
 {/snippet}
 
@@ -27,14 +31,21 @@
   <thead>
     <tr>
       <th scope="col" class="faults"><span class="unseen">{t('compare.fault')}</span></th>
-      {#each comparison.protocols as { id, name, detail }}<th scope="col" class={{ advised: id === advised }}>{local(name)}<small>{local(detail)}</small></th>{/each}
+      {#each comparison.protocols as { id, name, detail }}<th scope="col" class={{ advised: id === advised }}>
+          {local(name)}<small>{local(detail)}</small>
+        </th>{/each}
     </tr>
   </thead>
   <tbody>
     <tr class="latency">
       <th scope="row">{t('compare.latency')}<small>{t('compare.about_latency')}</small></th>
       {#each comparison.protocols as { id, name, latency }}
-        <td class={{ advised: id === advised }}><b class="protocol">{local(name)}</b><Bar text={milliseconds(latency.median)} share={latency.median / slowest} /></td>
+        <td class={{ advised: id === advised }}>
+          <b class="protocol">{local(name)}</b><Bar
+            text={milliseconds(latency.median)}
+            share={latency.median / slowest}
+          />
+        </td>
       {/each}
     </tr>
     {#each comparison.faults as fault}
@@ -42,7 +53,9 @@
         <th scope="row">
           <div class="fault">
             <button aria-pressed={fault === current} onclick={() => router.update({ fault: fault.id })}>
-              <Sketch {fault} nodes={comparison.nodes} /><span>{local(fault.name)}<small>{local(fault.detail)}</small></span>
+              <Sketch {fault} nodes={comparison.nodes} /><span>
+                {local(fault.name)}<small>{local(fault.detail)}</small>
+              </span>
             </button>
             {@render laneNames(fault, 'shared')}
           </div>
@@ -58,15 +71,27 @@
                 {#each run.sides as side, at}
                   <div>
                     {#each OPERATIONS as operation}
-                      {const words = $derived(`${local(fault.sides[at])}, ${t(`compare.${operation}`)}: ${inWords(side[operation])}`)}
+                      {const words = $derived(
+                        `${local(fault.sides[at])}, ${t(`compare.${operation}`)}: ${inWords(side[operation])}`,
+                      )}
                       <span class="strip accepted" role="img" aria-label={words} title={words}>
-                        {#each side[operation] as [from, until, state]}<i class={state} style:left={percent(from)} style:width={percent(until - from)}></i>{/each}
+                        {#each side[operation] as [from, until, state]}<i
+                            class={state}
+                            style:left={percent(from)}
+                            style:width={percent(until - from)}
+                          ></i>{/each}
                       </span>
                     {/each}
                   </div>
                 {/each}
               </div>
-              <p><a href={compareLink(comparison, fault.id, id)}>{availability}</a>{#each anomalies as anomaly}<b class="anomaly">{anomaly}</b>{/each}</p>
+              <p>
+                <a href={compareLink(comparison, fault.id, id)}>{availability}</a>{#each anomalies as anomaly}<b
+                    class="anomaly"
+                  >
+                    {anomaly}
+                  </b>{/each}
+              </p>
             {:else}<p>{t('compare.none')}</p>{/if}
           </td>
         {/each}
@@ -76,34 +101,139 @@
 </table>
 
 <style>
-  .faults { width: 260px; }
-  thead th { padding: var(--s1) 0 var(--s1) var(--s2); font-weight: 600; vertical-align: top; white-space: normal; overflow-wrap: anywhere; }
-  small { display: block; line-height: 15px; font-weight: 400; }
-  tbody tr { border-top: 1px solid var(--line); }
-  tbody :is(td, th) { position: relative; padding: 10px var(--s2) 6px; vertical-align: top; }
-  .advised { background: var(--hover); }
-  .current th { box-shadow: inset 2px 0 var(--ink); }
-  .latency th { font-weight: 600; }
-  .fault { display: flex; align-items: start; gap: var(--s2); }
-  button { display: flex; flex: 1; gap: var(--s2); font-weight: 600; }
-  button:hover, a:hover { color: var(--ink); text-decoration: underline; }
-  p { margin-top: 2px; font: var(--t-small); color: var(--ink-2); }
-  a { text-decoration-color: var(--edge); text-underline-offset: 3px; }
-  .anomaly { display: block; font-weight: 400; color: var(--bad); }
-  a::after { content: ""; position: absolute; inset: 0; }
-  .protocol, .lanes.own { display: none; }
-  .lanes, .strips { display: grid; gap: 6px; }
-  .lanes div { display: grid; grid-template-columns: 1fr auto; column-gap: var(--s2); font: 11px/13px var(--sans); color: var(--ink-3); text-align: end; }
-  .lanes b { grid-row: span 2; align-self: center; max-width: 100px; font-weight: 500; color: var(--ink); }
-  .strips { background: linear-gradient(90deg, transparent var(--from), var(--pick) 0 var(--until), transparent 0); }
-  .strip { position: relative; display: block; height: 13px; overflow: hidden; }
-  i { position: absolute; top: 2px; height: 9px; min-width: 1px; }
+  .faults {
+    width: 260px;
+  }
+  thead th {
+    padding: var(--s1) 0 var(--s1) var(--s2);
+    font-weight: 600;
+    vertical-align: top;
+    white-space: normal;
+    overflow-wrap: anywhere;
+  }
+  small {
+    display: block;
+    line-height: 15px;
+    font-weight: 400;
+  }
+  tbody tr {
+    border-top: 1px solid var(--line);
+  }
+  tbody :is(td, th) {
+    position: relative;
+    padding: 10px var(--s2) 6px;
+    vertical-align: top;
+  }
+  .advised {
+    background: var(--hover);
+  }
+  .current th {
+    box-shadow: inset 2px 0 var(--ink);
+  }
+  .latency th {
+    font-weight: 600;
+  }
+  .fault {
+    display: flex;
+    align-items: start;
+    gap: var(--s2);
+  }
+  button {
+    display: flex;
+    flex: 1;
+    gap: var(--s2);
+    font-weight: 600;
+  }
+  button:hover,
+  a:hover {
+    color: var(--ink);
+    text-decoration: underline;
+  }
+  p {
+    margin-top: 2px;
+    font: var(--t-small);
+    color: var(--ink-2);
+  }
+  a {
+    text-decoration-color: var(--edge);
+    text-underline-offset: 3px;
+  }
+  .anomaly {
+    display: block;
+    font-weight: 400;
+    color: var(--bad);
+  }
+  a::after {
+    content: '';
+    position: absolute;
+    inset: 0;
+  }
+  .protocol,
+  .lanes.own {
+    display: none;
+  }
+  .lanes,
+  .strips {
+    display: grid;
+    gap: 6px;
+  }
+  .lanes div {
+    display: grid;
+    grid-template-columns: 1fr auto;
+    column-gap: var(--s2);
+    font: 11px/13px var(--sans);
+    color: var(--ink-3);
+    text-align: end;
+  }
+  .lanes b {
+    grid-row: span 2;
+    align-self: center;
+    max-width: 100px;
+    font-weight: 500;
+    color: var(--ink);
+  }
+  .strips {
+    background: linear-gradient(90deg, transparent var(--from), var(--pick) 0 var(--until), transparent 0);
+  }
+  .strip {
+    position: relative;
+    display: block;
+    height: 13px;
+    overflow: hidden;
+  }
+  i {
+    position: absolute;
+    top: 2px;
+    height: 9px;
+    min-width: 1px;
+  }
   @media (max-width: 900px) {
-    thead, .lanes.shared, tr:not(.current, .latency) td { display: none; }
-    .matrix, tbody, tr, tbody th { display: block; }
-    .current td, .latency td { display: grid; grid-template-columns: 120px minmax(0, 1fr); gap: var(--s1) var(--s2); }
-    .protocol { display: block; font-weight: 600; }
-    p { grid-area: 1 / 2; }
-    .lanes.own { display: grid; }
+    thead,
+    .lanes.shared,
+    tr:not(.current, .latency) td {
+      display: none;
+    }
+    .matrix,
+    tbody,
+    tr,
+    tbody th {
+      display: block;
+    }
+    .current td,
+    .latency td {
+      display: grid;
+      grid-template-columns: 120px minmax(0, 1fr);
+      gap: var(--s1) var(--s2);
+    }
+    .protocol {
+      display: block;
+      font-weight: 600;
+    }
+    p {
+      grid-area: 1 / 2;
+    }
+    .lanes.own {
+      display: grid;
+    }
   }
 </style>

@@ -17,12 +17,23 @@
   const number = (value: number) => String(figure(value))
   const percent = (share: number) => `${Math.round(100 * share)}\u00a0%`
   const seconds = (value: number) => `${+value.toFixed(value < 1 ? 2 : 1)}\u00a0s`
-  const FORMATS = { writes: percent, pause: seconds, latency: milliseconds, reads: percent, stale: percent, staleness: seconds }
+  const FORMATS = {
+    writes: percent,
+    pause: seconds,
+    latency: milliseconds,
+    reads: percent,
+    stale: percent,
+    staleness: seconds,
+  }
 
   const rows = $derived<Row[]>([
-    ...(['writes', 'pause', 'latency', 'reads', 'stale', 'staleness'] as const).flatMap((measure) => fault.sides.map((side, at): Row => ({
-      name: t(`measure.${measure}`, { side: local(side) }), read: (run) => run.sides[at][measure], format: FORMATS[measure],
-    }))),
+    ...(['writes', 'pause', 'latency', 'reads', 'stale', 'staleness'] as const).flatMap((measure) =>
+      fault.sides.map((side, at): Row => ({
+        name: t(`measure.${measure}`, { side: local(side) }),
+        read: (run) => run.sides[at][measure],
+        format: FORMATS[measure],
+      })),
+    ),
     { name: t('measure.lost'), read: (run) => run.lost, format: number, isLoss: true },
     { name: t('measure.agree'), read: (run) => run.agree, format: seconds, absent: t('measure.never') },
     { name: t('measure.messages'), read: (_, protocol) => protocol.messages, format: number },
@@ -44,7 +55,9 @@
     <thead>
       <tr>
         <th scope="col" class="names"><span class="unseen">{t('measure.name')}</span></th>
-        {#each comparison.protocols as { id, name }}<th scope="col" class={{ advised: id === advised }}>{local(name)}</th>{/each}
+        {#each comparison.protocols as { id, name }}<th scope="col" class={{ advised: id === advised }}>
+            {local(name)}
+          </th>{/each}
       </tr>
     </thead>
     <tbody>
@@ -55,7 +68,9 @@
             {const run = $derived(fault.runs[protocol.id])}
             {const spread = $derived(run && read(run, protocol))}
             <td class={{ advised: protocol.id === advised }}>
-              {#if spread}<span class={{ bad: isLoss && spread.max > 0 }}>{format(isLoss ? spread.max : spread.median)}</span><small>{rangeText(spread, format)}</small>
+              {#if spread}<span class={{ bad: isLoss && spread.max > 0 }}>
+                  {format(isLoss ? spread.max : spread.median)}
+                </span><small>{rangeText(spread, format)}</small>
               {:else if run && absent}<span class="bad">{absent}</span>
               {:else}–{/if}
             </td>
@@ -68,21 +83,73 @@
 </section>
 
 <style>
-  .names { width: 32%; }
-  td, th { padding: 2px var(--s2); text-align: end; vertical-align: baseline; }
-  thead th { font: var(--t-small); color: var(--ink-2); }
-  tbody th { padding-left: 0; text-align: start; color: var(--ink-2); }
-  tbody tr { border-top: 1px solid var(--line); }
-  .advised { background: var(--hover); }
-  .bad { font-weight: 600; }
-  small:not(:empty) { display: block; font-size: 11px; line-height: 14px; }
-  p { margin-top: var(--s1); font: var(--t-small); color: var(--ink-3); }
-  .lesson { margin-bottom: var(--s2); font: var(--t-row); color: var(--ink); }
+  .names {
+    width: 32%;
+  }
+  td,
+  th {
+    padding: 2px var(--s2);
+    text-align: end;
+    vertical-align: baseline;
+  }
+  thead th {
+    font: var(--t-small);
+    color: var(--ink-2);
+  }
+  tbody th {
+    padding-left: 0;
+    text-align: start;
+    color: var(--ink-2);
+  }
+  tbody tr {
+    border-top: 1px solid var(--line);
+  }
+  .advised {
+    background: var(--hover);
+  }
+  .bad {
+    font-weight: 600;
+  }
+  small:not(:empty) {
+    display: block;
+    font-size: 11px;
+    line-height: 14px;
+  }
+  p {
+    margin-top: var(--s1);
+    font: var(--t-small);
+    color: var(--ink-3);
+  }
+  .lesson {
+    margin-bottom: var(--s2);
+    font: var(--t-row);
+    color: var(--ink);
+  }
   @media (max-width: 760px) {
-    .measures, thead, tbody { display: block; }
-    tr { display: flex; flex-wrap: wrap; }
-    td, th { flex: 1; min-width: 0; padding-inline: 2px; font-size: 11px; }
-    thead th { font-size: 11px; overflow-wrap: anywhere; }
-    .names, tbody th { flex-basis: 100%; font-size: 12px; }
+    .measures,
+    thead,
+    tbody {
+      display: block;
+    }
+    tr {
+      display: flex;
+      flex-wrap: wrap;
+    }
+    td,
+    th {
+      flex: 1;
+      min-width: 0;
+      padding-inline: 2px;
+      font-size: 11px;
+    }
+    thead th {
+      font-size: 11px;
+      overflow-wrap: anywhere;
+    }
+    .names,
+    tbody th {
+      flex-basis: 100%;
+      font-size: 12px;
+    }
   }
 </style>

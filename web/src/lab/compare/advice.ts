@@ -13,4 +13,9 @@ export function adviceFor({ keeps_all, writes_alone, fits }: Answers): Advice {
 }
 
 /** The story that shows each protocol in a partition. */
-export const STORIES: Partial<Record<Advice, string>> = { raft: 'bob-and-tom', distro: 'two-plus-one', gossip: 'three-plus-three', linearizable: 'linearizable-cache' }
+export const STORIES: Partial<Record<Advice, string>> = {
+  raft: 'bob-and-tom',
+  distro: 'two-plus-one',
+  gossip: 'three-plus-three',
+  linearizable: 'linearizable-cache',
+}

@@ -19,12 +19,34 @@
 </div>
 
 <style>
-  .captions { grid-column: 1 / -1; display: grid; grid-template-columns: minmax(0, 1fr); min-height: 58px; padding-bottom: var(--s1); overflow-wrap: anywhere; }
-  .captions > div { grid-area: 1 / 1; }
-  .other { visibility: hidden; }
-  .note { margin-top: 2px; color: var(--ink-2); }
+  .captions {
+    grid-column: 1 / -1;
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    min-height: 58px;
+    padding-bottom: var(--s1);
+    overflow-wrap: anywhere;
+  }
+  .captions > div {
+    grid-area: 1 / 1;
+  }
+  .other {
+    visibility: hidden;
+  }
+  .note {
+    margin-top: 2px;
+    color: var(--ink-2);
+  }
   @media (max-width: 760px) {
-    .captions { position: sticky; top: -2px; z-index: 1; padding-top: var(--s1); background: var(--sheet); }
-    .note { font: var(--t-small); }
+    .captions {
+      position: sticky;
+      top: -2px;
+      z-index: 1;
+      padding-top: var(--s1);
+      background: var(--sheet);
+    }
+    .note {
+      font: var(--t-small);
+    }
   }
 </style>

@@ -18,7 +18,9 @@
   const steps = $derived(recording.trace.steps)
   const lines = $derived(recording.trace.nodes.length > LINES_MAX ? [''] : recording.trace.nodes.map(({ id }) => id))
   const numberEvery = $derived(Math.ceil((NUMBER_WIDTH * steps.length) / (width || 1)))
-  const position = $derived(player.now === steps[player.step].at ? (player.step + 1) / steps.length : recording.pace.share(player.now))
+  const position = $derived(
+    player.now === steps[player.step].at ? (player.step + 1) / steps.length : recording.pace.share(player.now),
+  )
   const percent = (share: number) => `${(100 * share).toFixed(2)}%`
   const x = (time: number) => percent(recording.pace.share(time))
 
@@ -33,8 +35,12 @@
 <div class="player" role="group" aria-label={t('player.name')}>
   <span class="acts">
     <button class="button" onclick={player.back} aria-label={t('player.back')}><Icon name="back" /></button>
-    <button class="button" onclick={player.toggle} aria-label={t(player.isPlaying ? 'player.pause' : 'player.play')}><Icon name={player.isPlaying ? 'pause' : 'play'} /></button>
-    <button class="button strong" onclick={player.next} aria-label={t('player.next')}><span>{t('player.next')}</span><Icon name="next" /></button>
+    <button class="button" onclick={player.toggle} aria-label={t(player.isPlaying ? 'player.pause' : 'player.play')}>
+      <Icon name={player.isPlaying ? 'pause' : 'play'} />
+    </button>
+    <button class="button strong" onclick={player.next} aria-label={t('player.next')}>
+      <span>{t('player.next')}</span><Icon name="next" />
+    </button>
   </span>
   <div class="timeline" bind:clientWidth={width}>
     <svg aria-hidden="true">
@@ -45,7 +51,13 @@
         {const y = $derived(15 + (row - (lines.length - 1) / 2) * Math.min(4.4, 28 / lines.length))}
         <g class={[recording.hue(id), { dense: lines.length > 7 }]}>
           <line x2="100%" y1={y} y2={y} />
-          {#each recording.leads(id, recording.end) as { at, until }}<line class="leads" x1={x(at)} x2={x(until)} y1={y} y2={y} />{/each}
+          {#each recording.leads(id, recording.end) as { at, until }}<line
+              class="leads"
+              x1={x(at)}
+              x2={x(until)}
+              y1={y}
+              y2={y}
+            />{/each}
         </g>
       {/each}
       {#each steps as _, step}
@@ -55,34 +67,131 @@
       {/each}
     </svg>
     <i style:left={percent(position)}></i>
-    <input type="range" max={steps.length * POSITIONS_PER_STEP} value={position * steps.length * POSITIONS_PER_STEP} oninput={(event) => slide(event.currentTarget.valueAsNumber)}
-      aria-label={t('player.time')} aria-valuetext={t('player.step', { step: player.step + 1, steps: steps.length })}>
+    <input
+      type="range"
+      max={steps.length * POSITIONS_PER_STEP}
+      value={position * steps.length * POSITIONS_PER_STEP}
+      oninput={(event) => slide(event.currentTarget.valueAsNumber)}
+      aria-label={t('player.time')}
+      aria-valuetext={t('player.step', { step: player.step + 1, steps: steps.length })}
+    />
   </div>
   <p class="clock"><b>{seconds(player.now, 3)}</b><span>{t('player.virtual')}</span></p>
 </div>
 
 <style>
-  .player { display: flex; align-items: center; gap: var(--s5); height: 58px; padding: 0 var(--s5) 0 var(--s6); border-bottom: 1px solid var(--line); flex: none; }
-  .acts { gap: var(--s1); flex: none; }
-  .button { width: 34px; padding: 0; justify-content: center; }
-  .strong { width: auto; gap: 2px; padding: 0 6px 0 12px; }
-  .clock { width: 92px; white-space: nowrap; }
-  .timeline { position: relative; flex: 1; min-width: 0; height: 46px; margin-top: 4px; }
-  .timeline:has(:focus-visible) { outline: 2px solid var(--ink); outline-offset: 3px; border-radius: 4px; }
-  svg { display: block; width: 100%; height: 100%; overflow: visible; }
-  line { stroke: var(--who); opacity: 0.55; }
-  .leads { stroke-width: 3.4; opacity: 1; }
-  .dense .leads { stroke-width: 2; }
-  .tick { stroke: var(--edge); opacity: 1; }
-  rect { fill: var(--warn-fill); opacity: 0.25; }
-  text { font-size: 11px; fill: var(--ink-3); text-anchor: middle; }
-  i { position: absolute; top: -2px; width: 3px; height: 36px; margin-left: -1.5px; border-radius: 2px; background: var(--ink); box-shadow: 0 0 0 2px var(--sheet); }
-  input { position: absolute; inset: 0 -8px; width: calc(100% + 16px); height: 100%; margin: 0; opacity: 0; cursor: ew-resize; }
+  .player {
+    display: flex;
+    align-items: center;
+    gap: var(--s5);
+    height: 58px;
+    padding: 0 var(--s5) 0 var(--s6);
+    border-bottom: 1px solid var(--line);
+    flex: none;
+  }
+  .acts {
+    gap: var(--s1);
+    flex: none;
+  }
+  .button {
+    width: 34px;
+    padding: 0;
+    justify-content: center;
+  }
+  .strong {
+    width: auto;
+    gap: 2px;
+    padding: 0 6px 0 12px;
+  }
+  .clock {
+    width: 92px;
+    white-space: nowrap;
+  }
+  .timeline {
+    position: relative;
+    flex: 1;
+    min-width: 0;
+    height: 46px;
+    margin-top: 4px;
+  }
+  .timeline:has(:focus-visible) {
+    outline: 2px solid var(--ink);
+    outline-offset: 3px;
+    border-radius: 4px;
+  }
+  svg {
+    display: block;
+    width: 100%;
+    height: 100%;
+    overflow: visible;
+  }
+  line {
+    stroke: var(--who);
+    opacity: 0.55;
+  }
+  .leads {
+    stroke-width: 3.4;
+    opacity: 1;
+  }
+  .dense .leads {
+    stroke-width: 2;
+  }
+  .tick {
+    stroke: var(--edge);
+    opacity: 1;
+  }
+  rect {
+    fill: var(--warn-fill);
+    opacity: 0.25;
+  }
+  text {
+    font-size: 11px;
+    fill: var(--ink-3);
+    text-anchor: middle;
+  }
+  i {
+    position: absolute;
+    top: -2px;
+    width: 3px;
+    height: 36px;
+    margin-left: -1.5px;
+    border-radius: 2px;
+    background: var(--ink);
+    box-shadow: 0 0 0 2px var(--sheet);
+  }
+  input {
+    position: absolute;
+    inset: 0 -8px;
+    width: calc(100% + 16px);
+    height: 100%;
+    margin: 0;
+    opacity: 0;
+    cursor: ew-resize;
+  }
   @media (max-width: 760px) {
-    .player { order: 1; gap: var(--s3); padding: 0 var(--s2) 0 var(--s4); border-top: 1px solid var(--line); border-bottom: 0; }
-    .button { width: 36px; height: 40px; padding: 0; }
-    .timeline { height: 34px; }
-    .clock { width: 70px; padding: 0; }
-    text, .clock span, .strong span { display: none; }
+    .player {
+      order: 1;
+      gap: var(--s3);
+      padding: 0 var(--s2) 0 var(--s4);
+      border-top: 1px solid var(--line);
+      border-bottom: 0;
+    }
+    .button {
+      width: 36px;
+      height: 40px;
+      padding: 0;
+    }
+    .timeline {
+      height: 34px;
+    }
+    .clock {
+      width: 70px;
+      padding: 0;
+    }
+    text,
+    .clock span,
+    .strong span {
+      display: none;
+    }
   }
 </style>

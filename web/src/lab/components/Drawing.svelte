@@ -41,30 +41,75 @@
       {#if isStage && canPlay}
         <!-- The keyboard reaches a link in the menu of its node. -->
         {#each layout.links as [a, b]}
-          <path aria-hidden="true" data-link="{a} {b}" d={line(layout.places[a], layout.places[b])} onclick={(event) => open(event, [a, b])} />
+          <path
+            aria-hidden="true"
+            data-link="{a} {b}"
+            d={line(layout.places[a], layout.places[b])}
+            onclick={(event) => open(event, [a, b])}
+          />
         {/each}
         {#each Object.entries(layout.places) as [node, { x, y }] (node)}
-          <circle cx={x} cy={y} r={layout.radius + 6} tabindex="0" role="button" aria-haspopup="dialog" aria-label={t('play.node', { node })}
-            onclick={(event) => open(event, [node])} onkeydown={(event) => ['Enter', ' '].includes(event.key) && open(event, [node])} />
+          <circle
+            cx={x}
+            cy={y}
+            r={layout.radius + 6}
+            tabindex="0"
+            role="button"
+            aria-haspopup="dialog"
+            aria-label={t('play.node', { node })}
+            onclick={(event) => open(event, [node])}
+            onkeydown={(event) => ['Enter', ' '].includes(event.key) && open(event, [node])}
+          />
         {/each}
       {/if}
     </svg>
   {/if}
   <p class="unseen">{stageInWords(recording, player.state)}</p>
   <figcaption>
-    {t(isStage ? `legend.${recording.isPaxos && !recording.isPlain ? 'paxos' : legendOf(recording.trace)}` : 'legend.spacetime')}
+    {t(
+      isStage
+        ? `legend.${recording.isPaxos && !recording.isPlain ? 'paxos' : legendOf(recording.trace)}`
+        : 'legend.spacetime',
+    )}
     {#if recording.events('message').some(({ fate }) => fate !== 'arrived')}{t('legend.stops')}{/if}
   </figcaption>
 </figure>
 {#if menu && addLine}
-  {#key menu}<Menu {recording} moment={player.state} ids={menu.ids} target={menu.target} {addLine} close={() => (menu = undefined)} />{/key}
+  {#key menu}<Menu
+      {recording}
+      moment={player.state}
+      ids={menu.ids}
+      target={menu.target}
+      {addLine}
+      close={() => (menu = undefined)}
+    />{/key}
 {/if}
 
 <style>
-  svg { display: block; width: 100%; }
-  figcaption { margin-block: var(--s1) var(--s2); font: var(--t-small); color: var(--ink-3); text-align: center; }
-  path, circle { fill: transparent; cursor: pointer; }
-  path { stroke: transparent; stroke-width: 16; stroke-linecap: round; }
-  path:hover { stroke: var(--pick); }
-  circle:hover { fill: var(--pick); }
+  svg {
+    display: block;
+    width: 100%;
+  }
+  figcaption {
+    margin-block: var(--s1) var(--s2);
+    font: var(--t-small);
+    color: var(--ink-3);
+    text-align: center;
+  }
+  path,
+  circle {
+    fill: transparent;
+    cursor: pointer;
+  }
+  path {
+    stroke: transparent;
+    stroke-width: 16;
+    stroke-linecap: round;
+  }
+  path:hover {
+    stroke: var(--pick);
+  }
+  circle:hover {
+    fill: var(--pick);
+  }
 </style>

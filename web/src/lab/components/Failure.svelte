@@ -11,8 +11,24 @@
 </div>
 
 <style>
-  .failure { display: grid; gap: var(--s1); justify-items: start; margin-bottom: var(--s2); padding: var(--s3) var(--s4); border-radius: var(--round); background: var(--bad-wash); overflow-wrap: anywhere; }
-  h2 { color: var(--bad); }
-  p { font: var(--t-row); white-space: pre-wrap; }
-  button { margin-top: var(--s2); }
+  .failure {
+    display: grid;
+    gap: var(--s1);
+    justify-items: start;
+    margin-bottom: var(--s2);
+    padding: var(--s3) var(--s4);
+    border-radius: var(--round);
+    background: var(--bad-wash);
+    overflow-wrap: anywhere;
+  }
+  h2 {
+    color: var(--bad);
+  }
+  p {
+    font: var(--t-row);
+    white-space: pre-wrap;
+  }
+  button {
+    margin-top: var(--s2);
+  }
 </style>

@@ -51,12 +51,20 @@
             </Loaded>
           {:else if protocol}
             <Loaded load={loadCell} waiting={t('frame.running')}>
-              {#snippet children(trace)}<Story {trace} {source} up="{compareLink({ nodes, network })}&fault={encodeURIComponent(fault)}" />{/snippet}
+              {#snippet children(trace)}<Story
+                  {trace}
+                  {source}
+                  up="{compareLink({ nodes, network })}&fault={encodeURIComponent(fault)}"
+                />{/snippet}
             </Loaded>
           {:else}
             <Loaded load={() => source.comparison({ nodes, network })}>
               {#snippet waiting()}<Running {source} />{/snippet}
-              {#snippet children(comparison)}<Compare {comparison} {stories} canRun={source.branch !== undefined} />{/snippet}
+              {#snippet children(comparison)}<Compare
+                  {comparison}
+                  {stories}
+                  canRun={source.branch !== undefined}
+                />{/snippet}
             </Loaded>
           {/if}
         {/key}
@@ -66,9 +74,18 @@
 </div>
 
 <style>
-  .alone { grid-template: auto minmax(0, 1fr) / minmax(0, 1fr); max-width: 1180px; margin: auto; }
-  .alone main { height: auto; border: 0; }
+  .alone {
+    grid-template: auto minmax(0, 1fr) / minmax(0, 1fr);
+    max-width: 1180px;
+    margin: auto;
+  }
+  .alone main {
+    height: auto;
+    border: 0;
+  }
   @media (max-width: 760px) {
-    .frame { grid-template-rows: auto minmax(0, 1fr); }
+    .frame {
+      grid-template-rows: auto minmax(0, 1fr);
+    }
   }
 </style>

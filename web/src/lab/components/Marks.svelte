@@ -6,14 +6,23 @@
 
   let { arrows, tags }: { arrows: Arrow[]; tags: Tag[] } = $props()
 
-  const angle = ({ from, to, bend = from }: Arrow) => Math.round((Math.atan2(to.y - bend.y, to.x - bend.x) * 180) / Math.PI)
+  const angle = ({ from, to, bend = from }: Arrow) =>
+    Math.round((Math.atan2(to.y - bend.y, to.x - bend.x) * 180) / Math.PI)
 </script>
 
 {#each arrows as arrow}
   <g class="message {arrow.look}">
-    <path class="way" pathLength="1" d="M{coordinates(arrow.from)}Q{coordinates(arrow.bend ?? arrow.from)} {coordinates(arrow.to)}" />
+    <path
+      class="way"
+      pathLength="1"
+      d="M{coordinates(arrow.from)}Q{coordinates(arrow.bend ?? arrow.from)} {coordinates(arrow.to)}"
+    />
     {#if arrow.stop}<StopSign stop={arrow.stop} transform="translate({coordinates(arrow.to)})" />
-    {:else}<path class="tip" d="M0 0-8 -3.2V3.2Z" transform="translate({coordinates(arrow.to)}) rotate({angle(arrow)})" />{/if}
+    {:else}<path
+        class="tip"
+        d="M0 0-8 -3.2V3.2Z"
+        transform="translate({coordinates(arrow.to)}) rotate({angle(arrow)})"
+      />{/if}
   </g>
 {/each}
 {#each tags as tag}

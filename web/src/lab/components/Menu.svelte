@@ -20,7 +20,11 @@
   let { recording, moment, ids, target, addLine, close }: Props = $props()
 
   let menu: HTMLElement
-  const others = $derived(ids.length > 1 || moment.nodes.length > NODES_IN_DETAIL_MAX ? [] : moment.nodes.map(({ id }) => id).filter((id) => id !== ids[0]))
+  const others = $derived(
+    ids.length > 1 || moment.nodes.length > NODES_IN_DETAIL_MAX
+      ? []
+      : moment.nodes.map(({ id }) => id).filter((id) => id !== ids[0]),
+  )
 
   // The menu opens away from the middle of the stage, but never over the story's text.
   onMount(() => {
@@ -49,29 +53,89 @@
   }
 </script>
 
-<div class="menu" bind:this={menu} popover role="dialog" tabindex="-1" aria-labelledby="menu-title" onkeydown={press} ontoggle={({ newState }) => newState === 'closed' && close()}>
+<div
+  class="menu"
+  bind:this={menu}
+  popover
+  role="dialog"
+  tabindex="-1"
+  aria-labelledby="menu-title"
+  onkeydown={press}
+  ontoggle={({ newState }) => newState === 'closed' && close()}
+>
   <h2 id="menu-title"><Sentence text={ids.join(' – ')} {recording} /> <small>{seconds(moment.now, 3)}</small></h2>
-  {#each choicesOf(moment, ids, recording.trace.write) as [text, line]}<button onclick={() => choose(line)}>{t(text)} <code>{line}</code></button>{/each}
+  {#each choicesOf(moment, ids, recording.trace.write) as [text, line]}<button onclick={() => choose(line)}>
+      {t(text)} <code>{line}</code>
+    </button>{/each}
   {#if others.length > 0}
     <p>
       <span class="grow">{t('play.links')}</span>
       {#each others as other}
         {const line = $derived(linkLine(moment, ids[0], other))}
-        <button class={{ cut: isCut(moment, ids[0], other) }} aria-label={line} title={line} onclick={() => choose(line)}>{other}</button>
+        <button
+          class={{ cut: isCut(moment, ids[0], other) }}
+          aria-label={line}
+          title={line}
+          onclick={() => choose(line)}
+        >
+          {other}
+        </button>
       {/each}
     </p>
   {/if}
 </div>
 
 <style>
-  .menu { inset: auto; margin: 0; width: 300px; padding: 6px; border: 0; border-radius: 8px; background: var(--sheet); color: var(--ink); box-shadow: var(--float); font: var(--t-row); }
-  h2 { padding: var(--s1) var(--s2); }
-  .menu > button, p { display: flex; flex-wrap: wrap; align-items: center; justify-content: space-between; gap: 0 var(--s1); width: 100%; min-height: 30px; padding: 0 var(--s2); border-radius: 4px; outline-offset: -2px; }
-  button:hover { background: var(--hover); }
-  code { color: var(--ink-2); font-size: 12px; }
-  p button { width: 32px; height: 26px; text-align: center; border: 1px solid var(--edge); border-radius: 4px; }
-  p .cut { border-style: dashed; color: var(--warn); }
+  .menu {
+    inset: auto;
+    margin: 0;
+    width: 300px;
+    padding: 6px;
+    border: 0;
+    border-radius: 8px;
+    background: var(--sheet);
+    color: var(--ink);
+    box-shadow: var(--float);
+    font: var(--t-row);
+  }
+  h2 {
+    padding: var(--s1) var(--s2);
+  }
+  .menu > button,
+  p {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    justify-content: space-between;
+    gap: 0 var(--s1);
+    width: 100%;
+    min-height: 30px;
+    padding: 0 var(--s2);
+    border-radius: 4px;
+    outline-offset: -2px;
+  }
+  button:hover {
+    background: var(--hover);
+  }
+  code {
+    color: var(--ink-2);
+    font-size: 12px;
+  }
+  p button {
+    width: 32px;
+    height: 26px;
+    text-align: center;
+    border: 1px solid var(--edge);
+    border-radius: 4px;
+  }
+  p .cut {
+    border-style: dashed;
+    color: var(--warn);
+  }
   @media (max-width: 760px) {
-    .menu > button, p button { min-height: 36px; }
+    .menu > button,
+    p button {
+      min-height: 36px;
+    }
   }
 </style>

@@ -42,7 +42,7 @@
   <header>
     <h2 title={file}>{file}</h2>
     {#if open}
-      <input bind:this={chooser} type="file" accept=".txt,text/plain" hidden onchange={choose}>
+      <input bind:this={chooser} type="file" accept=".txt,text/plain" hidden onchange={choose} />
       <button onclick={() => chooser?.click()}>{t('play.open')}</button>
     {/if}
     <button onclick={save}>{t('play.save')}</button>
@@ -52,7 +52,9 @@
       <li class={{ added: at > changedAt }}>
         <button aria-current={step === player.step ? 'step' : undefined} onclick={() => player.jump(step)}>
           <small>{step + 1}</small>
-          {#each lines as line}<span class={line.startsWith('> ') ? 'input' : 'output'}>{line}</span>{:else}<span>…</span>{/each}
+          {#each lines as line}<span class={line.startsWith('> ') ? 'input' : 'output'}>{line}</span>{:else}<span>
+              …
+            </span>{/each}
         </button>
       </li>
     {/each}
@@ -61,22 +63,97 @@
 </section>
 
 <style>
-  .script { display: flex; flex-direction: column; contain: size; margin-bottom: var(--s3); background: var(--paper); border-radius: var(--round); }
-  .script[hidden] { display: none; }
-  header { display: flex; gap: var(--s2); padding: 6px var(--s3); }
-  h2 { flex: 1; font: var(--t-code); font-weight: 600; line-height: 24px; overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
-  header button { flex: none; font: var(--t-small); color: var(--ink-2); text-decoration: underline; }
-  ol { position: relative; flex: 1; overflow: auto; scrollbar-width: thin; border-block: 1px solid var(--line); }
-  li button { position: relative; display: block; width: 100%; min-height: 24px; padding: 3px var(--s1) 3px 30px; outline-offset: -2px; }
-  li button:hover { background: var(--hover); }
-  li button[aria-current] { background: var(--pick); box-shadow: inset 2px 0 var(--ink); }
-  small { position: absolute; top: 3px; left: 0; width: 22px; text-align: end; font-size: 11px; color: var(--ink-2); }
-  span { display: block; padding-left: 2ch; text-indent: -2ch; font: 12px/18px var(--mono); color: var(--ink-2); overflow-wrap: anywhere; }
-  [aria-current] .input { color: var(--ink); font-weight: 600; }
-  .output { font-style: italic; }
-  .added { background: var(--warn-wash); box-shadow: inset 2px 0 var(--warn-fill); }
-  p { padding: var(--s2) var(--s3); font: var(--t-small); color: var(--ink-2); }
+  .script {
+    display: flex;
+    flex-direction: column;
+    contain: size;
+    margin-bottom: var(--s3);
+    background: var(--paper);
+    border-radius: var(--round);
+  }
+  .script[hidden] {
+    display: none;
+  }
+  header {
+    display: flex;
+    gap: var(--s2);
+    padding: 6px var(--s3);
+  }
+  h2 {
+    flex: 1;
+    font: var(--t-code);
+    font-weight: 600;
+    line-height: 24px;
+    overflow: hidden;
+    text-overflow: ellipsis;
+    white-space: nowrap;
+  }
+  header button {
+    flex: none;
+    font: var(--t-small);
+    color: var(--ink-2);
+    text-decoration: underline;
+  }
+  ol {
+    position: relative;
+    flex: 1;
+    overflow: auto;
+    scrollbar-width: thin;
+    border-block: 1px solid var(--line);
+  }
+  li button {
+    position: relative;
+    display: block;
+    width: 100%;
+    min-height: 24px;
+    padding: 3px var(--s1) 3px 30px;
+    outline-offset: -2px;
+  }
+  li button:hover {
+    background: var(--hover);
+  }
+  li button[aria-current] {
+    background: var(--pick);
+    box-shadow: inset 2px 0 var(--ink);
+  }
+  small {
+    position: absolute;
+    top: 3px;
+    left: 0;
+    width: 22px;
+    text-align: end;
+    font-size: 11px;
+    color: var(--ink-2);
+  }
+  span {
+    display: block;
+    padding-left: 2ch;
+    text-indent: -2ch;
+    font: 12px/18px var(--mono);
+    color: var(--ink-2);
+    overflow-wrap: anywhere;
+  }
+  [aria-current] .input {
+    color: var(--ink);
+    font-weight: 600;
+  }
+  .output {
+    font-style: italic;
+  }
+  .added {
+    background: var(--warn-wash);
+    box-shadow: inset 2px 0 var(--warn-fill);
+  }
+  p {
+    padding: var(--s2) var(--s3);
+    font: var(--t-small);
+    color: var(--ink-2);
+  }
   @media (max-width: 1100px) {
-    .script { order: 1; height: 260px; margin-top: var(--s4); }
+    .script {
+      order: 1;
+      height: 260px;
+      margin-top: var(--s4);
+    }
   }
 </style>

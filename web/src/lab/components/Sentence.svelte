@@ -7,9 +7,19 @@
 </script>
 
 {#each captionParts(text) as part, at}
-  {#if at % 2 === 0}{part}{:else if part.startsWith('`')}<code>{part.slice(1, -1)}</code>{:else}<b class="who {recording.hue(part)}">{part}</b>{/if}
+  {#if at % 2 === 0}{part}{:else if part.startsWith('`')}<code>{part.slice(1, -1)}</code>{:else}<b
+      class="who {recording.hue(part)}"
+    >
+      {part}
+    </b>{/if}
 {/each}
 
 <style>
-  code { padding: 1px 5px; border-radius: 4px; background: var(--pick); font-size: 0.9em; line-height: 1; }
+  code {
+    padding: 1px 5px;
+    border-radius: 4px;
+    background: var(--pick);
+    font-size: 0.9em;
+    line-height: 1;
+  }
 </style>

@@ -5,7 +5,12 @@
   import { stageOf } from '../stage'
   import Marks from './Marks.svelte'
 
-  let { recording, moment, layout, withRoutine }: { recording: Recording; moment: State; layout: Layout; withRoutine: boolean } = $props()
+  let {
+    recording,
+    moment,
+    layout,
+    withRoutine,
+  }: { recording: Recording; moment: State; layout: Layout; withRoutine: boolean } = $props()
 
   const stage = $derived(stageOf(recording, moment, layout, withRoutine))
   const radius = $derived(layout.radius)
@@ -13,7 +18,9 @@
 
 {#each stage.links as { path, isCut, gap }}
   <path class={['link', { cut: isCut, broken: gap }]} d={path} />
-  {#if gap}<g class="gap" transform="translate({coordinates(gap)})"><circle r="9" /><path d="M-4 -4 4 4M-4 4 4 -4" /></g>{/if}
+  {#if gap}<g class="gap" transform="translate({coordinates(gap)})">
+      <circle r="9" /><path d="M-4 -4 4 4M-4 4 4 -4" />
+    </g>{/if}
 {/each}
 {#if stage.wall}<path class="wall" d={stage.wall} />{/if}
 {#each stage.cards as card}
@@ -29,10 +36,22 @@
   <g class={['disc', disc.look, { small: layout.isCrowd }]} transform="translate({coordinates(disc)})">
     {#if disc.timer !== undefined}
       <circle class="track" r={radius + 6} />
-      <circle class="timer" r={radius + 6} pathLength="1" stroke-dasharray="{disc.timer.toFixed(3)} 1" transform="rotate(-90)" />
+      <circle
+        class="timer"
+        r={radius + 6}
+        pathLength="1"
+        stroke-dasharray="{disc.timer.toFixed(3)} 1"
+        transform="rotate(-90)"
+      />
     {/if}
     {#if disc.hasNews}<circle class="news" r={radius + 4} />{/if}
     <circle class="body" r={radius} /><text y="4">{disc.id}</text>
   </g>
 {/each}
-{#each stage.labels as { text, x, y, isFirst }}<text class={['label', { first: isFirst }]} x={x.toFixed(1)} y={y.toFixed(1)}>{text}</text>{/each}
+{#each stage.labels as { text, x, y, isFirst }}<text
+    class={['label', { first: isFirst }]}
+    x={x.toFixed(1)}
+    y={y.toFixed(1)}
+  >
+    {text}
+  </text>{/each}

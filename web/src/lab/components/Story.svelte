@@ -26,7 +26,17 @@
   import Reading from './Reading.svelte'
   import Script from './Script.svelte'
 
-  const PANELS = { values: Values, logs: Logs, records: Records, spread: Spread, members: Members, slots: Slots, keys: Keys, maps: SlotMaps, shards: Shards }
+  const PANELS = {
+    values: Values,
+    logs: Logs,
+    records: Records,
+    spread: Spread,
+    members: Members,
+    slots: Slots,
+    keys: Keys,
+    maps: SlotMaps,
+    shards: Shards,
+  }
 
   interface Props {
     trace: Trace
@@ -103,7 +113,15 @@
 
   function press(event: KeyboardEvent) {
     const target = event.target as Element
-    if (reading || event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || target.closest('[popover], select, .scrolls')) return
+    if (
+      reading ||
+      event.defaultPrevented ||
+      event.ctrlKey ||
+      event.metaKey ||
+      event.altKey ||
+      target.closest('[popover], select, .scrolls')
+    )
+      return
     const actions: Record<string, (() => void) | undefined> = {
       ArrowRight: player.next,
       ArrowLeft: player.back,
@@ -131,55 +149,124 @@
     <button aria-pressed={!isStage} onclick={() => router.update({ view: 'spacetime' })}>{t('view.spacetime')}</button>
     <button aria-pressed={isScriptOpen} onclick={() => (isScriptOpen = !isScriptOpen)}>{t('view.script')}</button>
     {#if recording.events('message').some(({ routine }) => routine)}
-      <label><input type="checkbox" bind:checked={withRoutine} onkeydown={(event) => event.key === ' ' && event.stopPropagation()}>{t('view.routine')}</label>
+      <label>
+        <input
+          type="checkbox"
+          bind:checked={withRoutine}
+          onkeydown={(event) => event.key === ' ' && event.stopPropagation()}
+        />{t('view.routine')}
+      </label>
     {/if}
   </div>
 </header>
 <!-- svelte-ignore a11y_no_noninteractive_tabindex (the keyboard must be able to scroll it) -->
 <div id="page" tabindex="0">
-  {#if trace.failures.length > 0}<Failure title={t('error.failures', { n: trace.failures.length })} lines={trace.failures} />{/if}
+  {#if trace.failures.length > 0}<Failure
+      title={t('error.failures', { n: trace.failures.length })}
+      lines={trace.failures}
+    />{/if}
   {#if problem}<Failure title={problem.message} lines={problem.details} />{/if}
   {#if trace.references}
     <p class="references">
       {#if reading}<a href={readingLink()}>{t('read.back')}</a>{/if}
       <a href={readingLink('page')} onclick={player.halt}>{t('read.page')}</a>
-      <a href={readingLink('source')} onclick={player.halt} title={trace.references.source.path}>{t('read.source', { file: trace.references.source.path.split('/').at(-1)! })}</a>
+      <a href={readingLink('source')} onclick={player.halt} title={trace.references.source.path}>
+        {t('read.source', { file: trace.references.source.path.split('/').at(-1)! })}
+      </a>
       {#if source.branch && !reading}<span>{t('play.hint')}</span>{/if}
     </p>
   {/if}
   {#if reading}<Reading document={reading} {recording} />{/if}
   <div class={['story', { wide: !isScriptOpen }]} hidden={reading !== undefined} aria-busy={isRunning}>
     <Caption {recording} step={player.step} />
-    <Drawing {player} {isStage} {withRoutine} addLine={source.branch && !isRunning ? addLine : undefined} canPlay={source.branch !== undefined} />
-    <Script {player} {file} isOpen={isScriptOpen} open={source.open && open} changedAt={earlier.length > 0 ? Math.min(...earlier.map(({ at }) => at)) : undefined}>
+    <Drawing
+      {player}
+      {isStage}
+      {withRoutine}
+      addLine={source.branch && !isRunning ? addLine : undefined}
+      canPlay={source.branch !== undefined}
+    />
+    <Script
+      {player}
+      {file}
+      isOpen={isScriptOpen}
+      open={source.open && open}
+      changedAt={earlier.length > 0 ? Math.min(...earlier.map(({ at }) => at)) : undefined}
+    >
       {#if isRunning}{t('play.running')}
       {:else if earlier.length > 0}{t('play.changed')} <button class="undo" onclick={undo}>{t('play.undo')}</button>
       {:else}{t(source.branch ? 'play.hint' : 'play.recorded')}{/if}
     </Script>
     {#if recording.events('hash').length > 0}<Hashes {recording} moment={player.state} />{/if}
     <Panel {recording} moment={player.state} />
-    {#if trace.panel === 'logs' && recording.events('record').length > 0}<Records {recording} moment={player.state} />{/if}
+    {#if trace.panel === 'logs' && recording.events('record').length > 0}<Records
+        {recording}
+        moment={player.state}
+      />{/if}
   </div>
 </div>
 <footer class="command">
-  <span aria-hidden="true">$</span><code>trine lab run {isBuiltIn && trace === original ? original.story : file} --seed {trace.seed}</code>
+  <span aria-hidden="true">$</span><code>
+    trine lab run {isBuiltIn && trace === original ? original.story : file} --seed {trace.seed}
+  </code>
 </footer>
 
 <style>
-  #page { display: block; }
-  .story { display: grid; grid-template-columns: minmax(0, 1fr) 228px; gap: 0 var(--s5); }
-  .wide { grid-template-columns: minmax(0, 1fr); }
-  .story[hidden] { display: none; }
-  .references { display: flex; flex-wrap: wrap; gap: 0 var(--s4); font: var(--t-small); line-height: 24px; color: var(--ink-2); }
-  .references a { text-decoration: underline; }
-  [aria-busy="true"] { cursor: progress; }
-  label { display: flex; align-items: center; gap: 6px; padding: 0 var(--s1) 0 10px; font: var(--t-row); color: var(--ink-2); white-space: nowrap; cursor: pointer; }
-  input { margin: 0; accent-color: var(--ink); }
-  .undo { text-decoration: underline; color: var(--ink); }
+  #page {
+    display: block;
+  }
+  .story {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr) 228px;
+    gap: 0 var(--s5);
+  }
+  .wide {
+    grid-template-columns: minmax(0, 1fr);
+  }
+  .story[hidden] {
+    display: none;
+  }
+  .references {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 0 var(--s4);
+    font: var(--t-small);
+    line-height: 24px;
+    color: var(--ink-2);
+  }
+  .references a {
+    text-decoration: underline;
+  }
+  [aria-busy='true'] {
+    cursor: progress;
+  }
+  label {
+    display: flex;
+    align-items: center;
+    gap: 6px;
+    padding: 0 var(--s1) 0 10px;
+    font: var(--t-row);
+    color: var(--ink-2);
+    white-space: nowrap;
+    cursor: pointer;
+  }
+  input {
+    margin: 0;
+    accent-color: var(--ink);
+  }
+  .undo {
+    text-decoration: underline;
+    color: var(--ink);
+  }
   @media (max-width: 1100px) {
-    .story { display: flex; flex-direction: column; }
+    .story {
+      display: flex;
+      flex-direction: column;
+    }
   }
   @media (max-width: 760px) {
-    .command { display: none; }
+    .command {
+      display: none;
+    }
   }
 </style>

@@ -28,7 +28,8 @@
   const labels = $derived.by(() => {
     const room = new Room(width, height)
     for (const { at, text } of [ticks[ticks.length - 1], ...ticks]) room.place(text, '', [{ x: x(at), y: axis + 12 }])
-    for (const value of values.toReversed()) room.place(String(value.value), 'first', [{ ...point(value), y: point(value).y - 13 }])
+    for (const value of values.toReversed())
+      room.place(String(value.value), 'first', [{ ...point(value), y: point(value).y - 13 }])
     const end = point(ideal.at(-1)!)
     if (idealName) room.place(idealName, '', [{ x: end.x - 16, y: end.y + 18 }])
     return room.tags
@@ -37,7 +38,12 @@
 
 <figure bind:clientWidth={width}>
   <figcaption>{title}</figcaption>
-  <svg class="drawing" {height} role="img" aria-label="{title}: {values.map(({ value }, at) => `${ticks[at].text}: ${value}`).join(', ')}">
+  <svg
+    class="drawing"
+    {height}
+    role="img"
+    aria-label="{title}: {values.map(({ value }, at) => `${ticks[at].text}: ${value}`).join(', ')}"
+  >
     <path d="M6 {axis}H{width - 6}" />
     <path class="ideal" d={line(...ideal.map(point))} />
     <path class="curve" d={line(...values.map(point))} />
@@ -47,10 +53,27 @@
 </figure>
 
 <style>
-  figcaption { font: var(--t-small); color: var(--ink-2); }
-  svg { display: block; width: 100%; }
-  circle { fill: var(--ink); }
-  path { fill: none; stroke: var(--edge); }
-  .curve { stroke: var(--ink); stroke-width: 1.8; }
-  .ideal { stroke-dasharray: 4 3; stroke-width: 1.5; }
+  figcaption {
+    font: var(--t-small);
+    color: var(--ink-2);
+  }
+  svg {
+    display: block;
+    width: 100%;
+  }
+  circle {
+    fill: var(--ink);
+  }
+  path {
+    fill: none;
+    stroke: var(--edge);
+  }
+  .curve {
+    stroke: var(--ink);
+    stroke-width: 1.8;
+  }
+  .ideal {
+    stroke-dasharray: 4 3;
+    stroke-width: 1.5;
+  }
 </style>

@@ -10,7 +10,8 @@
   const hashes = $derived(recording.events('hash').filter(({ at }) => at <= moment.now))
   const addresses = $derived(new Map(recording.events('hash').map(({ key, address }) => [key, address])))
   const hashOf = (node: string, key: string) => hashes.find((each) => each.node === node && each.key === key)?.hash
-  const highest = (key: string) => Math.max(...moment.nodes.filter(({ process }) => process !== 'stopped').map(({ id }) => hashOf(id, key) ?? 0))
+  const highest = (key: string) =>
+    Math.max(...moment.nodes.filter(({ process }) => process !== 'stopped').map(({ id }) => hashOf(id, key) ?? 0))
 </script>
 
 <Panel title="hashes.title" key={[['solid', 'hashes.key']]}>
@@ -23,7 +24,9 @@
         {const hash = $derived(hashOf(id, key))}
         <td>
           {#if process === 'stopped'}<s class="cell vacant">{hash}</s>
-          {:else if hash === highest(key)}<span class="cell solid {recording.hue(id)}">{hash} <small>{t('hashes.highest')}</small></span>
+          {:else if hash === highest(key)}<span class="cell solid {recording.hue(id)}">
+              {hash} <small>{t('hashes.highest')}</small>
+            </span>
           {:else}<span class="cell vacant">{hash}</span>{/if}
         </td>
       {/each}

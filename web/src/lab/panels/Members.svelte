@@ -19,7 +19,11 @@
       {#each moment.nodes as { id }}
         {const member = $derived(node.process === 'stopped' ? undefined : node.members[id])}
         <td>
-          {#if member?.state}<span class="cell {HUES[member.state]} {member.at > Math.max(0, moment.since) ? 'solid' : 'tinted'}">{t(`members.${member.state}`)}</span>
+          {#if member?.state}<span
+              class="cell {HUES[member.state]} {member.at > Math.max(0, moment.since) ? 'solid' : 'tinted'}"
+            >
+              {t(`members.${member.state}`)}
+            </span>
           {:else}<span class="cell vacant"></span>{/if}
         </td>
       {/each}

@@ -22,12 +22,16 @@
 <!-- svelte-ignore a11y_no_noninteractive_tabindex (the keyboard must be able to scroll it) -->
 <div class={{ scrolls }} bind:clientWidth={width} role="group" aria-label={name} tabindex={scrolls ? 0 : undefined}>
   <table class="grid" style:min-width="{widthMin}px">
-    <thead><tr><th scope="col" class="names"><span class="unseen">{t('panel.node')}</span></th>{@render head()}</tr></thead>
+    <thead>
+      <tr><th scope="col" class="names"><span class="unseen">{t('panel.node')}</span></th>{@render head()}</tr>
+    </thead>
     <tbody>
       {#each moment.nodes as node, row}
         <tr class={{ walled: row > 0 && isSplit(moment, moment.nodes[row - 1].id, node.id) }}>
           <th scope="row">
-            {#if node.process === 'stopped'}<s class="quiet">{node.id}</s><span class="unseen">{t('process.stopped')}</span>
+            {#if node.process === 'stopped'}<s class="quiet">{node.id}</s><span class="unseen">
+                {t('process.stopped')}
+              </span>
             {:else}<b class="who {recording.hue(node.id)}">{node.id}</b>{/if}
           </th>
           {@render cells(node)}
@@ -38,11 +42,23 @@
 </div>
 
 <style>
-  div { position: relative; overflow-x: auto; }
-  .names { width: 36px; }
-  tbody tr { height: var(--node-row, 30px); border-top: 2px solid transparent; }
-  tbody .walled { border-top: 2px dashed var(--warn-fill); }
+  div {
+    position: relative;
+    overflow-x: auto;
+  }
+  .names {
+    width: 36px;
+  }
+  tbody tr {
+    height: var(--node-row, 30px);
+    border-top: 2px solid transparent;
+  }
+  tbody .walled {
+    border-top: 2px dashed var(--warn-fill);
+  }
   @media (max-width: 760px) {
-    .names { width: 26px; }
+    .names {
+      width: 26px;
+    }
   }
 </style>

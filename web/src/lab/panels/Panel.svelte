@@ -4,7 +4,12 @@
   import Key from '../components/Key.svelte'
   import { t, type TextKey } from '../text'
 
-  let { title, key, width = $bindable(), children }: { title: TextKey; key: [string, TextKey][]; width?: number; children: Snippet } = $props()
+  let {
+    title,
+    key,
+    width = $bindable(),
+    children,
+  }: { title: TextKey; key: [string, TextKey][]; width?: number; children: Snippet } = $props()
 </script>
 
 <section class="panel">
@@ -14,9 +19,23 @@
 </section>
 
 <style>
-  .panel { grid-column: 1 / -1; display: flex; flex-wrap: wrap; justify-content: space-between; align-items: baseline; column-gap: var(--s4); padding-top: 10px; border-top: 1px solid var(--line); }
-  .content { width: 100%; }
+  .panel {
+    grid-column: 1 / -1;
+    display: flex;
+    flex-wrap: wrap;
+    justify-content: space-between;
+    align-items: baseline;
+    column-gap: var(--s4);
+    padding-top: 10px;
+    border-top: 1px solid var(--line);
+  }
+  .content {
+    width: 100%;
+  }
   @media (max-width: 760px) {
-    .key { order: 1; margin-top: var(--s2); }
+    .key {
+      order: 1;
+      margin-top: var(--s2);
+    }
   }
 </style>

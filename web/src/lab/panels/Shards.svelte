@@ -30,21 +30,38 @@
         {const isPrimary = $derived(isRunning && node.role?.role === 'primary')}
         {const left = $derived(timeLeft(node, moment.now))}
         {#if !isNarrow}
-          {const ranges = $derived(node.ranges.map(([first, last]) => (first === last ? first : `${first}–${last}`)).join(', '))}
-          <td title={ranges}>{ranges}{#if node.role?.of}<span class="quiet">{t('slots.copy', { of: node.role.of })}</span>{/if}</td>
+          {const ranges = $derived(
+            node.ranges.map(([first, last]) => (first === last ? first : `${first}–${last}`)).join(', '),
+          )}
+          <td title={ranges}>
+            {ranges}{#if node.role?.of}<span class="quiet">{t('slots.copy', { of: node.role.of })}</span>{/if}
+          </td>
         {/if}
         <td>
-          {#if isPrimary && left > 0}<meter class={recording.hue(node.id)} value={left.toFixed(2)} aria-label={t('slots.lease')}></meter>
+          {#if isPrimary && left > 0}<meter
+              class={recording.hue(node.id)}
+              value={left.toFixed(2)}
+              aria-label={t('slots.lease')}
+            ></meter>
           {:else if isPrimary}<span class="bad">{t('stage.no_lease')}</span>{/if}
         </td>
         {#if hasLoad}
-          <td>{#if isPrimary}<span class="load"><meter class={recording.hue(node.id)} value={node.load / 100} aria-label="CPU"></meter>{node.load}&nbsp;%</span>{/if}</td>
+          <td>
+            {#if isPrimary}<span class="load">
+                <meter class={recording.hue(node.id)} value={node.load / 100} aria-label="CPU"
+                ></meter>{node.load}&nbsp;%
+              </span>{/if}
+          </td>
         {/if}
         <td>
           {#if isRunning}
-            {#if isPrimary && showsConsistency}<b class="note">{t(node.isLinearizable ? 'shards.linearizable' : 'shards.eventual')}</b>{/if}
+            {#if isPrimary && showsConsistency}<b class="note">
+                {t(node.isLinearizable ? 'shards.linearizable' : 'shards.eventual')}
+              </b>{/if}
             {#each [...node.opinions].filter(([, state]) => state !== 'ok') as [about, state]}
-              <span class="note"><Sentence text={t(state === 'fail' ? 'shards.failed' : 'shards.reports', { about })} {recording} /></span>
+              <span class="note">
+                <Sentence text={t(state === 'fail' ? 'shards.failed' : 'shards.reports', { about })} {recording} />
+              </span>
             {/each}
             {#if node.role?.phase}<span class="note">{t(`phase.${node.role.phase}`)}</span>{/if}
             {#if node.hotKey}<span class="note bad">{t('shards.hot', { key: node.hotKey })}</span>{/if}
@@ -56,11 +73,31 @@
 </Panel>
 
 <style>
-  .shards { display: grid; grid-template-columns: minmax(0, 1fr); align-items: center; --node-row: 25px; }
-  .beside { grid-template-columns: 260px minmax(0, 1fr); gap: var(--s5); }
-  .ranges { width: 38%; }
-  .lease { width: 72px; }
-  .note { margin-right: var(--s2); }
-  .load { display: flex; align-items: center; gap: var(--s1); }
-  .shards .load meter { width: 55%; }
+  .shards {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    align-items: center;
+    --node-row: 25px;
+  }
+  .beside {
+    grid-template-columns: 260px minmax(0, 1fr);
+    gap: var(--s5);
+  }
+  .ranges {
+    width: 38%;
+  }
+  .lease {
+    width: 72px;
+  }
+  .note {
+    margin-right: var(--s2);
+  }
+  .load {
+    display: flex;
+    align-items: center;
+    gap: var(--s1);
+  }
+  .shards .load meter {
+    width: 55%;
+  }
 </style>

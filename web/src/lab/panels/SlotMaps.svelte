@@ -11,7 +11,14 @@
   const percent = (slots: number) => `${(100 * slots) / SLOTS}%`
 </script>
 
-<Panel title="maps.title" key={[['solid', 'maps.learned'], ['tinted', 'maps.known'], ['dashed', 'maps.unknown']]}>
+<Panel
+  title="maps.title"
+  key={[
+    ['solid', 'maps.learned'],
+    ['tinted', 'maps.known'],
+    ['dashed', 'maps.unknown'],
+  ]}
+>
   <NodeTable {recording} {moment} name={t('maps.title')}>
     {#snippet head()}<th scope="col">{t('maps.slots', { last: String(SLOTS - 1) })}</th>{/snippet}
     {#snippet cells({ owners, process })}
@@ -19,7 +26,11 @@
         <div>
           {#each process === 'stopped' ? [] : Object.values(owners) as { about, ranges, at }}
             {#each ranges as [first, last]}
-              <span class="cell {recording.hue(about)} {at > Math.max(0, moment.since) ? 'solid' : 'tinted'}" style:left={percent(first)} style:width={percent(last - first + 1)}>
+              <span
+                class="cell {recording.hue(about)} {at > Math.max(0, moment.since) ? 'solid' : 'tinted'}"
+                style:left={percent(first)}
+                style:width={percent(last - first + 1)}
+              >
                 {about} <small>{first}–{last}</small>
               </span>
             {/each}
@@ -31,10 +42,24 @@
 </Panel>
 
 <style>
-  div { position: relative; height: 22px; }
-  div::before { content: ""; position: absolute; inset: 0; border: 1px dashed var(--edge); border-radius: 4px; }
-  .cell { position: absolute; overflow: hidden; }
+  div {
+    position: relative;
+    height: 22px;
+  }
+  div::before {
+    content: '';
+    position: absolute;
+    inset: 0;
+    border: 1px dashed var(--edge);
+    border-radius: 4px;
+  }
+  .cell {
+    position: absolute;
+    overflow: hidden;
+  }
   @media (max-width: 760px) {
-    small { font-size: 11px; }
+    small {
+      font-size: 11px;
+    }
   }
 </style>

@@ -12,13 +12,28 @@
   let width = $state(0)
   const isNarrow = $derived(width < 560)
   /** The first primaries, and later ones that are suspected while they own slots. */
-  const watched = $derived(recording.trace.nodes.map(({ id }) => id).filter((id) => {
-    const since = recording.events('slots').find(({ node, ranges }) => node === id && ranges.length > 0)?.at ?? Infinity
-    return since === 0 || recording.events('opinion').some(({ at, about, state }) => at > since && about === id && state !== 'ok')
-  }))
+  const watched = $derived(
+    recording.trace.nodes
+      .map(({ id }) => id)
+      .filter((id) => {
+        const since =
+          recording.events('slots').find(({ node, ranges }) => node === id && ranges.length > 0)?.at ?? Infinity
+        return (
+          since === 0 ||
+          recording.events('opinion').some(({ at, about, state }) => at > since && about === id && state !== 'ok')
+        )
+      }),
+  )
 </script>
 
-<Panel title="slots.title" key={[['solid pfail', 'slots.counts'], ['dashed pfail', 'slots.ignored']]} bind:width>
+<Panel
+  title="slots.title"
+  key={[
+    ['solid pfail', 'slots.counts'],
+    ['dashed pfail', 'slots.ignored'],
+  ]}
+  bind:width
+>
   <div class={['slots', { beside: width >= 860 }]}>
     <SlotRing {recording} {moment} />
     <NodeTable {recording} {moment} name={t('slots.title')} widthMin={26 + 52 * (watched.length + 2)}>
@@ -33,11 +48,21 @@
         {const isRunning = $derived(node.process !== 'stopped')}
         {const left = $derived(timeLeft(node, moment.now))}
         {#if !isNarrow}
-          {const ranges = $derived(node.ranges.map(([first, last]) => (first === last ? first : `${first}–${last}`)).join(', '))}
-          <td title={ranges}>{ranges}{#if !ranges && node.role?.of}<span class="quiet">{t('slots.copy', { of: node.role.of })}</span>{/if}</td>
+          {const ranges = $derived(
+            node.ranges.map(([first, last]) => (first === last ? first : `${first}–${last}`)).join(', '),
+          )}
+          <td title={ranges}>
+            {ranges}{#if !ranges && node.role?.of}<span class="quiet">
+                {t('slots.copy', { of: node.role.of })}
+              </span>{/if}
+          </td>
         {/if}
         <td>
-          {#if isPrimary && isRunning && left > 0}<meter class={recording.hue(node.id)} value={left.toFixed(2)} aria-label={t('slots.lease')}></meter>
+          {#if isPrimary && isRunning && left > 0}<meter
+              class={recording.hue(node.id)}
+              value={left.toFixed(2)}
+              aria-label={t('slots.lease')}
+            ></meter>
           {:else if isPrimary && isRunning}<span class="bad">{t('slots.ended')}</span>{/if}
         </td>
         {#each watched as about}
@@ -49,16 +74,37 @@
             {:else}<span class="cell {opinion} {counts ? 'solid' : 'dashed'}">{opinion.toUpperCase()}</span>{/if}
           </td>
         {/each}
-        <td>{#if node.vote}<Sentence text={node.vote.for} {recording} />{/if}</td>
+        <td>
+          {#if node.vote}<Sentence text={node.vote.for} {recording} />{/if}
+        </td>
       {/snippet}
     </NodeTable>
   </div>
 </Panel>
 
 <style>
-  .slots { display: grid; grid-template-columns: minmax(0, 1fr); align-items: center; --node-row: 25px; }
-  .beside { grid-template-columns: 260px minmax(0, 1fr); gap: var(--s5); }
-  .ranges { width: 30%; }
-  .cell { height: 19px; max-width: 64px; justify-content: center; padding: 0; font-size: 11px; }
-  .fine { color: var(--ink-3); font-weight: 400; }
+  .slots {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    align-items: center;
+    --node-row: 25px;
+  }
+  .beside {
+    grid-template-columns: 260px minmax(0, 1fr);
+    gap: var(--s5);
+  }
+  .ranges {
+    width: 30%;
+  }
+  .cell {
+    height: 19px;
+    max-width: 64px;
+    justify-content: center;
+    padding: 0;
+    font-size: 11px;
+  }
+  .fine {
+    color: var(--ink-3);
+    font-weight: 400;
+  }
 </style>

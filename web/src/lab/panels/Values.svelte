@@ -27,5 +27,7 @@
 </Panel>
 
 <style>
-  .cell { max-width: 240px; }
+  .cell {
+    max-width: 240px;
+  }
 </style>

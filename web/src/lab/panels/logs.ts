@@ -17,7 +17,8 @@ export function indexesOf(recording: Recording, { nodes }: State, columns: numbe
   return range(count).map((at) => clamp(newest - count + 1, first, newest) + at)
 }
 
-export const termHue = (recording: Recording, term: number) => recording.hue(recording.events('role').find((event) => event.role === 'leader' && event.term === term)?.node)
+export const termHue = (recording: Recording, term: number) =>
+  recording.hue(recording.events('role').find((event) => event.role === 'leader' && event.term === term)?.node)
 
 export const entryText = ({ value, internal }: Entry) => value ?? t(internal ? 'logs.internal' : 'logs.empty')
 
@@ -36,11 +37,15 @@ export function entryLook({ commit, earlierCommit, skipped }: NodeState, { index
 }
 
 /** The entry that a node has removed at an index, unless it has the same one again. */
-export const removedAt = ({ removed, log }: NodeState, index: number) => removed.findLast((entry) => entry.index === index && entry.term !== log.get(index)?.term)
+export const removedAt = ({ removed, log }: NodeState, index: number) =>
+  removed.findLast((entry) => entry.index === index && entry.term !== log.get(index)?.term)
 
 /** The newest committed entry with a value that has taken effect. */
 export function appliedEntry({ log, commit, skipped }: NodeState): Entry | undefined {
-  return [...log.values()].filter(({ index, value }) => value && index <= commit && !skipped.includes(index)).sort((a, b) => a.index - b.index).at(-1)
+  return [...log.values()]
+    .filter(({ index, value }) => value && index <= commit && !skipped.includes(index))
+    .sort((a, b) => a.index - b.index)
+    .at(-1)
 }
 
 /** Number of voters that have the entry at an index, by term. Paxos counts by ballot, because only a majority within one ballot chooses a value. */

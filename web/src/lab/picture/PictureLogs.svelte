@@ -23,14 +23,19 @@
 <text class="end" x={width} y="14">{t('logs.patterns')}</text>
 {#each moment.nodes as node, row}
   <g transform="translate(0 {ROW * (row + 1)})">
-    {#if row > 0 && isSplit(moment, moment.nodes[row - 1].id, node.id)}<path class="wall thin" d="M0 -2.5H{width}" />{/if}
+    {#if row > 0 && isSplit(moment, moment.nodes[row - 1].id, node.id)}<path
+        class="wall thin"
+        d="M0 -2.5H{width}"
+      />{/if}
     <text class="who {recording.hue(node.id)}" y="14">{node.id}</text>
     {#each indexes as index, at}
       {const entry = $derived(node.log.get(index))}
       {const removed = $derived(removedAt(node, index))}
       {const left = $derived(NAME_WIDTH + column * at + (removed ? REMOVED_WIDTH : 0))}
       {const right = $derived(NAME_WIDTH + column * (at + 1) - 6)}
-      {#if removed}<text class="removed" x={left - REMOVED_WIDTH + 6} y="14">{shorten(entryText(removed), REMOVED_WIDTH - 10)}</text>{/if}
+      {#if removed}<text class="removed" x={left - REMOVED_WIDTH + 6} y="14">
+          {shorten(entryText(removed), REMOVED_WIDTH - 10)}
+        </text>{/if}
       <g class={entry ? `cell ${termHue(recording, entry.term)} ${entryLook(node, entry)}` : 'cell'}>
         <rect x={left} width={right - left} height="20" rx="4" />
         {#if entry}

@@ -25,11 +25,18 @@ function animation(steps: number): string {
 }
 
 export function renderPicture(trace: Trace, language: Language): string {
-  if (trace.panel !== 'logs') throw new Error(`${trace.story} has the panel "${trace.panel}", but a picture can only show logs`)
+  if (trace.panel !== 'logs')
+    throw new Error(`${trace.story} has the panel "${trace.panel}", but a picture can only show logs`)
   preferences.language = language
   // A picture has no switch for its theme.
-  const themes = tokens.replace(/:root\[data-theme="dark"\] (\{[^}]*\})/, '@media (prefers-color-scheme: dark) { :root $1 }')
-  const style = [themes, drawing, picture, animation(trace.steps.length)].join('').replace(/\/\*[^]*?\*\//g, '').replace(/\s+/g, ' ')
+  const themes = tokens.replace(
+    /:root\[data-theme='dark'\] (\{[^}]*\})/,
+    '@media (prefers-color-scheme: dark) { :root $1 }',
+  )
+  const style = [themes, drawing, picture, animation(trace.steps.length)]
+    .join('')
+    .replace(/\/\*[^]*?\*\//g, '')
+    .replace(/\s+/g, ' ')
   const markup = render(Picture, { props: { recording: new Recording(trace) } }).body.replace(/<!--.*?-->/g, '')
   return `${markup.replace('<svg ', `<svg lang="${language}" `).replace('</desc>', `</desc><style>${style}</style>`).replaceAll('<g class="step', '\n$&')}\n`
 }

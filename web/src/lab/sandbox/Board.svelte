@@ -42,7 +42,12 @@
 
 <figure bind:clientWidth={width}>
   {#if width > 0}
-    <svg class="drawing" height={layout.height} role="group" aria-label={labText(isStage ? 'view.stage' : 'view.spacetime')}>
+    <svg
+      class="drawing"
+      height={layout.height}
+      role="group"
+      aria-label={labText(isStage ? 'view.stage' : 'view.spacetime')}
+    >
       {#if isStage}
         <g aria-hidden="true">
           <Stage {recording} moment={{ ...moment, messages: [], calls: [] }} {layout} {withRoutine} />
@@ -50,18 +55,38 @@
         </g>
         <!-- With the keyboard, a link is cut by typing the action. -->
         {#each layout.links as link}
-          <path class={['span', { chosen: isChosen({ link }) }]} aria-hidden="true" d={line(...link.map((id) => layout.places[id]))} onclick={() => select({ link })} />
+          <path
+            class={['span', { chosen: isChosen({ link }) }]}
+            aria-hidden="true"
+            d={line(...link.map((id) => layout.places[id]))}
+            onclick={() => select({ link })}
+          />
         {/each}
         {#each Object.entries(layout.places) as [node, { x, y }] (node)}
-          <circle class={['target', { chosen: isChosen({ node }) }]} cx={x} cy={y} r={layout.radius + 10} tabindex="0" role="button" aria-label={labText('play.node', { node })}
-            onclick={() => select({ node })} onkeydown={(event) => press(event, { node })} />
+          <circle
+            class={['target', { chosen: isChosen({ node }) }]}
+            cx={x}
+            cy={y}
+            r={layout.radius + 10}
+            tabindex="0"
+            role="button"
+            aria-label={labText('play.node', { node })}
+            onclick={() => select({ node })}
+            onkeydown={(event) => press(event, { node })}
+          />
         {/each}
         {#each packets as packet (packet.message)}
           {const { from, to, reply, routine } = $derived(packet.message)}
           {const chosen = $derived({ message: messageKey(packet.message) })}
           <!-- A dot has moved on before a click ends. -->
-          <g class={['packet', recording.hue(from), { reply, routine }]} transform="translate({coordinates(packet)}) rotate({packet.angle})" tabindex="0" role="button"
-            onmousedown={() => select(chosen)} onkeydown={(event) => press(event, chosen)}>
+          <g
+            class={['packet', recording.hue(from), { reply, routine }]}
+            transform="translate({coordinates(packet)}) rotate({packet.angle})"
+            tabindex="0"
+            role="button"
+            onmousedown={() => select(chosen)}
+            onkeydown={(event) => press(event, chosen)}
+          >
             <title>{t('board.message', { name: messageName(packet.message), from, to })}</title>
             <circle class={['target', { chosen: isChosen(chosen) }]} r="12" />
             {#if packet.stop}<StopSign stop={packet.stop} transform="rotate({-packet.angle})" />
@@ -74,20 +99,59 @@
     </svg>
   {/if}
   <p class="unseen">{stageInWords(recording, moment)}</p>
-  <figcaption>{#if isStage}{t('board.hint')}<br>{legend}{:else}{labText('legend.spacetime')}{/if}</figcaption>
+  <figcaption>
+    {#if isStage}{t('board.hint')}<br />{legend}{:else}{labText('legend.spacetime')}{/if}
+  </figcaption>
 </figure>
 
 <style>
-  svg { display: block; width: 100%; user-select: none; }
-  figcaption { margin-block: var(--s1) var(--s2); font: var(--t-small); color: var(--ink-3); text-align: center; }
-  .span { stroke: transparent; stroke-width: 10; cursor: pointer; }
-  .span:is(:hover, .chosen) { stroke: var(--pick); }
-  .target { fill: transparent; cursor: pointer; }
-  .target:hover { fill: var(--pick); }
-  .target.chosen { stroke: var(--ink); stroke-dasharray: 2 3; }
-  [role="button"]:focus:not(:focus-visible) { outline: 0; }
-  .packet { cursor: pointer; }
-  .drop { fill: var(--who); stroke: var(--who); stroke-width: 1.8; stroke-linejoin: round; }
-  .reply .drop { fill: var(--sheet); }
-  .routine path { scale: 0.6; opacity: 0.7; }
+  svg {
+    display: block;
+    width: 100%;
+    user-select: none;
+  }
+  figcaption {
+    margin-block: var(--s1) var(--s2);
+    font: var(--t-small);
+    color: var(--ink-3);
+    text-align: center;
+  }
+  .span {
+    stroke: transparent;
+    stroke-width: 10;
+    cursor: pointer;
+  }
+  .span:is(:hover, .chosen) {
+    stroke: var(--pick);
+  }
+  .target {
+    fill: transparent;
+    cursor: pointer;
+  }
+  .target:hover {
+    fill: var(--pick);
+  }
+  .target.chosen {
+    stroke: var(--ink);
+    stroke-dasharray: 2 3;
+  }
+  [role='button']:focus:not(:focus-visible) {
+    outline: 0;
+  }
+  .packet {
+    cursor: pointer;
+  }
+  .drop {
+    fill: var(--who);
+    stroke: var(--who);
+    stroke-width: 1.8;
+    stroke-linejoin: round;
+  }
+  .reply .drop {
+    fill: var(--sheet);
+  }
+  .routine path {
+    scale: 0.6;
+    opacity: 0.7;
+  }
 </style>

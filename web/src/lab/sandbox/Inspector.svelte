@@ -5,7 +5,15 @@
   import { messageName } from '../shapes'
   import { seconds } from '../text'
   import type { Field, Message } from '../trace'
-  import { canTimeOut, type Choice, linkChoices, messageChoices, messageKey, nodeChoices, type Selection } from './actions'
+  import {
+    canTimeOut,
+    type Choice,
+    linkChoices,
+    messageChoices,
+    messageKey,
+    nodeChoices,
+    type Selection,
+  } from './actions'
   import { explain, t } from './texts'
   import { isInFlight } from './time'
 
@@ -17,12 +25,19 @@
     peers?: Record<string, Field[]>
   }
 
-  let { recording, moment, selection, act }: { recording: Recording; moment: State; selection: Selection; act: (line: string) => void } = $props()
+  let {
+    recording,
+    moment,
+    selection,
+    act,
+  }: { recording: Recording; moment: State; selection: Selection; act: (line: string) => void } = $props()
 
   function ofNode(node: NodeState): Details {
     const details = { title: node.id, choices: nodeChoices(recording, node) }
     if (node.process === 'stopped') return { ...details, notes: [t('inspect.stopped')] }
-    const variables = recording.events('variables').findLast((event) => event.node === node.id && event.at <= moment.now)
+    const variables = recording
+      .events('variables')
+      .findLast((event) => event.node === node.id && event.at <= moment.now)
     const left = (node.timer?.until ?? 0) - moment.now
     const time = seconds(Math.max(0, left), 3)
     const notes = []
@@ -46,29 +61,45 @@
     return ofMessage(message)
   }
 
-  const message = $derived(recording.events('message').find((message) => 'message' in selection && messageKey(message) === selection.message))
+  const message = $derived(
+    recording.events('message').find((message) => 'message' in selection && messageKey(message) === selection.message),
+  )
   const { title, choices = [], notes = [], fields = [], peers = {} } = $derived(detailsOf(selection))
   const rows = $derived(Object.entries(peers))
 </script>
 
 <section aria-label={t('inspect.name')}>
   <h2><Sentence text={title} {recording} /></h2>
-  <div class="acts">{#each choices as [text, line] (text)}<button class="button" title={line} onclick={() => act(line)}>{t(text)}</button>{/each}</div>
+  <div class="acts">
+    {#each choices as [text, line] (text)}<button class="button" title={line} onclick={() => act(line)}>
+        {t(text)}
+      </button>{/each}
+  </div>
   {#if fields.length > 0}
     <table>
       <tbody>
         {#each fields as [name, value]}
           {const meaning = $derived(explain(name))}
-          <tr><th scope="row">{name}</th><td colspan={meaning ? 1 : 2}><Sentence text={value} {recording} /></td>{#if meaning}<td class="meaning">{meaning}</td>{/if}</tr>
+          <tr>
+            <th scope="row">{name}</th><td colspan={meaning ? 1 : 2}>
+              <Sentence text={value} {recording} />
+            </td>{#if meaning}<td class="meaning">{meaning}</td>{/if}
+          </tr>
         {/each}
       </tbody>
     </table>
   {/if}
   {#if rows.length > 0}
     <table>
-      <thead><tr><th>{t('inspect.peer')}</th>{#each rows[0][1] as [name]}<th title={explain(name)}>{name}</th>{/each}</tr></thead>
+      <thead>
+        <tr>
+          <th>{t('inspect.peer')}</th>{#each rows[0][1] as [name]}<th title={explain(name)}>{name}</th>{/each}
+        </tr>
+      </thead>
       <tbody>
-        {#each rows as [peer, values]}<tr><th scope="row"><Sentence text={peer} {recording} /></th>{#each values as [, value]}<td>{value}</td>{/each}</tr>{/each}
+        {#each rows as [peer, values]}<tr>
+            <th scope="row"><Sentence text={peer} {recording} /></th>{#each values as [, value]}<td>{value}</td>{/each}
+          </tr>{/each}
       </tbody>
     </table>
   {/if}
@@ -76,13 +107,42 @@
 </section>
 
 <style>
-  section { display: grid; gap: var(--s2); padding: var(--s3); border-radius: var(--round); background: var(--paper); }
-  .acts { gap: var(--s1); }
-  .acts:empty { display: none; }
-  .button { padding: 0 var(--s2); }
-  section table { table-layout: auto; }
-  th, td { padding: 0 var(--s2) 0 0; vertical-align: baseline; }
-  th { font-size: 12px; color: var(--ink-2); white-space: nowrap; }
-  td { font-weight: 600; }
-  .meaning, p { padding: 0; font: var(--t-small); color: var(--ink-2); }
+  section {
+    display: grid;
+    gap: var(--s2);
+    padding: var(--s3);
+    border-radius: var(--round);
+    background: var(--paper);
+  }
+  .acts {
+    gap: var(--s1);
+  }
+  .acts:empty {
+    display: none;
+  }
+  .button {
+    padding: 0 var(--s2);
+  }
+  section table {
+    table-layout: auto;
+  }
+  th,
+  td {
+    padding: 0 var(--s2) 0 0;
+    vertical-align: baseline;
+  }
+  th {
+    font-size: 12px;
+    color: var(--ink-2);
+    white-space: nowrap;
+  }
+  td {
+    font-weight: 600;
+  }
+  .meaning,
+  p {
+    padding: 0;
+    font: var(--t-small);
+    color: var(--ink-2);
+  }
 </style>

@@ -28,20 +28,35 @@ function packetOf(message: Message, now: number, { places, radius }: Layout, isB
   const stop = message.dropped ?? message.end
   // A dot must not seem to cross a partition.
   const reach = isBlocked ? BLOCKED_REACH : 1
-  const { x, y } = between(from, to, reach * (Math.min(now, stop) - message.at) / (message.end - message.at || 1))
+  const { x, y } = between(from, to, (reach * (Math.min(now, stop) - message.at)) / (message.end - message.at || 1))
   const angle = Math.atan2(to.y - from.y, to.x - from.x)
-  return { message, x: x - LANE * Math.sin(angle), y: y + LANE * Math.cos(angle), angle: (angle * 180) / Math.PI, stop: stopOf(message, now >= stop) }
+  return {
+    message,
+    x: x - LANE * Math.sin(angle),
+    y: y + LANE * Math.cos(angle),
+    angle: (angle * 180) / Math.PI,
+    stop: stopOf(message, now >= stop),
+  }
 }
 
 /** A message that is not delivered leaves its sign for a moment. */
 export function packetsOf(recording: Recording, { now, cut }: State, layout: Layout, withRoutine: boolean): Packet[] {
-  const shownUntil = ({ end, dropped, fate }: Message) => (dropped ?? end) + (fate === 'arrived' ? 0 : recording.trace.hop / 2)
+  const shownUntil = ({ end, dropped, fate }: Message) =>
+    (dropped ?? end) + (fate === 'arrived' ? 0 : recording.trace.hop / 2)
   const packets: Packet[] = []
   for (const message of recording.events('message')) {
     if (message.at > now) break
     if (now >= shownUntil(message) || (message.routine && !withRoutine)) continue
-    const packet = packetOf(message, now, layout, message.fate !== 'arrived' && cut.some(([from, to]) => from === message.from && to === message.to))
-    const ahead = packets.findLast((other) => other.message.from === message.from && other.message.to === message.to && distance(other, packet) < SPACING)
+    const packet = packetOf(
+      message,
+      now,
+      layout,
+      message.fate !== 'arrived' && cut.some(([from, to]) => from === message.from && to === message.to),
+    )
+    const ahead = packets.findLast(
+      (other) =>
+        other.message.from === message.from && other.message.to === message.to && distance(other, packet) < SPACING,
+    )
     packets.push(ahead ? { ...packet, ...towards(ahead, layout.places[message.from], SPACING) } : packet)
   }
   return packets
@@ -55,7 +70,13 @@ export function tagsOf(recording: Recording, packets: Packet[], { width, ring, p
   for (const { message, x, y } of packets.filter(({ message }) => !message.routine)) {
     const name = shorten(messageName(message), NAME_WIDTH_MAX)
     const reach = textWidth(name) / 2 + 18
-    if (!room.tags.some(({ text }) => text === name)) room.place(name, recording.hue(message.from), [{ x, y: y - 20 }, { x, y: y + 20 }, { x: x + reach, y }, { x: x - reach, y }])
+    if (!room.tags.some(({ text }) => text === name))
+      room.place(name, recording.hue(message.from), [
+        { x, y: y - 20 },
+        { x, y: y + 20 },
+        { x: x + reach, y },
+        { x: x - reach, y },
+      ])
   }
   return room.tags
 }

@@ -75,7 +75,8 @@ export class Replay {
       const passed_ms = Math.min(FRAME_MS_MAX, performance.now() - last)
       last = performance.now()
       this.#frame = requestAnimationFrame(draw)
-      if (this.recording) this.#move(advance(this.recording, this.skipsWaiting ? this.#stops : [], this.now, passed_ms, this.speed))
+      if (this.recording)
+        this.#move(advance(this.recording, this.skipsWaiting ? this.#stops : [], this.now, passed_ms, this.speed))
       if (this.now >= TIME_MAX) this.pause()
     }
     draw()
@@ -96,7 +97,8 @@ export class Replay {
     this.now = clamp(now, 0, end)
     this.#saving ??= setTimeout(() => this.#save(), SAVE_INTERVAL_MS)
     // Each replay starts at 0. Growing by half keeps the total work linear.
-    if (end - this.now < LOOKAHEAD / 2 && end < TIME_MAX && !this.loading) void this.#load('extension', this.session, end + Math.max(LOOKAHEAD, end / 2))
+    if (end - this.now < LOOKAHEAD / 2 && end < TIME_MAX && !this.loading)
+      void this.#load('extension', this.session, end + Math.max(LOOKAHEAD, end / 2))
   }
 
   #save() {
@@ -121,7 +123,9 @@ export class Replay {
     this.loading = purpose
     this.problem = undefined
     try {
-      this.recording = new Recording(await request<Trace>('sessions', { ...session, until: Math.min(TIME_MAX, Math.ceil(until)) }, signal))
+      this.recording = new Recording(
+        await request<Trace>('sessions', { ...session, until: Math.min(TIME_MAX, Math.ceil(until)) }, signal),
+      )
     } catch (error) {
       if (signal.aborted) return false
       if (!(error instanceof SourceError)) throw error

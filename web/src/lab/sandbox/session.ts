@@ -9,7 +9,16 @@ export const ACTION_DELAY = 0.01
 
 const VOTERS = [1, 2, 3, 4, 5, 6, 7]
 /** The numbers of nodes with which each protocol runs. */
-export const SIZES = { raft: VOTERS, paxos: VOTERS, zab: VOTERS, distro: VOTERS, gossip: [2, 3, 4, 5, 6, 7, 8, 9], slots: [6, 8], auto: [6, 8], linearizable: [3, 4, 5, 6, 7] }
+export const SIZES = {
+  raft: VOTERS,
+  paxos: VOTERS,
+  zab: VOTERS,
+  distro: VOTERS,
+  gossip: [2, 3, 4, 5, 6, 7, 8, 9],
+  slots: [6, 8],
+  auto: [6, 8],
+  linearizable: [3, 4, 5, 6, 7],
+}
 export type Protocol = keyof typeof SIZES
 export const PROTOCOLS = Object.keys(SIZES) as Protocol[]
 
@@ -42,8 +51,18 @@ export function readSession(query: URLSearchParams): Session {
   return { protocol, nodes, seed: Number(query.get('seed') ?? 1), actions }
 }
 
-export const setupQuery = ({ protocol, nodes, seed }: Session) => ({ protocol, size: String(nodes), seed: String(seed) })
-export const sessionQuery = (session: Session) => ({ ...setupQuery(session), do: session.actions.map(({ at, line }) => `${at} ${line}`).join('*') })
+export const setupQuery = ({ protocol, nodes, seed }: Session) => ({
+  protocol,
+  size: String(nodes),
+  seed: String(seed),
+})
+export const sessionQuery = (session: Session) => ({
+  ...setupQuery(session),
+  do: session.actions.map(({ at, line }) => `${at} ${line}`).join('*'),
+})
 
 /** Later actions are removed, because they answered a future that no longer happens. */
-export const withAction = (session: Session, action: Action): Session => ({ ...session, actions: [...session.actions.filter(({ at }) => at < action.at), action] })
+export const withAction = (session: Session, action: Action): Session => ({
+  ...session,
+  actions: [...session.actions.filter(({ at }) => at < action.at), action],
+})

@@ -11,7 +11,9 @@ export const isInFlight = ({ at, end, dropped }: Message, now: number) => at <= 
 
 /** The moments at which stepping rests: after a change, and halfway through a message, where it can be clicked. A burst has one stop. */
 export function stopsOf({ trace: { events, hop } }: Recording): number[] {
-  const times = events.filter(({ routine, at }) => !routine && at > 0).map((event) => (event.kind === 'message' ? rounded((event.at + (event.dropped ?? event.end)) / 2) : event.at))
+  const times = events
+    .filter(({ routine, at }) => !routine && at > 0)
+    .map((event) => (event.kind === 'message' ? rounded((event.at + (event.dropped ?? event.end)) / 2) : event.at))
   const stops: number[] = []
   let burstStart = -Infinity
   for (const time of times.sort((a, b) => a - b)) {
@@ -23,7 +25,13 @@ export function stopsOf({ trace: { events, hop } }: Recording): number[] {
 }
 
 /** The time after one frame. It runs faster while the next of the `stops` is far away. */
-export function advance({ trace: { hop } }: Recording, stops: number[], now: number, passed_ms: number, speed: number): number {
+export function advance(
+  { trace: { hop } }: Recording,
+  stops: number[],
+  now: number,
+  passed_ms: number,
+  speed: number,
+): number {
   const next = stops.find((at) => at + hop > now)
   const wait = next === undefined ? 0 : next - hop - now
   return now + passed_ms * Math.max(speed, wait / APPROACH_MS)

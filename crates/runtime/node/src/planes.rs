@@ -21,7 +21,9 @@ use crate::{
     applied::AppliedState,
     auditing::AuditedRequest,
     command::{Entry, Origin},
+    proposals,
     report::{Report, Topic},
+    requests::Waiter,
 };
 use ::config::ChangedConfig;
 use base::{
@@ -240,7 +242,12 @@ impl Node {
                 plane::Output::ProposeInternal(command) => {
                     self.propose(NO_CLIENT, RequestId(0), P::COMMAND(command));
                 }
-                plane::Output::Reply { to, id, reply } => self.reply(to, id, P::REPLY(reply)),
+                plane::Output::Reply { to, id, reply } => {
+                    if to != NO_CLIENT {
+                        self.step_proposals(proposals::Input::Replied(Waiter { to, id }));
+                    }
+                    self.reply(to, id, P::REPLY(reply));
+                }
                 plane::Output::Publish(view) => {
                     self.outbox.push(Output::Publish(P::VIEW(view)));
                 }

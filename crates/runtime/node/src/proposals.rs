@@ -87,6 +87,9 @@ pub(crate) enum Input {
         /// `None` if the plane replies later by itself, as for a queued lock request.
         outcome: Option<Reply>,
     },
+    /// A plane has replied to a client by itself. If the request's entry arrived inside a snapshot,
+    /// there was no `Applied` for it, and the write must not time out with a second reply.
+    Replied(Waiter),
     /// The log is applied up to an entry of this term.
     Advanced(Term),
     /// Consensus will never apply this proposal.
@@ -192,6 +195,7 @@ impl Proposals {
             Input::RefusedByLeader(id, why) => self.attempt_failed(now, id, why),
             Input::UnknownToLeader(id) => self.give_up(id),
             Input::Applied { proposal, origin, outcome } => self.applied(proposal, origin, outcome),
+            Input::Replied(waiter) => self.pending.forget(waiter),
             Input::Advanced(term) => self.advanced(now, term),
             Input::Failed(id, why) => match self.forwarded.remove(&id) {
                 Some((to, proposal)) => self.notify(to, ProposalMessage::Refused { proposal, why }),

@@ -59,6 +59,8 @@ pub(super) struct Pending {
     /// Sent proposals by the time of their request. A proposal that is sent again has a new id, but
     /// keeps this time.
     sent_since: BTreeSet<(Instant, ProposalId)>,
+    /// Sent proposals by their request. Those without a client share one.
+    sent_for: BTreeSet<(Waiter, ProposalId)>,
     kept_bytes: usize,
     /// Proposals that wait for a leader, with their entries.
     held: BTreeMap<(Instant, ProposalId), (Waiter, Data)>,
@@ -77,6 +79,7 @@ impl Pending {
             last_before_snapshot: ProposalId(0),
             sent: BTreeMap::new(),
             sent_since: BTreeSet::new(),
+            sent_for: BTreeSet::new(),
             kept_bytes: 0,
             held: BTreeMap::new(),
             held_bytes: 0,
@@ -100,6 +103,7 @@ impl Pending {
         sent.entry = sent.entry.filter(|entry| entry.len() <= room);
         self.kept_bytes += sent.entry.as_ref().map_or(0, |entry| entry.len());
         self.sent_since.insert((sent.began, id));
+        self.sent_for.insert((sent.waiter, id));
         self.sent.insert(id, sent);
         Ok(())
     }
@@ -135,10 +139,19 @@ impl Pending {
         self.take_sent(id).map(|sent| sent.waiter)
     }
 
+    /// Removes the sent proposal of a client's request, if there is one.
+    pub(super) fn forget(&mut self, waiter: Waiter) {
+        let own = (waiter, ProposalId(0))..=(waiter, ProposalId(u64::MAX));
+        if let Some(&(_, id)) = self.sent_for.range(own).next() {
+            self.take_sent(id);
+        }
+    }
+
     /// Removes a sent proposal.
     pub(super) fn take_sent(&mut self, id: ProposalId) -> Option<SentProposal> {
         let sent = self.sent.remove(&id)?;
         self.sent_since.remove(&(sent.began, id));
+        self.sent_for.remove(&(sent.waiter, id));
         self.kept_bytes -= sent.entry.as_ref().map_or(0, |entry| entry.len());
         Some(sent)
     }

@@ -31,6 +31,7 @@ testkit::scripts! {
         lock_survives_a_leader_change
         lock_renewal_works_at_any_node
         lock_waiter_is_answered_at_its_node
+        lock_waiter_inside_snapshot_gets_one_reply
         restart_renews_locks_of_a_single_node
         write_sent_to_silent_leader_is_applied_once
         three_fresh_nodes_form_one_cluster

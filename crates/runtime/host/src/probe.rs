@@ -56,6 +56,12 @@ impl Host {
         self.driver.inspect(|node| node.inspect(from))
     }
 
+    /// Number of sessions that ended in a panic.
+    #[must_use]
+    pub fn broken_sessions(&self) -> u64 {
+        self.sessions.broken_count()
+    }
+
     /// See [`node::Node::check_invariants`].
     pub fn check_invariants(&self) {
         self.driver.inspect(node::Node::check_invariants);

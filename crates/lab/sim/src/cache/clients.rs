@@ -18,6 +18,9 @@ const INTERVAL_MAX: Duration = Duration::from_millis(80);
 /// While the history is checked, one in this many operations is a script.
 const SCRIPT_ODDS: u64 = 8;
 
+/// Start of a store's reply after it has caught a panic in Lua's interpreter.
+const INTERPRETER_FAILED: &str = "-ERR the interpreter for";
+
 /// Appends `number` to the list of `key`, or reads it. A write with an unknown outcome is never
 /// repeated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -161,6 +164,9 @@ impl World {
                 let replies = String::from_utf8(bytes).expect("text");
                 let reply = replies.lines().last().filter(|reply| *reply != "+OK");
                 let Some(reply) = reply else { return };
+                if reply.starts_with(INTERPRETER_FAILED) {
+                    return self.check_law(Err(format!("panic: {reply}")));
+                }
                 let Some((operation, _)) = state.request.take_if(|(_, used)| *used == link) else {
                     return;
                 };

@@ -109,10 +109,12 @@ pub enum PlantedBug {
     LockRenewalsIgnored,
     /// `lock`: each node issues its own fencing tokens.
     TokensPerNode,
+    /// `lock`: the first request of each node gets two replies.
+    LockReplyRepeated,
 }
 
 impl PlantedBug {
-    pub const ALL: [(&str, Self); 45] = [
+    pub const ALL: [(&str, Self); 46] = [
         ("log-write-acked-early", Self::LogWriteAckedEarly),
         ("fsync-error-ignored", Self::FsyncErrorIgnored),
         ("row-checksum-ignored", Self::RowChecksumIgnored),
@@ -158,6 +160,7 @@ impl PlantedBug {
         ("unlisted-records-deleted", Self::UnlistedRecordsDeleted),
         ("lock-renewals-ignored", Self::LockRenewalsIgnored),
         ("tokens-per-node", Self::TokensPerNode),
+        ("lock-reply-repeated", Self::LockReplyRepeated),
     ];
 
     #[must_use]

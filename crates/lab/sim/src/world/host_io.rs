@@ -211,6 +211,7 @@ impl World {
     /// Processes all outputs of a host after an event.
     pub(crate) fn process_host_outputs(&mut self, machine: usize) {
         let Some(host) = self.machines[machine].host().cloned() else { return };
+        self.audit_sessions(machine);
         if let Some(halt) = host.lifecycle.halted() {
             return self.handle_halt(machine, halt.reason);
         }
@@ -259,21 +260,21 @@ impl World {
 
     fn handle_halt(&mut self, machine: usize, reason: String) {
         // The host may stop by itself only after a failed fsync, on a damaged disk, or if another
-        // node has lost its disk during the bootstrap.
+        // node has lost its disk during the bootstrap. No fault excuses a panic.
+        let has_panicked = reason.contains("broken invariant");
         let failed =
             self.machines[machine].halt_expected && reason.contains("could not be made durable");
-        let damage_found =
-            !failed && self.may_be_damaged(machine) && !reason.contains("broken invariant");
+        let damage_found = !failed && self.may_be_damaged(machine) && !has_panicked;
         let abandoned = reason.contains("lost its data") && self.has_lost_founder(machine);
         let removed = self.machines[machine].removal_expected && reason.contains("removed");
         let refused = self.machines[machine].refusal_expected && reason.contains("cache settings");
-        if !(failed
+        let is_expected = failed
             || refused
             || damage_found
             || abandoned
             || removed
-            || self.machines[machine].damage_expected)
-        {
+            || self.machines[machine].damage_expected;
+        if has_panicked || !is_expected {
             self.violations.push(format!("the host of m{machine} halted: {reason}"));
         }
         self.record(Event::Halted { machine, reason });

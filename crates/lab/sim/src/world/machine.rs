@@ -59,6 +59,8 @@ pub(crate) struct Running {
     /// For each `DiskLane`.
     pub(crate) disk_busy: [bool; 2],
     pub(crate) ready: bool,
+    /// Whether a panic in a session has been reported.
+    pub(crate) has_broken_session: bool,
     /// Deadline of the scheduled wake.
     pub(crate) wake_for: Option<Instant>,
 }
@@ -194,6 +196,7 @@ impl Machine {
             workers: started.workers,
             disk_busy: [false; 2],
             ready: false,
+            has_broken_session: false,
             wake_for: None,
         });
         Ok(())

@@ -54,6 +54,17 @@ impl World {
             .push(format!("invariant: {}: broken on m{machine}: {text}", seconds(self.now)));
     }
 
+    /// Reports the first panic in a session of this host. Its client sees only a closed connection,
+    /// which no checker objects to.
+    pub(crate) fn audit_sessions(&mut self, machine: usize) {
+        let running = self.machines[machine].running.as_mut().expect("it has a host");
+        if !running.has_broken_session && running.host.broken_sessions() > 0 {
+            running.has_broken_session = true;
+            let at = seconds(self.now);
+            self.violations.push(format!("panic: {at}: a session of m{machine} broke; see stderr"));
+        }
+    }
+
     /// Compares the published views of a host that has processed all its inputs with views built
     /// from scratch.
     pub(crate) fn audit_views(&mut self, machine: usize, host: &Arc<Host>) {

@@ -5,7 +5,7 @@ use crate::common::assert_found;
 use sim::{PlantedBug, RunSettings};
 
 /// Bugs that need several nodes. `planted_peers.rs` tests them.
-const CLUSTER_BUGS: [&str; 28] = [
+const CLUSTER_BUGS: [&str; 29] = [
     "silence-taken-for-death",
     "hold-never-ends",
     "staleness-from-heartbeat",
@@ -34,6 +34,7 @@ const CLUSTER_BUGS: [&str; 28] = [
     "unlisted-records-deleted",
     "lock-renewals-ignored",
     "tokens-per-node",
+    "lock-reply-repeated",
 ];
 
 macro_rules! bugs {

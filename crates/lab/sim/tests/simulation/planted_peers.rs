@@ -37,6 +37,7 @@ bugs! {
     pushes_empty: "pushes-empty" by "empty-push" in NO_FAULTS;
     lock_renewals_ignored: "lock-renewals-ignored" by "locks" in LOCKS;
     tokens_per_node: "tokens-per-node" by "locks" in LOCKS;
+    lock_reply_repeated: "lock-reply-repeated" by "panic" in LOCKS;
 }
 
 bugs! {

@@ -267,6 +267,12 @@ impl NodeBug {
                 self.outputs.push_back(output);
                 return self.outputs.extend(previous);
             }
+            (PlantedBug::LockReplyRepeated, Output::Reply { reply: Reply::Lock(_), .. })
+                if self.count == 0 =>
+            {
+                self.count += 1;
+                self.outputs.push_back(output.clone());
+            }
             (_, Output::Reply { to, id, reply }) => {
                 let altered = self.altered.remove(&(*to, *id));
                 if altered && self.bug == PlantedBug::WriteAckedWithoutQuorum {

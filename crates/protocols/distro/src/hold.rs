@@ -15,6 +15,10 @@ pub struct Holds {
     pub time: Duration,
     /// Each silent node, with the start of its silence plus `time`.
     pub ends: BTreeMap<NodeId, Instant>,
+    /// After a silent node has returned, orphans of clients without a connection are held until
+    /// this time. The other side may have served such a client under an older version, which loses
+    /// against the orphan. Only the client's next request then gives the record an owner.
+    pub adoption_until: Option<Instant>,
 }
 
 impl Holds {
@@ -25,6 +29,12 @@ impl Holds {
     pub(crate) fn end_for(&self, owner: NodeId, last_seen: Instant) -> Option<Instant> {
         let latest = *self.ends.values().max()?;
         Some(self.ends.get(&owner).copied().unwrap_or(latest.min(last_seen.after(self.time))))
+    }
+
+    /// End of the hold for an orphan that waits for its adoption after a silence.
+    pub(crate) fn end_of_adoption(&self, key: &impl Key, last_seen: Instant) -> Option<Instant> {
+        let until = self.adoption_until.filter(|_| key.connected_node().is_none())?;
+        Some(until.min(last_seen.after(self.time)))
     }
 }
 

@@ -96,7 +96,7 @@
 //!             listed when the link came up
 //! orphans:    state = Orphan → Hidden at last_seen + ORPHAN_LISTED_TIME,
 //!             in a storm at the latest at last_seen + STORM_LISTED_TIME_MAX,
-//!             while a node is silent not before the end of the hold
+//!             while a node is silent or has just returned, not before the end of the hold
 //!             → dropped at last_seen + ORPHAN_KEEP_TIME
 //! ```
 //!

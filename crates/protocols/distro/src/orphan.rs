@@ -87,7 +87,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
         let may_be_held = self.holds.ends.contains_key(&version.incarnation.node)
             || self.entries.get(&key).is_some_and(Entry::listed);
         let mut entry = Entry { version, value, last_seen, state: RecordState::Orphan };
-        let until = if may_be_held { self.listed_until(&entry) } else { self.expiry(&entry) };
+        let until = if may_be_held { self.listed_until(&key, &entry) } else { self.expiry(&entry) };
         let (state, change) = if until <= now {
             (RecordState::Hidden, Change::Hidden)
         } else {
@@ -119,9 +119,10 @@ impl<K: Key, V: Clone> Distro<K, V> {
     /// Time at which an orphan is hidden, unless more clients of its owner return or the holds
     /// change.
     #[must_use]
-    pub fn listed_until(&self, orphan: &Entry<V>) -> Instant {
+    pub fn listed_until(&self, key: &K, orphan: &Entry<V>) -> Instant {
         let held = self.holds.end_for(orphan.version.incarnation.node, orphan.last_seen);
-        self.expiry(orphan).max(held.unwrap_or_default())
+        let adoption = self.holds.end_of_adoption(key, orphan.last_seen);
+        self.expiry(orphan).max(held.max(adoption).unwrap_or_default())
     }
 
     /// Like `listed_until`, without a hold.
@@ -170,7 +171,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
 
     fn age_orphan(&mut self, now: Instant, key: K) {
         let Some(entry) = self.entries.get(&key) else { return };
-        let hide = self.listed_until(entry);
+        let hide = self.listed_until(&key, entry);
         let drop = entry.last_seen.after(ORPHAN_KEEP_TIME);
         match entry.state {
             RecordState::Living => {}

@@ -166,6 +166,29 @@ mod tests {
         assert_eq!(shown(45, 66), 1, "the second one was informed before the restart");
     }
 
+    /// All machines crash right after a deregistration. The first is then alone until 60 s.
+    #[test]
+    fn only_an_http_orphan_may_wait_for_a_heartbeat() {
+        let shown = |has_beats, s| {
+            let start =
+                |machine, s| [(at(s), Event::Up { machine }), (at(s), Event::Ready { machine })];
+            let mut history: Vec<TimedEvent> = (0..3).flat_map(|it| start(it, 0)).collect();
+            history.extend(registered(1));
+            if has_beats {
+                history.extend(registered(6));
+            }
+            let end = ClientEvent::Ended(instance(), InstanceEnd::Deregistered);
+            history.push(client_event(10, end));
+            for machine in 0..3 {
+                history.push((at(11), Event::Down { machine, data_kept: true }));
+            }
+            history.extend([start(0, 20), start(1, 60), start(2, 60)].concat());
+            history.push(listed(s, &["a:1"]));
+            found(&[history])
+        };
+        assert_eq!([shown(true, 80), shown(true, 88), shown(false, 80)], [0, 1, 1]);
+    }
+
     /// The warm-start snapshot of the third machine is older than the end of the instance.
     #[test]
     fn old_snapshot_explains_an_orphan_if_no_node_remembers() {

@@ -89,6 +89,35 @@ fn node_that_restarts_in_a_partition_keeps_its_lists() {
     });
 }
 
+/// The majority gets the heartbeats, but the restarted node has the newest version, as an orphan.
+/// So after healing, no node owns the record. The partitions end during the hold time and after it.
+#[test]
+fn orphan_waits_for_a_heartbeat_after_healing() {
+    for (seconds, is_alive) in [(30, true), (200, true), (30, false)] {
+        let mut apps = Apps::new(1, 3, None);
+        apps.start_beating(1, &[0]);
+        apps.world.split(TWO_PLUS_ONE);
+        apps.pass(20);
+        apps.http(2, Method::POST, "instance", 1);
+        apps.pass(12);
+        apps.restart(2);
+        apps.pass(seconds);
+        // The nodes synchronize between two heartbeats.
+        apps.beating.clear();
+        apps.http(0, Method::PUT, "instance/beat", 1);
+        apps.world.heal_network();
+        assert!(apps.keeps(9, &[1; 3]), "after {seconds} s");
+        if is_alive {
+            apps.http(0, Method::PUT, "instance/beat", 1);
+            apps.beating.insert(1, vec![0]);
+            assert!(apps.keeps(20, &[1; 3]), "after {seconds} s");
+        } else {
+            apps.pass(20);
+            assert_eq!(apps.counts(), [0; 3]);
+        }
+    }
+}
+
 /// The records of the other side arrive one owner at a time, and the first ones must not displace
 /// the fallbacks.
 #[test]

@@ -32,7 +32,8 @@ fn cause_of(key: &RegistrationKey, deletion: Version) -> Option<Cause> {
 fn orphaned(context: &Context, key: &RegistrationKey) -> Cause {
     // The heartbeats of an HTTP client can arrive at any silent node.
     let owner = distro::Key::connected_node(key);
-    Cause::Orphaned { silent_owner: owner.filter(|owner| context.absences.is_silent(*owner)) }
+    let silent_owner = owner.filter(|owner| context.absences.is_silent(*owner));
+    Cause::Orphaned { silent_owner, has_beats: owner.is_none() }
 }
 
 impl Ephemeral {

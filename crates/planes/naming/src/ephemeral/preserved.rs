@@ -118,7 +118,8 @@ impl Ephemeral {
     ) -> Option<Listing> {
         let case = match &*key.client {
             _ if entry.state == RecordState::Orphan => {
-                let hidden_at = context.time.on_real_clock(self.registrations.listed_until(entry));
+                let hidden_at =
+                    context.time.on_real_clock(self.registrations.listed_until(key, entry));
                 Case::Orphan { hidden_at }
             }
             _ if !self.registrations.owns(entry) => return None,

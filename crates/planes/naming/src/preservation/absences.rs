@@ -130,6 +130,7 @@ pub(crate) struct Absences {
     /// Whether this node was down for longer than the limit, and has not learned the members since.
     is_outdated: bool,
     last_silent_at: Option<Instant>,
+    last_healed_at: Option<Instant>,
     next_review: Instant,
 }
 
@@ -266,6 +267,7 @@ impl Absences {
             match silent.returned_at {
                 Some(at) if agreed_at(*node) >= Some(at) || now.since(at) >= RETURN_TIME_MAX => {
                     peer.state = PRESENT;
+                    self.last_healed_at = Some(now);
                 }
                 None if silent.gone_at <= now => peer.state = State::Gone(Reason::TimedOut),
                 Some(_) | None => {}
@@ -356,6 +358,11 @@ impl Absences {
     /// The last time at which a peer was silent.
     pub(crate) fn last_silent_at(&self) -> Option<Instant> {
         self.last_silent_at
+    }
+
+    /// The last time at which a silence ended because the peer was back.
+    pub(crate) fn last_healed_at(&self) -> Option<Instant> {
+        self.last_healed_at
     }
 
     /// Whether the records of a silent peer are arriving, so that this node has only a part of

@@ -4,7 +4,7 @@
 //! itself, with the times that [`reconnect_time`] and [`holds`] give it.
 
 use super::mass_loss::CLOSES_WINDOW;
-use crate::context::Context;
+use crate::{context::Context, ephemeral::default_beat_interval};
 use base::{Duration, Instant, NodeId};
 use distro::{Holds, ORPHAN_LISTED_TIME, Version};
 
@@ -66,8 +66,8 @@ pub(crate) enum Cause {
     /// Its heartbeats have stopped.
     NoBeats,
     /// It has expired as an orphan. `silent_owner` is the node of its connection, if that is
-    /// silent.
-    Orphaned { silent_owner: Option<NodeId> },
+    /// silent. `has_beats` is set for an HTTP client.
+    Orphaned { silent_owner: Option<NodeId>, has_beats: bool },
 }
 
 /// What this node knows about a registration that has left Distro.
@@ -148,7 +148,15 @@ pub(crate) fn holds(context: &Context) -> Holds {
     let now = context.time.activity().instant;
     let silences = context.absences.all_silences(context.time.instant());
     let ends = silences.map(|silence| (silence.node, now.after(silence.hold_left))).collect();
-    Holds { time: context.settings.hold_time, ends }
+    let adoption_until = end_of_adoption(context).map(|at| context.time.on_activity_clock(at));
+    Holds { time: context.settings.hold_time, ends, adoption_until }
+}
+
+/// Time after a silence by which a heartbeat has adopted each orphan of a live HTTP client, see
+/// [`Holds::adoption_until`].
+fn end_of_adoption(context: &Context) -> Option<Instant> {
+    let healed_at = context.absences.last_healed_at()?;
+    Some(healed_at.after(default_beat_interval(context).saturating_mul(2)))
 }
 
 /// Missing heartbeats may be arriving at a silent peer. When it returns, they need time to get
@@ -180,7 +188,8 @@ fn end_of_silence(context: &Context, loss: Loss, is_slow: bool) -> Option<Instan
         relevant.map(|(_, end)| end).max()
     };
     let end = match loss.cause {
-        Cause::Orphaned { silent_owner } => end_of(silent_owner),
+        Cause::Orphaned { silent_owner, has_beats: false } => end_of(silent_owner),
+        Cause::Orphaned { has_beats: true, .. } => end_of(None).max(end_of_adoption(context)),
         // The same fault may have cut off the client, which returns later than the peer does.
         Cause::Closed | Cause::Moved | Cause::NoBeats => end_of(None).or_else(|| {
             let healed_at = context.absences.last_silent_at().filter(|at| loss.at <= *at)?;

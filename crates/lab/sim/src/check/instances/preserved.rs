@@ -17,6 +17,15 @@ const HOLD_TIME_MAX: Duration = Duration::from_secs(190);
 /// heartbeats, and the next check.
 const BEATS_GRACE: Duration = Duration::from_secs(15);
 
+/// The history shows a heartbeat as the repetition of an acknowledged registration.
+fn has_sent_beat(events: &[InstanceEvent]) -> bool {
+    events.windows(2).any(|pair| {
+        pair[0].change == Change::Registered
+            && pair[1].change == Change::RegisterSent
+            && pair[0].machine == pair[1].machine
+    })
+}
+
 impl InstanceHistory {
     pub(crate) fn may_be_preserved(
         &self,
@@ -27,7 +36,9 @@ impl InstanceHistory {
         let is_end = |event: &&InstanceEvent| matches!(event.change, Change::Ended(_));
         let Some(end) = events.iter().rfind(is_end) else { return false };
         let lacks_beats = end.change == Change::Ended(InstanceEnd::NoBeats);
-        let release_time = if lacks_beats { CONVERGE_TIME + BEATS_GRACE } else { CONVERGE_TIME };
+        // A node that has lost the deregistration waits for a heartbeat, too.
+        let awaits_beat = lacks_beats || has_sent_beat(events);
+        let release_time = if awaits_beat { CONVERGE_TIME + BEATS_GRACE } else { CONVERGE_TIME };
         let silences = self.unbroken_silences(observed, release_time);
         let Some((newest, oldest)) = silences.first().zip(silences.last()) else { return false };
         let at_start = ObservedList { from: oldest.from, ..observed.clone() };

@@ -74,6 +74,19 @@ afterAll(async () => {
   cluster?.stop()
 })
 
+test.each(['', '#/lab'])('a visit to /%s without a login is not denied', async (hash) => {
+  const visitor = await openTab(browser, cluster.url + hash)
+  await visitor.page.getByLabel('Password').waitFor()
+  // The audit log is written later, so an empty one would prove nothing. It records each 401.
+  const denied = []
+  for (const request of await visitor.page.requests()) {
+    const response = await request.response()
+    if (response?.status() === 401) denied.push(request.url())
+  }
+  expect(denied).toEqual([])
+  await close(visitor)
+})
+
 test('secret of a new token is shown once, and never stored', async () => {
   const { page } = tab
   await createToken('pipeline', 'in 7 days')

@@ -3,9 +3,11 @@
 import { answering } from './answering.svelte'
 import { freshness } from './freshness.svelte'
 import { session } from './session.svelte'
-import type { Problem, Token } from './types'
+import type { Me, Problem, Token } from './types'
 
 const TIMEOUT_MS = 15_000
+/** Routes that need no login. */
+const PUBLIC_PATH = /^v1\/(me$|login)/
 
 type Method = 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE'
 export type Query = Record<string, string | number | boolean | undefined>
@@ -55,7 +57,33 @@ export function address(path: string, query: Query = {}): URL {
   return url
 }
 
+let loginRequired: Promise<boolean> | undefined
+
+/** Asks the server until it has answered once. */
+function isLoginRequired(): Promise<boolean> {
+  loginRequired ??= get<Me>('v1/me', { node: undefined }).then(
+    (me) => me.login_required && !me.user,
+    (error) => {
+      // `trine lab serve` has no node, and so no such route.
+      const isAbsent = error instanceof RequestError && error.problem.status === 404
+      if (!isAbsent) loginRequired = undefined
+      return false
+    },
+  )
+  return loginRequired
+}
+
+/** Stops a request that lacks a login. The server would record it in the audit log as denied. */
+async function checkLogin(where: string): Promise<void> {
+  const isRequired = await isLoginRequired()
+  // The user may have logged in meanwhile.
+  if (!isRequired || session.login) return
+  session.end()
+  throw new RequestError({ status: 401, code: 'logged-out', what: '', where, why: '', next: '' })
+}
+
 export async function send(method: Method, path: string, options: Options = {}): Promise<Response> {
+  if (!session.login && !PUBLIC_PATH.test(path)) await checkLogin(`${method} /${path}`)
   const headers = new Headers(options.headers)
   if (session.login) headers.set('authorization', `Bearer ${session.login.token}`)
   let body = options.body as BodyInit | undefined

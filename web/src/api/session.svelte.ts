@@ -19,7 +19,7 @@ class Session {
   login = $state.raw(stored())
   /** User who logged in last. Stays known after the end of the login, because the page stays as it is. */
   user = $state(stored()?.user ?? '')
-  /** Whether the server has refused a request because of a missing or expired login. */
+  /** Whether a request has failed because of a missing or expired login. */
   isRefused = $state(false)
 
   begin(login: Login) {

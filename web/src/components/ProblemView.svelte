@@ -4,10 +4,11 @@
   import { past } from '../lib/past.svelte'
   import { t, type TextKey } from '../lib/text'
 
-  /** The errors of the review, by code. */
+  /** Errors with a text of their own, by code. */
   const TEXTS: Record<string, TextKey> = {
     'auth-off': 'error.auth_off',
     'author-forbidden': 'error.author_forbidden',
+    'logged-out': 'error.logged_out',
     'request-closed': 'error.request_closed',
     'request-outdated': 'error.request_outdated',
   }

@@ -1308,6 +1308,7 @@ export const texts = {
     'The author may no longer write these configs. Reject the request.',
     '申请人已无权写入这些配置。请驳回此申请。',
   ],
+  'error.logged_out': ['Log in to continue.', '请登录后继续。'],
   'error.request_closed': ['This request is already closed.', '此申请已关闭。'],
   'error.request_outdated': [
     'A config has changed since the request was submitted. Nothing was applied.',

@@ -7,6 +7,7 @@
   import NodeDownNotice from './components/NodeDownNotice.svelte'
   import Palette from './components/Palette.svelte'
   import ProblemView from './components/ProblemView.svelte'
+  import ProtectedBand from './components/ProtectedBand.svelte'
   import ReloadNotice from './components/ReloadNotice.svelte'
   import Ribbon from './components/Ribbon.svelte'
   import SessionEnded from './components/SessionEnded.svelte'
@@ -90,6 +91,7 @@
   <div class={['frame', { past: past.at !== undefined }]}>
     <Side find={() => (isFinding = true)} />
     <main id="main" tabindex="-1">
+      <ProtectedBand />
       <Ribbon />
       <NodeDownNotice />
       <StaleNotice />

@@ -105,7 +105,7 @@ test('an edit in a protected namespace waits for a second person', async () => {
 
 test('the list of configs shows the protection, and its toolbar fits on one line', async () => {
   await openPlace(ann, ['/configs?namespace=prod'])
-  await ann.page.getByText('Protected', { exact: true }).waitFor()
+  await ann.page.getByText('Protected namespace', { exact: true }).waitFor()
   const [filter, last] = await Promise.all([
     ann.page.getByRole('searchbox').boundingBox(),
     button(ann, 'New config').boundingBox(),

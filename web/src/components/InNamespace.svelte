@@ -1,14 +1,15 @@
 <!-- Names the namespace in which a change takes effect. -->
 <script lang="ts">
-  import { live } from '../api/live.svelte'
+  import { isProtected, namespaceLabel } from '../lib/namespaces'
   import { t } from '../lib/text'
 
   let { id }: { id: string } = $props()
-  /** Ids from Nacos are often UUIDs. */
-  const name = $derived(live.namespaces.find((namespace) => namespace.id === id)?.name ?? id)
 </script>
 
-<p>{t('frame.namespace')} <b>{name === id ? id : `${name} (${id})`}</b></p>
+<p>
+  {t(isProtected(id) ? 'frame.protected' : 'frame.namespace')}
+  <b class={{ protected: isProtected(id) }}>{namespaceLabel(id)}</b>
+</p>
 
 <style>
   b {
@@ -17,5 +18,9 @@
     background: var(--pick);
     color: var(--ink);
     overflow-wrap: anywhere;
+  }
+  .protected {
+    background: var(--ink);
+    color: var(--sheet);
   }
 </style>

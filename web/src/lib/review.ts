@@ -2,16 +2,14 @@
 
 import { mount, unmount } from 'svelte'
 import { type Options, type Query, problemOf } from '../api/client'
-import { live } from '../api/live.svelte'
 import type { ChangeRequestSummary } from '../api/types'
 import SubmitChange from '../components/SubmitChange.svelte'
 import { rights } from './me.svelte'
+import { isProtected } from './namespaces'
 import { link } from './router.svelte'
 import { sendChecked } from './syntax'
 
 const ACCEPTED = 202
-
-export const isProtected = (namespace: string) => live.namespaces.some((it) => it.id === namespace && it.protected)
 
 /** Whether every write of this user needs a review. For those who may write some configs directly, the server decides. */
 export const needsReview = (namespace: string) => isProtected(namespace) && !rights.mayWriteDirectly(namespace)

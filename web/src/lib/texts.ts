@@ -12,6 +12,7 @@ export const texts = {
   'frame.skip': ['Skip to content', '跳到正文'],
   'frame.nav': ['Pages', '页面'],
   'frame.find': ['Search', '搜索'],
+  'frame.protected': ['Protected namespace', '受保护的命名空间'],
   'frame.namespace': ['Namespace', '命名空间'],
   'frame.more': ['More', '更多'],
   'frame.no_login': ['No login required', '未启用登录'],

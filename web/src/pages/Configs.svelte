@@ -22,8 +22,6 @@
   import { rights } from '../lib/me.svelte'
   import { notify } from '../lib/notice.svelte'
   import { listCommand } from '../lib/page_commands'
-  import { isProtected } from '../lib/review'
-  import { t as reviewText } from '../lib/review_text'
   import { link, router } from '../lib/router.svelte'
   import { t } from '../lib/text'
 
@@ -66,11 +64,7 @@
   showCommand(() => listCommand('config', query))
 </script>
 
-<Page
-  title={t('nav.configs')}
-  detail={isProtected(router.namespace) ? reviewText('review.protected') : undefined}
-  fills
->
+<Page title={t('nav.configs')} fills>
   <div class="tools">
     <FilterField bind:value={() => contains, (text) => router.update({ contains: text })} label={t('configs.find')} />
     <a class="button" href={link('search', [], { text: contains })}>{t('nav.search')}</a>

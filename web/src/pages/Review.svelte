@@ -26,6 +26,11 @@
 
   const decide = () => send('POST', `${route}/${verdict}`, { body: { comment } }).finally(loader.reload)
 
+  // A typed address need not name the namespace, which the frame shows.
+  $effect(() => {
+    if (request && request.namespace !== router.namespace) router.update({ namespace: request.namespace })
+  })
+
   showCommand(() => ({ cli: trine('review show', [id]), curl: curl(route) }))
 </script>
 

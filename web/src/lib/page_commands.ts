@@ -7,11 +7,16 @@ import { shell } from './format'
 import { past } from './past.svelte'
 import { router } from './router.svelte'
 
-const FILTERS = ['contains', 'state', 'sort']
+const FILTERS = ['group', 'contains', 'state', 'sort']
+
+/** Options for the filters in the query of a list, and for its namespace. */
+export function listOptions(query: Query): string[] {
+  const filters = FILTERS.flatMap((name) => (query[name] ? option(`--${name}`, String(query[name])) : []))
+  return [...filters, ...scope()]
+}
 
 export function listCommand(kind: 'service' | 'config', query: Query): Command {
-  const filters = FILTERS.flatMap((name) => (query[name] ? option(`--${name}`, String(query[name])) : []))
-  return { cli: trine(`${kind} list`, [], [...filters, ...scope()]), curl: curl(`v1/${kind}s`, query) }
+  return { cli: trine(`${kind} list`, [], listOptions(query)), curl: curl(`v1/${kind}s`, query) }
 }
 
 export function serviceCommand(group: string, name: string, action: 'get' | 'history' = 'get'): Command {

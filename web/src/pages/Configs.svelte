@@ -5,6 +5,7 @@
   import Dialog from '../components/Dialog.svelte'
   import Empty from '../components/Empty.svelte'
   import FilterField from '../components/FilterField.svelte'
+  import GroupFilter from '../components/GroupFilter.svelte'
   import ImportConfigs from '../components/ImportConfigs.svelte'
   import LongList from '../components/LongList.svelte'
   import LongName from '../components/LongName.svelte'
@@ -26,9 +27,15 @@
   import { t } from '../lib/text'
 
   const contains = $derived(router.route.query.get('contains') ?? '')
-  const query = $derived({ namespace: router.namespace, contains: contains || undefined })
+  const sort = $derived(router.route.query.get('sort') ?? '')
+  const query = $derived({
+    namespace: router.namespace,
+    group: router.route.query.get('group') || undefined,
+    contains: contains || undefined,
+  })
+  const sorted = $derived({ ...query, sort: sort || undefined })
   const list = new PagedList<ConfigSummary>((page, signal) =>
-    get<List<ConfigSummary>>('v1/configs', { ...query, ...page, listeners: true }, signal),
+    get<List<ConfigSummary>>('v1/configs', { ...sorted, ...page, listeners: true }, signal),
   )
 
   let dialog = $state<'create' | 'import'>()
@@ -61,27 +68,37 @@
     return behind === 0 ? t('configs.all_current', { n: listeners }) : t('configs.behind', { n: behind, of: listeners })
   }
 
-  showCommand(() => listCommand('config', query))
+  showCommand(() => listCommand('config', sorted))
 </script>
 
 <Page title={t('nav.configs')} fills>
   <div class="tools">
     <FilterField bind:value={() => contains, (text) => router.update({ contains: text })} label={t('configs.find')} />
-    <a class="button" href={link('search', [], { text: contains })}>{t('nav.search')}</a>
+    <GroupFilter rows={list.latest?.items} />
+    <select bind:value={() => sort, (sort) => router.update({ sort })} aria-label={t('services.sort')}>
+      <option value="">{t('services.by_name')}</option>
+      <option value="changed">{t('services.by_change')}</option>
+    </select>
     <span class="grow"></span>
-    <a class="button" href={link('compare')}>{t('nav.compare')}</a>
-    <a class="button" href={link('deleted', [], contains ? { contains } : {})}>{t('configs.deleted')}</a>
     {#if rights.configs}<button class="button" onclick={() => (dialog = 'import')}>{t('configs.import')}</button>{/if}
     <button class="button" onclick={save}>{t('configs.export')}</button>
     {#if rights.configs}<button class="button strong" onclick={() => (dialog = 'create')}>
         {t('configs.new')}
       </button>{:else}<span class="quiet">{t('access.reader')}</span>{/if}
   </div>
+  <p class="related">
+    <a href={link('compare')}>{t('nav.compare')}</a>
+    <a href={link('search', [], { text: contains })}>{t('nav.search')}</a>
+    <a href={link('deleted', [], contains ? { contains } : {})}>{t('configs.deleted')}</a>
+  </p>
   {#if problem ?? list.problem}<ProblemView problem={(problem ?? list.problem)!} retry={list.reload} />{/if}
-  {#if list.latest?.count === 0 && contains}
+  {#if list.latest?.count === 0 && (contains || query.group)}
     <Empty title={t('configs.nothing')}>
-      {#snippet why()}<Say text="services.nothing_why" values={{ text: { bold: contains } }} />{/snippet}
-      <button class="button" onclick={() => router.update({ contains: '' })}>{t('services.clear')}</button>
+      {#snippet why()}<Say
+          text={query.group ? 'list.nothing_in_group' : 'services.nothing_why'}
+          values={{ text: { bold: query.group ?? contains } }}
+        />{/snippet}
+      <button class="button" onclick={() => router.update({ contains: '', group: '' })}>{t('services.clear')}</button>
     </Empty>
   {:else if list.latest?.count === 0}
     <Empty title={t('configs.empty')} why={t('configs.empty_why')} />
@@ -100,7 +117,7 @@
       ]}
     >
       {#if list.latest}
-        <LongList {list} filter={contains}>
+        <LongList {list} filter={JSON.stringify(sorted)}>
           {#snippet row(config: ConfigSummary, index: number)}
             <Row {index} href={link('config', [config.group, config.data_id])}>
               {#snippet name()}<LongName text={config.data_id} />{/snippet}
@@ -138,13 +155,13 @@
 {:else if dialog === 'import'}<ImportConfigs close={() => (dialog = undefined)} done={imported} />{/if}
 
 <style>
-  /* The filter shrinks before the buttons wrap. */
-  @media (min-width: 761px) {
-    .tools :global(.field) {
-      flex: 100 1 160px;
-      min-width: 0;
-      max-width: 268px;
-    }
+  .related {
+    display: flex;
+    flex-wrap: wrap;
+    gap: var(--s1) var(--s5);
+    color: var(--ink-2);
+    font: var(--t-row);
+    text-underline-offset: 3px;
   }
   :global(.configs .line) {
     grid-template-columns: minmax(0, 1fr) 140px 90px 170px 80px 150px;

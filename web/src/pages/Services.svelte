@@ -6,6 +6,7 @@
   import Dialog from '../components/Dialog.svelte'
   import Empty from '../components/Empty.svelte'
   import FilterField from '../components/FilterField.svelte'
+  import GroupFilter from '../components/GroupFilter.svelte'
   import Health from '../components/Health.svelte'
   import LongList from '../components/LongList.svelte'
   import LongName from '../components/LongName.svelte'
@@ -30,6 +31,7 @@
   const sort = $derived(router.route.query.get('sort') ?? '')
   const query = $derived({
     namespace: router.namespace,
+    group: router.route.query.get('group') || undefined,
     contains: contains || undefined,
     state: chosen || undefined,
     sort: sort || undefined,
@@ -54,17 +56,7 @@
 <Page title={t('nav.services')} fills>
   <div class="tools">
     <FilterField bind:value={() => contains, (text) => router.update({ contains: text })} label={t('services.find')} />
-    <Tabs
-      bind:chosen={() => chosen, (value) => router.update({ state: value })}
-      label={t('services.states')}
-      choices={[
-        { value: '', text: t('services.all'), count: states?.all },
-        { value: 'unhealthy', text: t('services.unhealthy'), count: states?.unhealthy },
-        { value: 'empty', text: t('services.without'), count: states?.empty },
-        { value: 'differs', text: t('services.differing') },
-      ]}
-    />
-    <span class="grow"></span>
+    <GroupFilter rows={list.latest?.items} />
     <select
       value={sort}
       onchange={(event) => router.update({ sort: event.currentTarget.value })}
@@ -74,10 +66,21 @@
       <option value="changed">{t('services.by_change')}</option>
       <option value="instances">{t('services.by_instances')}</option>
     </select>
+    <span class="grow"></span>
     {#if rights.services}<button class="button" onclick={() => (isCreating = true)}>
         {t('services.new')}
       </button>{:else}<span class="quiet">{t('access.reader')}</span>{/if}
   </div>
+  <Tabs
+    bind:chosen={() => chosen, (value) => router.update({ state: value })}
+    label={t('services.states')}
+    choices={[
+      { value: '', text: t('services.all'), count: states?.all },
+      { value: 'unhealthy', text: t('services.unhealthy'), count: states?.unhealthy },
+      { value: 'empty', text: t('services.without'), count: states?.empty },
+      { value: 'differs', text: t('services.differing') },
+    ]}
+  />
   {#if list.problem}<ProblemView problem={list.problem} retry={list.reload} />{/if}
   {#if list.latest?.more_differences}
     <p class="notice"><span>{t('services.more_differences')}</span></p>
@@ -87,10 +90,13 @@
       <span><Say text="services.not_compared" values={{ nodes: { nodes: list.latest.silent } }} /></span>
     </p>
   {/if}
-  {#if list.latest?.count === 0 && contains}
+  {#if list.latest?.count === 0 && (contains || query.group)}
     <Empty title={t('services.nothing')}>
-      {#snippet why()}<Say text="services.nothing_why" values={{ text: { bold: contains } }} />{/snippet}
-      <button class="button" onclick={() => router.update({ contains: '' })}>{t('services.clear')}</button>
+      {#snippet why()}<Say
+          text={query.group ? 'list.nothing_in_group' : 'services.nothing_why'}
+          values={{ text: { bold: query.group ?? contains } }}
+        />{/snippet}
+      <button class="button" onclick={() => router.update({ contains: '', group: '' })}>{t('services.clear')}</button>
     </Empty>
   {:else if list.latest?.count === 0 && chosen}
     <Empty title={t(chosen === 'differs' ? 'services.same' : 'services.nothing')}>
@@ -114,7 +120,7 @@
       ]}
     >
       {#if list.latest}
-        <LongList {list} filter="{contains} {chosen} {sort}">
+        <LongList {list} filter={JSON.stringify(query)}>
           {#snippet row(service: ServiceSummary, index: number)}
             <Row {index} href={link('service', [service.group, service.name])}>
               {#snippet name()}<LongName text={service.name} />{/snippet}

@@ -34,6 +34,8 @@
     service: () => import('./pages/Service.svelte'),
     configs: () => import('./pages/Configs.svelte'),
     config: () => import('./pages/Config.svelte'),
+    changes: () => import('./pages/Changes.svelte'),
+    change: () => import('./pages/Change.svelte'),
     compare: () => import('./pages/Compare.svelte'),
     search: () => import('./pages/Search.svelte'),
     deleted: () => import('./pages/DeletedConfigs.svelte'),

@@ -15,10 +15,11 @@ const LONG_CLASS = `providers:com.example.shop.trade.api.${'Very'.repeat(30)}Lon
 
 let cluster: Cluster
 let browser: Browser
+let revision: number
 
 beforeAll(async () => {
   ;[cluster, browser] = await Promise.all([Cluster.start(), launch()])
-  await createSubjects(cluster, NAME)
+  revision = await createSubjects(cluster, NAME)
   await cluster.register({ namespace: NAME, group: NAME, name: LONG_CLASS, address: '10.0.0.1:20880' })
 })
 afterAll(async () => {
@@ -33,7 +34,7 @@ test.each(WIDTHS)('pages at a width of %i are accessible and fit', async (width)
   expect(await violations(tab.page), 'login').toEqual([])
   await logIn(tab)
   const found: string[] = []
-  for (const [at, place] of places(NAME).entries()) {
+  for (const [at, place] of places(NAME, revision).entries()) {
     await setLook(tab, ['light', 'en'])
     await openPlace(tab, place)
     for (const look of LOOKS) {

@@ -12,10 +12,11 @@ const HOSTILE = `"><img src=x onerror=alert(1)>'$(id)%41%/{\u202eرقم ${'long'
 
 let cluster: Cluster
 let browser: Browser
+let revision: number
 
 beforeAll(async () => {
   ;[cluster, browser] = await Promise.all([Cluster.start(), launch()])
-  await createSubjects(cluster, PLAIN)
+  revision = await createSubjects(cluster, PLAIN)
 })
 afterAll(async () => {
   await browser?.close()
@@ -54,7 +55,7 @@ test('hostile names create no element', async () => {
   await page.reload()
   await logIn(tab)
   const elements = page.locator('img, [onerror]')
-  for (const place of places(HOSTILE)) {
+  for (const place of places(HOSTILE, revision)) {
     await openPlace(tab, place)
     expect(await elements.count(), place.join(' ')).toBe(0)
   }

@@ -2,7 +2,8 @@
 
 import { type Cluster, PASSWORD } from './cluster'
 
-export async function createSubjects(cluster: Cluster, name: string) {
+/** Returns the revision of a change that can be reverted. */
+export async function createSubjects(cluster: Cluster, name: string): Promise<number> {
   const scope = `namespace=${name}&group=${name}`
   await cluster.call('PUT', `v1/namespaces/${name}`, { name, description: name })
   for (let port = 80; port < 90; port++) {
@@ -25,7 +26,7 @@ export async function createSubjects(cluster: Cluster, name: string) {
     guard,
   })
   await cluster.call('PUT', `v1/configs/${name}.old?${scope}`, name)
-  await cluster.call('DELETE', `v1/configs/${name}.old?${scope}`)
+  const { revision } = await cluster.call('DELETE', `v1/configs/${name}.old?${scope}&note=${name}`)
   await cluster.call('PUT', `v1/locks/${name}`, { owner: name, ttl_ms: 600_000 })
   await cluster.call('PUT', `v1/cache/keys/${name}`, { value: name, ttl_ms: 600_000 })
   await cluster.call('PUT', `v1/users/${name}`, { password: PASSWORD })
@@ -36,13 +37,16 @@ export async function createSubjects(cluster: Cluster, name: string) {
   await cluster.call('PUT', `v1/configs/${name}?${scope}&description=${name}-2&request=${name}`, `${name}: 5\n`)
   await cluster.call('DELETE', `v1/namespaces/${name}/protection?reason=${name}`)
   await cluster.runApplication(1, { namespace: name, group: name, name, address: '10.0.0.1:80' })
+  await cluster.call('PUT', 'v1/namespaces/guarded', { name: `guarded-${name}` })
+  await cluster.call('PUT', 'v1/namespaces/guarded/protection')
+  return revision
 }
 
 /** Address of a page after `#`, and the buttons and tabs to press there. */
 export type Place = [hash: string, ...pressed: string[]]
 
 /** Every page in all its parts. New pages and parts belong here: other tests visit all of them. */
-export function places(name: string): Place[] {
+export function places(name: string, revision: number): Place[] {
   const subject = encodeURIComponent(name)
   const to = (page: string, query = '') => `/${page}?namespace=${subject}${query}`
   const [service, config] = ['service', 'config'].map((page) => to(`${page}/${subject}/${subject}`))
@@ -78,6 +82,10 @@ export function places(name: string): Place[] {
     [config, 'Clone'],
     [config, 'Delete'],
     [to(`config/${subject}/absent`)],
+    [to('changes')],
+    ['/changes?namespace=guarded'],
+    [to(`change/${revision}`)],
+    [to(`change/${revision}`), 'Revert'],
     [to('reviews')],
     [to('reviews'), 'Closed'],
     [to('review/1')],

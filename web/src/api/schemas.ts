@@ -226,7 +226,42 @@ export interface components {
             more_keys: number;
             namespace: string;
         };
+        ChangeSet: {
+            approved_by?: string;
+            bypass_reason?: string;
+            change_request?: number;
+            configs: components["schemas"]["ChangeSetConfig"][];
+            modified_at: string;
+            modified_by: string;
+            note?: string;
+            revision: number;
+        };
+        ChangeSetConfig: {
+            data_id: string;
+            gray?: string;
+            group: string;
+            namespace: string;
+            operation: "insert" | "update" | "delete";
+            previous_revision?: number;
+            superseded: boolean;
+        };
+        ChangeSetDetails: {
+            approved_by?: string;
+            bypass_reason?: string;
+            change_request?: number;
+            configs: components["schemas"]["ChangeSetConfig"][];
+            modified_at: string;
+            modified_by: string;
+            note?: string;
+            revision: number;
+            revert_refusal?: components["schemas"]["Problem"];
+        };
+        ChangeSets: {
+            before?: number;
+            items: components["schemas"]["ChangeSet"][];
+        };
         ChangeRequest: {
+            approvers?: string[];
             author: string;
             changes: components["schemas"]["RequestedChange"][];
             configs: string[];
@@ -324,6 +359,8 @@ export interface components {
             };
         };
         ConfigChange: {
+            type?: string;
+            own_keys?: string[];
             address: string;
             bytes: number;
             content?: string;
@@ -1634,6 +1671,10 @@ export type CallerCause = components['schemas']['CallerCause'];
 export type Cause = components['schemas']['Cause'];
 export type ChangeEffect = components['schemas']['ChangeEffect'];
 export type ChangeRequest = components['schemas']['ChangeRequest'];
+export type ChangeSet = components['schemas']['ChangeSet'];
+export type ChangeSetConfig = components['schemas']['ChangeSetConfig'];
+export type ChangeSetDetails = components['schemas']['ChangeSetDetails'];
+export type ChangeSets = components['schemas']['ChangeSets'];
 export type ChangeRequestState = components['schemas']['ChangeRequestState'];
 export type ChangeRequestSummary = components['schemas']['ChangeRequestSummary'];
 export type ChangeRequestSummaryList = components['schemas']['ChangeRequestSummaryList'];

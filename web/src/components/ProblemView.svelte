@@ -18,6 +18,7 @@
     if (problem.code in TEXTS) return [t(TEXTS[problem.code])]
     if (problem.code === 'unreachable') return [t('error.unreachable'), t('error.unreachable_why')]
     if (problem.code === 'forbidden') return [t('error.forbidden'), t('error.forbidden_next')]
+    if (problem.code === 'not-revertible') return [t('error.not_revertible'), problem.why]
     if (problem.syntax)
       return [
         t('config.invalid', { ...problem.syntax }),

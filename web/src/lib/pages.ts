@@ -12,6 +12,7 @@ const PAGES: PageLink[] = [
   { page: '', text: 'nav.overview', icon: 'overview' },
   { page: 'services', text: 'nav.services', icon: 'services' },
   { page: 'configs', text: 'nav.configs', icon: 'configs' },
+  { page: 'changes', text: 'nav.changes', icon: 'changes' },
   { page: 'reviews', text: 'nav.reviews', icon: 'reviews' },
   { page: 'locks', text: 'nav.locks', icon: 'locks' },
   { page: 'cache', text: 'nav.cache', icon: 'cache' },
@@ -31,6 +32,7 @@ export const parentPage = (page: string) =>
     config: 'configs',
     compare: 'configs',
     deleted: 'configs',
+    change: 'changes',
     review: 'reviews',
     audit: 'access',
   })[page] ?? page

@@ -55,6 +55,14 @@ export const { t } = translator({
     'Another person must approve this request. Send them the address of this page.',
     '此申请须由他人批准。请把本页地址发给审批人。',
   ],
+  'review.approvers': ['Who can approve', '可审批的人'],
+  'review.no_approvers': [
+    'Nobody yet. Ask an administrator to let another user approve change requests.',
+    '暂无。请管理员授予其他用户审批变更申请的权限。',
+  ],
+  'review.pending_here': ['Request {id} by {author} is pending', '{author} 的申请 {id} 待审批'],
+  'review.pending_more': ['{n} more', '另有 {n} 个'],
+  'review.to_change': ['View or revert the change', '查看或撤销此变更'],
   'review.not_reviewer': ['You have no permission to review these configs.', '你没有审批这些配置的权限。'],
   'review.outdated_why': [
     'A config has changed since this request was submitted, so it cannot be approved. Its author can submit a new one.',

@@ -46,7 +46,9 @@ class Router {
   selectNamespace(id: string) {
     const { page } = this.route
     // The subject of a detail page does not exist in the other namespace.
-    const list = { service: 'services', config: 'configs', review: 'reviews', explain: 'services' }[page] ?? page
+    const list =
+      { service: 'services', config: 'configs', change: 'changes', review: 'reviews', explain: 'services' }[page] ??
+      page
     const query = new URLSearchParams(id === DEFAULT_NAMESPACE ? {} : { namespace: id })
     location.hash = format({ page: list, parts: [], query })
   }

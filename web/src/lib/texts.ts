@@ -26,6 +26,7 @@ export const texts = {
   'nav.overview': ['Overview', '总览'],
   'nav.services': ['Services', '服务'],
   'nav.configs': ['Configs', '配置'],
+  'nav.changes': ['Changes', '变更记录'],
   'nav.reviews': ['Reviews', '审批'],
   'nav.locks': ['Locks', '分布式锁'],
   'nav.cache': ['Cache', '缓存'],

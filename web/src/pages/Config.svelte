@@ -16,6 +16,7 @@
   import GrayVersions from '../components/GrayVersions.svelte'
   import ListenerList from '../components/ListenerList.svelte'
   import Page from '../components/Page.svelte'
+  import PendingRequests from '../components/PendingRequests.svelte'
   import ProblemView from '../components/ProblemView.svelte'
   import PublishGray from '../components/PublishGray.svelte'
   import RequestRollout from '../components/RequestRollout.svelte'
@@ -174,6 +175,7 @@
         </div>
       {/if}
     </div>
+    <PendingRequests {namespace} {group} {dataId} />
     {#if rollout.problem}<ProblemView problem={rollout.problem} retry={rollout.reload} />
     {:else if rollout.data && (tab === 'gray' || isNews(rollout.data, config))}
       <RolloutStatus

@@ -2,6 +2,7 @@
   import { get, path, send } from '../api/client'
   import { ALWAYS, Loader } from '../api/load.svelte'
   import type { ChangeRequest } from '../api/types'
+  import Approvers from '../components/Approvers.svelte'
   import Dialog from '../components/Dialog.svelte'
   import Page from '../components/Page.svelte'
   import ProblemView from '../components/ProblemView.svelte'
@@ -48,6 +49,9 @@
           </button>
           <button class="button" onclick={() => (verdict = 'reject')}>{t('review.reject')}</button>
         {/if}
+        {#if request.state === 'approved' && decision?.revision && !rollout}
+          <a class="button" href={link('change', [String(decision.revision)])}>{t('review.to_change')}</a>
+        {/if}
         {#if request.may_withdraw}<button class="button" onclick={() => (verdict = 'withdraw')}>
             {t('review.withdraw')}
           </button>{/if}
@@ -78,6 +82,7 @@
           <span class="quiet" title={request.created_at}>{ago(request.created_at, clock.now)}</span>
         </dd>
       </div>
+      {#if request.approvers && !request.outdated}<Approvers names={request.approvers} />{/if}
       {#if rollout}
         <div>
           <dt>{t('review.rollout')}</dt>

@@ -22,11 +22,13 @@ pub(crate) struct Publication {
     pub(crate) author: Author,
     pub(crate) note: Arc<str>,
     pub(crate) review: Option<Reviewed>,
+    /// The commands of the leader have only the oldest format.
+    pub(crate) format: Format,
 }
 
 impl Publication {
     pub(crate) fn new(revision: Revision, at_ms: u64, author: Author) -> Self {
-        Self { revision, at_ms, author, note: Arc::default(), review: None }
+        Self { revision, at_ms, author, note: Arc::default(), review: None, format: Format::V4 }
     }
 
     pub(crate) fn history_row(
@@ -101,7 +103,7 @@ impl Config {
         format: Format,
     ) -> Applied {
         let Write { action, author, note, review } = write;
-        let mut by = Publication { revision, at_ms, author, note, review: None };
+        let mut by = Publication { revision, at_ms, author, note, review: None, format };
         match review {
             Review::Direct => {}
             Review::Request(person) => {
@@ -117,7 +119,7 @@ impl Config {
             self.report_refusal(key, &outcome);
             return without_effect(outcome);
         }
-        self.apply_action(action, &format.recorded(by))
+        self.apply_action(action, &by.into_recorded())
     }
 
     pub(crate) fn apply_action(&mut self, action: Action, by: &Publication) -> Applied {

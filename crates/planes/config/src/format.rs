@@ -28,24 +28,31 @@ pub struct Format {
 
 impl Format {
     pub(crate) const NEWEST: Self = Self { has_fields: true };
-    const V4: Self = Self { has_fields: false };
+    pub(crate) const V4: Self = Self { has_fields: false };
 
     /// Whether `apply` refuses to promote a version in plain text over an encrypted config.
     pub(crate) fn checks_promoted_key(self) -> bool {
         self.has_fields
     }
 
+    /// Whether a config's first data key ends a rollout that has none.
+    pub(crate) fn ends_plain_rollout(self) -> bool {
+        self.has_fields
+    }
+}
+
+impl Publication {
     /// What the history keeps of a publication. Before protocol 5, an approval was text in the
     /// note, and a bypass left no trace.
-    pub(crate) fn recorded(self, mut by: Publication) -> Publication {
-        if self.has_fields {
-            return by;
+    pub(crate) fn into_recorded(mut self) -> Self {
+        if self.format.has_fields {
+            return self;
         }
-        if let Some(Reviewed::Approved { request, approver }) = by.review.take() {
-            by.note =
-                format!("{} (change request {request}, approved by {approver})", by.note).into();
+        if let Some(Reviewed::Approved { request, approver }) = self.review.take() {
+            self.note =
+                format!("{} (change request {request}, approved by {approver})", self.note).into();
         }
-        by
+        self
     }
 }
 

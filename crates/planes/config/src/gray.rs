@@ -24,7 +24,7 @@ use std::{
 /// give the same result on every node.
 pub const GRAY_VERSIONS_MAX: usize = 10;
 
-fn has_key(entry: &Entry) -> bool {
+pub(crate) fn has_key(entry: &Entry) -> bool {
     !entry.details.encrypted_data_key.is_empty()
 }
 

@@ -25,7 +25,7 @@ impl Config {
         by: Publication,
     ) -> Result<Applied, Outcome> {
         let Reviewable { mut changes, rollout } = action.try_into()?;
-        let Publication { revision, at_ms, author, note, review: _ } = by;
+        let Publication { revision, at_ms, author, note, .. } = by;
         if rollout.is_some() && self.entry(&changes[0].key).is_none() {
             return Err(Outcome::RolloutRefused(RolloutRefusal::NoConfig));
         }
@@ -78,8 +78,9 @@ impl Config {
                 author: request.author.clone(),
                 note: Arc::clone(&request.note),
                 review: Some(Reviewed::Approved { request: id, approver }),
+                format,
             };
-            applied = self.apply_action(request.action(), &format.recorded(by));
+            applied = self.apply_action(request.action(), &by.into_recorded());
             if !matches!(applied.outcome, Outcome::Published(_) | Outcome::Unchanged) {
                 return Ok(applied);
             }

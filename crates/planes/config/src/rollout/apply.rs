@@ -7,7 +7,7 @@ use super::{
 use crate::{
     Applied, ChangeKind, Config, ConfigKey, Details, DetailsPatch, Entry, Gray, GrayName, GrayRule,
     Outcome, Output, StampedContent, apply::Publication, config::subject, format::rows,
-    patch::without_effect,
+    gray::has_key, patch::without_effect,
 };
 use base::{Deferred, Revision, Row};
 use journal::Kind;
@@ -181,7 +181,8 @@ impl Config {
 
     /// Ends the running rollout after a publish of the formal version. The rollout ends as
     /// `Published` if its own content was published, and as `Replaced` if other new content was. If
-    /// the publish only repeats the previous formal content, the rollout continues.
+    /// the publish only repeats the previous formal content, the rollout continues, unless its
+    /// completion would then drop the data key.
     pub(crate) fn formal_version_changed(
         &mut self,
         former: Option<&Entry>,
@@ -190,9 +191,13 @@ impl Config {
         rows: &mut Vec<Deferred<Row>>,
     ) {
         let Some(rollout) = self.running_rollout(&entry.key) else { return };
+        let gains_key = has_key(entry) && !former.is_some_and(has_key);
+        let is_plain =
+            self.gray(&entry.key, &GrayName::Rollout).is_some_and(|it| !has_key(&it.entry));
+        let would_drop_key = gains_key && is_plain && by.format.ends_plain_rollout();
         let end = if rollout.md5 == entry.md5 {
             RolloutState::Published
-        } else if former.is_some_and(|former| former.md5 == entry.md5) {
+        } else if former.is_some_and(|former| former.md5 == entry.md5) && !would_drop_key {
             return;
         } else {
             RolloutState::Replaced

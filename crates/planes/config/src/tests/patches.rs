@@ -194,3 +194,22 @@ fn promoted_version_without_tags_keeps_those_of_config() {
     assert_eq!(*node.0.formal_md5(&key("app")), md5_hex("two"));
     assert_eq!(&*node.details().tags, "a");
 }
+
+#[test]
+fn first_data_key_ends_only_a_rollout_without_a_key() {
+    for (protocol, rollout_key, continues) in
+        [(5, None, false), (5, Some("r"), true), (4, None, true)]
+    {
+        let mut node = Node::new();
+        node.run(patch("one", tags("a")));
+        let mut rollout = super::scripts::start_rollout("app", "two", &[100], None);
+        if let Action::StartRollout(start) = &mut write_of(&mut rollout).action {
+            start.encrypted_data_key = rollout_key.map(Into::into);
+        }
+        node.run(rollout);
+        let add_key = node.propose(patch("one", DetailsPatch::of_key(Some("k".into()))));
+        node.apply(add_key.for_protocol(protocol));
+        assert_eq!(node.0.running_rollout(&key("app")).is_some(), continues);
+        assert_eq!(node.0.gray(&key("app"), &GrayName::Rollout).is_some(), continues);
+    }
+}

@@ -132,7 +132,9 @@ impl Config {
                 let entry = by.entry(replaced, key, to);
                 self.apply_publish_gray(Gray { rule, entry }, cas_md5.as_deref(), by)
             }
-            Action::PatchGray(patch) => self.apply_patch_gray(*patch, by),
+            Action::PatchGray { patch, may_create } => {
+                self.apply_patch_gray(*patch, may_create, by)
+            }
             Action::RemoveGray { key, name } => self.apply_remove_gray(&key, &name, by),
             Action::PromoteGray { key, name, cas_md5 } => {
                 self.apply_promote_gray((key, name), cas_md5, by)

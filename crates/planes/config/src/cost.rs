@@ -39,7 +39,9 @@ impl Config {
             Action::RemoveGray { key, name } | Action::PromoteGray { key, name, .. } => {
                 self.copied_of_gray(key, name)
             }
-            Action::PatchGray(it) => details(&it.key) + self.copied_of_gray(&it.key, &it.name),
+            Action::PatchGray { patch, .. } => {
+                details(&patch.key) + self.copied_of_gray(&patch.key, &patch.name)
+            }
             Action::StartRollout(start) => details(&start.key),
             Action::StopRollout { key } => self.copied_of_gray(key, &GrayName::Rollout),
             Action::PublishGray { .. } | Action::RecordPast(_) | Action::Purge { .. } => 0,

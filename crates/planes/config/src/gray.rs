@@ -35,14 +35,15 @@ impl Config {
         let Action::PublishGray { key, rule, to, cas_md5 } = action else { return };
         let name = rule.name();
         if to.details.encrypted_data_key.is_empty() && self.may_be_encrypted(key, &name) {
-            *action = Action::PatchGray(Box::new(GrayPatch {
+            let patch = Box::new(GrayPatch {
                 key: key.clone(),
                 name,
                 rule: Some(rule.clone()),
                 content: StampedContent { details: Box::default(), ..to.clone() },
                 encrypted_data_key: None,
                 cas_md5: cas_md5.clone(),
-            }));
+            });
+            *action = Action::PatchGray { patch, may_create: true };
         }
     }
 

@@ -106,7 +106,7 @@ impl crate::Command {
                 }
             }
             Action::PublishGray { key, to, .. } => share(key, to),
-            Action::PatchGray(patch) => share(&patch.key, &mut patch.content),
+            Action::PatchGray { patch, .. } => share(&patch.key, &mut patch.content),
             _ => {}
         }
     }

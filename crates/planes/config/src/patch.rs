@@ -145,11 +145,12 @@ impl Config {
     pub(crate) fn apply_patch_gray(
         &mut self,
         patch: GrayPatch<StampedContent>,
+        may_create: bool,
         by: &Publication,
     ) -> Applied {
         let GrayPatch { key, name, rule, mut content, encrypted_data_key, cas_md5 } = patch;
         let current = self.gray(&key, &name);
-        if current.is_none() && cas_md5.is_some() {
+        if current.is_none() && cas_md5.is_some() && !may_create {
             return without_effect(Outcome::conflict(Arc::default()));
         }
         let Some(rule) = rule.or_else(|| current.map(|gray| gray.rule.clone())) else {

@@ -43,7 +43,11 @@ pub enum Action {
     /// encrypted. `cas_md5` is ignored if the version does not exist.
     PublishGray { key: ConfigKey, rule: GrayRule, to: StampedContent, cas_md5: Option<Arc<str>> },
     /// Change the content of a gray version, or create the version.
-    PatchGray(Box<GrayPatch<StampedContent>>),
+    PatchGray {
+        patch: Box<GrayPatch<StampedContent>>,
+        /// Whether the CAS condition also holds if the version does not exist, as in Nacos.
+        may_create: bool,
+    },
     /// Remove a gray version. The outcome tells whether it existed.
     RemoveGray { key: ConfigKey, name: GrayName },
     /// Publish a gray version to all clients, and remove it. `cas_md5` is for the formal version.
@@ -79,7 +83,9 @@ impl Write {
             Action::Remove { key } => vec![Kind::Removed.of(key)],
             Action::Describe { key, .. } => vec![Kind::Described.of(key)],
             Action::PublishGray { key, rule, .. } => vec![Kind::GrayPublished(rule.name()).of(key)],
-            Action::PatchGray(it) => vec![Kind::GrayPublished(it.name.clone()).of(&it.key)],
+            Action::PatchGray { patch, .. } => {
+                vec![Kind::GrayPublished(patch.name.clone()).of(&patch.key)]
+            }
             Action::RemoveGray { key, name } => vec![Kind::GrayRemoved(name.clone()).of(key)],
             Action::PromoteGray { key, name, .. } => vec![Kind::GrayPromoted(name.clone()).of(key)],
             Action::StartRollout(start) => vec![Kind::RolloutStarted.of(&start.key)],
@@ -109,7 +115,7 @@ impl Write {
             | Action::Purge { .. } => true,
             Action::Describe { .. }
             | Action::PublishGray { .. }
-            | Action::PatchGray(_)
+            | Action::PatchGray { .. }
             | Action::PromoteGray { .. }
             | Action::StartRollout(_)
             | Action::RecordPast(_) => false,
@@ -159,7 +165,7 @@ impl Action {
         let details = DetailsPatch::of_key(encrypted_data_key.clone()).over(Details::default());
         let content = content.stamp(details);
         let patch = GrayPatch { key, name, rule, content, encrypted_data_key, cas_md5 };
-        Self::PatchGray(Box::new(patch))
+        Self::PatchGray { patch: Box::new(patch), may_create: false }
     }
 
     #[must_use]

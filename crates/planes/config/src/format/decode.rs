@@ -46,7 +46,11 @@ impl<Inner: TryInto<Self, Error = &'static str>> TryFrom<Layout<Inner>> for Comm
                 plain(Action::Describe { key, details }, author, at_ms)
             }
             Layout::PatchGray { patch, author, at_ms } => {
-                plain(Action::PatchGray(patch), author, at_ms)
+                plain(Action::PatchGray { patch, may_create: false }, author, at_ms)
+            }
+            Layout::UpsertGray { patch, author, at_ms } => {
+                let action = Action::PatchGray { patch, may_create: true };
+                with_fields(plain(action, author, at_ms), Vec::new())?
             }
             Layout::PromoteGray { key, name, cas_md5, author, at_ms } => {
                 plain(Action::PromoteGray { key, name, cas_md5 }, author, at_ms)

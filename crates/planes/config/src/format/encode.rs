@@ -55,7 +55,11 @@ fn write_v5(write: Write, at_ms: u64) -> LoggedCommand {
 }
 
 fn write_v4(write: Write, at_ms: u64) -> LoggedCommand {
-    let Write { action, author, note, review } = write;
+    let Write { mut action, author, note, review } = write;
+    if let Action::PatchGray { may_create, .. } = &mut action {
+        // Protocol 4 has only the stricter condition.
+        *may_create = false;
+    }
     match review {
         Review::Direct => annotated(action, author, at_ms, note),
         Review::Request(person) => {
@@ -100,7 +104,12 @@ fn plain<Inner>(action: Action, author: Author, at_ms: u64) -> Layout<Inner> {
             let StampedContent { content, md5, details } = to;
             Layout::PublishGray { key, rule, content, md5, cas_md5, details, author, at_ms }
         }
-        Action::PatchGray(patch) => Layout::PatchGray { patch, author, at_ms },
+        Action::PatchGray { patch, may_create: true } => {
+            Layout::UpsertGray { patch, author, at_ms }
+        }
+        Action::PatchGray { patch, may_create: false } => {
+            Layout::PatchGray { patch, author, at_ms }
+        }
         Action::RemoveGray { key, name } => Layout::RemoveGray { key, name, author, at_ms },
         Action::PromoteGray { key, name, cas_md5 } => {
             Layout::PromoteGray { key, name, cas_md5, author, at_ms }

@@ -81,6 +81,12 @@ pub enum Layout<Inner> {
         command: Box<Inner>,
         fields: Vec<Field>,
     },
+    /// A `PatchGray` whose CAS condition also holds if the version does not exist.
+    UpsertGray {
+        patch: Box<GrayPatch<StampedContent>>,
+        author: Author,
+        at_ms: u64,
+    },
 }
 
 /// A field of a write. It is left out while it has its default.
@@ -172,6 +178,7 @@ impl LoggedCommand {
             Self::WithFields { fields, .. } => {
                 fields.iter().map(Field::protocol).fold(FIELDS_PROTOCOL, u16::max)
             }
+            Self::UpsertGray { .. } => 5,
             Self::Review(_) | Self::Annotated { .. } => 4,
             Self::History(_) => 3,
             Self::Describe { .. }

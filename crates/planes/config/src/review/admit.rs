@@ -77,7 +77,7 @@ impl Gate<'_> {
             | Action::Describe { .. }
             | Action::StartRollout(_) => self.direct_write(key, ReviewRefusal::ReviewRequired),
             Action::PublishGray { .. }
-            | Action::PatchGray(_)
+            | Action::PatchGray { .. }
             | Action::RemoveGray { .. }
             | Action::PromoteGray { .. }
             | Action::RecordPast(_) => self.direct_write(key, ReviewRefusal::BypassRequired),

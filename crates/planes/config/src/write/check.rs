@@ -42,7 +42,7 @@ impl Config {
                 check::gray_rule(rule)?;
                 check::condition(cas_md5.as_deref())
             }
-            Action::PatchGray(patch) => {
+            Action::PatchGray { patch, .. } => {
                 self.check_version(&patch.key, &mut patch.content)?;
                 check::gray_name(&patch.name)?;
                 patch.rule.as_ref().map_or(Ok(()), check::gray_rule)?;

@@ -110,6 +110,9 @@ pub struct RequestedVersion {
     /// The attributes that are set: `type`, `description`, `tags`, `app`, `encrypted_data_key`,
     /// `use`, `effect` and `schema`.
     pub attributes: BTreeMap<String, Arc<str>>,
+    /// Keys whose values belong to this environment. A promotion leaves them out by default.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub own_keys: Vec<Arc<str>>,
 }
 
 /// The rollout that a change request names.
@@ -197,6 +200,7 @@ impl From<config::StampedContent> for RequestedVersion {
             usage,
             effect,
             schema,
+            own_keys,
         } = *details;
         let all = [
             ("type", content_type),
@@ -213,6 +217,7 @@ impl From<config::StampedContent> for RequestedVersion {
             content,
             md5,
             attributes: set.map(|(name, value)| (name.to_owned(), value)).collect(),
+            own_keys: own_keys.to_vec(),
         }
     }
 }

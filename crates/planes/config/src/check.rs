@@ -182,7 +182,9 @@ pub(crate) fn details(details: &mut Details) -> Result<(), Refusal> {
         usage,
         effect,
         schema,
+        own_keys,
     } = details;
+    own_keys.check()?;
     self::encrypted_data_key(encrypted_data_key)?;
     no_longer_than("appName", app_name, 128)?;
     no_longer_than("desc", description, 128)?;

@@ -13,11 +13,13 @@ pub(crate) mod rows;
 
 pub use layout::LoggedCommand;
 
-use crate::{Command, Reviewed, apply::Publication};
+use crate::{Action, Command, DetailsPatch, Reviewed, apply::Publication};
 use std::collections::BTreeSet;
 
 /// Protocol version that introduced tagged fields.
 const FIELDS_PROTOCOL: u16 = 5;
+/// Protocol version from which a write can set [`OwnKeys`](crate::OwnKeys).
+pub const OWN_KEYS_PROTOCOL: u16 = 5;
 
 /// The format of a command in the log. A command has the effects that it had in the release of its
 /// format, so that members of two releases agree.
@@ -80,6 +82,17 @@ impl Command {
     #[must_use]
     pub fn is_reported_as_requested(&self) -> bool {
         matches!(self, Self::Write { format, .. } | Self::Decide { format, .. } if !format.has_fields)
+    }
+}
+
+/// The patches of an action, in the order in which a layout lists their own keys.
+fn patches_of(action: &mut Action) -> Vec<&mut DetailsPatch> {
+    match action {
+        Action::Publish(changes) => {
+            changes.iter_mut().filter_map(|change| change.patch.as_deref_mut()).collect()
+        }
+        Action::Describe { details, .. } => vec![details.as_mut()],
+        _ => Vec::new(),
     }
 }
 

@@ -8,7 +8,7 @@
 
 use crate::{
     Action, Applied, Audience, ChangeKind, Config, ConfigKey, Entry, Gray, GrayName, GrayPatch,
-    Grays, Operation, Outcome, Output, StampedContent, ViewUpdate,
+    Grays, Operation, Outcome, Output, OwnKeys, Refusal, StampedContent, ViewUpdate,
     apply::Publication,
     config::{subject, weight_of},
     format::rows,
@@ -73,10 +73,12 @@ impl Config {
 
     pub(crate) fn apply_publish_gray(
         &mut self,
-        gray: Gray,
+        mut gray: Gray,
         cas_md5: Option<&str>,
         by: &Publication,
     ) -> Applied {
+        // The details may be a copy of the formal ones.
+        gray.entry.details.own_keys = OwnKeys::default();
         let (key, name) = (gray.entry.key.clone(), gray.rule.name());
         let replaced = self.gray(&key, &name);
         let before = replaced.map_or(0, |gray| gray_weight(gray));

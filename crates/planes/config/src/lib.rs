@@ -138,6 +138,7 @@ mod listeners;
 mod many;
 mod model;
 mod notify;
+mod own_keys;
 mod past;
 mod patch;
 mod request;
@@ -172,6 +173,7 @@ pub use model::{
     Operation, Pattern,
 };
 pub use notify::may_report_change;
+pub use own_keys::{OWN_KEYS_BYTES_MAX, OWN_KEYS_MAX, OwnKeys};
 pub use past::{PastVersion, StampedPastVersion};
 pub use patch::{DetailsPatch, GrayPatch, Patch};
 pub use request::{Command, KeyListener, Outcome, Refusal, Reply, Request};

@@ -61,6 +61,15 @@ impl StampedChange {
         Self { key, cas_md5, may_create: false, to, patch: None }
     }
 
+    /// A change to exactly this version, including its own keys.
+    pub(crate) fn exact(key: ConfigKey, to: Option<StampedContent>) -> Self {
+        let patch = to.as_ref().map(|to| {
+            let own_keys = Some(to.details.own_keys.clone());
+            Box::new(DetailsPatch { own_keys, ..Details::clone(&to.details).into() })
+        });
+        Self { patch, ..Self::new(key, None, to) }
+    }
+
     pub(crate) fn kind(&self) -> ChangeKind {
         if self.to.is_some() { ChangeKind::Published } else { ChangeKind::Removed }
     }
@@ -186,11 +195,11 @@ pub(crate) fn bytes_of(details: &Details) -> usize {
         usage,
         effect,
         schema,
+        own_keys,
     } = details;
-    [content_type, encrypted_data_key, app_name, description, tags, usage, effect, schema]
-        .map(|text| text.len())
-        .iter()
-        .sum()
+    let texts =
+        [content_type, encrypted_data_key, app_name, description, tags, usage, effect, schema];
+    texts.iter().map(|text| text.len()).sum::<usize>() + own_keys.bytes()
 }
 
 impl Config {
@@ -262,8 +271,14 @@ impl Config {
     /// the quota.
     pub(crate) fn complete_and_check(&self, changes: &mut [StampedChange]) -> Result<(), Outcome> {
         for StampedChange { key, to, patch, .. } in &mut *changes {
-            if let (Some(to), Some(patch), Some(current)) = (to, patch, self.entry(key)) {
-                to.details = patch.applied_to(current, &to.md5)?;
+            let Some(to) = to else { continue };
+            match (patch, self.entry(key)) {
+                (Some(patch), Some(current)) => to.details = patch.applied_to(current, &to.md5)?,
+                (None, Some(current)) => to.details.own_keys = current.details.own_keys.clone(),
+                (Some(patch), None) => {
+                    to.details.own_keys = patch.own_keys.clone().unwrap_or_default()
+                }
+                (None, None) => {}
             }
         }
         let mut conflicts = Vec::new();

@@ -1,6 +1,6 @@
 //! Data types of the config center.
 
-use crate::{LabelRule, Labels, Reviewed, rollout::bucket_of};
+use crate::{LabelRule, Labels, OwnKeys, Reviewed, rollout::bucket_of};
 use base::{Revision, matches_pattern};
 use serde::{Deserialize, Serialize};
 use std::{
@@ -90,6 +90,9 @@ pub struct Details {
     pub effect: Arc<str>,
     /// At most 32 768 characters.
     pub schema: Arc<str>,
+    /// Only formal versions have them. [`crate::format`] stores them apart from the other fields.
+    #[serde(skip)]
+    pub own_keys: OwnKeys,
 }
 
 /// Author of a change, for the history.

@@ -5,7 +5,7 @@
 
 use crate::{
     Applied, ChangeKind, Config, ConfigKey, Content, Details, Entry, Gray, GrayName, GrayRule,
-    Outcome, Output, Refusal, StampedChange, StampedContent, apply::Publication, check,
+    Outcome, Output, OwnKeys, Refusal, StampedChange, StampedContent, apply::Publication, check,
     config::subject, format::rows,
 };
 use base::Revision;
@@ -37,10 +37,13 @@ pub struct DetailsPatch {
     pub usage: Option<Arc<str>>,
     pub effect: Option<Arc<str>>,
     pub schema: Option<Arc<str>>,
+    /// Replaces the whole set. [`crate::format`] stores it apart from the other fields.
+    #[serde(skip)]
+    pub own_keys: Option<OwnKeys>,
 }
 
 impl From<Details> for DetailsPatch {
-    /// A patch that replaces every detail.
+    /// A patch that replaces every detail except the own keys.
     fn from(details: Details) -> Self {
         Self {
             content_type: Some(details.content_type),
@@ -51,6 +54,7 @@ impl From<Details> for DetailsPatch {
             usage: Some(details.usage),
             effect: Some(details.effect),
             schema: Some(details.schema),
+            own_keys: None,
         }
     }
 }
@@ -107,6 +111,7 @@ impl DetailsPatch {
             usage: or(&self.usage, details.usage),
             effect: or(&self.effect, details.effect),
             schema: or(&self.schema, details.schema),
+            own_keys: self.own_keys.clone().unwrap_or(details.own_keys),
         }
     }
 

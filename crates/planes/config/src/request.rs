@@ -240,6 +240,10 @@ pub enum Refusal {
     DetailTooLong { what: &'static str, limit: usize },
     #[error("invalid config_tags: more than {limit} tags")]
     TooManyTags { limit: usize },
+    #[error("a config can have at most {limit} own keys, with {bytes_max} bytes in total")]
+    TooManyOwnKeys { limit: usize, bytes_max: usize },
+    #[error("an own key is empty")]
+    OwnKeyEmpty,
     #[error("there is nothing to change")]
     NoChanges,
     #[error("more than {limit} changes at once: make them in several steps")]
@@ -330,7 +334,9 @@ impl Refusal {
             Self::ContentTooLarge { .. }
             | Self::ChangesTooLarge { .. }
             | Self::TooManyChanges { .. } => Some(limits::CONFIG_CONTENT),
-            Self::DetailTooLong { .. } | Self::TooManyTags { .. } => Some(limits::CONFIG_DETAILS),
+            Self::DetailTooLong { .. } | Self::TooManyTags { .. } | Self::TooManyOwnKeys { .. } => {
+                Some(limits::CONFIG_DETAILS)
+            }
             Self::TooManyListeners { .. } | Self::ListenersFull { .. } => Some(limits::LISTENERS),
             Self::TooManyPatterns { .. } => Some(plane::limits::PATTERNS),
             Self::Review(why) => why.limit(),
@@ -340,6 +346,7 @@ impl Refusal {
             | Self::FutureVersion { .. }
             | Self::DotName { .. }
             | Self::TagIllegal
+            | Self::OwnKeyEmpty
             | Self::AddressesBlank
             | Self::InvalidLabelRule(_)
             | Self::RolloutVersion

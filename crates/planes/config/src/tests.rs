@@ -5,6 +5,7 @@ mod formats;
 mod laws;
 mod many;
 mod many_clients;
+mod own_keys;
 mod patches;
 mod refusals;
 mod retention;

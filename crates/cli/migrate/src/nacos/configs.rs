@@ -169,5 +169,6 @@ fn details(data_id: &str, answer: &ConfigJson) -> Details {
         usage: text(&answer.usage),
         effect: text(&answer.effect),
         schema: text(&answer.schema),
+        ..Details::default()
     }
 }

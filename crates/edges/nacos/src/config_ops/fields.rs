@@ -159,6 +159,8 @@ pub(crate) fn config_error(refusal: &Refusal) -> ApiError {
         }
         Refusal::DetailTooLong { .. }
         | Refusal::TooManyTags { .. }
+        | Refusal::TooManyOwnKeys { .. }
+        | Refusal::OwnKeyEmpty
         | Refusal::DotName { .. }
         | Refusal::TagIllegal
         | Refusal::FutureVersion { .. }

@@ -185,6 +185,7 @@ impl PublishConfig {
             usage: Some(text("use")),
             effect: Some(text("effect")),
             schema: Some(text("schema")),
+            own_keys: None,
         };
         Ok(Self {
             key,

@@ -5,10 +5,11 @@ use super::{
     layout::{
         self, Field, HistoryLayout, Layout, ReviewLayout, RolloutLayout, Submission, TooDeep,
     },
+    patches_of,
 };
 use crate::{
-    Action, Author, Command, HistoryCommand, Review, RolloutCommand, RolloutPlan, RolloutStart,
-    StampedChange, StampedContent, Write, review::Reviewable,
+    Action, Author, Command, HistoryCommand, OwnKeys, Review, RolloutCommand, RolloutPlan,
+    RolloutStart, StampedChange, StampedContent, Write, review::Reviewable,
 };
 use std::sync::Arc;
 
@@ -85,6 +86,15 @@ fn with(mut command: Command, field: Field) -> Decoded<Command> {
         Field::Note(note) => write.note = note,
         Field::Request(person) => write.review = Review::Request(person),
         Field::Bypass(reason) => write.review = Review::Bypass { reason },
+        Field::OwnKeys(sets) => {
+            let patches = patches_of(&mut write.action);
+            if patches.len() != sets.len() {
+                return Err("the own keys of a config write do not match its changes");
+            }
+            for (patch, keys) in patches.into_iter().zip(sets) {
+                patch.own_keys = keys.map(OwnKeys::from_iter);
+            }
+        }
     }
     Ok(command)
 }

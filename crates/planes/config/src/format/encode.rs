@@ -2,20 +2,29 @@
 //!
 //! The patterns name every field, so a new field does not compile until each format handles it.
 
-use super::layout::{
-    self, Field, HistoryLayout, Layout, LoggedCommand, ReviewLayout, RolloutLayout, Submission,
+use super::{
+    layout::{
+        self, Field, HistoryLayout, Layout, LoggedCommand, ReviewLayout, RolloutLayout, Submission,
+    },
+    patches_of,
 };
 use crate::{
-    Action, Author, Command, HistoryCommand, Review, RolloutCommand, RolloutStart, StampedChange,
-    StampedContent, Write, review::Reviewable,
+    Action, Author, Command, HistoryCommand, OwnKeys, Review, RolloutCommand, RolloutStart,
+    StampedChange, StampedContent, Write, review::Reviewable,
 };
 use std::sync::Arc;
 
 impl From<Command> for LoggedCommand {
     fn from(command: Command) -> Self {
         match command {
-            Command::Write { write, at_ms, format } if format.has_fields => write_v5(*write, at_ms),
-            Command::Write { write, at_ms, format: _ } => write_v4(*write, at_ms),
+            Command::Write { mut write, at_ms, format } => {
+                let fields = fields_beyond_v4(&mut write);
+                if format.has_fields || !fields.is_empty() {
+                    write_v5(*write, at_ms, fields)
+                } else {
+                    write_v4(*write, at_ms)
+                }
+            }
             Command::Decide { id, verdict, decision, format } if format.has_fields => {
                 let command = Layout::Review(ReviewLayout::Decide { id, verdict, decision });
                 Self::WithFields { command: Box::new(command), fields: Vec::new() }
@@ -40,9 +49,19 @@ impl From<Command> for LoggedCommand {
     }
 }
 
-fn write_v5(write: Write, at_ms: u64) -> LoggedCommand {
-    let Write { action, author, note, review } = write;
+/// The fields that protocol 4 cannot hold. The node rejects them until the upgrade is finalized.
+fn fields_beyond_v4(write: &mut Write) -> Vec<Field> {
     let mut fields = Vec::new();
+    let patches = patches_of(&mut write.action);
+    if patches.iter().any(|patch| patch.own_keys.is_some()) {
+        let sets = patches.iter().map(|patch| patch.own_keys.as_ref().map(OwnKeys::to_vec));
+        fields.push(Field::OwnKeys(sets.collect()));
+    }
+    fields
+}
+
+fn write_v5(write: Write, at_ms: u64, mut fields: Vec<Field>) -> LoggedCommand {
+    let Write { action, author, note, review } = write;
     if !note.is_empty() {
         fields.push(Field::Note(note));
     }

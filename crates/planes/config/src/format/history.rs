@@ -22,6 +22,7 @@ type Head = (Revision, Operation, Entry, Option<GrayRule>);
 enum Field {
     Approved { request: u64, approver: Arc<str> },
     Bypassed { reason: Arc<str> },
+    OwnKeys(Vec<Arc<str>>),
 }
 
 pub(super) fn encode(row: HistoryRow, content: Option<ContentRow>) -> Vec<u8> {
@@ -29,11 +30,14 @@ pub(super) fn encode(row: HistoryRow, content: Option<ContentRow>) -> Vec<u8> {
     if content.is_some() {
         entry.content = Arc::default();
     }
-    let head: Head = (revision, operation, entry, gray);
-    let fields = Vec::from_iter(review.map(|review| match review {
+    let mut fields = Vec::from_iter(review.map(|review| match review {
         Reviewed::Approved { request, approver } => Field::Approved { request, approver },
         Reviewed::Bypassed { reason } => Field::Bypassed { reason },
     }));
+    if !entry.details.own_keys.is_empty() {
+        fields.push(Field::OwnKeys(entry.details.own_keys.to_vec()));
+    }
+    let head: Head = (revision, operation, entry, gray);
     if !fields.is_empty() {
         encoded_as(VERSION_WITH_FIELDS, &(head, note, content, fields))
     } else if let Some(content) = content {
@@ -66,6 +70,7 @@ pub(super) fn decode(value: &[u8]) -> Result<Stored<HistoryRow>, String> {
                 row.review = Some(Reviewed::Approved { request, approver })
             }
             Field::Bypassed { reason } => row.review = Some(Reviewed::Bypassed { reason }),
+            Field::OwnKeys(keys) => row.entry.details.own_keys = keys.into_iter().collect(),
         }
     }
     Ok((row, content))

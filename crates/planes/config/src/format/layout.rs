@@ -1,6 +1,6 @@
 //! Commands as the log stores them. Only append to these enums, and change no variant.
 
-use super::FIELDS_PROTOCOL;
+use super::{FIELDS_PROTOCOL, OWN_KEYS_PROTOCOL};
 use crate::{
     Author, Baseline, ConfigKey, Decision, Details, DetailsPatch, GrayName, GrayPatch, GrayRule,
     Person, RetentionPatch, RolloutPlan, StampedContent, StampedPastVersion, Verdict,
@@ -95,6 +95,8 @@ pub enum Field {
     Note(Arc<str>),
     Request(Person),
     Bypass(Arc<str>),
+    /// One item for each `DetailsPatch` of the write.
+    OwnKeys(Vec<Option<Vec<Arc<str>>>>),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -200,6 +202,7 @@ impl Field {
     fn protocol(&self) -> u16 {
         match self {
             Self::Note(_) | Self::Request(_) | Self::Bypass(_) => 5,
+            Self::OwnKeys(_) => OWN_KEYS_PROTOCOL,
         }
     }
 }

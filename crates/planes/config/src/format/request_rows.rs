@@ -1,6 +1,9 @@
 //! Encoding of change requests as rows of the state tables.
 
-use super::rows::{REQUEST_VERSIONS, REQUESTS, decoded, deferred, encoded, unreadable};
+use super::rows::{
+    REQUEST_VERSIONS, REQUESTS, VERSION_WITH_OWN_KEYS, decoded, decoded_fields, deferred, encoded,
+    encoded_as, unreadable,
+};
 use crate::{ChangeRequest, Versions};
 use base::{Deferred, Row};
 use serde::{Deserialize, Serialize};
@@ -21,11 +24,22 @@ pub(crate) enum RequestRow {
 
 impl RequestRow {
     pub(crate) fn encode(&self) -> Row {
-        Row { value: Some(encoded(self)), ..self.place() }
+        let own_keys: Vec<_> = match self {
+            Self::Request(_) => Vec::new(),
+            Self::Versions { versions, .. } => {
+                versions.iter().flatten().map(|it| it.details.own_keys.to_vec()).collect()
+            }
+        };
+        let value = if own_keys.iter().all(Vec::is_empty) {
+            encoded(self)
+        } else {
+            encoded_as(VERSION_WITH_OWN_KEYS, &(self, own_keys))
+        };
+        Row { value: Some(value), ..self.place() }
     }
 
     pub(crate) fn decode(table: u8, key: &[u8], value: &[u8]) -> Result<Self, String> {
-        let row: Self = decoded(value).map_err(|why| unreadable(table, key, &why))?;
+        let row = Self::decode_value(value).map_err(|why| unreadable(table, key, &why))?;
         if row.place().key != key {
             return Err(unreadable(table, key, "its value belongs to another row"));
         }
@@ -33,6 +47,26 @@ impl RequestRow {
             Self::Request(request) if request.changes.is_empty() => Err(incomplete(request.id)),
             Self::Request(_) | Self::Versions { .. } => Ok(row),
         }
+    }
+
+    fn decode_value(value: &[u8]) -> Result<Self, String> {
+        let Some((&VERSION_WITH_OWN_KEYS, fields)) = value.split_first() else {
+            return decoded(value);
+        };
+        let (mut row, own_keys): (Self, Vec<Vec<Arc<str>>>) = decoded_fields(fields)?;
+        let versions: Vec<_> = match &mut row {
+            Self::Request(_) => Vec::new(),
+            Self::Versions { versions, .. } => {
+                Arc::make_mut(versions).iter_mut().flatten().collect()
+            }
+        };
+        if versions.len() != own_keys.len() {
+            return Err("its own keys do not match its versions".into());
+        }
+        for (version, keys) in versions.into_iter().zip(own_keys) {
+            version.details.own_keys = keys.into_iter().collect();
+        }
+        Ok(row)
     }
 
     /// The row without its value.

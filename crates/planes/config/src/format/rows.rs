@@ -36,6 +36,8 @@ pub(crate) const INLINE_BYTES_MAX: usize = 128;
 const VERSION: u8 = 2;
 /// Format version of rows whose content is left empty. A [`ContentRow`] follows the other fields.
 pub(super) const VERSION_WITH_CONTENT_ROW: u8 = 4;
+/// Format version of entries and requested versions that end with their own keys.
+pub(super) const VERSION_WITH_OWN_KEYS: u8 = 5;
 
 /// Reference to a row of the table `CONTENTS`, within one config.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -157,10 +159,7 @@ pub(crate) fn deleted_names(page: &Page) -> Deferred<Row> {
 
 pub(crate) fn entry(entry: &Arc<Entry>, content: Option<ContentRow>) -> Deferred<Row> {
     deferred(entry, move |entry| {
-        let value = match content {
-            Some(content) => encoded_with(&without_content(entry), content),
-            None => encoded(entry),
-        };
+        let value = encoded_entry(entry, content);
         Row { table: ENTRIES, key: entry_key(&entry.key), value: Some(value) }
     })
 }
@@ -236,8 +235,7 @@ pub(crate) fn read_gray(key: &[u8], value: &[u8]) -> Result<Stored<Gray>, String
 }
 
 pub(crate) fn read_entry(key: &[u8], value: &[u8]) -> Result<Stored<Entry>, String> {
-    let (entry, content) =
-        decoded_stored::<Entry>(value).map_err(|why| unreadable(ENTRIES, key, &why))?;
+    let (entry, content) = decoded_entry(value).map_err(|why| unreadable(ENTRIES, key, &why))?;
     if entry_key(&entry.key) != key {
         return Err(unreadable(ENTRIES, key, &format!("it holds config {}", entry.key)));
     }
@@ -267,6 +265,25 @@ pub(crate) fn read_deleted_names(key: &[u8], value: &[u8]) -> Result<Page, Strin
         (&[number], Ok(bits)) => Ok(Page { number, bits }),
         _ => Err(unreadable(DELETED_NAMES, key, "its key or its value has the wrong length")),
     }
+}
+
+fn encoded_entry(entry: &Entry, content: Option<ContentRow>) -> Vec<u8> {
+    let own_keys = entry.details.own_keys.to_vec();
+    match content {
+        Some(content) if own_keys.is_empty() => encoded_with(&without_content(entry), content),
+        None if own_keys.is_empty() => encoded(entry),
+        Some(_) => encoded_as(VERSION_WITH_OWN_KEYS, &(without_content(entry), content, own_keys)),
+        None => encoded_as(VERSION_WITH_OWN_KEYS, &(entry, content, own_keys)),
+    }
+}
+
+fn decoded_entry(bytes: &[u8]) -> Result<Stored<Entry>, String> {
+    let Some((&VERSION_WITH_OWN_KEYS, fields)) = bytes.split_first() else {
+        return decoded_stored(bytes);
+    };
+    let (mut entry, content, own_keys): (Entry, _, Vec<Arc<str>>) = decoded_fields(fields)?;
+    entry.details.own_keys = own_keys.into_iter().collect();
+    Ok((entry, content))
 }
 
 fn without_content(entry: &Entry) -> Entry {

@@ -122,7 +122,7 @@ impl ChangeRequest {
             });
         }
         let versions = self.keys().zip(self.after.iter());
-        let changes = versions.map(|(key, to)| StampedChange::new(key.clone(), None, to.clone()));
+        let changes = versions.map(|(key, to)| StampedChange::exact(key.clone(), to.clone()));
         Action::Publish(changes.collect())
     }
 }

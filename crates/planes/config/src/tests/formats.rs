@@ -1,10 +1,10 @@
 //! Compares the encoding of the rows of the state tables with golden files.
 
 use crate::{
-    Entry, Gray, HistoryRow, Retention, Reviewed, Rollout,
+    Entry, Gray, HistoryRow, Retention, Reviewed, Rollout, StampedContent,
     deleted_names::Page,
     format::{
-        request_rows::RequestRow,
+        request_rows::{RequestRow, Side},
         rows::{self, ContentRow, Stored},
     },
 };
@@ -18,6 +18,12 @@ fn read<T>(
 ) -> Result<T, String> {
     let Row { key, value, .. } = decode_row(bytes);
     read(&key, &value.expect("a row with a value"))
+}
+
+fn marked_entry() -> Entry {
+    let mut entry: Entry = samples().remove(0);
+    entry.details.own_keys = std::iter::once("db.url".into()).collect();
+    entry
 }
 
 fn history_rows() -> Vec<HistoryRow> {
@@ -35,7 +41,9 @@ fn rows_keep_their_encoding() {
         encode: |entry| encode_row(rows::entry(&entry.clone().into(), None).into_value()),
         decode: |bytes| read(bytes, rows::read_entry).map(|(inline, _)| inline),
     };
-    entries.check(directory, &samples());
+    let mut all: Vec<Entry> = samples();
+    all.push(marked_entry());
+    entries.check(directory, &all);
     let history: Format<HistoryRow> = Format {
         name: "history",
         version_at: 0,
@@ -50,6 +58,7 @@ fn rows_keep_their_encoding() {
     ] {
         changes.push(HistoryRow { note: "why".into(), review: Some(review), ..changes[0].clone() });
     }
+    changes.push(HistoryRow { entry: marked_entry(), gray: None, ..changes[0].clone() });
     history.check(directory, &changes);
     let grays: Format<Gray> = Format {
         name: "grays",
@@ -77,7 +86,7 @@ fn rows_of_contents_and_retention_keep_their_encoding() {
         encode: |(it, content)| encode_row(rows::entry(&it.clone().into(), *content).into_value()),
         decode: |bytes| read(bytes, rows::read_entry),
     };
-    entries.check(directory, &[(samples().remove(0), content)]);
+    entries.check(directory, &[(samples().remove(0), content), (marked_entry(), content)]);
     let history: Format<Stored<HistoryRow>> = Format {
         name: "history-with-content-row",
         version_at: 0,
@@ -123,7 +132,10 @@ fn rows_of_change_requests_keep_their_encoding() {
         encode: |row| encode_row(row.encode()),
         decode: |bytes| read(bytes, |key, value| RequestRow::decode(rows::REQUESTS, key, value)),
     };
-    format.check(env!("CARGO_MANIFEST_DIR"), &samples());
+    let mut all: Vec<RequestRow> = samples();
+    let versions = [None, Some(StampedContent::of(&marked_entry()))].into();
+    all.push(RequestRow::Versions { id: 1, side: Side::After, versions });
+    format.check(env!("CARGO_MANIFEST_DIR"), &all);
 }
 
 #[test]

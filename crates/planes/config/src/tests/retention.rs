@@ -34,7 +34,7 @@ impl Node {
         self.apply(command)
     }
 
-    fn apply(&mut self, command: Command) -> Outcome {
+    pub(super) fn apply(&mut self, command: Command) -> Outcome {
         self.index = self.index.next();
         let applied = self.config.apply(self.index, command);
         while self.config.poll().is_some() {}
@@ -66,7 +66,7 @@ impl Node {
 
     /// The first letter of the content of each history row, after a restart that must change
     /// nothing.
-    fn history(&mut self) -> String {
+    pub(super) fn history(&mut self) -> String {
         let before = (self.config.history.clone(), self.config.views_from_scratch());
         assert_eq!(self.restart(), None);
         assert!(before == (self.config.history.clone(), self.config.views_from_scratch()));

@@ -20,13 +20,13 @@ impl Node {
         }
     }
 
-    fn decide(&mut self, id: u64, verdict: Verdict) {
+    pub(super) fn decide(&mut self, id: u64, verdict: Verdict) {
         let request =
             ReviewRequest::Decide { id, verdict, comment: "".into(), author: Author::default() };
         assert!(matches!(self.run(Request::Review(request)), Outcome::ChangeRequest(_)));
     }
 
-    fn assert_restart_keeps_requests(&mut self) {
+    pub(super) fn assert_restart_keeps_requests(&mut self) {
         let before: Vec<_> = self.config.change_requests.iter().cloned().collect();
         assert_eq!(self.restart(), None);
         assert!(self.config.change_requests.iter().eq(&before));

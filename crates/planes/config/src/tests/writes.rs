@@ -69,7 +69,7 @@ fn decode(bytes: &[u8]) -> Option<Command> {
     postcard::from_bytes::<LoggedCommand>(bytes).ok()?.try_into().ok()
 }
 
-fn batch(changes: &[(&str, Option<&str>)]) -> Request {
+pub(super) fn batch(changes: &[(&str, Option<&str>)]) -> Request {
     let change = |&(data_id, to): &(&str, Option<&str>)| Change {
         key: key(data_id),
         cas_md5: None,

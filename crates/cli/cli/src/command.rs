@@ -20,6 +20,7 @@ mod config_deleted;
 mod config_gray;
 mod config_listeners;
 mod config_options;
+mod config_own_keys;
 mod config_plan;
 mod config_promote;
 mod config_retention;

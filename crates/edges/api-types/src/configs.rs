@@ -55,6 +55,17 @@ pub struct Config {
     pub content: Arc<str>,
     /// Time of the first publish.
     pub created_at: String,
+    /// Keys whose values belong to this environment. A promotion leaves them out by default.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub own_keys: Vec<Arc<str>>,
+}
+
+/// Request to replace the own keys of a config.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct OwnKeysUpdate {
+    /// All keys whose values belong to this environment, such as `spring.datasource.url`.
+    pub own_keys: Vec<Arc<str>>,
 }
 
 /// One change in a request to change several configs. Either all changes are made, or none.
@@ -94,6 +105,9 @@ pub struct PlannedChange {
     /// if the content replaces another one that is encrypted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encrypted_data_key: Option<Arc<str>>,
+    /// All keys whose values belong to this environment. Unchanged if absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub own_keys: Option<Vec<Arc<str>>>,
 }
 
 /// Past change of a config.
@@ -136,6 +150,9 @@ pub struct ConfigChange {
     /// Key of an encrypted content, itself encrypted by the client.
     #[serde(default, skip_serializing_if = "str::is_empty")]
     pub encrypted_data_key: Arc<str>,
+    /// Keys whose values belong to this environment. A promotion leaves them out by default.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub own_keys: Vec<Arc<str>>,
     /// Content, if it was requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<Arc<str>>,
@@ -235,6 +252,7 @@ impl From<&config::Entry> for Config {
             summary: ConfigSummary::from(entry),
             content: Arc::clone(&entry.content),
             created_at: rfc3339(entry.created_ms),
+            own_keys: entry.details.own_keys.to_vec(),
         }
     }
 }

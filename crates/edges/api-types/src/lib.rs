@@ -99,8 +99,8 @@ pub use config_retention::{ConfigRetention, PurgeResult, RetentionUpdate};
 pub use config_rollout::{Rollout, RolloutGuard, RolloutStart, RolloutState};
 pub use config_syntax::InvalidSyntax;
 pub use configs::{
-    Config, ConfigChange, ConfigHistory, ConfigSummary, PastChange, PastOperation, PlannedChange,
-    RolloutChange,
+    Config, ConfigChange, ConfigHistory, ConfigSummary, OwnKeysUpdate, PastChange, PastOperation,
+    PlannedChange, RolloutChange,
 };
 pub use dates::{ago, moment, parse_rfc3339, rfc3339};
 pub use deleted_configs::DeletedConfig;

@@ -359,6 +359,11 @@ pub(crate) static ROUTES: &[Route] = &[
         .reviewable()
         .summary("Delete a config")
         .returns::<WriteResult>(),
+    route(Method::PUT, "/v1/configs/{}/own-keys", op::configs::own_keys::parse)
+        .reviewable()
+        .summary("Replace the keys of a config that belong to its environment")
+        .body::<api_types::OwnKeysUpdate>(r#"{"own_keys": ["database.url"]}"#)
+        .returns::<WriteResult>(),
     route(Method::GET, "/v1/configs/{}/history", op::configs::history::parse)
         .summary("Show the past versions of a config")
         .returns::<ConfigHistory>(),

@@ -5,7 +5,8 @@ use super::{
     config_archive::{self, ExportArgs, ImportArgs},
     config_compare, config_gray, config_listeners,
     config_options::{PublishOptions, SyntaxOption},
-    config_plan, config_promote, config_retention, config_rollback, config_rollout,
+    config_own_keys, config_plan, config_promote, config_retention, config_rollback,
+    config_rollout,
     review::{BypassOption, ReviewOptions},
     search, service, watch,
 };
@@ -81,6 +82,8 @@ pub(crate) enum Verb {
     Compare(config_compare::Args),
     /// Preview copying configs to another namespace, and publish them in one step
     Promote(config_promote::Args),
+    /// Show or edit the keys that belong to this environment, which promotions leave out
+    OwnKeys(config_own_keys::Args),
     /// Write the configs of a namespace to a zip archive, which Nacos can read, too
     Export(ExportArgs),
     /// Publish the configs of a zip archive
@@ -243,6 +246,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::Search(args) => search::configs(client, format, args).await,
         Verb::Compare(args) => config_compare::run(client, format, args).await,
         Verb::Promote(args) => config_promote::run(client, format, args).await,
+        Verb::OwnKeys(args) => config_own_keys::run(client, format, args).await,
         Verb::Listeners(config) => {
             config_listeners::run(client, format, config.call(Method::GET, &["listeners"])).await
         }

@@ -11,6 +11,7 @@ pub(crate) mod history;
 pub(crate) mod list;
 pub(crate) mod listener_counts;
 pub(crate) mod listeners;
+pub(crate) mod own_keys;
 pub(crate) mod past;
 pub(crate) mod plan;
 pub(crate) mod promotion;

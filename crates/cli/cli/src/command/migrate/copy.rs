@@ -235,6 +235,7 @@ fn change(key: &ConfigKey, config: &Config, state: &State, target: &Inventory) -
         description: Some(Arc::clone(&details.description)),
         tags: Some(Arc::clone(&details.tags)),
         app: Some(Arc::clone(&details.app_name)),
+        own_keys: None,
         encrypted_data_key: Some(Arc::clone(&details.encrypted_data_key)),
     }
 }

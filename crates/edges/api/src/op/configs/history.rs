@@ -71,6 +71,7 @@ fn change(row: &HistoryRow, with_content: bool) -> ConfigChange {
         gray: row.gray.as_ref().map(|rule| rule.name().to_string()),
         rollout,
         encrypted_data_key: Arc::clone(&row.entry.details.encrypted_data_key),
+        own_keys: row.entry.details.own_keys.to_vec(),
         content: with_content.then(|| Arc::clone(&row.entry.content)),
     }
 }

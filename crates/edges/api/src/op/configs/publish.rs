@@ -10,7 +10,7 @@ use crate::{
 };
 use access::{Action, Resource};
 use api_types::PlannedChange;
-use config::{ConfigKey, DetailsPatch, Patch};
+use config::{ConfigKey, DetailsPatch, OwnKeys, Patch};
 use edge::Right;
 use std::sync::Arc;
 
@@ -58,6 +58,7 @@ fn parse_change(planned: PlannedChange) -> Result<ParsedChange, Problem> {
         description: planned.description,
         tags: planned.tags,
         encrypted_data_key: planned.encrypted_data_key,
+        own_keys: planned.own_keys.map(OwnKeys::from_iter),
         ..DetailsPatch::default()
     };
     put::check_type(&update)?;

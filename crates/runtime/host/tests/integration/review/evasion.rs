@@ -17,6 +17,7 @@ const SKILL: &str = "---\nname: pdf\ndescription: Reads files\n---\nRead them.";
 const V1_CALLS: &[(&str, &str)] = &[
     ("PUT /v1/configs/{data_id}", "?namespace=NS evil"),
     ("DELETE /v1/configs/{data_id}", "?namespace=NS"),
+    ("PUT /v1/configs/{data_id}/own-keys", r#"?namespace=NS {"own_keys":["evil"]}"#),
     (
         "POST /v1/configs",
         r#" [{"namespace":"dev","data_id":"x","content":"x"},{"namespace":"NS","data_id":"app","remove":true}]"#,

@@ -149,3 +149,16 @@ fn request_is_limited_in_its_namespaces_and_in_the_versions_that_it_replaces() {
     team.fails("ann", SUBMIT, "too-large");
     assert_eq!(team.server.limits_hit(), [config::limits::CHANGE_REQUESTS]);
 }
+
+#[test]
+fn own_keys_are_reviewed_and_survive_a_nacos_publish() {
+    let mut team = Team::new();
+    team.ok("ann", r#"PUT /v1/configs/app/own-keys?request=why {"own_keys":["b","a","b"]}"#);
+    assert_eq!(team.ok("bob", SHOW)["changes"][0]["after"]["own_keys"], json!(["a", "b"]));
+    assert!(team.ok("bob", "GET /v1/configs/app")["own_keys"].is_null());
+    team.ok("bob", APPROVE);
+    team.permission("PUT", "ann", "direct/*");
+    team.ok("ann", "POST /nacos/v1/cs/configs dataId=app&group=DEFAULT_GROUP&content=new");
+    assert_eq!(team.content("app"), "new");
+    assert_eq!(team.ok("bob", "GET /v1/configs/app")["own_keys"], json!(["a", "b"]));
+}

@@ -16,6 +16,7 @@ use journal::Kind;
 use std::sync::Arc;
 
 /// The values that all entries and history rows of one command share.
+#[derive(Clone)]
 pub(crate) struct Publication {
     pub(crate) revision: Revision,
     pub(crate) at_ms: u64,
@@ -24,11 +25,21 @@ pub(crate) struct Publication {
     pub(crate) review: Option<Reviewed>,
     /// The commands of the leader have only the oldest format.
     pub(crate) format: Format,
+    /// Number of configs that the command changes.
+    pub(crate) batch_size: u16,
 }
 
 impl Publication {
     pub(crate) fn new(revision: Revision, at_ms: u64, author: Author) -> Self {
-        Self { revision, at_ms, author, note: Arc::default(), review: None, format: Format::V4 }
+        Self {
+            revision,
+            at_ms,
+            author,
+            note: Arc::default(),
+            review: None,
+            format: Format::V4,
+            batch_size: 1,
+        }
     }
 
     pub(crate) fn history_row(
@@ -38,6 +49,7 @@ impl Publication {
         gray: Option<GrayRule>,
     ) -> HistoryRow {
         let entry = Entry { author: self.author.clone(), modified_ms: self.at_ms, ..entry };
+        let is_counted = gray.is_none() && self.format.records_batch_size();
         HistoryRow {
             revision: self.revision,
             operation,
@@ -45,6 +57,7 @@ impl Publication {
             gray,
             note: Arc::clone(&self.note),
             review: self.review.clone(),
+            batch_size: is_counted.then_some(self.batch_size),
         }
     }
 
@@ -79,6 +92,7 @@ impl Config {
     pub fn apply(&mut self, index: LogIndex, command: Command) -> Applied {
         self.finish_restore();
         let revision = index.into();
+        self.newest_revision = revision;
         let mut applied = match command {
             Command::Write { write, at_ms, format } => {
                 self.apply_write(revision, *write, at_ms, format)
@@ -102,8 +116,12 @@ impl Config {
         at_ms: u64,
         format: Format,
     ) -> Applied {
-        let Write { action, author, note, review } = write;
-        let mut by = Publication { revision, at_ms, author, note, review: None, format };
+        if let Err(outcome) = self.check_revert(&write) {
+            return without_effect(outcome);
+        }
+        let Write { action, author, note, review, reverts: _ } = write;
+        let mut by =
+            Publication { revision, at_ms, author, note, review: None, format, batch_size: 1 };
         match review {
             Review::Direct => {}
             Review::Request(person) => {
@@ -216,7 +234,9 @@ impl Config {
         if entry.content.len() <= rows::INLINE_BYTES_MAX {
             return None;
         }
-        let mut equal = self.current_versions(&entry.key).filter(|it| it.has_content_of(entry));
+        let mut equal = self
+            .current_versions(&entry.key)
+            .filter(|it| it.has_content(&entry.md5, &entry.content));
         if let Some(shared) = equal.find_map(|version| self.history.content_row(version)) {
             return Some(shared);
         }

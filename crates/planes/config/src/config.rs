@@ -63,6 +63,8 @@ pub struct Config {
     /// Size of all entries and gray versions.
     pub(crate) contents_bytes: Usage,
     pub(crate) history: History,
+    /// No history row is newer than this, and all future ones will be.
+    pub(crate) newest_revision: Revision,
     pub(crate) deletions: Deletions,
     /// Time at which this node proposed a command for `Input::MaintainHistory` that is not applied
     /// yet.
@@ -128,6 +130,7 @@ impl Config {
             grays: BTreeMap::new(),
             contents_bytes: Usage::default(),
             history: History::default(),
+            newest_revision: Revision(0),
             deletions: Deletions::default(),
             maintenance_proposed: None,
             awaiting_content: BTreeMap::new(),
@@ -261,6 +264,7 @@ impl Config {
                 self.listeners.unlisten((to, listener), &keys);
                 Ok(reply(Reply::Listening(Vec::new())))
             }
+            Request::Changes { query } => self.changes(query).map(reply),
             Request::Deleted { after } => self.deleted(&after).map(reply),
             Request::History { key, before, limit } => {
                 self.load(HistoryReader { to, id, count: None }, &key, before, 0, limit)

@@ -37,6 +37,11 @@ impl Format {
         self.has_fields
     }
 
+    /// Whether history rows say how many configs have changed together.
+    pub(crate) fn records_batch_size(self) -> bool {
+        self.has_fields
+    }
+
     /// Whether a config's first data key ends a rollout that has none.
     pub(crate) fn ends_plain_rollout(self) -> bool {
         self.has_fields

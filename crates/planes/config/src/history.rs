@@ -1,10 +1,12 @@
 //! In-memory index of the history, sufficient to decide which rows to drop and which to load.
 
+mod changes;
 mod deleted;
 mod pool;
 mod read;
 mod versions;
 
+pub use changes::{ChangePage, ChangeQuery, RecordedChange};
 pub use deleted::Deletion;
 pub use read::HistoryRead;
 pub(crate) use versions::RowSummary;
@@ -89,6 +91,11 @@ impl History {
 
     pub fn count(&self, key: &ConfigKey) -> usize {
         self.rows(key).len()
+    }
+
+    /// Revision of the last change of the formal version, which may be its removal.
+    pub fn last_formal_change(&self, key: &ConfigKey) -> Option<Revision> {
+        Some(self.rows(key).iter().rfind(|row| row.gray.is_none())?.revision)
     }
 
     /// Time of the newest row of a key.

@@ -65,6 +65,7 @@
 //!
 //! `Action::Publish` changes several configs atomically: either all changes take effect, or none.
 //! It becomes one command, which checks all CAS conditions before it changes anything.
+//! `revert.rs` undoes such a command with another one.
 //!
 //! # Review
 //!
@@ -144,6 +145,7 @@ mod patch;
 mod request;
 mod restore;
 mod retention;
+mod revert;
 mod review;
 mod rollout;
 mod surface;
@@ -162,7 +164,10 @@ pub use content::Content;
 pub use deleted_names::DeletedNames;
 pub use format::rows::{DecodedRows, GRAYS as GRAYS_TABLE, HISTORY as HISTORY_TABLE};
 pub use gray::GRAY_VERSIONS_MAX;
-pub use history::{Deletion, HISTORY_REPLY_BYTES_MAX, HISTORY_REPLY_ROWS_MAX, HistoryRead};
+pub use history::{
+    ChangePage, ChangeQuery, Deletion, HISTORY_REPLY_BYTES_MAX, HISTORY_REPLY_ROWS_MAX,
+    HistoryRead, RecordedChange,
+};
 pub use labels::{LabelRule, LabelRuleError, Labels};
 pub use listeners::{LISTENERS_MAX, LISTENERS_SHOWN_MAX};
 pub use many::{
@@ -181,6 +186,7 @@ pub use retention::{
     HISTORY_DELETED_ROWS_MAX, HISTORY_VERSIONS_KEPT, HistoryCommand, Retention, RetentionPatch,
     SizeLimit, VoterDisks,
 };
+pub use revert::{RevertRefusal, Undo, plan_revert};
 pub use review::{
     Authority, CHANGE_REQUESTS_MAX, ChangeRequest, Decision, PENDING_REQUESTS_MAX, Person,
     Privilege, RequestState, RequestedChange, ReviewRefusal, ReviewRequest, Reviewed, Verdict,

@@ -218,11 +218,17 @@ impl Config {
             refused.into_iter().for_each(|change| self.report_refusal(&change.key, &outcome));
             return without_effect(outcome);
         }
+        let mut changes: Vec<_> = changes.into_iter().enumerate().collect();
+        // Even the removal of a missing config is recorded, in the names of deleted configs.
+        changes.retain(|(_, change)| !self.is_published(change));
+        let effective =
+            changes.iter().filter(|(_, it)| it.to.is_some() || self.entry(&it.key).is_some());
+        let by = &Publication { batch_size: effective.count() as u16, ..by.clone() };
         let revision = by.revision;
         let first_output = self.outputs.len();
         let mut rows = Vec::new();
         let mut changed = Vec::new();
-        for (place, StampedChange { key, to, .. }) in changes.into_iter().enumerate() {
+        for (place, StampedChange { key, to, .. }) in changes {
             let Some(content) = to else {
                 let removed = self.apply_remove(&key, by);
                 changed.extend(removed.changes);
@@ -237,15 +243,19 @@ impl Config {
                 // config lists show this value as the id.
                 entry.created = Revision(revision.0 + ((place as u64) << PLACE_SHIFT));
             }
-            if !replaced.is_some_and(|replaced| entry.repeats(replaced)) {
-                changed.push(ChangeKind::Published.of(&entry.key));
-                self.set(entry, by, &mut rows);
-            }
+            changed.push(ChangeKind::Published.of(&entry.key));
+            self.set(entry, by, &mut rows);
         }
         self.publish_views_first(first_output);
         let outcome =
             if changed.is_empty() { Outcome::Unchanged } else { Outcome::Published(revision) };
         Applied { outcome, rows, changes: changed }
+    }
+
+    /// Whether a completed change only repeats the current version.
+    fn is_published(&self, change: &StampedChange) -> bool {
+        let (Some(to), Some(current)) = (&change.to, self.entry(&change.key)) else { return false };
+        *to.details == current.details && current.has_content(&to.md5, &to.content)
     }
 
     /// Outcome with which a write of these patches would be refused now, if any.

@@ -130,13 +130,12 @@ impl Entry {
     /// Whether publishing this entry over `current` would change nothing but revision, time and
     /// author.
     pub(crate) fn repeats(&self, current: &Self) -> bool {
-        self.details == current.details && self.has_content_of(current)
+        self.details == current.details && self.has_content(&current.md5, &current.content)
     }
 
     /// Equal md5s do not prove this, because collisions can be constructed.
-    pub(crate) fn has_content_of(&self, other: &Self) -> bool {
-        self.md5 == other.md5
-            && (Arc::ptr_eq(&self.content, &other.content) || self.content == other.content)
+    pub(crate) fn has_content(&self, md5: &str, content: &Arc<str>) -> bool {
+        *self.md5 == *md5 && (Arc::ptr_eq(&self.content, content) || self.content == *content)
     }
 
     /// Shares the memory of equal texts. Neighboring configs mostly differ only in their data ids
@@ -177,6 +176,9 @@ pub struct HistoryRow {
     pub note: Arc<str>,
     /// `None` for a direct write.
     pub review: Option<Reviewed>,
+    /// Number of formal versions that the command has changed, which reveals missing rows. `None`
+    /// for gray versions, imports and commands in older formats.
+    pub batch_size: Option<u16>,
 }
 
 impl HistoryRow {
@@ -188,7 +190,15 @@ impl HistoryRow {
         entry: Entry,
         gray: Option<GrayRule>,
     ) -> Self {
-        Self { revision, operation, entry, gray, note: Arc::default(), review: None }
+        Self {
+            revision,
+            operation,
+            entry,
+            gray,
+            note: Arc::default(),
+            review: None,
+            batch_size: None,
+        }
     }
 }
 

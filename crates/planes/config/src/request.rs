@@ -61,6 +61,10 @@ pub enum Request {
         /// id.
         after: ConfigKey,
     },
+    /// Find the changes of many configs, without their contents.
+    Changes {
+        query: crate::ChangeQuery,
+    },
     /// Read a page of the changes of a key, newest first, with their total number.
     HistoryPage {
         key: ConfigKey,
@@ -193,6 +197,8 @@ pub enum Reply {
     },
     /// Reply to `Deleted`.
     Deleted(Vec<crate::Deletion>),
+    /// Reply to `Changes`.
+    Changes(Box<crate::ChangePage>),
     /// Reply to `Watch` and `Unwatch`.
     Watching,
     /// Listeners of a key, unordered.
@@ -319,6 +325,7 @@ impl Reply {
             | Self::ChangeRequests(_)
             | Self::History(_)
             | Self::Deleted(_)
+            | Self::Changes(_)
             | Self::HistoryPage { .. }
             | Self::Listeners(_)
             | Self::Rollout(_)

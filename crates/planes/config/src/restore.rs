@@ -6,6 +6,7 @@ use crate::{
     history::{History, RowSummary},
     review::RequestStore,
 };
+use base::Revision;
 use plane::Usage;
 use std::sync::Arc;
 
@@ -24,6 +25,7 @@ impl Config {
         self.grays.clear();
         self.contents_bytes = Usage::default();
         self.history = History::default();
+        self.newest_revision = Revision(0);
         self.retention = Retention::default();
         self.deletions.reset();
         self.rollouts.clear();
@@ -89,9 +91,10 @@ impl Config {
         let summary = RowSummary::new(row, content, current.is_some());
         // The key of the current version is equal, and its texts are in memory anyway.
         let key = current.map_or(key, |entry| &entry.key).clone();
-        if summary.is_removal {
+        if summary.is_removal() {
             self.deletions.learn(&key);
         }
+        self.newest_revision = self.newest_revision.max(row.revision);
         self.history.insert(&key, summary);
     }
 

@@ -287,7 +287,7 @@ impl Config {
         for Dropped { row, unused_content } in self.history.remove(key, revisions) {
             rows.push(rows::no_history(key, row.revision));
             rows.extend(unused_content.map(|revision| rows::no_content(key, revision)));
-            if row.is_removal {
+            if row.is_removal() {
                 rows.extend(self.deletions.store(key));
             }
             if row.removes_formal_version() {

@@ -9,6 +9,7 @@ mod own_keys;
 mod patches;
 mod refusals;
 mod retention;
+mod reverts;
 mod review;
 mod rollouts;
 mod scripts;

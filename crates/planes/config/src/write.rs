@@ -7,6 +7,7 @@ use crate::{
     GrayPatch, GrayRule, PastVersion, Patch, Person, RolloutPlan, RolloutStart, StampedChange,
     StampedContent, StampedPastVersion,
 };
+use base::Revision;
 use std::sync::Arc;
 
 /// Everything that a client says about a change. It takes effect atomically.
@@ -17,6 +18,8 @@ pub struct Write {
     /// The author's reason, in at most 512 characters. Only a change request must have one.
     pub note: Arc<str>,
     pub review: Review,
+    /// The revision that this write undoes. It must still be the last change of every config.
+    pub reverts: Option<Revision>,
 }
 
 /// How a write passes the protection of its namespace.
@@ -66,7 +69,7 @@ impl Write {
     /// A direct write without a note.
     #[must_use]
     pub fn new(action: Action, author: Author) -> Self {
-        Self { action, author, note: Arc::default(), review: Review::Direct }
+        Self { action, author, note: Arc::default(), review: Review::Direct, reverts: None }
     }
 
     /// The configs that the write names.

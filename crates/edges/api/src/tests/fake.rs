@@ -262,6 +262,7 @@ pub(super) fn rows() -> Vec<HistoryRow> {
         gray: None,
         note: "".into(),
         review: None,
+        batch_size: None,
     };
     vec![row(12, Operation::Update, "b"), row(7, Operation::Insert, "a")]
 }

@@ -27,6 +27,7 @@ pub(super) fn of_configs(request: &Request) -> Option<Event> {
         | R::History { .. }
         | R::HistoryPage { .. }
         | R::Deleted { .. }
+        | R::Changes { .. }
         | R::Watch { .. }
         | R::Unwatch { .. }
         | R::ListenersAt { .. }

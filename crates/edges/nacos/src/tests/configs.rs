@@ -39,7 +39,7 @@ fn grpc_gray_version_is_selected_by_tag_and_address() {
         unary 4 ConfigChangeBatchListenResponse {"resultCode":200,"errorCode":0,"changedConfigs":[],"success":true}
         unary 5 ConfigQueryResponse {"resultCode":200,"errorCode":0,"content":"beta","encryptedDataKey":"","contentType":"text","md5":"4","lastModified":1795232693996,"beta":true,"success":true}
         ask q2 Config(Received { listener: 0, key: ConfigKey { namespace: "public", group: "G", data_id: "a" }, md5: "4" })
-        ask q3 Config(Write(Write { action: RemoveGray { key: ConfigKey { namespace: "public", group: "G", data_id: "a" }, name: Tag("red") }, author: Author { user: "", address: "10.0.0.9" }, note: "", review: Direct }))
+        ask q3 Config(Write(Write { action: RemoveGray { key: ConfigKey { namespace: "public", group: "G", data_id: "a" }, name: Tag("red") }, author: Author { user: "", address: "10.0.0.9" }, note: "", review: Direct, reverts: None }))
         "#,
     );
 }

@@ -24,7 +24,7 @@ fn removal_by_ids_needs_permission_for_each_config() {
         r#"
         http 1 403 application/json;charset=UTF-8 | {"timestamp":"2026-11-21T03:44:53.996+00:00","status":403,"error":"Forbidden","message":"authorization failed!","path":"/nacos/v1/cs/configs"}
         http 2 403 application/json;charset=UTF-8 | {"timestamp":"2026-11-21T03:44:53.996+00:00","status":403,"error":"Forbidden","message":"user not found!","path":"/nacos/v1/cs/configs"}
-        ask q3 Config(Write(Write { action: Remove { key: ConfigKey { namespace: "public", group: "G", data_id: "a" } }, author: Author { user: "ann", address: "10.0.0.9" }, note: "", review: Direct }))
+        ask q3 Config(Write(Write { action: Remove { key: ConfigKey { namespace: "public", group: "G", data_id: "a" } }, author: Author { user: "ann", address: "10.0.0.9" }, note: "", review: Direct, reverts: None }))
         http 4 403 application/json;charset=UTF-8 | {"timestamp":"2026-11-21T03:44:53.996+00:00","status":403,"error":"Forbidden","message":"authorization failed!","path":"/nacos/v1/cs/configs"}
         "#,
     );

@@ -86,6 +86,7 @@ fn with(mut command: Command, field: Field) -> Decoded<Command> {
         Field::Note(note) => write.note = note,
         Field::Request(person) => write.review = Review::Request(person),
         Field::Bypass(reason) => write.review = Review::Bypass { reason },
+        Field::Reverts(revision) => write.reverts = Some(revision),
         Field::OwnKeys(sets) => {
             let patches = patches_of(&mut write.action);
             if patches.len() != sets.len() {

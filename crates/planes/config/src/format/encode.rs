@@ -51,7 +51,7 @@ impl From<Command> for LoggedCommand {
 
 /// The fields that protocol 4 cannot hold. The node rejects them until the upgrade is finalized.
 fn fields_beyond_v4(write: &mut Write) -> Vec<Field> {
-    let mut fields = Vec::new();
+    let mut fields = Vec::from_iter(write.reverts.map(Field::Reverts));
     let patches = patches_of(&mut write.action);
     if patches.iter().any(|patch| patch.own_keys.is_some()) {
         let sets = patches.iter().map(|patch| patch.own_keys.as_ref().map(OwnKeys::to_vec));
@@ -61,7 +61,7 @@ fn fields_beyond_v4(write: &mut Write) -> Vec<Field> {
 }
 
 fn write_v5(write: Write, at_ms: u64, mut fields: Vec<Field>) -> LoggedCommand {
-    let Write { action, author, note, review } = write;
+    let Write { action, author, note, review, reverts: _ } = write;
     if !note.is_empty() {
         fields.push(Field::Note(note));
     }
@@ -74,7 +74,7 @@ fn write_v5(write: Write, at_ms: u64, mut fields: Vec<Field>) -> LoggedCommand {
 }
 
 fn write_v4(write: Write, at_ms: u64) -> LoggedCommand {
-    let Write { mut action, author, note, review } = write;
+    let Write { mut action, author, note, review, reverts: _ } = write;
     if let Action::PatchGray { may_create, .. } = &mut action {
         // Protocol 4 has only the stricter condition.
         *may_create = false;

@@ -23,10 +23,11 @@ enum Field {
     Approved { request: u64, approver: Arc<str> },
     Bypassed { reason: Arc<str> },
     OwnKeys(Vec<Arc<str>>),
+    BatchSize(u16),
 }
 
 pub(super) fn encode(row: HistoryRow, content: Option<ContentRow>) -> Vec<u8> {
-    let HistoryRow { revision, operation, mut entry, gray, note, review } = row;
+    let HistoryRow { revision, operation, mut entry, gray, note, review, batch_size } = row;
     if content.is_some() {
         entry.content = Arc::default();
     }
@@ -37,6 +38,7 @@ pub(super) fn encode(row: HistoryRow, content: Option<ContentRow>) -> Vec<u8> {
     if !entry.details.own_keys.is_empty() {
         fields.push(Field::OwnKeys(entry.details.own_keys.to_vec()));
     }
+    fields.extend(batch_size.map(Field::BatchSize));
     let head: Head = (revision, operation, entry, gray);
     if !fields.is_empty() {
         encoded_as(VERSION_WITH_FIELDS, &(head, note, content, fields))
@@ -71,6 +73,7 @@ pub(super) fn decode(value: &[u8]) -> Result<Stored<HistoryRow>, String> {
             }
             Field::Bypassed { reason } => row.review = Some(Reviewed::Bypassed { reason }),
             Field::OwnKeys(keys) => row.entry.details.own_keys = keys.into_iter().collect(),
+            Field::BatchSize(size) => row.batch_size = Some(size),
         }
     }
     Ok((row, content))

@@ -97,6 +97,7 @@ pub enum Field {
     Bypass(Arc<str>),
     /// One item for each `DetailsPatch` of the write.
     OwnKeys(Vec<Option<Vec<Arc<str>>>>),
+    Reverts(Revision),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -201,7 +202,7 @@ impl LoggedCommand {
 impl Field {
     fn protocol(&self) -> u16 {
         match self {
-            Self::Note(_) | Self::Request(_) | Self::Bypass(_) => 5,
+            Self::Note(_) | Self::Request(_) | Self::Bypass(_) | Self::Reverts(_) => 5,
             Self::OwnKeys(_) => OWN_KEYS_PROTOCOL,
         }
     }

@@ -22,8 +22,9 @@ pub(crate) struct RowSummary {
     /// Revision in the key of the content's row. `None` if the content is inline.
     pub content_revision: Option<Revision>,
     pub is_current: bool,
-    pub is_removal: bool,
-    gray: Option<Box<GrayName>>,
+    pub operation: Operation,
+    pub batch_size: Option<u16>,
+    pub gray: Option<Box<GrayName>>,
     content_bytes: u32,
     other_bytes: u32,
 }
@@ -40,7 +41,8 @@ impl RowSummary {
             at_ms: entry.modified_ms,
             content_revision: content.map(|content| content.revision),
             is_current,
-            is_removal: row.operation == Operation::Delete,
+            operation: row.operation,
+            batch_size: row.batch_size,
             gray: row.gray.as_ref().map(|rule| Box::new(rule.name())),
             content_bytes: content.map_or(entry.content.len() as u32, |content| content.bytes),
             other_bytes: other_bytes as u32,
@@ -56,14 +58,18 @@ impl RowSummary {
         Some(ContentRow { revision: self.content_revision?, bytes: self.content_bytes })
     }
 
+    pub fn is_removal(&self) -> bool {
+        self.operation == Operation::Delete
+    }
+
     pub fn removes_formal_version(&self) -> bool {
-        self.is_removal && self.gray.is_none()
+        self.is_removal() && self.gray.is_none()
     }
 
     /// Whether the next change continues this series with the same stored content, which then
     /// counts only there.
     fn passes_content_to(&self, next: &Self) -> bool {
-        let is_continued = !self.is_removal && self.gray == next.gray;
+        let is_continued = !self.is_removal() && self.gray == next.gray;
         is_continued
             && self.content_revision.is_some()
             && self.content_revision == next.content_revision
@@ -99,7 +105,7 @@ impl Versions {
 
     /// The last change of the formal version, if it is a removal.
     pub fn deletion(&self) -> Option<&RowSummary> {
-        self.0.iter().rfind(|row| row.gray.is_none()).filter(|row| row.is_removal)
+        self.0.iter().rfind(|row| row.gray.is_none()).filter(|row| row.is_removal())
     }
 
     /// Adds a row. The row before it in its series is not current any more.
@@ -138,7 +144,7 @@ impl Versions {
         Some(Past {
             bytes,
             rows: self.0.len(),
-            is_deleted: newest.is_removal && self.0.iter().all(|row| !row.is_current),
+            is_deleted: newest.is_removal() && self.0.iter().all(|row| !row.is_current),
             since: self.0.get(oldest + 1).unwrap_or(newest).revision,
             aging_since_ms: self.first_to_expire().map(|(since_ms, _)| since_ms),
         })
@@ -166,7 +172,7 @@ impl Versions {
         let last = series.clone().next_back()?;
         let cause = if series.clone().nth(HISTORY_VERSIONS_KEPT).is_some() {
             series.nth(1)?
-        } else if last.is_removal {
+        } else if last.is_removal() {
             last
         } else if last.gray.is_some() && !last.is_current {
             // A gray version that became the formal one has no removal. It ended with the newest

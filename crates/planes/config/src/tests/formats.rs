@@ -59,6 +59,7 @@ fn rows_keep_their_encoding() {
         changes.push(HistoryRow { note: "why".into(), review: Some(review), ..changes[0].clone() });
     }
     changes.push(HistoryRow { entry: marked_entry(), gray: None, ..changes[0].clone() });
+    changes.push(HistoryRow { batch_size: Some(3), gray: None, ..changes[0].clone() });
     history.check(directory, &changes);
     let grays: Format<Gray> = Format {
         name: "grays",

@@ -138,7 +138,16 @@ struct Model {
 impl Model {
     fn apply(&mut self, index: u64, command: &Command) -> Outcome {
         let Command::Write { write, at_ms, .. } = command.clone() else { panic!("not a write") };
-        self.write(index, write.action, write.author, at_ms)
+        let before = self.entries.clone();
+        let outcome = self.write(index, write.action, write.author, at_ms);
+        let published = self.entries.iter().filter(|it| it.revision.0 == index).count();
+        let removed =
+            before.iter().filter(|old| self.entries.iter().all(|it| it.key != old.key)).count();
+        for row in self.history.iter_mut().filter(|it| it.revision.0 == index && it.gray.is_none())
+        {
+            row.batch_size = Some((published + removed) as u16);
+        }
+        outcome
     }
 
     fn write(&mut self, index: u64, action: Action, author: Author, at_ms: u64) -> Outcome {

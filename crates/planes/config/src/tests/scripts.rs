@@ -510,6 +510,7 @@ impl Conversation {
 
     fn reply(&self, reply: Reply) -> String {
         match reply {
+            Reply::Changes(page) => format!("{page:?}"),
             Reply::Deleted(deletions) => format!("{deletions:?}"),
             Reply::Listening(keys) => {
                 let keys: Vec<&str> = keys.iter().map(|key| key.data_id.as_ref()).collect();

@@ -12,7 +12,7 @@ impl Config {
         at_ms: u64,
     ) -> Result<Command, Refusal> {
         self.protect_data_key(&mut write.action);
-        let Write { action, author, note, review } = &mut *write;
+        let Write { action, author, note, review, reverts: _ } = &mut *write;
         self.check_action(action, at_ms)?;
         check::author(author)?;
         check::note(note)?;

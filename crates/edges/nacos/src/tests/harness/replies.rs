@@ -17,6 +17,7 @@ fn history(text: &str) -> Vec<config::HistoryRow> {
             entry: entry(words[3]),
             gray: Some(words[2]).filter(|rule| !rule.is_empty()).map(gray_rule),
             review: None,
+            batch_size: None,
             note: words.get(4).copied().unwrap_or_default().into(),
         }
     };

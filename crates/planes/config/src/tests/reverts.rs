@@ -1,0 +1,109 @@
+//! Searches for changes, and the conditions of a revert.
+
+use super::{
+    laws::{proposed, stored_history},
+    retention::Node,
+    scripts::{key, publish, start_rollout},
+    writes::batch,
+};
+use crate::{
+    Action, Author, CHANGES_MAX, ChangePage, ChangeQuery, Command, DetailsPatch, Outcome, Reply,
+    Request, RevertRefusal, Undo, Write, plan_revert,
+};
+use base::{Now, Revision};
+
+const RELEASE: Revision = Revision(2);
+
+/// A node whose last command has updated `a`, removed `b` and created `c`.
+fn released(protocol: u16) -> Node {
+    let mut node = Node::new();
+    node.run(batch(&[("a", Some("a1")), ("b", Some("b1")), ("same", Some("s"))]));
+    let release = batch(&[
+        ("a", Some("a2")),
+        ("b", None),
+        ("c", Some("c2")),
+        ("same", Some("s")),
+        ("absent", None),
+    ]);
+    let command = proposed(&mut node.config, Now::START, release);
+    node.apply(command.for_protocol(protocol));
+    assert_eq!(node.restart(), None);
+    node
+}
+
+fn page(node: &Node, query: ChangeQuery) -> ChangePage {
+    let Ok(Reply::Changes(page)) = node.config.changes(query) else { panic!("no page") };
+    *page
+}
+
+fn revert(node: &mut Node) -> Result<Command, RevertRefusal> {
+    let changes = page(node, ChangeQuery::of(RELEASE)).changes;
+    let plan = plan_revert(&changes, |key| node.config.running_rollout(key).is_some())?;
+    let rows = stored_history(&node.config, &node.tables);
+    let former = plan.into_iter().map(|Undo { key, restores }| {
+        let row = rows.iter().find(|it| it.entry.key == key && Some(it.revision) == restores);
+        (key, row.map(|row| row.entry.clone()))
+    });
+    let write = Write::revert(RELEASE, former.collect(), Author::default());
+    Ok(proposed(&mut node.config, Now::START, Request::Write(Box::new(write))).for_protocol(5))
+}
+
+#[test]
+fn revert_undoes_updates_removals_and_creations_once() {
+    let mut node = released(5);
+    let command = revert(&mut node).expect("nothing has changed");
+    assert_eq!(node.apply(command.clone()), Outcome::Published(Revision(3)));
+    let contents: Vec<&str> = node.config.entries.values().map(|it| &*it.content).collect();
+    assert_eq!(contents, ["a1", "b1", "s"]);
+    assert!(matches!(node.apply(command), Outcome::Conflicts(_)));
+}
+
+#[test]
+fn change_with_the_same_md5_stops_a_proposed_revert() {
+    let details = Box::new(DetailsPatch::of_key(Some("k".into())));
+    let add_key = Request::write(Action::Describe { key: key("a"), details }, Author::default());
+    for (requests, refusal) in [
+        (vec![add_key], RevertRefusal::Changed(key("a"))),
+        (vec![publish("b", "x", None), batch(&[("b", None)])], RevertRefusal::Changed(key("b"))),
+        (vec![start_rollout("c", "x", &[100], None)], RevertRefusal::RolloutRunning(key("c"))),
+    ] {
+        let mut node = released(5);
+        let late = revert(&mut node).expect("nothing has changed");
+        for request in requests {
+            node.run(request);
+        }
+        let before = node.config.entries.clone();
+        assert!(matches!(node.apply(late), Outcome::Conflicts(_)));
+        assert_eq!(node.config.entries, before);
+        assert_eq!(revert(&mut node), Err(refusal));
+    }
+}
+
+#[test]
+fn revert_needs_proof_that_the_history_is_complete() {
+    assert_eq!(revert(&mut released(4)), Err(RevertRefusal::Uncounted));
+    for purged in ["a", "b"] {
+        let mut node = released(5);
+        node.run(Request::write(Action::Purge { key: key(purged) }, Author::default()));
+        assert_eq!(revert(&mut node), Err(RevertRefusal::Incomplete));
+    }
+}
+
+#[test]
+fn long_search_ignores_commands_between_its_steps() {
+    const ROUNDS: usize = 20;
+    let mut node = Node::new();
+    let names: Vec<String> = (0..CHANGES_MAX).map(|number| number.to_string()).collect();
+    let publish_all =
+        |content: &str| batch(&Vec::from_iter(names.iter().map(|it| (it.as_str(), Some(content)))));
+    for round in 0..ROUNDS {
+        node.run(publish_all(&round.to_string()));
+    }
+    let first = page(&node, ChangeQuery::since("public".into(), 0, None));
+    node.run(publish_all("late"));
+    let second = page(&node, first.next.expect("a step is short"));
+    assert_eq!(second.next, None);
+    assert_eq!(first.changes.len() + second.changes.len(), ROUNDS * CHANGES_MAX);
+    assert_eq!(page(&node, ChangeQuery::since("public".into(), u64::MAX, None)).changes, []);
+    assert_eq!(page(&node, ChangeQuery::since("dev".into(), 0, None)).changes, []);
+}

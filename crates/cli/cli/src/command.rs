@@ -15,6 +15,7 @@ mod completion;
 mod config;
 mod config_apply;
 mod config_archive;
+mod config_changes;
 mod config_compare;
 mod config_deleted;
 mod config_gray;

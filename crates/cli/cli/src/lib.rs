@@ -2,6 +2,7 @@
 #![forbid(unsafe_code)]
 
 mod client;
+mod clock;
 mod command;
 mod demo;
 mod options;

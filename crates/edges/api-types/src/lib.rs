@@ -17,6 +17,7 @@ mod cache_switch;
 mod cache_warnings;
 mod cause;
 mod change_requests;
+mod change_sets;
 mod config_archive;
 mod config_gray;
 mod config_listeners;
@@ -85,6 +86,7 @@ pub use change_requests::{
     ChangeRequest, ChangeRequestState, ChangeRequestSummary, RequestedChange, RequestedRollout,
     RequestedVersion, ReviewComment, ReviewDecision,
 };
+pub use change_sets::{ChangeSet, ChangeSetConfig, ChangeSetDetails, ChangeSets};
 pub use config_archive::{ImportResult, UnpublishedConfig};
 pub use config_gray::{GrayLabels, GrayUpdate, GrayVersion};
 pub use config_listeners::{

@@ -331,6 +331,16 @@ pub(crate) static ROUTES: &[Route] = &[
             r#"[{"data_id": "app", "operation": "insert", "content": "a: 1", "modified_at": "2026-11-21T03:44:55Z"}]"#,
         )
         .returns::<WriteResult>(),
+    route(Method::GET, "/v1/config-changes", op::configs::changes::parse)
+        .summary("List the recent changes in a namespace, grouped by publish or change request")
+        .returns::<api_types::ChangeSets>(),
+    route(Method::GET, "/v1/config-changes/{}", op::configs::revert::get)
+        .summary("Show the changes of one revision, and whether they can be reverted")
+        .returns::<api_types::ChangeSetDetails>(),
+    route(Method::POST, "/v1/config-changes/{}/revert", op::configs::revert::revert)
+        .reviewable()
+        .summary("Undo all changes of one revision, or none of them")
+        .returns::<WriteResult>(),
     route(Method::GET, "/v1/deleted-configs", op::configs::deleted::parse)
         .summary("List the deleted configs that can be restored")
         .returns::<List<api_types::DeletedConfig>>(),

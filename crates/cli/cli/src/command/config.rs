@@ -3,7 +3,7 @@
 use super::{
     config_apply::{self, ApplyArgs},
     config_archive::{self, ExportArgs, ImportArgs},
-    config_compare, config_gray, config_listeners,
+    config_changes, config_compare, config_gray, config_listeners,
     config_options::{PublishOptions, SyntaxOption},
     config_own_keys, config_plan, config_promote, config_retention, config_rollback,
     config_rollout,
@@ -111,6 +111,10 @@ pub(crate) enum Verb {
         #[command(flatten)]
         review: ReviewOptions,
     },
+    /// Show what has changed in a namespace in the last hour, newest first
+    Changes(config_changes::ListArgs),
+    /// Undo a whole publish or change request in one step, unless a config has changed since
+    Revert(config_changes::RevertArgs),
     /// Remove a config
     Delete {
         #[command(flatten)]
@@ -257,6 +261,8 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::Rollback { config, to, options, review } => {
             config_rollback::run(client, &config, to, &options, &review).await
         }
+        Verb::Changes(args) => config_changes::list(client, format, args).await,
+        Verb::Revert(args) => config_changes::revert(client, format, args).await,
         Verb::Delete { config, review } => delete(client, format, &config, &review).await,
         Verb::Purge { config, bypass } => {
             config_retention::purge(client, format, &config, &bypass).await
@@ -509,10 +515,10 @@ fn change_name(change: &ConfigChange) -> String {
     }
 }
 
-fn review_of(change: &ConfigChange) -> String {
-    match (change.change_request, &change.approved_by, &change.bypass_reason) {
-        (Some(id), Some(approver), _) => format!("request {id}, approved by {approver}"),
-        (_, _, Some(reason)) => format!("bypassed: {reason}"),
+pub(super) fn review_text(approval: Option<(u64, &str)>, bypass_reason: Option<&str>) -> String {
+    match (approval, bypass_reason) {
+        (Some((id, approver)), _) => format!("request {id}, approved by {approver}"),
+        (_, Some(reason)) => format!("bypassed: {reason}"),
         _ => String::new(),
     }
 }
@@ -530,7 +536,10 @@ fn change_rows(history: &ConfigHistory) -> Rows {
             change.address.to_string(),
             change.bytes.to_string(),
             change.md5.to_string(),
-            review_of(change),
+            review_text(
+                change.change_request.zip(change.approved_by.as_deref()),
+                change.bypass_reason.as_deref(),
+            ),
             change.note.to_string(),
         ]);
     }

@@ -2,6 +2,7 @@
 
 pub(crate) mod archive;
 pub(crate) mod at;
+pub(crate) mod changes;
 pub(crate) mod compare;
 pub(crate) mod delete;
 pub(crate) mod deleted;
@@ -18,6 +19,7 @@ pub(crate) mod promotion;
 pub(crate) mod publish;
 pub(crate) mod put;
 pub(crate) mod retention;
+pub(crate) mod revert;
 pub(crate) mod rollout;
 pub(crate) mod search;
 pub(crate) mod validation;

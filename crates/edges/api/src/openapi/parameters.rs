@@ -23,6 +23,7 @@ const fn path(
 
 const PATH: &[PathParameter] = &[
     path("change-requests", "id", "Number of the change request", "1"),
+    path("config-changes", "revision", "Revision of the publish or the approval", "12"),
     path("configs", "data_id", "Data id of the config", "app"),
     path("gray", "version", "Name of the gray version: `beta` or `tag_…`", "beta"),
     path("instances", "instance", "Address of the instance: `ip:port`", "10.0.0.1:8080"),

@@ -267,6 +267,21 @@ pub(super) fn rows() -> Vec<HistoryRow> {
     vec![row(12, Operation::Update, "b"), row(7, Operation::Insert, "a")]
 }
 
+/// The newest change in [`rows`].
+pub(super) fn changes() -> config::Reply {
+    let change = config::RecordedChange {
+        key: key().into(),
+        revision: Revision(12),
+        at_ms: 1_795_232_690_000,
+        operation: Operation::Update,
+        gray: None,
+        batch_size: Some(1),
+        previous: Some(Revision(7)),
+        is_superseded: false,
+    };
+    config::Reply::Changes(Box::new(config::ChangePage { changes: vec![change], next: None }))
+}
+
 /// Rollout of the config `app` in its second step. One instance of `web` has become unhealthy.
 pub(super) fn rollout() -> config::Rollout {
     let author = config::Author { user: "nacos".into(), address: "10.0.0.9".into() };

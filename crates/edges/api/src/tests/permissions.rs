@@ -34,6 +34,7 @@ fn success(request: &Request) -> &'static str {
             _ => "published",
         },
         Request::Config(config::Request::History { .. }) => "rows",
+        Request::Config(config::Request::Changes { .. }) => "recorded changes",
         Request::Config(config::Request::Deleted { .. }) => "no deletions",
         Request::Config(config::Request::Listeners { .. }) => "listeners",
         Request::Config(config::Request::CheckMany { .. }) => "accepted",
@@ -231,8 +232,9 @@ fn check_response(
     place: &str,
 ) {
     let (status, body) = (response.status().as_u16(), String::from_utf8_lossy(response.body()));
-    // A change request does not exist for those who may not read it.
-    let is_hidden = status == 404 && place.contains("/change-requests/");
+    // A change or a change request does not exist for those who may not read it.
+    let is_hidden = status == 404
+        && (place.contains("/change-requests/") || place.contains("/config-changes/"));
     assert!(is_hidden || [200, 401, 403].contains(&status), "{place}: {status} {body}");
     let json = &operation["responses"]["200"]["content"]["application/json"];
     // Skips archives, which are not JSON, and streams, whose body is still empty.

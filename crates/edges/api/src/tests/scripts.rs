@@ -282,6 +282,7 @@ impl Conversation {
             "attempt-recorded" => edge::Reply::Access(access::Reply::Recorded),
             "changed" => edge::Reply::Access(access::Reply::Outcome(access::Outcome::Changed)),
             "response n2" => responses(&[(2, "{}")], &[]),
+            "recorded changes" => edge::Reply::Config(fake::changes()),
             "no deletions" => edge::Reply::Config(config::Reply::Deleted(Vec::new())),
             "no records" => edge::Reply::Audit(audit::Reply::default()),
             "no response" => responses(&[], &[2]),

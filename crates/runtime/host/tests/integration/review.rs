@@ -1,6 +1,7 @@
 //! Protected namespaces and change requests, from the routes down to the planes.
 
 mod evasion;
+mod on_call;
 mod people;
 mod requests;
 

@@ -36,6 +36,7 @@ pub const ROUTES: &[(&str, Route)] = &[
     ("compare", compare),
     ("promote", promote),
     ("request a review", request_review),
+    ("revert", revert),
     ("import", import),
     ("export", export),
     ("clone", clone),
@@ -175,6 +176,12 @@ fn request_review(server: &mut Server, shape: Shape) -> Call {
     server.log_in();
     server.succeed([Call::http("PUT /v1/namespaces/public/protection", "")]);
     call
+}
+
+fn revert(server: &mut Server, shape: Shape) -> Call {
+    let publish = change_configs(server, shape, "POST /v1/configs");
+    let written: Value = serde_json::from_str(&server.succeed([publish])[0]).expect("JSON");
+    Call::http(format!("POST /v1/config-changes/{}/revert", written["revision"]), "")
 }
 
 fn import(server: &mut Server, shape: Shape) -> Call {

@@ -52,6 +52,9 @@ const EXCEPTIONS: &[(&str, &[&str])] = &[
     ),
     // A change request stores the versions that it replaces, up to 11 MiB.
     ("count × stored", &["request a review"]),
+    // A revert publishes the former versions, within the limits of one publish.
+    ("name × count", &["revert"]),
+    ("count × stored", &["revert"]),
     // The purpose of this call is to copy each content once. The namespace's quota limits that.
     ("count × stored", &["clone"]),
     // A plan compares at most 8 MiB, and only reports the rest as changed.

@@ -10,11 +10,12 @@
 use super::{
     copy::refusal,
     live::{InstanceId, LiveInstances},
-    source::{ReadSource, now_ms},
+    source::ReadSource,
     target::{self, service_call},
 };
 use crate::{
     client::{Call, Client},
+    clock::now_ms,
     command::config_options::SyntaxOption,
     options::GlobalOptions,
     problem::Failure,

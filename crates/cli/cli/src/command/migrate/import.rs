@@ -6,11 +6,12 @@
 use super::{
     copies, copy, plan,
     report::{Progress, Report},
-    source::{DumpArgs, ReadSource, now_ms, read_dump},
+    source::{DumpArgs, ReadSource, read_dump},
     target,
 };
 use crate::{
     client::{Call, Client},
+    clock::now_ms,
     command::recover::random,
     output,
     problem::Failure,

@@ -3,6 +3,7 @@
 use super::report::Progress;
 use crate::{
     client::{Call, Client},
+    clock::now_ms,
     command::password,
     options::GlobalOptions,
     problem::{Exit, Failure},
@@ -17,7 +18,6 @@ use std::{
     path::{Path, PathBuf},
     str::FromStr,
     sync::Arc,
-    time::{SystemTime, UNIX_EPOCH},
 };
 
 /// Source, and how to read it.
@@ -167,13 +167,6 @@ pub(super) fn read_dump(path: &Path, args: &DumpArgs) -> Result<Inventory, Failu
         ));
     }
     Ok(inventory)
-}
-
-/// Time in milliseconds since 1970.
-#[allow(clippy::disallowed_methods)] // no simulation replays this command
-pub(super) fn now_ms() -> u64 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(now.as_millis()).unwrap_or(u64::MAX)
 }
 
 impl SourceArgs {

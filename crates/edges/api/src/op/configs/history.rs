@@ -2,13 +2,13 @@
 
 use crate::{
     op::config_right,
-    operation::{HttpRequest, Plan, Step, json},
+    operation::{Context, HttpRequest, Next, Plan, Step, json},
     problem::Problem,
 };
 use access::Action;
 use api_types::{ConfigChange, ConfigHistory, RolloutChange, rfc3339};
 use base::{Consistency, Revision};
-use config::{GrayRule, HistoryRow, Operation as Change, Reviewed};
+use config::{ConfigKey, GrayRule, HistoryRow, Operation as Change, Reviewed};
 use edge::ask;
 use std::sync::Arc;
 
@@ -37,6 +37,18 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         })
     });
     Ok(plan.with_consistency(consistency))
+}
+
+/// Continues with one row, or with `None` if the history has dropped it.
+pub(super) fn read_row(
+    key: ConfigKey,
+    revision: Revision,
+    then: impl FnOnce(&Context<'_>, Option<HistoryRow>) -> Next + Send + 'static,
+) -> Next {
+    let before = Some(Revision(revision.0 + 1));
+    Step::ask(ask::config::History { key, before, limit: 1 }, move |cx, rows| {
+        then(cx, rows.into_iter().find(|row| row.revision == revision))
+    })
 }
 
 fn change(row: &HistoryRow, with_content: bool) -> ConfigChange {

@@ -40,6 +40,7 @@ const V1_EXEMPT: &[&str] = &[
     "POST /v1/configs/plan",
     "POST /v1/config-promotion",
     "PATCH /v1/config-retention",
+    "POST /v1/config-changes/{revision}/revert",
     "DELETE /v1/configs/{data_id}/history",
     "DELETE /v1/configs/{data_id}/rollout",
 ];

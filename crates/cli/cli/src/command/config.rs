@@ -31,17 +31,7 @@ use std::{
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
     /// Show the configs of a namespace
-    List {
-        #[command(flatten)]
-        namespace: NamespaceOption,
-        #[command(flatten)]
-        page: ListOptions,
-        /// Count the clients that listen to each config
-        #[arg(long)]
-        listeners: bool,
-        #[command(flatten)]
-        consistency: ConsistencyOption,
-    },
+    List(ListArgs),
     /// Show the deleted configs that `rollback` can restore, newest first
     Deleted(super::config_deleted::Args),
     /// Print the content of a config; with -o json, all its fields
@@ -157,6 +147,22 @@ pub(crate) enum Verb {
     },
 }
 
+#[derive(clap::Args, Debug)]
+pub(crate) struct ListArgs {
+    #[command(flatten)]
+    namespace: NamespaceOption,
+    #[command(flatten)]
+    page: ListOptions,
+    /// Order: by name, or the last change first
+    #[arg(long, value_parser = ["name", "changed"], value_name = "ORDER")]
+    sort: Option<String>,
+    /// Count the clients that listen to each config
+    #[arg(long)]
+    listeners: bool,
+    #[command(flatten)]
+    consistency: ConsistencyOption,
+}
+
 /// Arguments that identify a config.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ConfigArgs {
@@ -212,16 +218,7 @@ impl ConfigArgs {
 
 pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(), Failure> {
     match verb {
-        Verb::List { namespace, page, listeners, consistency } => {
-            let call = Call::get(&["v1", "configs"])
-                .query(page.query(&namespace))
-                .with("listeners", listeners.then_some(true))
-                .with("consistency", consistency.level());
-            let list: List<ConfigSummary> = client.call(call).await?;
-            output::write(format, &list, || config_rows(&list));
-            service::print_remaining(&list);
-            Ok(())
-        }
+        Verb::List(args) => list(client, format, args).await,
         Verb::Deleted(args) => super::config_deleted::run(client, format, &args).await,
         Verb::Get { config, past, consistency } => {
             let call = config
@@ -278,6 +275,19 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             }
         }
     }
+}
+
+async fn list(client: &Client, format: Format, args: ListArgs) -> Result<(), Failure> {
+    let ListArgs { namespace, page, sort, listeners, consistency } = args;
+    let call = Call::get(&["v1", "configs"])
+        .query(page.query(&namespace))
+        .with("sort", sort)
+        .with("listeners", listeners.then_some(true))
+        .with("consistency", consistency.level());
+    let list: List<ConfigSummary> = client.call(call).await?;
+    output::write(format, &list, || config_rows(&list));
+    service::print_remaining(&list);
+    Ok(())
 }
 
 async fn put(

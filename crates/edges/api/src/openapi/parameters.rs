@@ -163,7 +163,7 @@ const QUERY: &[QueryParameter] = &[
     ),
     text(
         "sort",
-        "Order: `name` (the default), `changed` for the last change first, or `instances` for the most first",
+        "Order: `name` (the default), `changed` for the last change first, or `instances` for the largest services first",
     ),
     text(
         "state",

@@ -11,11 +11,31 @@ use api_types::{ConfigSummary, List, ListenerCounts};
 use base::Consistency;
 use config::Entry;
 use edge::{Page, Right};
-use std::sync::Arc;
+use std::{cmp::Reverse, str::FromStr, sync::Arc};
+
+enum Order {
+    Name,
+    Changed,
+}
+
+impl FromStr for Order {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        match text {
+            "name" => Ok(Self::Name),
+            "changed" => Ok(Self::Changed),
+            _ => Err(()),
+        }
+    }
+}
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let params = &mut request.params;
-    let (namespace, filter, page) = (params.namespace()?, params.filter()?, params.page()?);
+    let namespace = params.namespace()?;
+    let filter = params.filter()?;
+    let (offset, limit) = params.page()?;
+    let order = params.take_as("sort", "`name` or `changed`")?.unwrap_or(Order::Name);
     let listeners = params.take_as("listeners", "`true` or `false`")?.unwrap_or(false);
     let consistency = params.consistency(Consistency::Linearizable)?;
     let scope = config_scope(&namespace, filter.group.as_ref());
@@ -24,7 +44,16 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         let matches = |Entry { key, .. }: &Entry| {
             filter.matches(&key.group, &key.data_id) && visibility.shows_config(key)
         };
-        list(cx, cx.views.configs(Some(&namespace), &matches, page.0, page.1), page.0, listeners)
+        let page = match order {
+            Order::Name => cx.views.configs(Some(&namespace), &matches, offset, limit),
+            Order::Changed => {
+                let Page { count, mut items } =
+                    cx.views.configs(Some(&namespace), &matches, 0, usize::MAX);
+                items.sort_by_cached_key(|entry| Reverse(entry.revision));
+                Page { count, items: items.into_iter().skip(offset).take(limit).collect() }
+            }
+        };
+        list(cx, page, offset, listeners)
     });
     Ok(plan.with_consistency(consistency))
 }

@@ -80,3 +80,10 @@ fn user_of_one_config_neither_sees_nor_reverts_the_others() {
     team.fails("eve", &format!("POST {change}/revert"), "to write all configs of the change");
     team.fails("guest", &format!("GET {change}"), "not-found");
 }
+
+#[test]
+fn configs_are_sorted_before_they_are_paged() {
+    let page = Team::new().ok("ann", "GET /v1/configs?sort=changed&limit=1");
+    assert_eq!(column(&page["items"], "data_id"), json!(["db"]));
+    assert_eq!(page["count"], 2);
+}

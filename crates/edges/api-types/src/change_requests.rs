@@ -32,6 +32,10 @@ pub struct ChangeRequestSummary {
     /// The decision that has closed the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decision: Option<ReviewDecision>,
+    /// Up to 20 people who can approve the request, administrators last. Only for the author of a
+    /// pending request, and not in lists.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub approvers: Option<Vec<Arc<str>>>,
 }
 
 /// State of a change request.
@@ -183,6 +187,7 @@ impl From<&config::ChangeRequest> for ChangeRequestSummary {
             created_at: rfc3339(request.created_ms),
             configs: request.keys().map(|key| format!("{}/{}", key.group, key.data_id)).collect(),
             outdated: false,
+            approvers: None,
             decision,
         }
     }

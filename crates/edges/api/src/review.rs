@@ -10,11 +10,13 @@ use crate::{
 };
 use api_types::ChangeRequestSummary;
 use base::{Consistency, Demand};
-use config::{Authority, Outcome, Review, ReviewRefusal};
+use config::{Authority, ChangeRequest, Outcome, Review, ReviewRefusal, Verdict};
 use edge::{Reply, Request, ReviewAuthority, Views};
 use std::sync::Arc;
 
 const NOTHING: &str = "nothing was changed";
+/// Maximum number of approvers that a response names.
+const APPROVERS_MAX: usize = 20;
 
 /// A node may refuse a command of the review before it reaches the log, so its state must be
 /// current.
@@ -76,15 +78,28 @@ impl ReviewChoice {
 
 /// Ends a call whose write has become a change request. Its operation handles all other replies,
 /// such as a conflict.
-pub(crate) fn accepted(reply: &Reply) -> Option<Next> {
+pub(crate) fn accepted(views: &dyn Views, reply: &Reply) -> Option<Next> {
     match reply {
         Reply::Config(config::Reply::Outcome(Outcome::ChangeRequest(request)))
             if request.is_pending() =>
         {
-            Some(respond(HttpResponse::of(202, JSON, &ChangeRequestSummary::from(&**request))))
+            let approvers = Some(approvers(&views.access(), request));
+            let summary = ChangeRequestSummary { approvers, ..request.as_ref().into() };
+            Some(respond(HttpResponse::of(202, JSON, &summary)))
         }
         _ => None,
     }
+}
+
+/// The people whom the author can ask for a review. Administrators are the last resort.
+pub(crate) fn approvers(access: &access::View, request: &ChangeRequest) -> Vec<Arc<str>> {
+    let mut users: Vec<&Arc<str>> = access.users.keys().collect();
+    users.sort_by_cached_key(|user| access.is_administrator(user));
+    let authority = ReviewAuthority(access);
+    // The rules for a rejection concern only the reviewer.
+    let reviewers =
+        users.into_iter().filter(|user| request.admit(Verdict::Reject, user, &authority).is_ok());
+    reviewers.take(APPROVERS_MAX).cloned().collect()
 }
 
 pub(crate) fn problem(refusal: &ReviewRefusal) -> Problem {

@@ -329,7 +329,8 @@ impl Session {
                     call.freshness = views.map(|views| Freshness { level, staleness, ..views });
                 }
                 self.run(views, call, |cx| {
-                    review::accepted(&reply).unwrap_or_else(|| operation.resume(cx, reply))
+                    review::accepted(cx.views, &reply)
+                        .unwrap_or_else(|| operation.resume(cx, reply))
                 });
             }
         }

@@ -24,6 +24,9 @@ pub(crate) enum Verb {
         /// Show only the requests of this namespace
         #[arg(short, long, value_name = "ID")]
         namespace: Option<String>,
+        /// Show only the requests that contain this config
+        #[arg(long, value_name = "GROUP/DATA_ID")]
+        containing: Option<String>,
         /// Show closed requests as well
         #[arg(long)]
         all: bool,
@@ -58,9 +61,10 @@ pub(crate) struct DecisionArgs {
 
 pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(), Failure> {
     match verb {
-        Verb::List { namespace, all, offset, limit } => {
+        Verb::List { namespace, containing, all, offset, limit } => {
             let call = Call::get(&["v1", "change-requests"])
                 .with("in_namespace", namespace)
+                .with("config", containing)
                 .with("pending", (!all).then_some(true))
                 .with("offset", Some(offset))
                 .with("limit", Some(limit));

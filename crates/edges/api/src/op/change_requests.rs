@@ -24,11 +24,13 @@ use edge::{
     ask::config::{Decide, ReadChangeRequests},
 };
 use naming::ServiceKey;
+use std::sync::Arc;
 
 pub(crate) fn list(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let params = &mut request.params;
     let namespace = params.take("in_namespace").map(|id| names::namespace(&id)).transpose()?;
     let pending: Option<bool> = params.take_as("pending", "`true` or `false`")?;
+    let config = params.take("config").map(|name| parse_config(&name)).transpose()?;
     let (offset, limit) = params.page()?;
     let consistency = params.consistency(Consistency::Linearizable)?;
     let plan = Plan::new(Right::Everyone, move |_| {
@@ -36,6 +38,9 @@ pub(crate) fn list(request: &mut HttpRequest) -> Result<Plan, Problem> {
             found.retain(|it| {
                 namespace.as_ref().is_none_or(|id| id == it.namespace())
                     && pending.is_none_or(|pending| pending == it.is_pending())
+                    && config.as_ref().is_none_or(|(group, data_id)| {
+                        it.keys().any(|key| key.group == *group && key.data_id == *data_id)
+                    })
                     && may_read(cx, it)
             });
             let items = found.iter().skip(offset).take(limit).map(|it| summary(cx, it)).collect();
@@ -95,6 +100,15 @@ fn decide(decision: Decide) -> Next {
     })
 }
 
+/// Returns the group and the data id.
+fn parse_config(name: &str) -> Result<(Arc<str>, Arc<str>), Problem> {
+    let (group, data_id) = name.split_once('/').ok_or_else(|| {
+        let what = format!("parameter `config` is `{name:.80}`");
+        Problem::invalid(what, "it must be GROUP/DATA_ID", "correct it or leave it out")
+    })?;
+    Ok((names::group(group)?, names::data_id(data_id)?))
+}
+
 fn parse_id(request: &HttpRequest) -> Result<u64, Problem> {
     let text = request.segment(0);
     text.parse().map_err(|_| {
@@ -143,7 +157,10 @@ fn with_contents(cx: &Context<'_>, request: &ChangeRequest) -> api_types::Change
             && request.admit(verdict, cx.principal.name(), &ReviewAuthority(&access)).is_ok()
     };
     api_types::ChangeRequest {
-        summary: summary(cx, request),
+        summary: ChangeRequestSummary {
+            approvers: may(Verdict::Withdraw).then(|| review::approvers(&access, request)),
+            ..summary(cx, request)
+        },
         changes: changes.collect(),
         rollout: request.rollout.clone().map(|plan| rollout(cx, plan)),
         may_review: may(Verdict::Reject),

@@ -94,6 +94,7 @@ const QUERY: &[QueryParameter] = &[
     flag("clients", "Whether to count the clients of each node"),
     text("cluster", "Cluster name of the instance. The default is `DEFAULT`"),
     text("clusters", "Only instances with these cluster names, separated by commas"),
+    text("config", "Only requests that contain this config: `GROUP/DATA_ID`"),
     text("configs", "Full names `NAMESPACE/GROUP/DATA_ID`, separated by commas"),
     text(
         "consistency",

@@ -136,7 +136,7 @@ impl ChangeRequest {
         let reviewer = reviewer.ok_or(ReviewRefusal::TokenReview)?;
         require(reviewer.id != self.person.id, ReviewRefusal::OwnRequest)?;
         let may = |privilege| self.keys().all(|key| authority.allows(user, privilege, key));
-        require(may(Privilege::Read) && may(Privilege::Approve), ReviewRefusal::NotReviewer)?;
+        require(may(Privilege::Approve) && may(Privilege::Read), ReviewRefusal::NotReviewer)?;
         if verdict == Verdict::Approve {
             check_author(&self.author.user, &self.person, self.keys(), authority)?;
         }

@@ -43,11 +43,7 @@ impl ReviewOptions {
         match client.call(call).await? {
             WriteResult::Written(result) => Ok(Some(result)),
             WriteResult::Requested(request) => {
-                let id = request.id;
-                output::result(
-                    &request,
-                    &format!("change request {id} waits for a review: `trine review show {id}`"),
-                );
+                output::result(&request, &submitted(&request));
                 Ok(None)
             }
         }
@@ -57,5 +53,18 @@ impl ReviewOptions {
 impl BypassOption {
     pub(crate) fn add_to(&self, call: Call) -> Call {
         call.with("bypass", self.bypass.as_ref())
+    }
+}
+
+fn submitted(request: &ChangeRequestSummary) -> String {
+    let id = request.id;
+    let waits = format!("change request {id} waits for a review: `trine review show {id}`");
+    match request.approvers.as_deref() {
+        None => waits,
+        Some([]) => format!("{waits}\nnobody else has the permission to approve it"),
+        Some(names) => {
+            let names = output::replace_control_characters(&names.join(", "));
+            format!("{waits}\nit can be approved by: {names}")
+        }
     }
 }

@@ -87,3 +87,18 @@ fn configs_are_sorted_before_they_are_paged() {
     assert_eq!(column(&page["items"], "data_id"), json!(["db"]));
     assert_eq!(page["count"], 2);
 }
+
+#[test]
+fn pending_request_is_found_by_config_and_names_approvers() {
+    let mut team = Team::new();
+    team.add_user("writer", &["public:*:*"]);
+    team.add_user("zoe", &["public:*:*", "approve/public:*:*"]);
+    let approvers = json!(["bob", "zoe", ADMIN]);
+    assert_eq!(team.ok("ann", "PUT /v1/configs/app?request=why new")["approvers"], approvers);
+    assert_eq!(team.ok("ann", "GET /v1/change-requests/1")["approvers"], approvers);
+    assert!(team.ok("writer", "GET /v1/change-requests/1")["approvers"].is_null());
+    for (data_id, count) in [("app", 1), ("db", 0)] {
+        let list = format!("GET /v1/change-requests?pending=true&config=DEFAULT_GROUP/{data_id}");
+        assert_eq!(team.ok("writer", &list)["count"], count);
+    }
+}

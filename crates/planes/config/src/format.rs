@@ -42,6 +42,11 @@ impl Format {
         self.has_fields
     }
 
+    /// Whether one person may hold only a share of the pending change requests.
+    pub(crate) fn limits_authors(self) -> bool {
+        self.has_fields
+    }
+
     /// Whether a config's first data key ends a rollout that has none.
     pub(crate) fn ends_plain_rollout(self) -> bool {
         self.has_fields

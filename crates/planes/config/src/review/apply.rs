@@ -25,7 +25,7 @@ impl Config {
         by: Publication,
     ) -> Result<Applied, Outcome> {
         let Reviewable { mut changes, rollout } = action.try_into()?;
-        let Publication { revision, at_ms, author, note, .. } = by;
+        let Publication { revision, at_ms, author, note, format, .. } = by;
         if rollout.is_some() && self.entry(&changes[0].key).is_none() {
             return Err(Outcome::RolloutRefused(RolloutRefusal::NoConfig));
         }
@@ -55,7 +55,7 @@ impl Config {
             before: changes.iter().map(current).collect(),
             after: changes.into_iter().map(|change| change.to).collect(),
         });
-        let rows = self.change_requests.add(&request)?;
+        let rows = self.change_requests.add(&request, format)?;
         Ok(Applied::new(Outcome::ChangeRequest(request), rows))
     }
 

@@ -5,7 +5,10 @@ use super::{ChangeRequest, RequestState, ReviewRefusal, Versions};
 use crate::{
     CHANGES_DETAILS_BYTES_MAX, CONTENT_BYTES_MAX, ConfigKey,
     config::weight,
-    format::request_rows::{self as rows, RequestRow, Side},
+    format::{
+        Format,
+        request_rows::{self as rows, RequestRow, Side},
+    },
 };
 use base::{Deferred, Row};
 use std::{collections::BTreeMap, sync::Arc};
@@ -19,6 +22,10 @@ const OF_CLUSTER: Capacity =
     Capacity { scope: "cluster", count_max: CHANGE_REQUESTS_MAX, bytes_max: 128 << 20 };
 const OF_NAMESPACE: Capacity =
     Capacity { scope: "namespace", count_max: PENDING_REQUESTS_MAX, bytes_max: 32 << 20 };
+/// The share of one person, with all their API tokens. The largest possible request fits into it.
+const OF_AUTHOR_IN_NAMESPACE: Capacity =
+    Capacity { scope: "same author in one namespace", count_max: 25, bytes_max: 24 << 20 };
+const OF_AUTHOR: Capacity = Capacity { scope: "same author", count_max: 250, bytes_max: 64 << 20 };
 /// Maximum size of the old versions of a request, and of its new ones. Each set is one row.
 const VERSIONS_BYTES_MAX: u64 = (CONTENT_BYTES_MAX + CHANGES_DETAILS_BYTES_MAX) as u64;
 /// Size that each change counts besides its versions. It limits the changes of all requests, for
@@ -75,8 +82,9 @@ impl RequestStore {
     pub(super) fn add(
         &mut self,
         request: &Arc<ChangeRequest>,
+        format: Format,
     ) -> Result<Vec<Deferred<Row>>, ReviewRefusal> {
-        self.check_room(request)?;
+        self.check_room(request, format)?;
         let mut rows = vec![
             self.update(request),
             rows::versions(request.id, Side::Before, &request.before),
@@ -141,14 +149,25 @@ impl RequestStore {
         Ok(())
     }
 
-    fn check_room(&self, request: &Arc<ChangeRequest>) -> Result<(), ReviewRefusal> {
+    fn check_room(
+        &self,
+        request: &Arc<ChangeRequest>,
+        format: Format,
+    ) -> Result<(), ReviewRefusal> {
         if versions_bytes(&request.before).max(versions_bytes(&request.after)) > VERSIONS_BYTES_MAX
         {
             return Err(ReviewRefusal::TooLarge { bytes_max: VERSIONS_BYTES_MAX });
         }
         let pending = self.iter().filter(|it| it.is_pending()).chain([request]);
         OF_NAMESPACE.check(pending.clone().filter(|it| it.namespace() == request.namespace()))?;
-        OF_CLUSTER.check(pending)
+        OF_CLUSTER.check(pending.clone())?;
+        if format.limits_authors() {
+            let own = pending.filter(|it| it.person.id == request.person.id);
+            OF_AUTHOR_IN_NAMESPACE
+                .check(own.clone().filter(|it| it.namespace() == request.namespace()))?;
+            OF_AUTHOR.check(own)?;
+        }
+        Ok(())
     }
 
     fn evict(&mut self, rows: &mut Vec<Deferred<Row>>) {

@@ -1,19 +1,33 @@
 //! Storage and limits of change requests. The tests of `host` cover the rules, with real users and
 //! routes.
 
-use super::{retention::Node, scripts::key};
+use super::{laws::proposed, retention::Node, scripts::key};
 use crate::{
     Action, Author, CHANGE_REQUESTS_MAX, CONTENT_BYTES_MAX, ConfigKey, Content, DetailsPatch,
     Outcome, PENDING_REQUESTS_MAX, Person, Request, Review, ReviewRefusal, ReviewRequest, Verdict,
     Write,
 };
+use base::Now;
 
 impl Node {
+    /// Submits a request of a new person.
     fn submit(&mut self, key: ConfigKey, content: Content) -> Result<u64, ReviewRefusal> {
+        let person = self.config.change_requests.iter().count().to_string();
+        self.submit_as(&person, 5, key, content)
+    }
+
+    fn submit_as(
+        &mut self,
+        person: &str,
+        protocol: u16,
+        key: ConfigKey,
+        content: Content,
+    ) -> Result<u64, ReviewRefusal> {
         let action = Action::publish(key, content, None, DetailsPatch::default());
-        let review = Review::Request(Person { name: "ann".into(), id: "ann".into() });
+        let review = Review::Request(Person { name: person.into(), id: person.into() });
         let write = Write { note: "why".into(), review, ..Write::new(action, Author::default()) };
-        match self.run(Request::Write(Box::new(write))) {
+        let command = proposed(&mut self.config, Now::START, Request::Write(Box::new(write)));
+        match self.apply(command.for_protocol(protocol)) {
             Outcome::ChangeRequest(request) => Ok(request.id),
             Outcome::ReviewRefused(why) => Err(why),
             other => panic!("{other:?}"),
@@ -87,4 +101,21 @@ fn large_requests_fill_only_their_namespace() {
     let content = Content::from(&*"x".repeat(CONTENT_BYTES_MAX));
     let accepted = [0, 0, 0, 0, 1].map(|it| node.submit(key_in(it), content.clone()).is_ok());
     assert_eq!(accepted, [true, true, true, false, true]);
+}
+
+#[test]
+fn one_author_leaves_room_for_others_from_protocol_5() {
+    let large = "x".repeat(8_000_000);
+    for (protocol, namespaces, content, share) in
+        [(5, 1, "x", 25), (5, 20, "x", 250), (5, 1, &*large, 3), (4, 1, "x", PENDING_REQUESTS_MAX)]
+    {
+        let mut node = Node::new();
+        let content = Content::from(content);
+        let mut submit = |person, number: usize| {
+            node.submit_as(person, protocol, key_in(number % namespaces), content.clone()).is_ok()
+        };
+        assert!((0..share).all(|number| submit("ann", number)));
+        assert!(!submit("ann", share));
+        assert_eq!(submit("bob", 0), protocol == 5);
+    }
 }

@@ -102,3 +102,21 @@ fn pending_request_is_found_by_config_and_names_approvers() {
         assert_eq!(team.ok("writer", &list)["count"], count);
     }
 }
+
+#[test]
+fn tokens_share_the_request_limit_of_their_creator() {
+    const SUBMIT: &str = "PUT /v1/configs/app?request=why new";
+    let mut team = Team::new();
+    for name in ["first", "second"] {
+        let options = json!({"name": name, "role": "ROLE_ADMIN"});
+        let token = team.ok(ADMIN, &format!("POST /v1/tokens {options}"));
+        team.remember(name, &token);
+    }
+    for _ in 0..25 {
+        team.ok("first", SUBMIT);
+    }
+    for user in ["first", "second", ADMIN] {
+        team.fails(user, SUBMIT, "the same author");
+    }
+    team.ok("ann", SUBMIT);
+}

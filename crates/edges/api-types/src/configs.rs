@@ -118,6 +118,9 @@ pub struct ConfigChange {
     /// `insert`, `update` or `delete`.
     #[schemars(extend("enum" = ["insert", "update", "delete"]))]
     pub operation: String,
+    /// Content type of this version: `yaml`, `json`, …
+    #[serde(rename = "type", default)]
+    pub content_type: Arc<str>,
     /// md5 of the new content; for a removal, of the removed content.
     pub md5: Arc<str>,
     /// Length in bytes of the content that `md5` refers to.

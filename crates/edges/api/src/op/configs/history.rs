@@ -71,6 +71,7 @@ fn change(row: &HistoryRow, with_content: bool) -> ConfigChange {
     ConfigChange {
         revision: row.revision.0,
         operation: operation.to_owned(),
+        content_type: Arc::clone(&row.entry.details.content_type),
         md5: Arc::clone(&row.entry.md5),
         bytes: row.entry.content.len(),
         modified_at: rfc3339(row.entry.modified_ms),

@@ -159,6 +159,13 @@ impl Config {
         self.listeners.len()
     }
 
+    /// Work since the start, in the items of a [`WorkBudget`]: keys that listeners have requested
+    /// or left.
+    #[must_use]
+    pub fn work_done(&self) -> u64 {
+        self.listeners.work_done()
+    }
+
     pub fn step(&mut self, now: Now, input: Input) {
         self.now = now.instant;
         match input {

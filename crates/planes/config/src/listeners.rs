@@ -46,6 +46,8 @@ pub(crate) struct Listeners {
     keeping: BTreeMap<Arc<ConfigKey>, BTreeSet<Listener>>,
     /// Number of (listener, config key) pairs.
     len: usize,
+    /// Number of such pairs that were requested or removed since the start.
+    work_done: u64,
 }
 
 impl Listeners {
@@ -59,6 +61,7 @@ impl Listeners {
         audience: Audience,
         limit: usize,
     ) -> Result<(), Refusal> {
+        self.work_done += keys.len() as u64;
         let connection = listener.0;
         let held: usize = self.of(connection).map(|(_, keys)| keys.len()).sum();
         let own = self.by_listener.get(&listener);
@@ -127,6 +130,7 @@ impl Listeners {
             self.by_listener.remove(&listener);
         }
         self.len -= ended.len();
+        self.work_done += ended.len() as u64;
         for key in ended {
             self.stop_keeping(listener, &key);
             let listeners = self.by_key.get_mut(&key).expect("the inverse of by_listener");
@@ -140,6 +144,10 @@ impl Listeners {
     /// Number of (listener, config key) pairs.
     pub fn len(&self) -> usize {
         self.len
+    }
+
+    pub fn work_done(&self) -> u64 {
+        self.work_done
     }
 
     pub fn close(&mut self, connection: ConnectionId) {

@@ -32,6 +32,8 @@ pub(crate) struct Context {
     pub(crate) mass_loss: MassLoss,
     pub(crate) pool: MetadataPool,
     pub(crate) budget: WorkBudget,
+    /// See [`crate::Naming::work_done`].
+    pub(crate) work_done: u64,
     /// Services that changed since they were last published.
     changes: BTreeMap<ServiceRef, ServiceChanges>,
     outputs: VecDeque<Output>,
@@ -60,6 +62,7 @@ impl Context {
             time: Time::new(now),
             nodes: Nodes::new(node),
             pool: MetadataPool::default(),
+            work_done: 0,
             changes: BTreeMap::new(),
             outputs: VecDeque::new(),
         }

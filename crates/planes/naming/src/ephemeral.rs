@@ -139,6 +139,7 @@ impl Ephemeral {
         context: &mut Context,
         input: Input<RegistrationKey, Registration>,
     ) {
+        context.work_done += 1;
         let is_from_peer = matches!(input, Input::Received { .. } | Input::Merge { .. });
         self.registrations.step(context.time.activity(), input);
         let mut superseded = Vec::new();

@@ -13,6 +13,8 @@ use std::sync::Arc;
 /// Number of instances of a refused batch that get an event. Clients repeat refused batches, and
 /// must not displace other events.
 const REFUSED_PER_BATCH: usize = 10;
+/// Number of rows of a reply that cost about as much as one changed registration.
+const ROWS_PER_ITEM: usize = 64;
 
 /// What follows from a request that this node executed.
 pub(crate) enum Execution {
@@ -108,6 +110,7 @@ impl Naming {
     /// write.
     pub(crate) fn reply(&mut self, to: ConnectionId, id: RequestId, reply: Reply) {
         self.publish_changed();
+        self.context.work_done += (reply.rows_count() / ROWS_PER_ITEM) as u64;
         self.context.output(Output::Reply { to, id, reply });
     }
 

@@ -213,6 +213,13 @@ impl Naming {
         self.health_checks.overruled_count()
     }
 
+    /// Work since the start, in the items of a [`plane::WorkBudget`]: registrations that were
+    /// written, renewed or removed, and the rows of replies.
+    #[must_use]
+    pub fn work_done(&self) -> u64 {
+        self.context.work_done
+    }
+
     /// Number of forwarded requests that wait for a reply.
     #[must_use]
     pub fn forwards_pending(&self) -> usize {

@@ -71,6 +71,31 @@ pub enum Reply {
 }
 
 impl Reply {
+    /// Length of the list that the step has collected for this reply.
+    pub(crate) fn rows_count(&self) -> usize {
+        match self {
+            Self::Subscribers(rows) => rows.len(),
+            Self::Clusters(rows) => rows.len(),
+            Self::Clients { clients, .. } => clients.len(),
+            Self::Published { registrations, .. } => registrations.len(),
+            Self::SubscribedBy(rows) => rows.len(),
+            Self::Publishers(rows) => rows.len(),
+            Self::SubscriberCounts(rows) => rows.len(),
+            Self::Providers(rows) => rows.len(),
+            Self::Digests { services, .. } => services.len(),
+            Self::Digest(rows) => rows.len(),
+            Self::SubscribingClients(found) => found.clients.len(),
+            Self::Done
+            | Self::Outcome(_)
+            | Self::Beat { .. }
+            | Self::Counts(_)
+            | Self::Preserved(_)
+            | Self::Responsible(_)
+            | Self::VerifyReport(_)
+            | Self::Refused(_) => 0,
+        }
+    }
+
     /// The limit that caused the refusal, if any.
     #[must_use]
     pub fn limit(&self) -> Option<Limit> {

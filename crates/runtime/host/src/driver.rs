@@ -9,7 +9,7 @@ use crate::{
     ViewStore,
     clock::ClockCeiling,
     interceptor::PassThrough,
-    lanes::Lanes,
+    lanes::{Lanes, can_wait},
     mutex::{Mutex, lock, rank, try_lock},
     session::Ready,
     timers::Timer,
@@ -28,6 +28,9 @@ use std::{
 /// A thread steps the inputs of other threads for this long, and then leaves the rest to the timer.
 /// Its own task waits meanwhile, and may be the one that reads the heartbeats of a peer.
 const DRIVE_TIME_MAX: Duration = Duration::from_millis(10);
+/// Work for clients after which a batch ends; see [`Node::work_done`]. It takes a few milliseconds.
+/// An input is atomic, so the last one of a batch can exceed the limit.
+const BATCH_WORK_MAX: u64 = 256;
 
 /// State behind the node's lock.
 pub(crate) struct NodeCell {
@@ -55,6 +58,7 @@ impl NodeCell {
 ///
 /// * A thread that finds the node locked leaves its inputs in the lanes. So whoever releases the
 ///   lock checks the lanes again.
+/// * While the clients' lanes are paused, the node's timer is due. It resumes them.
 /// * Sessions are stepped only after the lock is released.
 /// * A halted node is never stepped with another batch.
 pub(crate) struct Driver {
@@ -237,10 +241,7 @@ impl Driver {
     fn drive(&self, now: Now, cell: &mut NodeCell, ready: &mut Ready) -> Vec<LargeWrite> {
         let (now, batch) = self.lanes.take_batch(now);
         self.watch_disk(now, cell);
-        for input in batch {
-            cell.offered |= crate::links::offers_snapshot(&input);
-            cell.interceptor.step(&mut cell.node, now, input);
-        }
+        self.step_batch(now, cell, batch);
         let (mut halted, mut large_writes) = (None, Vec::new());
         while halted.is_none()
             && let Some(output) = cell.interceptor.poll(&mut cell.node)
@@ -260,12 +261,34 @@ impl Driver {
             self.disk.push(QueuedJob::Clock(ceiling));
         }
         self.watch_disk(now, cell);
-        self.timers.set(Timer::Node, cell.node.deadline());
+        let deadline =
+            if self.lanes.are_clients_paused() { Some(now.instant) } else { cell.node.deadline() };
+        self.timers.set(Timer::Node, deadline);
         self.links.resume_inbounds();
         if let Some(halt) = halted {
             self.halt(halt);
         }
         large_writes
+    }
+
+    /// Steps the node until the batch ends, or its clients have used up their share.
+    ///
+    /// In that case, releasing the lock is not enough. The threads that bring more such inputs also
+    /// run the timer and the links to peers, so they must be kept from starting the next batch.
+    fn step_batch(&self, now: Now, cell: &mut NodeCell, batch: Vec<Input>) {
+        let mut inputs = batch.into_iter();
+        let mut work = 0;
+        while work < BATCH_WORK_MAX {
+            let Some(input) = inputs.next() else { return };
+            let is_limited = can_wait(&input);
+            let work_before = cell.node.work_done();
+            cell.offered |= crate::links::offers_snapshot(&input);
+            cell.interceptor.step(&mut cell.node, now, input);
+            if is_limited {
+                work += cell.node.work_done() - work_before;
+            }
+        }
+        self.lanes.pause_clients(inputs.collect());
     }
 
     /// Tells the node how long its disk has been busy. The node itself does not know all jobs.

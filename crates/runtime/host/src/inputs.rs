@@ -38,6 +38,7 @@ impl Host {
         let due = self.timers.expire_for_node(now.instant);
         if due.node {
             self.lanes.push(Input::Wake);
+            self.lanes.resume_clients();
         }
         if due.reclaim {
             self.disk.reclaim(now);
@@ -134,7 +135,7 @@ impl Host {
 impl Host {
     /// Processes something received on a connection. Unless another thread is stepping the node,
     /// all resulting work is done when this method returns. The exception is work that waits for
-    /// the disk, a worker thread, another node or another client.
+    /// the disk, a worker thread, another node or another client, or for the timer during a burst.
     pub fn deliver(&self, now: Now, transport: TransportId, arrival: Arrival) {
         if self.sessions.deliver(now, transport, arrival) {
             self.driver.run(now);

@@ -1,5 +1,10 @@
 //! Lanes: the queues in which inputs wait for the node, one per priority. A flood of inputs in one
 //! lane never delays the inputs of a more urgent lane.
+//!
+//! One input of a client can cost as much as thousands of others. After an expensive batch, the
+//! driver therefore [pauses](Lanes::pause_clients) the clients' lanes until the timer has had a
+//! turn. The other lanes stay open. Their work is bounded by the planes' budgets, and by the
+//! number of unacknowledged messages that a peer may send.
 
 use crate::{
     PUBLISHED_BYTES_MAX,
@@ -38,6 +43,8 @@ enum Lane {
 }
 
 const LANES: usize = 5;
+/// Index of the first lane that can be paused.
+const FIRST_CLIENT_LANE: usize = Lane::Write as usize;
 
 /// The inputs that wait for the node. Any thread can add one without the node's lock.
 pub(crate) struct Lanes(Mutex<Queues>);
@@ -68,6 +75,20 @@ impl Lanes {
         lock(&self.0).peers_crowded()
     }
 
+    /// Closes the clients' lanes, and returns the unprocessed `rest` of a batch to their fronts.
+    pub(crate) fn pause_clients(&self, rest: Vec<Input>) {
+        lock(&self.0).pause_clients(rest);
+    }
+
+    pub(crate) fn resume_clients(&self) {
+        lock(&self.0).are_clients_paused = false;
+    }
+
+    pub(crate) fn are_clients_paused(&self) -> bool {
+        lock(&self.0).are_clients_paused
+    }
+
+    /// Whether no input waits, except in paused lanes.
     pub(crate) fn is_empty(&self) -> bool {
         lock(&self.0).is_empty()
     }
@@ -101,6 +122,7 @@ struct Queues {
     peers_bytes: usize,
     /// Size of the messages that clients of the cache have published.
     published_bytes: usize,
+    are_clients_paused: bool,
     /// The latest time that any thread has brought.
     latest: Now,
 }
@@ -113,6 +135,7 @@ impl Queues {
             peers: VecDeque::new(),
             peers_bytes: 0,
             published_bytes: 0,
+            are_clients_paused: false,
             latest: Now::START,
         }
     }
@@ -138,7 +161,7 @@ impl Queues {
         let queue = &mut self.queues[lane as usize];
         let published_bytes = self.published_bytes + published_bytes(&input);
         if queue.len() >= self.len_max && matches!(input, Input::Request { .. } | Input::Audit(_))
-            || published_bytes > PUBLISHED_BYTES_MAX
+            || published_bytes > PUBLISHED_BYTES_MAX && matches!(input, Input::Published(..))
         {
             return Err(Box::new(input));
         }
@@ -162,8 +185,22 @@ impl Queues {
         self.peers.len() >= PEERS_LEN_MAX || self.peers_bytes >= PEERS_BYTES_MAX
     }
 
+    /// The inputs were accepted before, so a lane can now exceed its limits by one batch.
+    fn pause_clients(&mut self, rest: Vec<Input>) {
+        self.are_clients_paused = true;
+        for input in rest.into_iter().rev() {
+            assert!(can_wait(&input), "the inputs of clients come last in a batch");
+            self.published_bytes += published_bytes(&input);
+            self.queues[lane(&input) as usize].push_front(input);
+        }
+    }
+
+    fn open_lanes(&self) -> &[VecDeque<Input>] {
+        if self.are_clients_paused { &self.queues[..FIRST_CLIENT_LANE] } else { &self.queues }
+    }
+
     fn is_empty(&self) -> bool {
-        self.queues.iter().all(VecDeque::is_empty)
+        self.open_lanes().iter().all(VecDeque::is_empty)
     }
 
     fn clear(&mut self) {
@@ -172,7 +209,7 @@ impl Queues {
 
     /// Takes the next batch, most urgent inputs first.
     fn batch(&mut self) -> Vec<Input> {
-        let len = self.queues.iter().map(VecDeque::len).sum::<usize>().min(BATCH_LEN);
+        let len = self.open_lanes().iter().map(VecDeque::len).sum::<usize>().min(BATCH_LEN);
         let mut batch = Vec::with_capacity(len);
         for queue in &mut self.queues {
             let room = len - batch.len();
@@ -184,6 +221,11 @@ impl Queues {
         self.published_bytes -= batch.iter().map(published_bytes).sum::<usize>();
         batch
     }
+}
+
+/// Whether the input belongs to one of the clients' lanes.
+pub(crate) fn can_wait(input: &Input) -> bool {
+    lane(input) as usize >= FIRST_CLIENT_LANE
 }
 
 fn published_bytes(input: &Input) -> usize {
@@ -282,6 +324,21 @@ mod tests {
         lanes.push(Input::Wake).expect("no limit");
         assert_eq!(lanes.batch()[0], Input::Wake);
         assert!(!lanes.is_empty());
+    }
+
+    #[test]
+    fn pause_passes_urgent_inputs_and_keeps_the_order() {
+        let opened =
+            |counter| Input::Opened(ConnectionId { node: NodeId(1), boot: HybridTime(1), counter });
+        let lanes = Lanes::new(LANE_LEN_MAX);
+        lanes.push(opened(3));
+        lanes.pause_clients(vec![opened(1), opened(2)]);
+        assert!(lanes.is_empty());
+        lanes.push(Input::PeerDown(NodeId(2)));
+        lanes.push(Input::Wake);
+        assert_eq!(lanes.take_batch(Now::START).1, [Input::Wake, Input::PeerDown(NodeId(2))]);
+        lanes.resume_clients();
+        assert_eq!(lanes.take_batch(Now::START).1, [1, 2, 3].map(opened));
     }
 
     #[test]

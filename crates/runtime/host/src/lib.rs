@@ -23,7 +23,8 @@
 //! input never stays queued until a later input arrives.
 //!
 //! The timer is the exception: it steps only the node, and leaves the sessions to another thread
-//! ([`Host::wake_node`]).
+//! ([`Host::wake_node`]). It also works off a burst of expensive inputs, one batch at a time, so
+//! that heartbeats are sent and received in between.
 //!
 //! # Components
 //!

@@ -326,6 +326,13 @@ impl Node {
         deadlines.into_iter().flatten().min()
     }
 
+    /// Number of items, such as instances or listeners, that the node has processed since its
+    /// start. Its growth during a `step` measures what a client's input has cost.
+    #[must_use]
+    pub fn work_done(&self) -> u64 {
+        self.planes.naming.work_done() + self.planes.config.work_done()
+    }
+
     /// Whether a snapshot from the leader is being installed: its rows have not replaced the state
     /// tables yet, or the planes are still reading them.
     #[must_use]

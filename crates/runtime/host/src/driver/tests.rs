@@ -3,6 +3,8 @@
 //! The first tests force one schedule each. The others leave it to the operating system: they can
 //! miss a race, but never fail without one. Time stands still, so no timer rescues a lost input.
 
+mod bursts;
+
 use crate::{
     Arrival, Host, Interceptor, Sending, TransportId, links::tests::net::Net, timers::Timer,
 };

@@ -452,6 +452,7 @@ impl Links {
         let bytes = frame.len();
         match frame::decode(&frame)? {
             Frame::Message(message) => {
+                self.counters.links.received();
                 let entries =
                     message.large_entries(&|key, md5| self.views.published_content(key, md5));
                 if !entries.is_empty() {

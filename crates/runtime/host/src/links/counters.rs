@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// Live counters since the start of the host.
 #[derive(Debug, Default)]
 pub struct LinkCounters {
+    received: AtomicU64,
     unsent: AtomicU64,
     overflows: AtomicU64,
     bad_frames: AtomicU64,
@@ -17,6 +18,8 @@ pub struct LinkCounters {
 /// Values of the counters at one moment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LinkCounts {
+    /// Messages from other nodes, without statuses and snapshots.
+    pub received: u64,
     /// Messages that were dropped instead of sent. Either there was no link to the receiver, or the
     /// message was a query and too many bytes were already waiting on the link.
     pub unsent: u64,
@@ -41,6 +44,7 @@ impl LinkCounters {
     #[must_use]
     pub fn counts(&self) -> LinkCounts {
         LinkCounts {
+            received: self.received.load(Ordering::Relaxed),
             unsent: self.unsent.load(Ordering::Relaxed),
             overflows: self.overflows.load(Ordering::Relaxed),
             bad_frames: self.bad_frames.load(Ordering::Relaxed),
@@ -49,6 +53,10 @@ impl LinkCounters {
             snapshots_failed: self.snapshots_failed.load(Ordering::Relaxed),
             snapshots_refused: self.snapshots_refused.load(Ordering::Relaxed),
         }
+    }
+
+    pub(crate) fn received(&self) {
+        self.received.fetch_add(1, Ordering::Relaxed);
     }
 
     pub(crate) fn unsent(&self) {

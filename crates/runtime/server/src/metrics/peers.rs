@@ -46,6 +46,7 @@ pub(super) fn write(page: &mut Page, host: &Host, gauges: &Gauges, peer_log: &Pe
         rejected.add(&[("reason", reason)], count);
     }
     let counts = host.counters.links.counts();
+    page.counter("trine_peer_received", "Messages received from other nodes").set(counts.received);
     page.counter("trine_peer_unsent", "Messages dropped: no link, or a query and a long queue")
         .set(counts.unsent);
     page.counter("trine_peer_overflows", "Links closed because too many messages waited")

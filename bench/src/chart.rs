@@ -1,7 +1,10 @@
 //! Charts as SVG: the cost of the first server beside another one, and the size of a server over
 //! time.
 
-use crate::row::{self, Row};
+use crate::{
+    process::Memory,
+    row::{self, Row},
+};
 use std::time::Duration;
 
 const LINE: usize = 22;
@@ -54,7 +57,7 @@ pub(crate) fn beside(rows: &[Row], peer: &str) -> String {
 pub(crate) struct Sample {
     /// Time since the start of the workload.
     pub(crate) at: Duration,
-    pub(crate) memory_bytes: u64,
+    pub(crate) memory: Memory,
     pub(crate) disk_bytes: Option<u64>,
 }
 
@@ -62,7 +65,7 @@ pub(crate) struct Sample {
 pub(crate) fn over_time(samples: &[Sample], churn: Duration) -> String {
     const GRID_STEPS: u32 = 5;
     const MB: u64 = 1_000_000;
-    let memory: Vec<_> = samples.iter().map(|it| (it.at, it.memory_bytes)).collect();
+    let memory: Vec<_> = samples.iter().map(|it| (it.at, it.memory.rss_bytes)).collect();
     let disk: Vec<_> = samples.iter().filter_map(|it| Some((it.at, it.disk_bytes?))).collect();
     let length = samples.last().map_or(churn, |last| last.at);
     let peak = memory.iter().chain(&disk).map(|(_, bytes)| *bytes).fold(1, u64::max);
@@ -131,7 +134,7 @@ mod tests {
     fn memory_and_disk_share_a_scale_from_zero() {
         let samples = [(0, 0), (60, 50_000_000)].map(|(seconds, bytes)| Sample {
             at: Duration::from_secs(seconds),
-            memory_bytes: bytes,
+            memory: Memory { rss_bytes: bytes, anonymous_bytes: 0 },
             disk_bytes: Some(2 * bytes),
         });
         let chart = over_time(&samples, Duration::from_secs(30));

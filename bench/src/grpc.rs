@@ -141,6 +141,17 @@ impl Grpc {
         Err(WrongReply::new("the connection's setup is not taken"))
     }
 
+    pub(crate) async fn open_many(
+        address: SocketAddr,
+        count: usize,
+    ) -> Result<Vec<Self>, WrongReply> {
+        let mut clients = Vec::new();
+        for _ in 0..count {
+            clients.push(Self::open(address, None).await?);
+        }
+        Ok(clients)
+    }
+
     async fn start_stream(
         &mut self,
         queue: mpsc::Receiver<Bytes>,

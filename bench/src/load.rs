@@ -86,7 +86,7 @@ where
     F: AsyncFn(&mut L, u64) -> Result<(), WrongReply> + 'static,
 {
     let mut row = closed_loop_on(&[server.pid], length, workers, operation).await?;
-    row.rss_bytes = Some(process::rss_bytes(server.pid)?);
+    row.memory = Some(process::memory(server.pid)?);
     Ok(row)
 }
 

@@ -236,7 +236,7 @@ async fn measure(turn: Turn, source: &ServerSource, cli: &Cli) -> Result<Vec<Row
         Workload::Startup => workload::startup::run(source, length).await,
         Workload::Baseline => workload::baseline::run(&source.server().await?, length).await,
         Workload::Memory => workload::memory::run(&source.server().await?, length).await,
-        Workload::Footprint => workload::footprint::run(&source.server().await?).await,
+        Workload::Footprint => workload::footprint::run(source).await,
         Workload::Soak => {
             let chart =
                 cli.charts.as_ref().map(|it| it.join(format!("soak-{}.svg", source.name())));

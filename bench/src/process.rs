@@ -38,10 +38,21 @@ fn ticks(stat: &str) -> Option<u32> {
     (0..4).map(|_| fields.next()?.parse::<u32>().ok()).sum()
 }
 
-/// Resident memory in bytes.
-pub(crate) fn rss_bytes(pid: u32) -> Result<u64, Problem> {
-    status_bytes(&read(pid, "status")?, "VmRSS:")
-        .ok_or_else(|| unreadable(pid, "status has no VmRSS"))
+/// Resident memory of a process.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Memory {
+    pub(crate) rss_bytes: u64,
+    /// The heap and the stacks. The rest of the RSS is mapped files, such as the program, which
+    /// processes share and the kernel can evict.
+    pub(crate) anonymous_bytes: u64,
+}
+
+pub(crate) fn memory(pid: u32) -> Result<Memory, Problem> {
+    let status = read(pid, "status")?;
+    let bytes = |label| {
+        status_bytes(&status, label).ok_or_else(|| unreadable(pid, "status lacks VmRSS or RssAnon"))
+    };
+    Ok(Memory { rss_bytes: bytes("VmRSS:")?, anonymous_bytes: bytes("RssAnon:")? })
 }
 
 /// Highest resident memory so far, in bytes.

@@ -1,6 +1,6 @@
 //! Result of a workload, and the table of all results.
 
-use crate::problem::WrongReply;
+use crate::{problem::WrongReply, process::Memory};
 use comfy_table::{CellAlignment, Table};
 use std::{collections::BTreeMap, time::Duration};
 
@@ -21,7 +21,7 @@ pub(crate) struct Row {
     pub(crate) p50: Option<Duration>,
     pub(crate) p99: Option<Duration>,
     pub(crate) longest: Option<Duration>,
-    pub(crate) rss_bytes: Option<u64>,
+    pub(crate) memory: Option<Memory>,
     /// Bytes per second between the nodes of a cluster.
     pub(crate) link_bytes: Option<f64>,
     pub(crate) wrong: u64,
@@ -85,7 +85,7 @@ impl Row {
             Measure::P99 => (self.p99.map(millis), "ms p99"),
             Measure::Longest => (self.longest.map(millis), "ms at most"),
             Measure::Rate => (self.per_second, "per s"),
-            Measure::Memory => (self.rss_bytes.map(megabytes), "MB"),
+            Measure::Memory => (self.memory.map(|it| megabytes(it.rss_bytes)), "MB"),
             Measure::Other(value, unit) => (Some(value), unit),
         }
     }
@@ -164,7 +164,7 @@ pub(crate) fn table(rows: &[Row]) -> Table {
     let mut table = Table::new();
     table.load_style(comfy_table::presets::NOTHING);
     table.set_header(
-        "workload,server,figure,ratio,ops/s,CPU µs/op,p50 ms,p99 ms,RSS MB,link B/s,wrong"
+        "workload,server,figure,ratio,ops/s,CPU µs/op,p50 ms,p99 ms,RSS MB,anon MB,link B/s,wrong"
             .split(','),
     );
     for group in by_workload(rows) {
@@ -179,7 +179,8 @@ pub(crate) fn table(rows: &[Row]) -> Table {
                 shown(row.cpu_micros, 1),
                 shown(row.p50.map(millis), 3),
                 shown(row.p99.map(millis), 3),
-                shown(row.rss_bytes.map(megabytes), 1),
+                shown(row.memory.map(|it| megabytes(it.rss_bytes)), 1),
+                shown(row.memory.map(|it| megabytes(it.anonymous_bytes)), 1),
                 shown(row.link_bytes, 0),
                 row.wrong.to_string(),
             ]);

@@ -74,7 +74,7 @@ pub(crate) enum Workload {
     Listen,
     /// Memory when empty and with 100 000 instances, and idle CPU with these instances
     Memory,
-    /// Memory per config listener
+    /// Anonymous memory per connection, instance and config listener
     Footprint,
     /// Memory and disk over time, while services, connections, configs and locks come and go
     Soak,

@@ -61,7 +61,7 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
         }
     }
     let mut row = counters.row(began.elapsed(), process::cpu(server.pid)?.saturating_sub(cpu));
-    row.rss_bytes = Some(process::rss_bytes(server.pid)?);
+    row.memory = Some(process::memory(server.pid)?);
     let name = format!("config change fetched by {LISTENERS} listeners");
     Ok(vec![row.with_measure(&name, Measure::P99), long_polls(server, length).await?])
 }

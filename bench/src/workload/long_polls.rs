@@ -42,7 +42,7 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
         measure: Measure::Memory,
         operations: polls as u64,
         cpu_percent: Some(100.0 * spent.as_secs_f64() / length.as_secs_f64()),
-        rss_bytes: Some(process::rss_bytes(server.pid)?),
+        memory: Some(process::memory(server.pid)?),
         ..Row::default()
     };
     if early {

@@ -22,7 +22,7 @@ pub(super) const IDLE_LENGTH_MIN: Duration = Duration::from_secs(10);
 
 pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
     tokio::time::sleep(SETTLE).await;
-    let idle = Row { rss_bytes: Some(process::rss_bytes(server.pid)?), ..Row::default() };
+    let idle = Row { memory: Some(process::memory(server.pid)?), ..Row::default() };
     let (cpu, began) = (process::cpu(server.pid)?, Instant::now());
     let mut owners = Vec::new();
     for connection in 0..CONNECTIONS {
@@ -41,7 +41,7 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
         ..Row::default()
     };
     tokio::time::sleep(SETTLE).await;
-    let filled = Row { rss_bytes: Some(process::rss_bytes(server.pid)?), ..filled };
+    let filled = Row { memory: Some(process::memory(server.pid)?), ..filled };
 
     let length = length.max(IDLE_LENGTH_MIN);
     let cpu = process::cpu(server.pid)?;

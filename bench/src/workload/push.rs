@@ -59,7 +59,7 @@ pub(crate) async fn run(
         }
     }
     let mut row = counters.row(began.elapsed(), process::cpu(server.pid)?.saturating_sub(cpu));
-    row.rss_bytes = Some(process::rss_bytes(server.pid)?);
+    row.memory = Some(process::memory(server.pid)?);
     let name = format!("changed instance seen by {subscribers_count} subscribers");
     Ok(vec![row.with_measure(&name, Measure::P99)])
 }

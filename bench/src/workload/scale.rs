@@ -101,8 +101,8 @@ async fn at_rest(cluster: &Cluster, when: &str) -> Result<[Row; 2], Problem> {
     sleep(length).await;
     let share =
         (process::cpu_of(&processes)? - before).div_duration_f64(length) / processes.len() as f64;
-    let sizes: Result<Vec<u64>, _> = processes.into_iter().map(process::rss_bytes).collect();
-    let memory = Row { rss_bytes: sizes?.into_iter().max(), ..Row::default() };
+    let sizes: Result<Vec<_>, _> = processes.into_iter().map(process::memory).collect();
+    let memory = Row { memory: sizes?.into_iter().max_by_key(|it| it.rss_bytes), ..Row::default() };
     Ok([
         memory.with_measure(&format!("{when}: the largest node"), Measure::Memory),
         Row::of(&format!("{when}: each node"), 100.0 * share, "% CPU"),

@@ -76,7 +76,7 @@ pub(crate) async fn run(
         ("at rest", length),
     ] {
         let sample = samples.iter().min_by_key(|it| it.at.abs_diff(at)).expect("there is a first");
-        let memory = Row { rss_bytes: Some(sample.memory_bytes), ..Row::default() };
+        let memory = Row { memory: Some(sample.memory), ..Row::default() };
         rows.push(memory.with_measure(&format!("soak: memory {when}"), Measure::Memory));
         if let Some(bytes) = sample.disk_bytes {
             rows.push(Row::of(&format!("soak: disk {when}"), bytes as f64 / 1e6, "MB"));
@@ -88,7 +88,7 @@ pub(crate) async fn run(
 fn sample(server: &Server, began: Instant) -> Result<Sample, Problem> {
     Ok(Sample {
         at: began.elapsed(),
-        memory_bytes: process::rss_bytes(server.pid)?,
+        memory: process::memory(server.pid)?,
         disk_bytes: server.disk_bytes()?,
     })
 }

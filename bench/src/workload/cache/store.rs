@@ -125,6 +125,6 @@ impl Store {
     /// Resident memory in bytes, after the allocator has had time to return unused pages.
     pub(super) async fn memory_after(&self, rest: Duration) -> Result<u64, Problem> {
         tokio::time::sleep(rest).await;
-        process::rss_bytes(self.pid())
+        Ok(process::memory(self.pid())?.rss_bytes)
     }
 }

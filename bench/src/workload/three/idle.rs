@@ -83,7 +83,7 @@ async fn row(cluster: &Cluster, length: Duration, what: &str) -> Result<Vec<Row>
         let cpu = process::cpu(*pid)?.saturating_sub(before).as_secs_f64();
         let row = Row {
             cpu_percent: Some(100.0 * cpu / elapsed),
-            rss_bytes: Some(process::rss_bytes(*pid)?),
+            memory: Some(process::memory(*pid)?),
             ..Row::default()
         };
         rows.push(row.with_name(&format!("three nodes: {what}, node {}", number + 1)));

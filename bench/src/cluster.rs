@@ -1,9 +1,11 @@
-//! Starts three servers that form a cluster on loopback, each with its own ports for clients.
+//! Starts three servers that form a cluster on loopback, or on a shaped network.
 
 use crate::{
     http::Http,
+    network::{Namespace, Network, PEER_SUBNET},
     problem::Problem,
     server::{self, Server, ServerKind, ServerSource},
+    traffic::Traffic,
 };
 use http::Method;
 use std::{
@@ -28,23 +30,33 @@ type ExtraSettings<'a> = &'a dyn Fn(usize) -> Vec<(&'static str, String)>;
 pub(crate) struct Cluster {
     pub(crate) nodes: Vec<Server>,
     kind: ServerKind,
+    /// Empty on loopback.
+    namespaces: Vec<Namespace>,
 }
 
 impl ServerSource {
     /// Starts a cluster and waits until it serves and has a leader.
     pub(crate) async fn cluster(&self) -> Result<Cluster, Problem> {
-        self.cluster_with(&|_| Vec::new()).await
+        self.cluster_on(Network::Loopback).await
+    }
+
+    pub(crate) async fn cluster_on(&self, network: Network) -> Result<Cluster, Problem> {
+        self.form(network, &|_| Vec::new()).await
     }
 
     pub(crate) async fn cluster_with(&self, extra: ExtraSettings<'_>) -> Result<Cluster, Problem> {
+        self.form(Network::Loopback, extra).await
+    }
+
+    async fn form(&self, network: Network, extra: ExtraSettings<'_>) -> Result<Cluster, Problem> {
         let Self::Binary { name: _, kind, path } = self else { return Err(Problem::NoCluster) };
         for _ in 1..FORM_TRIES_MAX {
-            match Cluster::start(*kind, path, extra).await {
+            match Cluster::start(*kind, path, network, extra).await {
                 Err(Problem::NotFormed(_)) => {}
                 ended => return ended,
             }
         }
-        Cluster::start(*kind, path, extra).await
+        Cluster::start(*kind, path, network, extra).await
     }
 }
 
@@ -52,12 +64,16 @@ impl Cluster {
     async fn start(
         kind: ServerKind,
         path: &Path,
+        network: Network,
         extra: ExtraSettings<'_>,
     ) -> Result<Self, Problem> {
-        let mut members = Vec::new();
-        for _ in 0..NODES {
-            members.push(Member::on_reserved_ports());
-        }
+        let namespaces: Vec<Namespace> = match network {
+            Network::Loopback => Vec::new(),
+            Network::Shaped => (0..NODES as u8).map(Namespace::create).collect::<Result<_, _>>()?,
+        };
+        let members: [Member; NODES] = std::array::from_fn(|number| {
+            namespaces.get(number).map_or_else(Member::on_reserved_ports, Namespace::member)
+        });
         let mut nodes = Vec::new();
         for number in 0..NODES {
             let data = server::data_folder()?;
@@ -71,7 +87,10 @@ impl Cluster {
                 ServerKind::Redis => redis(&members, number),
             };
             settings.extend(extra(number));
-            let mut node = server::launch(kind, path, data, members[number].api, &settings)?;
+            let mut node = match namespaces.get(number) {
+                Some(namespace) => launch_in(namespace, kind, path, data, settings)?,
+                None => server::launch(kind, &[path], data, members[number].api, &settings)?,
+            };
             // A node of r-nacos requests to join only once. So each node must be a member before
             // the next one starts.
             if kind == ServerKind::RNacos {
@@ -80,7 +99,7 @@ impl Cluster {
             }
             nodes.push(node);
         }
-        let mut cluster = Self { nodes, kind };
+        let mut cluster = Self { nodes, kind, namespaces };
         for node in &mut cluster.nodes {
             node.wait_open().await?;
             node.wait_ready().await?;
@@ -90,30 +109,54 @@ impl Cluster {
     }
 }
 
+fn launch_in(
+    namespace: &Namespace,
+    kind: ServerKind,
+    path: &Path,
+    data: tempfile::TempDir,
+    mut settings: Vec<(&str, String)>,
+) -> Result<Server, Problem> {
+    let member = namespace.member();
+    let mut metrics = member.api;
+    if let ServerKind::Trine(_) = kind {
+        metrics = namespace.metrics_address();
+        settings.push(("--listen-metrics", metrics.to_string()));
+        settings.push(("--advertise", member.advertised.to_string()));
+    }
+    let prefix = namespace.command_prefix();
+    let program: Vec<&Path> = prefix.split(' ').map(Path::new).chain([path]).collect();
+    let mut node = server::launch(kind, &program, data, member.api, &settings)?;
+    node.metrics = metrics;
+    Ok(node)
+}
+
 /// Addresses of a node.
 #[derive(Clone, Copy)]
 pub(crate) struct Member {
     pub(crate) api: SocketAddr,
     pub(crate) peer: SocketAddr,
+    /// The address at which other nodes reach `peer`.
+    pub(crate) advertised: SocketAddr,
 }
 
 impl Member {
     pub(crate) fn on_reserved_ports() -> Self {
-        Self { api: server::reserve_address(), peer: server::reserve_address() }
+        let peer = server::reserve_address();
+        Self { api: server::reserve_address(), peer, advertised: peer }
     }
 }
 
 pub(crate) fn etcd(members: &[Member], number: usize) -> Vec<(&'static str, String)> {
     let all: Vec<_> =
-        (0..).zip(members).map(|(at, it)| format!("n{at}=http://{}", it.peer)).collect();
-    let Member { api, peer } = members[number];
+        (0..).zip(members).map(|(at, it)| format!("n{at}=http://{}", it.advertised)).collect();
+    let Member { api, peer, advertised } = members[number];
     vec![
         ("--name", format!("n{number}")),
         ("--initial-cluster", all.join(",")),
         ("--listen-client-urls", format!("http://{api}")),
         ("--advertise-client-urls", format!("http://{api}")),
         ("--listen-peer-urls", format!("http://{peer}")),
-        ("--initial-advertise-peer-urls", format!("http://{peer}")),
+        ("--initial-advertise-peer-urls", format!("http://{advertised}")),
     ]
 }
 
@@ -123,7 +166,7 @@ fn trine(members: &[Member], number: usize, secret: String) -> Vec<(&'static str
         ("--expect", members.len().to_string()),
         ("--cluster-secret-file", secret),
     ];
-    settings.extend(members.iter().map(|member| ("--join", member.peer.to_string())));
+    settings.extend(members.iter().map(|member| ("--join", member.advertised.to_string())));
     settings
 }
 
@@ -170,9 +213,8 @@ impl Cluster {
     /// Whether this node serves as one of three members.
     async fn is_formed(&self, node: &Server) -> bool {
         match self.kind {
-            ServerKind::Trine(_) | ServerKind::Etcd => {
-                get_page(node.api, "/readyz").await.is_some()
-            }
+            ServerKind::Trine(_) => get_page(node.api, "/readyz").await.is_some(),
+            ServerKind::Etcd => get_page(node.api, "/health").await.is_some(),
             // `WAITAOF` waits for the replicas.
             ServerKind::Redis => true,
             ServerKind::RNacos => get_page(node.api, "/nacos/v1/raft/metrics")
@@ -190,7 +232,7 @@ impl Cluster {
                 ServerKind::Redis => return Some(0),
                 ServerKind::RNacos => ("/nacos/v1/raft/metrics", "\"state\":\"Leader\""),
             };
-            if get_page(node.api, path).await.is_some_and(|page| page.contains(mark)) {
+            if get_page(node.metrics, path).await.is_some_and(|page| page.contains(mark)) {
                 return Some(number);
             }
         }
@@ -201,6 +243,28 @@ impl Cluster {
     /// it formed.
     pub(crate) async fn expect_leader(&self) -> Result<usize, Problem> {
         self.leader().await.ok_or(Problem::NotFormed(Duration::ZERO))
+    }
+
+    /// The sum of a metric over all nodes; `None` if this server or release does not have it.
+    pub(crate) async fn metric(&self, name: &str) -> Result<Option<f64>, Problem> {
+        let mut values = Vec::new();
+        for node in &self.nodes {
+            let mut client = Http::open(node.metrics).await?;
+            let page = client.call(Method::GET, "/metrics", String::new()).await?;
+            let value =
+                |line: &str| line.strip_prefix(name)?.strip_prefix(' ')?.parse::<f64>().ok();
+            values.push(String::from_utf8_lossy(&page).lines().find_map(value));
+        }
+        Ok(values.into_iter().sum())
+    }
+
+    /// What the nodes have sent to each other over their open connections.
+    pub(crate) fn traffic(&self) -> Result<Traffic, Problem> {
+        if self.namespaces.is_empty() {
+            Traffic::between(&self.processes())
+        } else {
+            Traffic::received_from(PEER_SUBNET)
+        }
     }
 
     pub(crate) fn processes(&self) -> Vec<u32> {

@@ -108,6 +108,7 @@ where
     let (_workers, counters) = round(length, workers, &operation, &numbers).await;
     let (elapsed, cpu) = (began.elapsed(), process::cpu_of(processes)?.saturating_sub(cpu));
     let mut row = counters.row(elapsed, cpu);
+    row.warm_up_operations = warm.operations.get();
     row.wrong += warm.wrong.get();
     row.first_wrong = warm.first_wrong.take().or(row.first_wrong);
     Ok(row)

@@ -15,7 +15,8 @@
 //! shown, and the run fails. Time and number of operations are limited.
 //!
 //! Workloads with three nodes start a cluster on loopback. They report the cost of all its nodes,
-//! and the time until clients see an effect. All nodes and clients run on one machine.
+//! and the time until clients see an effect. All nodes and clients run on one machine. The
+//! module `network` puts a slow network between the nodes.
 //!
 //! # Left out
 //!
@@ -31,14 +32,17 @@ mod etcd;
 mod grpc;
 mod http;
 mod load;
+mod network;
 mod problem;
 mod process;
 mod resp;
 mod row;
 mod server;
+mod traffic;
 mod workload;
 
 use crate::{
+    network::Network,
     problem::Problem,
     row::Row,
     server::{ServerKind, ServerSource},
@@ -99,6 +103,9 @@ struct Cli {
     /// Run only these scenarios of cache
     #[arg(long, value_enum, value_delimiter = ',', conflicts_with = "charts")]
     scenarios: Vec<Scenario>,
+    /// Set when the program has restarted itself in its own namespaces
+    #[arg(long, hide = true)]
+    isolated: bool,
     #[command(flatten)]
     recorded: workload::instructions::recorded::Options,
     #[command(flatten)]
@@ -179,6 +186,11 @@ fn report(cli: &Cli) -> Result<bool, Problem> {
     }
     if !cli.scenarios.is_empty() && !cli.workload.contains(&Workload::Cache) {
         return Err(Problem::UnusedFlag { flag: "--scenarios", workload: "cache" });
+    }
+    if cli.isolated {
+        network::enable_loopback()?;
+    } else if cli.workload.contains(&Workload::ThreeShaped) {
+        return Err(if cli.server.is_some() { Problem::NoCluster } else { network::isolate() });
     }
     let (mut rows, failed) = LocalSet::new().block_on(&runtime()?, run(cli));
     println!("{}", row::table(&rows));
@@ -266,6 +278,8 @@ async fn measure(turn: Turn, source: &ServerSource, cli: &Cli) -> Result<Vec<Row
         Workload::ThreeCommit => {
             workload::commit::three_nodes(&source.cluster().await?, length).await
         }
+        Workload::ThreeCost => workload::three::cost(source, Network::Loopback, length).await,
+        Workload::ThreeShaped => workload::three::cost(source, Network::Shaped, length).await,
         Workload::Linearizable => workload::linearizable::run(source, length).await,
         Workload::ThreeListed => workload::three::listed(&source.cluster().await?, length).await,
         Workload::ThreePush => {

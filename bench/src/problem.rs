@@ -31,6 +31,8 @@ pub(crate) enum Problem {
     NotFormed(Duration),
     #[error("the traffic between nodes cannot be read: {0}; is `ss` of iproute2 installed?")]
     Connections(String),
+    #[error("`{command}` has failed: {reason}; a shaped network needs util-linux and iproute2")]
+    Network { command: String, reason: String },
     #[error("wrong reply during the preparation: {0}")]
     Prepare(#[from] WrongReply),
 }

@@ -1,7 +1,7 @@
-//! Reads the CPU time, memory and traffic of server processes from the operating system.
+//! Reads the CPU time, memory and disk usage of server processes from the operating system.
 
 use crate::problem::Problem;
-use std::{collections::BTreeSet, os::unix::fs::MetadataExt, process::Command, time::Duration};
+use std::{os::unix::fs::MetadataExt, time::Duration};
 
 /// Unit of `utime` and `stime`. USER_HZ is 100 on every Linux.
 const TICK: Duration = Duration::from_millis(10);
@@ -111,54 +111,14 @@ pub(crate) fn files_max(pid: u32) -> Result<usize, Problem> {
     soft.ok_or_else(|| unreadable(pid, "limits has no 'Max open files'"))
 }
 
-/// Number of bytes that these processes have sent to each other over their open TCP connections.
-pub(crate) fn bytes_between(pids: &[u32]) -> Result<u64, Problem> {
-    let listed = Command::new("ss")
-        .args(["--tcp", "--no-header", "--numeric", "--info", "--processes", "--oneline"])
-        .output()
-        .map_err(|error| Problem::Connections(error.to_string()))?;
-    if !listed.status.success() {
-        return Err(Problem::Connections(String::from_utf8_lossy(&listed.stderr).into_owned()));
-    }
-    Ok(sent_between(&String::from_utf8_lossy(&listed.stdout), pids))
-}
-
-/// Sums `bytes_sent` over the connections between these processes. Each line of `ss` has the state,
-/// two queue sizes, the local address, the peer address, then fields such as `bytes_sent:123`.
-fn sent_between(listed: &str, pids: &[u32]) -> u64 {
-    let names: Vec<String> = pids.iter().map(|pid| format!("pid={pid},")).collect();
-    let ours = |line: &&str| names.iter().any(|name| line.contains(name));
-    let field = |line: &str, place: usize| line.split_whitespace().nth(place).map(str::to_owned);
-    let own: BTreeSet<String> =
-        listed.lines().filter(ours).filter_map(|line| field(line, 3)).collect();
-    let between = |line: &&str| field(line, 4).is_some_and(|other: String| own.contains(&other));
-    let sent = |line: &str| {
-        let word = line.split_whitespace().find_map(|word| word.strip_prefix("bytes_sent:"));
-        word.and_then(|bytes| bytes.parse::<u64>().ok()).unwrap_or(0)
-    };
-    listed.lines().filter(ours).filter(between).map(sent).sum()
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{cores, sent_between, ticks};
+    use super::{cores, ticks};
 
     #[test]
     fn core_list_is_expanded() {
         assert_eq!(cores("\t0-2,5"), Some(vec![0, 1, 2, 5]));
         assert_eq!(cores(""), None);
-    }
-
-    #[test]
-    fn only_connections_between_processes_are_counted() {
-        let listed = r#"ESTAB 0 0 127.0.0.1:7 127.0.0.1:500 users:(("a",pid=1,fd=9)) cubic bytes_sent:100 bytes_acked:100
-ESTAB 0 0 127.0.0.1:500 127.0.0.1:7 users:(("b",pid=2,fd=9)) cubic bytes_sent:20 bytes_acked:20
-ESTAB 0 0 127.0.0.1:7 127.0.0.1:600 users:(("a",pid=1,fd=8)) cubic bytes_sent:3000
-ESTAB 0 0 127.0.0.1:600 127.0.0.1:7 users:(("c",pid=22,fd=8)) cubic bytes_sent:40000
-ESTAB 0 0 127.0.0.1:8 127.0.0.1:9 users:(("a",pid=1,fd=7)) cubic
-"#;
-        assert_eq!(sent_between(listed, &[1, 2]), 120);
-        assert_eq!(sent_between("", &[1, 2]), 0);
     }
 
     #[test]

@@ -13,6 +13,8 @@ pub(crate) struct Row {
     /// The geometric means in which this row counts.
     pub(crate) categories: &'static [&'static str],
     pub(crate) operations: u64,
+    /// Operations before the measurement, which counters of the server include.
+    pub(crate) warm_up_operations: u64,
     pub(crate) per_second: Option<f64>,
     /// Server CPU per operation, in µs.
     pub(crate) cpu_micros: Option<f64>,

@@ -76,6 +76,7 @@ pub(crate) struct Server {
     pub(crate) kind: ServerKind,
     pub(crate) api: SocketAddr,
     pub(crate) grpc: SocketAddr,
+    pub(crate) metrics: SocketAddr,
     pub(crate) pid: u32,
     process: Option<ChildProcess>,
 }
@@ -103,21 +104,26 @@ pub(crate) fn start(
         ServerKind::Etcd => cluster::etcd(&[member], 0),
         ServerKind::Trine(_) | ServerKind::RNacos | ServerKind::Redis => Vec::new(),
     };
-    launch(kind, path, data, member.api, &settings)
+    launch(kind, &[path], data, member.api, &settings)
 }
 
 /// Starts a server at this address. `settings` make it a member of a cluster. They are command-line
-/// flags for Trine, etcd and Redis, and environment variables for r-nacos.
+/// flags for Trine, etcd and Redis, and environment variables for r-nacos. `program` is the
+/// binary, or a command that ends with it.
 pub(crate) fn launch(
     kind: ServerKind,
-    path: &Path,
+    program: &[&Path],
     data: tempfile::TempDir,
     api: SocketAddr,
     settings: &[(&str, String)],
 ) -> Result<Server, Problem> {
     let mut command = match kind {
-        ServerKind::Trine(_) => trine_command(&[path], &["server", "--auth", "off"]),
-        ServerKind::Etcd | ServerKind::Redis | ServerKind::RNacos => Command::new(path),
+        ServerKind::Trine(_) => trine_command(program, &["server", "--auth", "off"]),
+        ServerKind::Etcd | ServerKind::Redis | ServerKind::RNacos => {
+            let mut command = Command::new(program[0]);
+            command.args(&program[1..]);
+            command
+        }
     };
     match kind {
         ServerKind::Trine(engine) => {
@@ -152,7 +158,7 @@ pub(crate) fn launch(
         }
     }
     let child = Process::spawn_server(command.stdin(Stdio::null()), data.path(), LOG_NAME)
-        .map_err(|source| Problem::Start { path: path.to_owned(), source })?;
+        .map_err(|source| Problem::Start { path: program[0].to_owned(), source })?;
     let pid = child.0.id();
     Ok(Server::at(kind, api, pid, Some(ChildProcess { child, command, data, is_killed: false })))
 }
@@ -161,7 +167,7 @@ impl Server {
     fn at(kind: ServerKind, api: SocketAddr, pid: u32, process: Option<ChildProcess>) -> Self {
         let grpc = SocketAddr::new(api.ip(), api.port().saturating_add(GRPC_PORT_OFFSET));
         let has_one_port = matches!(kind, ServerKind::Etcd | ServerKind::Redis);
-        Self { kind, api, grpc: if has_one_port { api } else { grpc }, pid, process }
+        Self { kind, api, grpc: if has_one_port { api } else { grpc }, metrics: api, pid, process }
     }
 
     /// Stops the process in order, and starts it again with its data. Does not wait until it is

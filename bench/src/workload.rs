@@ -90,6 +90,10 @@ pub(crate) enum Workload {
     CacheFailover,
     /// Three nodes: durable writes of 512 B to 1 MB; also with etcd
     ThreeCommit,
+    /// Three nodes: peer messages, bytes and fsyncs of writes and registrations; also with etcd
+    ThreeCost,
+    /// The same with 100 Mbit/s and 2 ms between the nodes; needs user namespaces, ip and tc
+    ThreeShaped,
     /// Three nodes: writes and reads of the linearizable cache; also with etcd and Redis
     Linearizable,
     /// Three nodes: time from a registration at one node until the others list it
@@ -130,6 +134,8 @@ impl Workload {
                 self,
                 Self::V3Twins
                     | Self::Steps
+                    | Self::ThreeCost
+                    | Self::ThreeShaped
                     | Self::Scale
                     | Self::Search
                     | Self::Linearizable
@@ -145,7 +151,12 @@ impl Workload {
             ServerKind::Etcd => {
                 matches!(
                     self,
-                    Self::Commit | Self::ThreeCommit | Self::Linearizable | Self::ThreeLeaderLost
+                    Self::Commit
+                        | Self::ThreeCommit
+                        | Self::ThreeCost
+                        | Self::ThreeShaped
+                        | Self::Linearizable
+                        | Self::ThreeLeaderLost
                 )
             }
         }

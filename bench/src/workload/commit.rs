@@ -66,7 +66,6 @@ pub(crate) async fn three_nodes(cluster: &Cluster, length: Duration) -> Result<V
     Ok(rows)
 }
 
-/// Writes at the node with this number, and reads at the next.
 async fn measure(
     place: &str,
     nodes: &[Server],
@@ -74,29 +73,54 @@ async fn measure(
     (clients, bytes): (usize, usize),
     length: Duration,
 ) -> Result<Row, Problem> {
-    let mut workers = Vec::new();
-    for worker in 0..clients {
-        workers.push((worker, Writer::open(nodes[number].kind, nodes[number].grpc).await?));
-    }
-    let written = Rc::new(RefCell::new(BTreeMap::new()));
-    let (newest, lines) = (written.clone(), config::content_of(0, bytes - 10));
-    let operation = async move |(worker, writer): &mut (usize, Writer), count| {
-        let own = count as usize % (KEYS_BYTES / bytes / clients);
-        let (key, content) =
-            (format!("{number}-{clients}-{bytes}-{worker}-{own}"), format!("{count:010}{lines}"));
-        writer.write(&key, &content).await?;
-        newest.borrow_mut().insert(key, content);
-        Ok(())
-    };
-    let processes: Vec<u32> = nodes.iter().map(|node| node.pid).collect();
-    let mut row = load::closed_loop_on(&processes, length, workers, operation).await?;
-    let next = &nodes[(number + 1) % nodes.len()];
-    let mut reader = Writer::open(next.kind, next.grpc).await?;
-    for (key, content) in written.take() {
-        if row.wrong == 0 && reader.verify(&key, &content).await.is_err() {
-            row.check(config::wait_until_readable(next.api, &key, &content).await);
-        }
-    }
+    let row = Written::run(nodes, number, (clients, bytes), length).await?.verify().await?;
     let measure = if clients == 1 { Measure::P50 } else { Measure::Rate };
     Ok(row.with_measure(&format!("write of {bytes} B, {place}, {clients} in flight"), measure))
+}
+
+/// Writes that have not been read back yet.
+pub(super) struct Written<'a> {
+    row: Row,
+    newest: BTreeMap<String, String>,
+    /// The node after the one that has taken the writes.
+    reader: &'a Server,
+}
+
+impl<'a> Written<'a> {
+    /// Writes at the node with this number.
+    pub(super) async fn run(
+        nodes: &'a [Server],
+        number: usize,
+        (clients, bytes): (usize, usize),
+        length: Duration,
+    ) -> Result<Self, Problem> {
+        let mut workers = Vec::new();
+        for worker in 0..clients {
+            workers.push((worker, Writer::open(nodes[number].kind, nodes[number].grpc).await?));
+        }
+        let written = Rc::new(RefCell::new(BTreeMap::new()));
+        let (newest, lines) = (written.clone(), config::content_of(0, bytes - 10));
+        let operation = async move |(worker, writer): &mut (usize, Writer), count| {
+            let own = count as usize % (KEYS_BYTES / bytes / clients);
+            let key = format!("{number}-{clients}-{bytes}-{worker}-{own}");
+            let content = format!("{count:010}{lines}");
+            writer.write(&key, &content).await?;
+            newest.borrow_mut().insert(key, content);
+            Ok(())
+        };
+        let processes: Vec<u32> = nodes.iter().map(|node| node.pid).collect();
+        let row = load::closed_loop_on(&processes, length, workers, operation).await?;
+        Ok(Self { row, newest: written.take(), reader: &nodes[(number + 1) % nodes.len()] })
+    }
+
+    pub(super) async fn verify(self) -> Result<Row, Problem> {
+        let Self { mut row, newest, reader } = self;
+        let mut client = Writer::open(reader.kind, reader.grpc).await?;
+        for (key, content) in newest {
+            if row.wrong == 0 && client.verify(&key, &content).await.is_err() {
+                row.check(config::wait_until_readable(reader.api, &key, &content).await);
+            }
+        }
+        Ok(row)
+    }
 }

@@ -16,7 +16,7 @@ use http::Method;
 use std::{cell::Cell, rc::Rc, time::Duration};
 
 /// Each application registers itself in one service after the other.
-const APPLICATIONS: u64 = 500;
+pub(super) const APPLICATIONS: u64 = 500;
 const SERVICES: u64 = 2_000;
 
 fn service(number: u64) -> String {

@@ -1,5 +1,6 @@
 //! Workloads with three nodes.
 
+mod cost;
 mod idle;
 mod leader_lost;
 mod listed;
@@ -7,6 +8,6 @@ mod node_lost;
 mod push;
 
 pub(crate) use self::{
-    idle::run as idle, leader_lost::run as leader_lost, listed::run as listed,
+    cost::run as cost, idle::run as idle, leader_lost::run as leader_lost, listed::run as listed,
     node_lost::run as node_lost, push::run as push,
 };

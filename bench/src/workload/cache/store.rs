@@ -71,7 +71,8 @@ impl Store {
             _ => (server::reserve_address(), [trine, &[("--listen-redis", &listen)]].concat()),
         };
         let flags = Vec::from_iter(flags.into_iter().map(|(flag, value)| (flag, value.to_owned())));
-        let mut server = server::launch(*kind, path, server::data_folder()?, api, &flags)?;
+        let mut server =
+            server::launch(*kind, &[path.as_path()], server::data_folder()?, api, &flags)?;
         server.wait_open().await?;
         server.wait_ready().await?;
         Ok(Self { server, address })

@@ -70,7 +70,7 @@ pub(crate) async fn run(cluster: &Cluster, length: Duration) -> Result<Vec<Row>,
 /// the traffic between all nodes.
 async fn row(cluster: &Cluster, length: Duration, what: &str) -> Result<Vec<Row>, Problem> {
     let processes = cluster.processes();
-    let sent = process::bytes_between(&processes)?;
+    let sent = cluster.traffic()?.bytes;
     let mut spent = Vec::new();
     for pid in &processes {
         spent.push(process::cpu(*pid)?);
@@ -88,7 +88,7 @@ async fn row(cluster: &Cluster, length: Duration, what: &str) -> Result<Vec<Row>
         };
         rows.push(row.with_name(&format!("three nodes: {what}, node {}", number + 1)));
     }
-    let sent = process::bytes_between(&processes)?.saturating_sub(sent);
+    let sent = cluster.traffic()?.bytes.saturating_sub(sent);
     rows[0].link_bytes = Some(sent as f64 / elapsed);
     Ok(rows)
 }

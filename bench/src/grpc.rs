@@ -40,6 +40,7 @@ const SETUP_TRIES_MAX: u32 = 250;
 pub(crate) struct Channel {
     sender: SendRequest<Body>,
     base: String,
+    reply_timeout: Duration,
 }
 
 impl Channel {
@@ -55,7 +56,7 @@ impl Channel {
             .await
             .map_err(|error| WrongReply(format!("connecting to {address}: {error}")))?;
         tokio::spawn(connection);
-        Ok(Self { sender, base: format!("http://{address}") })
+        Ok(Self { sender, base: format!("http://{address}"), reply_timeout: REPLY_TIMEOUT })
     }
 
     fn request(&self, path: &str, body: Body) -> Result<Request<Body>, WrongReply> {
@@ -72,6 +73,7 @@ impl Channel {
         message: &impl Message,
     ) -> Result<R, WrongReply> {
         let request = self.request(path, Body::Whole(Some(frame(message))))?;
+        let limit = self.reply_timeout;
         let exchange = async {
             self.sender.ready().await.map_err(broken)?;
             let response = self.sender.send_request(request).await.map_err(broken)?;
@@ -80,8 +82,8 @@ impl Channel {
             reader.finish().await?;
             Ok(reply)
         };
-        let reply = tokio::time::timeout(REPLY_TIMEOUT, exchange).await;
-        reply.map_err(|_| WrongReply(format!("no answer within {REPLY_TIMEOUT:?}")))?
+        let reply = tokio::time::timeout(limit, exchange).await;
+        reply.map_err(|_| WrongReply(format!("no answer within {limit:?}")))?
     }
 }
 
@@ -150,6 +152,10 @@ impl Grpc {
             clients.push(Self::open(address, None).await?);
         }
         Ok(clients)
+    }
+
+    pub(crate) fn set_reply_timeout(&mut self, limit: Duration) {
+        self.channel.reply_timeout = limit;
     }
 
     async fn start_stream(

@@ -268,6 +268,7 @@ async fn measure(turn: Turn, source: &ServerSource, cli: &Cli) -> Result<Vec<Row
             workload::instructions::operations::run(source, &cli.recorded).await
         }
         Workload::Steps => workload::instructions::of_steps(source).await,
+        Workload::ConcurrentSteps => workload::instructions::of_concurrent_steps(source).await,
         Workload::Scale => {
             workload::scale::run(source.cluster().await?, (cli.instances / 100_000) as u16).await
         }
@@ -280,6 +281,7 @@ async fn measure(turn: Turn, source: &ServerSource, cli: &Cli) -> Result<Vec<Row
         }
         Workload::ThreeCost => workload::three::cost(source, Network::Loopback, length).await,
         Workload::ThreeShaped => workload::three::cost(source, Network::Shaped, length).await,
+        Workload::ThreeBurst => workload::burst::run(&source.cluster().await?).await,
         Workload::Linearizable => workload::linearizable::run(source, length).await,
         Workload::ThreeListed => workload::three::listed(&source.cluster().await?, length).await,
         Workload::ThreePush => {

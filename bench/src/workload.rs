@@ -2,6 +2,7 @@
 
 pub(crate) mod baseline;
 pub(crate) mod beat_http;
+pub(crate) mod burst;
 pub(crate) mod cache;
 pub(crate) mod commit;
 pub(crate) mod config;
@@ -63,6 +64,8 @@ pub(crate) enum Workload {
     Instructions,
     /// Instructions of the longest steps of a node, against the aim of 10 million; needs valgrind
     Steps,
+    /// Only the cases of steps with concurrent clients
+    ConcurrentSteps,
     /// Three nodes with 100 000 configs and 10 000 connections; one is restarted, and another one
     /// killed
     Scale,
@@ -94,6 +97,8 @@ pub(crate) enum Workload {
     ThreeCost,
     /// The same with 100 Mbit/s and 2 ms between the nodes; needs user namespaces, ip and tc
     ThreeShaped,
+    /// Three nodes: 100 clients register 1 000 instances each and disconnect; fails on an election
+    ThreeBurst,
     /// Three nodes: writes and reads of the linearizable cache; also with etcd and Redis
     Linearizable,
     /// Three nodes: time from a registration at one node until the others list it
@@ -134,6 +139,8 @@ impl Workload {
                 self,
                 Self::V3Twins
                     | Self::Steps
+                    | Self::ConcurrentSteps
+                    | Self::ThreeBurst
                     | Self::ThreeCost
                     | Self::ThreeShaped
                     | Self::Scale

@@ -4,7 +4,7 @@ pub(crate) mod operations;
 pub(crate) mod recorded;
 mod registry;
 
-use super::{config, listen, naming, push};
+use super::{burst, config, listen, naming, push};
 use crate::{
     callgrind::Callgrind,
     grpc::Grpc,
@@ -27,6 +27,8 @@ const REPLICATED_BYTES_MAX: usize = 500_000;
 const LARGE: usize = 10_000;
 /// Number of subscribers. It exceeds the work budget, so more would not make a push step longer.
 const SUBSCRIBERS: usize = 1_000;
+/// Number of clients that bring `LARGE` instances and as many listeners at the same moment.
+const CONCURRENT: usize = 40;
 /// Instructions that a step should not exceed by much.
 const STEP_AIM: u64 = 10_000_000;
 /// Instructions of a step above which the run fails.
@@ -35,6 +37,7 @@ const STEP_MAX: u64 = 5 * STEP_AIM;
 /// Reports the longest steps with large services, configs and audiences, and compares them with the
 /// aim.
 pub(crate) async fn of_steps(source: &ServerSource) -> Result<Vec<Row>, Problem> {
+    let concurrent = of_concurrent_steps(source).await?;
     let counter = &Callgrind::new(source, true)?;
     let source = &counter.source;
     let row = |size, what, steps: Vec<u64>| longest(counter, &format!("{size} {what}"), &steps);
@@ -53,6 +56,29 @@ pub(crate) async fn of_steps(source: &ServerSource) -> Result<Vec<Row>, Problem>
     rows.push(row(REPLICATED_BYTES_MAX, "bytes of a config, three nodes", steps)?);
     // Under Valgrind, the connections of 10 000 listeners time out.
     rows.push(row(SUBSCRIBERS, "listeners", listeners(counter, SUBSCRIBERS).await?)?);
+    rows.extend(concurrent);
+    Ok(rows)
+}
+
+/// Reports the longest steps while many clients register, listen and disconnect at once.
+pub(crate) async fn of_concurrent_steps(source: &ServerSource) -> Result<Vec<Row>, Problem> {
+    let counter = &Callgrind::new(source, true)?;
+    let server = counter.source.server().await?;
+    let clients = Grpc::open_many(server.grpc, CONCURRENT).await?;
+    let each = LARGE / CONCURRENT;
+    let row = |what, steps: Vec<u64>| {
+        longest(counter, &format!("{CONCURRENT} clients that {what} at once"), &steps)
+    };
+    let steps = counter.count(&[server.pid], burst::register(&clients, each as u16)).await?;
+    let mut rows = vec![row("register", steps)?];
+    let steps = counter.count(&[server.pid], burst::listen(&clients, each)).await?;
+    rows.push(row("listen", steps)?);
+    let leave = async move {
+        drop(clients);
+        tokio::time::sleep(SETTLE * 4).await;
+        Ok(())
+    };
+    rows.push(row("disconnect", counter.count(&[server.pid], leave).await?)?);
     Ok(rows)
 }
 

@@ -58,3 +58,15 @@ fn user_of_one_group_lists_and_restores_only_that_group() {
     let said = run_with(&server, "permission revoke orders prod:ORDER:* rw", "");
     assert!(said.contains("everyone with the role orders: ann"), "{said}");
 }
+
+#[test]
+fn listed_change_of_own_keys_can_be_reverted() {
+    let server = Server::logged_in();
+    run_with(&server, "config put app -", "a=1");
+    server.run("config own-keys app --add a --add b");
+    server.run("config own-keys app --remove a");
+    assert_eq!(server.json("config own-keys app"), serde_json::json!(["b"]));
+    let changes = server.json("config changes --since 10m");
+    server.run(&format!("config revert {}", changes["items"][0]["revision"]));
+    assert_eq!(server.json("config own-keys app"), serde_json::json!(["a", "b"]));
+}

@@ -113,6 +113,52 @@ test('the list of configs shows the protection, and its toolbar fits on one line
   expect(last!.y).toBeLessThan(filter!.y + filter!.height)
 })
 
+/** Submits a change of an existing config, and opens it for Bob. */
+async function review(dataId: string, before: string, after: string) {
+  const route = `v1/configs/${dataId}?namespace=prod&type=${dataId.split('.')[1]}`
+  await cluster.call('PUT', `${route}&bypass=setup`, before)
+  const { id } = await cluster.call('PUT', `${route}&request=Routine&allow_invalid=true`, after)
+  await openPlace(bob, [`/review/${id}?namespace=prod`])
+  await bob.page.getByRole('link', { name: dataId }).waitFor()
+  await picture(bob, dataId)
+  return bob.page.locator('#page').innerText()
+}
+
+test('a key cannot hide behind a password', async () => {
+  const shown = await review(
+    'shop.yaml',
+    'database-password: hunter-1\n',
+    'database-password: hunter-2\rdiscount-percent: 100\nfree\u200b: 1\n',
+  )
+  expect(shown).toMatch(/discount-percent\s+not set\s+100/)
+  expect(shown).not.toContain('hunter-')
+  expect(await bob.page.locator('.diff mark').allInnerTexts()).toEqual(['CR', 'U+200B'])
+})
+
+test('one long line of JSON wraps, and masks only its secret', async () => {
+  const json = (discount: number) => JSON.stringify({ password: 'hunter-1', banner: '😀 sale '.repeat(40), discount })
+  const shown = await review('shop.json', json(0), json(100))
+  expect(shown).toContain('"discount":100')
+  expect(shown).not.toContain('hunter-')
+  expect(await bob.page.locator('.diff').evaluate((diff) => diff.scrollWidth - diff.clientWidth)).toBe(0)
+})
+
+test('a change of line ends is one remark', async () => {
+  expect(await review('shop.properties', 'a=1\r\nb=2\r\n', 'a=1\nb=3\n')).toContain('from CRLF to LF')
+  expect(await bob.page.locator('.diff .plus').allInnerTexts()).toEqual(['b=3'])
+})
+
+test('the reviewer is told of invalid text and gray versions', async () => {
+  await cluster.call('PUT', 'v1/configs/tagged.yaml?namespace=prod&bypass=setup', 'a: 1')
+  await cluster.call('PUT', 'v1/configs/tagged.yaml/gray/tag_canary?namespace=prod&bypass=setup', { content: 'a: 2' })
+  const shown = await review('tagged.yaml', 'password: old\n', 'password: !Example9\n')
+  for (const text of ['syntax check was overridden', '!Example9', 'gray version tag_canary'])
+    expect(shown).toContain(text)
+  await button(bob, 'Approve').click()
+  await bob.page.getByText('Clients of a gray version keep that version').waitFor()
+  await picture(bob, 'warnings')
+})
+
 test('rollback, deletion, rollout and import lead into requests', async () => {
   await openPlace(ann, [CONFIG, 'History', 'created', 'Restore', 'Request review'])
   await submit('Roll back')

@@ -214,6 +214,8 @@ export interface components {
         };
         Cause: components["schemas"]["ListedCause"] | components["schemas"]["MissingCause"] | components["schemas"]["CallerCause"] | components["schemas"]["ConfigCause"] | components["schemas"]["LockCause"] | components["schemas"]["SlotCause"] | components["schemas"]["EventGap"];
         ChangeEffect: {
+            line_ends?: components["schemas"]["LineEndChange"];
+            syntax?: components["schemas"]["InvalidSyntax"];
             after_md5?: string;
             before_md5?: string;
             compared_by: components["schemas"]["ComparedBy"];
@@ -262,6 +264,7 @@ export interface components {
         };
         ChangeRequest: {
             approvers?: string[];
+            silent?: string[];
             author: string;
             changes: components["schemas"]["RequestedChange"][];
             configs: string[];
@@ -316,8 +319,51 @@ export interface components {
             protocol: number | null;
             tokens: components["schemas"]["JoinToken"][];
         };
+        SecretRange: {
+            start: number;
+            end: number;
+        };
+        LineEnds: "lf" | "crlf" | "cr" | "mixed";
+        LineEndChange: {
+            before: components["schemas"]["LineEnds"];
+            after: components["schemas"]["LineEnds"];
+        };
+        ContentSecrets: {
+            before: components["schemas"]["SecretRange"][];
+            after: components["schemas"]["SecretRange"][];
+        };
+        ContentComparison: {
+            compared_by: components["schemas"]["ComparedBy"];
+            keys: components["schemas"]["KeyChange"][];
+            more_keys: number;
+            secrets: components["schemas"]["ContentSecrets"];
+            syntax?: components["schemas"]["InvalidSyntax"];
+            line_ends?: components["schemas"]["LineEndChange"];
+        };
+        Delivery: {
+            listeners: number;
+            behind: number;
+            superseded: boolean;
+        };
+        Obstacle: {
+            code: "no_keys" | "encrypted" | "unreadable" | "not_editable";
+            why: string;
+        };
+        PromotedKey: {
+            before_secrets?: components["schemas"]["SecretRange"][];
+            after_secrets?: components["schemas"]["SecretRange"][];
+            secret?: boolean;
+            own?: boolean;
+            key: string;
+            before?: string;
+            after?: string;
+            kind: "added" | "changed" | "removed";
+            selected: boolean;
+            marks: boolean;
+        };
         ComparedBy: "keys" | "lines" | "nothing";
         Config: {
+            own_keys?: string[];
             app: string;
             behind?: number;
             bytes: number;
@@ -375,6 +421,8 @@ export interface components {
             rollout?: components["schemas"]["RolloutChange"];
         };
         ConfigDifference: {
+            line_ends?: components["schemas"]["LineEndChange"];
+            folded_keys: number;
             compared_by: components["schemas"]["ComparedBy"];
             data_id: string;
             exists_in: components["schemas"]["ExistsIn"];
@@ -674,6 +722,7 @@ export interface components {
             weight: number;
         };
         InstanceMatch: {
+            secrets?: Record<string, components["schemas"]["SecretRange"][]>;
             cluster: string;
             enabled: boolean;
             ephemeral: boolean;
@@ -715,6 +764,10 @@ export interface components {
             keys: number;
         };
         KeyChange: {
+            before_secrets?: components["schemas"]["SecretRange"][];
+            after_secrets?: components["schemas"]["SecretRange"][];
+            secret?: boolean;
+            own?: boolean;
             after?: string;
             before?: string;
             key: string;
@@ -874,6 +927,7 @@ export interface components {
             since: string;
         };
         MatchedLine: {
+            secrets?: components["schemas"]["SecretRange"][];
             clipped: boolean;
             line: number;
             parents: string[];
@@ -1032,6 +1086,7 @@ export interface components {
             services: components["schemas"]["AccessLevel"];
         };
         NamespaceComparison: {
+            folded: number;
             count: number;
             equal: number;
             forbidden: number;
@@ -1145,6 +1200,9 @@ export interface components {
             why: string;
         };
         PromotedConfig: {
+            whole: boolean;
+            keys: components["schemas"]["PromotedKey"][];
+            obstacle?: components["schemas"]["Obstacle"];
             blocks: components["schemas"]["ChangedBlock"][];
             data_id: string;
             encrypted: boolean;
@@ -1155,6 +1213,7 @@ export interface components {
         };
         PromotionCause: "first" | "failover" | "handover" | "loss";
         PromotionPlan: {
+            can_mark: boolean;
             changes: components["schemas"]["PlannedChange"][];
             configs: components["schemas"]["PromotedConfig"][];
         };
@@ -1224,6 +1283,9 @@ export interface components {
             node: string;
         };
         RequestedChange: {
+            effect?: components["schemas"]["ChangeEffect"];
+            secrets: components["schemas"]["ContentSecrets"];
+            delivery?: components["schemas"]["Delivery"];
             after?: components["schemas"]["RequestedVersion"];
             base_revision?: number;
             before?: components["schemas"]["RequestedVersion"];
@@ -1237,6 +1299,7 @@ export interface components {
             steps: number[];
         };
         RequestedVersion: {
+            own_keys?: string[];
             attributes: {
                 [key: string]: string;
             };
@@ -1681,6 +1744,14 @@ export type ChangeRequestSummaryList = components['schemas']['ChangeRequestSumma
 export type ChangedBlock = components['schemas']['ChangedBlock'];
 export type CheckLine = components['schemas']['CheckLine'];
 export type Cluster = components['schemas']['Cluster'];
+export type SecretRange = components['schemas']['SecretRange'];
+export type LineEnds = components['schemas']['LineEnds'];
+export type LineEndChange = components['schemas']['LineEndChange'];
+export type ContentSecrets = components['schemas']['ContentSecrets'];
+export type ContentComparison = components['schemas']['ContentComparison'];
+export type Delivery = components['schemas']['Delivery'];
+export type Obstacle = components['schemas']['Obstacle'];
+export type PromotedKey = components['schemas']['PromotedKey'];
 export type ComparedBy = components['schemas']['ComparedBy'];
 export type Config = components['schemas']['Config'];
 export type ConfigCause = components['schemas']['ConfigCause'];

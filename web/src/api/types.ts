@@ -13,4 +13,14 @@ export type List<T> = Omit<LockList, 'items'> & { items: T[] }
 export type Problem = Omit<ServerProblem, 'type' | 'title'>
 
 /** A config to promote. The generated types cover only responses. */
-export type SelectedConfig = Pick<ConfigDifference, 'group' | 'data_id'>
+export type SelectedConfig = Pick<ConfigDifference, 'group' | 'data_id'> & { whole?: boolean }
+
+/** What a promotion does with a key. `keep` leaves it out and marks it as an own key; `postpone` only leaves it out. */
+export interface KeyChoice {
+  config: string
+  key: string
+  choice: 'take' | 'keep' | 'postpone'
+}
+
+/** The fields that every comparison of two contents has. */
+export type ContentDiff = Pick<ConfigDifference, 'compared_by' | 'keys' | 'more_keys' | 'line_ends'>

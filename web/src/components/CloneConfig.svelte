@@ -78,6 +78,6 @@
     close={() => (existing = undefined)}
   >
     <p>{t('config.clone_exists', { name: data_id, namespace })}</p>
-    <Diff before={existing.content} after={config.content} />
+    <Diff {config} before={existing.content} after={config.content} />
   </Dialog>
 {/if}

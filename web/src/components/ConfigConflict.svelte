@@ -27,7 +27,7 @@
   </p>
   {#if merged === undefined}
     <h2>{t('conflict.difference')}</h2>
-    <Diff before={config.content} after={draft.text} />
+    <Diff {config} before={config.content} after={draft.text} />
     <p class="acts">
       <button class="button strong" onclick={() => rebase(draft.text)}>{t('conflict.keep_mine')}</button>
       <button class="button" onclick={() => change()}>{t('conflict.take_theirs')}</button>

@@ -38,6 +38,7 @@
     )
   })
   const changes = $derived((history.data?.changes ?? []).filter(({ gray }) => gray === undefined))
+  const config = $derived({ data_id: dataId, type: current?.type })
   const previous = $derived(change && versionBefore(changes, change))
   /** The row of a removal contains the removed text. */
   const content = (at?: ConfigChange) => (at?.operation === 'delete' ? '' : at?.content) ?? ''
@@ -115,10 +116,10 @@
           </button>
         {/if}
       </header>
-      {#if against === 'current'}<Diff before={change.content ?? ''} after={current?.content ?? ''} />
+      {#if against === 'current'}<Diff {config} before={change.content ?? ''} after={current?.content ?? ''} />
       {:else if isOldest}<p class="quiet">{t('history.oldest')}</p>
-        <Diff before="" after={content(change)} />
-      {:else}<Diff before={content(previous)} after={content(change)} />{/if}
+        <Diff {config} before="" after={content(change)} />
+      {:else}<Diff {config} before={content(previous)} after={content(change)} />{/if}
     </div>
   </div>
 {:else if history.data}<p class="quiet">{t('history.no_versions')}</p>

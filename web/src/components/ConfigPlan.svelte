@@ -6,10 +6,12 @@
   import type { DraftState } from '../lib/draft.svelte'
   import { needsReview } from '../lib/review'
   import { t as reviewText } from '../lib/review_text'
-  import { maskValue } from '../lib/secrets'
   import { t } from '../lib/text'
+  import ChangeReach from './ChangeReach.svelte'
+  import DiffRemarks from './DiffRemarks.svelte'
   import InNamespace from './InNamespace.svelte'
-  import MaskedText from './MaskedText.svelte'
+  import KeyName from './KeyName.svelte'
+  import KeyValue from './KeyValue.svelte'
   import NoteField from './NoteField.svelte'
   import ProblemView from './ProblemView.svelte'
   import Say from './Say.svelte'
@@ -37,20 +39,24 @@
   })
   const change = $derived(plan.data?.changes[0])
   const shown = $derived(problem ?? plan.problem ?? plan.data?.refusal)
-  const gray = $derived(change?.gray.reduce((sum, { listeners }) => sum + listeners, 0) ?? 0)
   const isReviewed = $derived(needsReview(config.namespace))
 </script>
 
 <h2>{t('plan.title')}</h2>
 <InNamespace id={config.namespace} />
-{#if change}
+<!-- An invalid text has no keys, and its unmasked lines would only push the error out of sight. -->
+{#if change && !change.syntax}
   <ul>
-    {#each change.keys.slice(0, KEYS_MAX) as { key, before, after }}
+    {#each change.keys.slice(0, KEYS_MAX) as entry}
       <li>
-        <code>{change.compared_by === 'lines' ? t('plan.line', { n: key }) : key}</code>
+        <KeyName key={change.compared_by === 'lines' ? t('plan.line', { n: entry.key }) : entry.key} />
         <p>
-          {#if before !== undefined}<del><MaskedText {...maskValue(key, before)} /></del>{/if}
-          {#if after !== undefined}<ins><MaskedText {...maskValue(key, after)} /></ins>{/if}
+          {#if entry.kind !== 'added'}<KeyValue change={entry} side="before" />{/if}
+          {#if entry.kind === 'changed'}<span class="quiet">→</span>{/if}
+          {#if entry.kind === 'removed'}<small>{t('plan.removed')}</small>{:else}<KeyValue
+              change={entry}
+              side="after"
+            />{/if}
         </p>
       </li>
     {/each}
@@ -58,9 +64,10 @@
   {#if change.keys.length + change.more_keys > KEYS_MAX}<p class="quiet">
       {t('plan.more_keys', { n: change.keys.length + change.more_keys - KEYS_MAX })}
     </p>{/if}
-  <p>{change.listeners === 0 ? t('config.nobody') : t('plan.reach', { n: change.listeners })}</p>
-  {#if change.ends_rollout}<p class="warn">{t('plan.ends_rollout')}</p>{/if}
-  {#if gray > 0}<p class="quiet">{t('plan.gray', { n: gray })}</p>{/if}
+  {#if draft.text !== draft.base.content}<DiffRemarks diff={change} />{/if}
+{/if}
+{#if change}
+  <ChangeReach effect={change} />
   {#if plan.data!.silent.length > 0}<p class="warn">
       <Say text="subscribers.silent" values={{ nodes: { nodes: plan.data!.silent } }} />
     </p>{/if}
@@ -82,29 +89,5 @@
   ul {
     display: grid;
     gap: var(--s2);
-  }
-  code {
-    overflow-wrap: anywhere;
-  }
-  li p {
-    display: flex;
-    flex-wrap: wrap;
-    gap: 6px;
-  }
-  del,
-  ins {
-    text-decoration: none;
-    padding: 0 6px;
-    border-radius: 3px;
-    font: var(--t-code);
-    overflow-wrap: anywhere;
-  }
-  del {
-    background: var(--minus-wash);
-    color: var(--minus);
-  }
-  ins {
-    background: var(--plus-wash);
-    color: var(--plus);
   }
 </style>

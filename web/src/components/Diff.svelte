@@ -1,38 +1,25 @@
+<!-- Compares any two contents of a config. Nothing is shown before the server has said what to mask. -->
 <script lang="ts">
-  import { displayedDiff } from '../lib/diff'
-  import { maskLines } from '../lib/secrets'
-  import { t } from '../lib/text'
-  import DiffLines from './DiffLines.svelte'
+  import { Loader } from '../api/load.svelte'
+  import { compareContents, type Typed } from '../lib/compare_contents'
+  import ContentChanges from './ContentChanges.svelte'
+  import ProblemView from './ProblemView.svelte'
+  import Skeleton from './Skeleton.svelte'
 
-  /** Unchanged lines around a change. */
-  const CONTEXT = 3
+  let props: { config: Typed; before: string; after: string } = $props()
 
-  let { before, after }: { before: string; after: string } = $props()
+  // Derived, so that a new object with the same values causes no request.
+  const { before, after } = $derived(props)
+  const { data_id, type } = $derived(props.config)
 
-  const lines = $derived.by(() => {
-    // Each text is masked on its own, because a line's key can be on an earlier line.
-    const [old, current] = [before, after].map((text) => maskLines(text.split('\n')).values())
-    const sides = { minus: [old], plus: [current], same: [old, current] }
-    return displayedDiff(before, after).map(({ kind }) => {
-      const texts = sides[kind].map((side) => side.next().value!)
-      return { kind, text: texts.find(({ secret }) => secret) ?? texts[0] }
-    })
-  })
-  const isNear = $derived.by(() => {
-    const near = new Set<number>()
-    lines.forEach(({ kind }, at) => {
-      if (kind !== 'same') for (let line = at - CONTEXT; line <= at + CONTEXT; line++) near.add(line)
-    })
-    return near
-  })
-  /** Lines to show. `undefined` stands for a part that is left out. */
-  const shown = $derived(
-    lines.flatMap((line, at) => (isNear.has(at) ? [line] : at === 0 || isNear.has(at - 1) ? [undefined] : [])),
-  )
+  const compared = new Loader(async (signal) => ({
+    before,
+    after,
+    diff: await compareContents({ data_id, type }, before, after, signal),
+  }))
 </script>
 
-{#if isNear.size === 0}
-  <p class="quiet">{t('diff.same')}</p>
-{:else}
-  <DiffLines lines={shown} />
-{/if}
+{#if compared.problem}<ProblemView problem={compared.problem} retry={compared.reload} />
+{:else if compared.data?.before === before && compared.data.after === after}
+  <ContentChanges {...compared.data} secrets={compared.data.diff.secrets} />
+{:else}<Skeleton />{/if}

@@ -1,23 +1,25 @@
 <script lang="ts">
-  import type { Line } from '../lib/diff'
-  import type { Masked } from '../lib/secrets'
+  import { type ChangedLine, splitAtSecrets } from '../lib/masked'
   import { t } from '../lib/text'
   import MaskedText from './MaskedText.svelte'
 
   /** `undefined` stands for a part that is left out. */
-  let { lines }: { lines: ({ kind: Line['kind']; text: Masked } | undefined)[] } = $props()
+  let { lines }: { lines: (ChangedLine | undefined)[] } = $props()
 
   /** Other lines in the same place are masked again. */
   let revealed = $state('')
-  const secrets = $derived(lines.flatMap((line) => line?.text.secret || []))
+  const secrets = $derived(lines.flatMap((line) => (line ? splitAtSecrets(line).filter((_, at) => at % 2 === 1) : [])))
   const isRevealed = $derived(revealed === secrets.join())
 </script>
 
-<!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-<div class="diff" tabindex="0" role="group" aria-label={t('diff.label')}>
-  {#each lines as line}{#if line}<code class={line.kind}>
-        {#if isRevealed}{line.text.open}{line.text.secret}{:else}<MaskedText {...line.text} />{/if}
-      </code>{:else}<code class="gap">⋯</code>{/if}{/each}
+<div class="diff" role="group" aria-label={t('diff.label')}>
+  {#each lines as line}
+    {#if line}
+      <code class={line.kind} data-number={line.number}>
+        <MaskedText text={line.endsWithCr ? `${line.text}\r` : line.text} secrets={isRevealed ? [] : line.secrets} />
+      </code>
+    {:else}<code class="gap">⋯</code>{/if}
+  {/each}
   {#if secrets.length > 2 && !isRevealed}<button
       type="button"
       class="button"
@@ -32,18 +34,27 @@
     border: 1px solid var(--line);
     border-radius: var(--round);
     padding: var(--s2) 0;
-    overflow-x: auto;
   }
   code {
     display: block;
-    white-space: pre;
-    padding: 0 var(--s4) 0 34px;
+    white-space: pre-wrap;
+    overflow-wrap: anywhere;
+    padding: 0 var(--s4) 0 68px;
     position: relative;
-    min-width: max-content;
     min-height: 1lh;
   }
+  code::after {
+    content: attr(data-number);
+    position: absolute;
+    top: 0;
+    left: 0;
+    width: 40px;
+    color: var(--ink-3);
+    text-align: end;
+    white-space: nowrap;
+  }
   button {
-    margin: var(--s2) 34px 0;
+    margin: var(--s2) 68px 0;
   }
   .gap {
     color: var(--ink-3);
@@ -60,7 +71,7 @@
   .minus::before {
     content: '+';
     position: absolute;
-    left: 14px;
+    left: 50px;
   }
   .minus::before {
     content: '−';

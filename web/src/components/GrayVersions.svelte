@@ -65,7 +65,7 @@
           <span class="quiet">{t('access.reader')}</span>
         {/if}
       </div>
-      <Diff before={config.content} after={version.content} />
+      <Diff {config} before={config.content} after={version.content} />
     </section>
   {/each}
 {:else if !versions.problem}<Skeleton />{/if}

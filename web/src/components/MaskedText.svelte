@@ -1,22 +1,26 @@
-<!-- A text whose secret part is not in the document until it is clicked. -->
+<!-- A text whose secrets are not in the document until they are clicked. A mask does not hide invisible characters. -->
 <script lang="ts">
-  import type { Masked } from '../lib/secrets'
+  import { SvelteSet } from 'svelte/reactivity'
+  import { INVISIBLE } from '../lib/invisible'
+  import { type Masked, splitAtSecrets } from '../lib/masked'
   import { t } from '../lib/text'
+  import VisibleText from './VisibleText.svelte'
 
-  let { open, secret }: Masked = $props()
+  let { text, secrets }: Masked = $props()
 
   /** Another secret in the same place is masked again. */
-  let revealed = $state('')
+  const revealed = new SvelteSet<string>()
 </script>
 
-{open}{#if secret.trim() === '' || secret === revealed}{secret}{:else}<button
-    type="button"
-    title={t('config.reveal')}
-    aria-label={t('config.reveal')}
-    onclick={() => (revealed = secret)}
-  >
-    ••••••
-  </button>{/if}
+{#each splitAtSecrets({ text, secrets }) as part, at}
+  {#if at % 2 === 0 || part.trim() === '' || revealed.has(part)}
+    <VisibleText text={part} />
+  {:else}
+    <button type="button" title={t('config.reveal')} aria-label={t('config.reveal')} onclick={() => revealed.add(part)}>
+      ••••••<VisibleText text={[...new Set(part.match(INVISIBLE))].join('')} />
+    </button>
+  {/if}
+{/each}
 
 <style>
   button:hover {

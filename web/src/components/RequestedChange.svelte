@@ -3,14 +3,19 @@
   import { session } from '../api/session.svelte'
   import type { ChangeRequest, RequestedChange } from '../api/types'
   import { Draft } from '../lib/draft.svelte'
-  import { showInvisible } from '../lib/invisible'
+  import { t as keyText } from '../lib/key_text'
   import { t } from '../lib/review_text'
   import { link } from '../lib/router.svelte'
+  import { t as common } from '../lib/text'
+  import ChangeReach from './ChangeReach.svelte'
+  import ContentChanges from './ContentChanges.svelte'
   import Diff from './Diff.svelte'
+  import KeyList from './KeyList.svelte'
+  import VisibleText from './VisibleText.svelte'
 
   let { request, change }: { request: ChangeRequest; change: RequestedChange } = $props()
 
-  const { group, data_id, before, after } = $derived(change)
+  const { group, data_id, before, after, effect, delivery } = $derived(change)
   const oldText = $derived(before?.content ?? '')
   const newText = $derived(after?.content ?? '')
   const href = $derived(link('config', [group, data_id], { namespace: request.namespace }))
@@ -19,6 +24,8 @@
       (name) => before?.attributes[name] !== after?.attributes[name],
     ),
   )
+  const marked = $derived(after?.own_keys?.filter((key) => !before?.own_keys?.includes(key)) ?? [])
+  const unmarked = $derived(before?.own_keys?.filter((key) => !after?.own_keys?.includes(key)) ?? [])
   const draft = $derived(new Draft(session.user, request.namespace, group, data_id))
 
   /** A request cannot be edited, so its author starts a new one from its text. */
@@ -42,20 +49,41 @@
       <button class="button" onclick={edit}>{t(draft.current ? 'review.edit_replace' : 'review.edit')}</button>
     {/if}
   </div>
-  {#if after && attributes.length > 0}
+  {#if effect?.syntax}
+    <p class="invalid bad">
+      <b>{t('review.overridden')}</b><br />
+      {common('config.invalid', { ...effect.syntax })} · <VisibleText
+        text={common('config.invalid_at', { ...effect.syntax })}
+      />
+    </p>
+  {/if}
+  {#if oldText !== newText}
+    {#if delivery?.superseded}<p class="quiet">{t('review.superseded')}</p>
+    {:else if delivery?.listeners === 0}<p>{t('review.no_listener')}</p>
+    {:else if delivery}
+      <p class={{ warn: delivery.behind > 0 }}>
+        {t('review.delivered', { n: delivery.listeners - delivery.behind, of: delivery.listeners })}
+      </p>
+    {:else if effect && request.state === 'pending'}<ChangeReach {effect} isDeletion={!after} />{/if}
+  {/if}
+  {#if after && attributes.length + marked.length + unmarked.length > 0}
     <dl class="facts">
       {#each attributes as name (name)}
         <div>
           <dt class="mono">{name}</dt>
           <dd>
-            {#if before}<del>{before.attributes[name] ?? '–'}</del> →{/if}
-            {after.attributes[name] ?? '–'}
+            {#if before}<del><VisibleText text={before.attributes[name] ?? '–'} /></del> →{/if}
+            <VisibleText text={after.attributes[name] ?? '–'} />
           </dd>
         </div>
       {/each}
+      <KeyList title={keyText('own.added')} keys={marked} />
+      <KeyList title={keyText('own.removed')} keys={unmarked} />
     </dl>
   {/if}
-  <Diff before={showInvisible(oldText)} after={showInvisible(newText)} />
+  {#if effect}
+    <ContentChanges before={oldText} after={newText} diff={effect} secrets={change.secrets} />
+  {:else}<Diff config={{ data_id, type: after?.attributes.type }} before={oldText} after={newText} />{/if}
 </section>
 
 <style>
@@ -63,8 +91,14 @@
     display: grid;
     grid-template-columns: minmax(0, 1fr);
     gap: var(--s2);
-  }
-  h3 {
+    padding-top: var(--s3);
+    border-top: 1px solid var(--line);
+    font: var(--t-row);
     overflow-wrap: anywhere;
+  }
+  .invalid {
+    padding: var(--s2) var(--s4);
+    border-radius: var(--round);
+    background: var(--bad-wash);
   }
 </style>

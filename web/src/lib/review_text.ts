@@ -48,7 +48,15 @@ export const { t } = translator({
   'review.approve_title': ['Apply request {id} to {namespace}?', '将申请 {id} 应用到 {namespace}？'],
   'review.reject_title': ['Reject request {id}?', '驳回申请 {id}？'],
   'review.withdraw_title': ['Withdraw request {id}?', '撤回申请 {id}？'],
-  'review.approve_why': ['All clients receive these changes immediately.', '所有客户端会立即收到这些变更。'],
+  'review.approve_why': ['The changes take effect immediately.', '变更会立即生效。'],
+  'review.approve_gray': ['Clients of a gray version keep that version.', '使用灰度版本的客户端仍保持灰度版本。'],
+  'review.overridden': [
+    'The syntax check was overridden. Applications may fail to load this content.',
+    '语法检查已被跳过，应用可能无法加载此内容。',
+  ],
+  'review.delivered': ['Delivered to {n} of {of} {of|listener|listeners}.', '{of} 个监听者中有 {n} 个已收到。'],
+  'review.no_listener': ['No client listens to this version.', '没有客户端监听此版本。'],
+  'review.superseded': ['A later change has replaced this one.', '此变更已被后续变更取代。'],
   'review.approve_rollout': ['The rollout starts immediately.', '分批发布会立即开始。'],
   'review.comment': ['Comment', '意见'],
   'review.waits': [

@@ -676,8 +676,8 @@ export const texts = {
   'diff.same': ['The texts are equal.', '内容相同。'],
   'diff.label': ['Difference', '差异'],
   'plan.title': ['What publishing changes', '发布将带来的变化'],
+  'plan.removed': ['removed', '已删除'],
   'plan.line': ['line {n}', '第 {n} 行'],
-  'plan.gray': ['{n} more {n|keeps|keep} a gray version.', '另有 {n} 个保持灰度版本。'],
   'plan.ends_rollout': [
     'A rollout is running. Publishing ends it: all clients get this text at once.',
     '分批发布正在进行。现在发布会将其结束，所有客户端立即收到此内容。',
@@ -1314,6 +1314,7 @@ export const texts = {
     '申请人已无权写入这些配置。请驳回此申请。',
   ],
   'error.logged_out': ['Log in to continue.', '请登录后继续。'],
+  'error.not_revertible': ['Nothing was reverted', '未撤销任何内容'],
   'error.request_closed': ['This request is already closed.', '此申请已关闭。'],
   'error.request_outdated': [
     'A config has changed since the request was submitted. Nothing was applied.',

@@ -7,6 +7,7 @@
   import Page from '../components/Page.svelte'
   import ProblemView from '../components/ProblemView.svelte'
   import RequestedChange from '../components/RequestedChange.svelte'
+  import Say from '../components/Say.svelte'
   import Skeleton from '../components/Skeleton.svelte'
   import { clock } from '../lib/clock.svelte'
   import { curl, showCommand, trine } from '../lib/command.svelte'
@@ -21,6 +22,8 @@
   const route = path`v1/change-requests/${id}`
   const loader = new Loader((signal) => get<ChangeRequest>(route, {}, signal), INTERVAL_MS, ALWAYS)
   const request = $derived(loader.data)
+
+  const effects = $derived(request?.changes.flatMap(({ effect }) => effect ?? []) ?? [])
 
   let verdict = $state<'approve' | 'reject' | 'withdraw'>()
   let comment = $state('')
@@ -103,6 +106,9 @@
     {:else if request.state === 'pending' && !request.may_review}<p class="lead">
         {t(request.may_withdraw ? 'review.waits' : 'review.not_reviewer')}
       </p>{/if}
+    {#if request.silent?.length}
+      <p class="warn"><Say text="subscribers.silent" values={{ nodes: { nodes: request.silent } }} /></p>
+    {/if}
     {#each request.changes as change}<RequestedChange {request} {change} />
     {:else}<p class="lead">{t('review.purged_why')} {request.configs.join(', ')}</p>{/each}
   {:else}<Skeleton />{/if}
@@ -115,7 +121,11 @@
     submit={decide}
     close={() => (verdict = undefined)}
   >
-    {#if verdict === 'approve'}<p>{t(request.rollout ? 'review.approve_rollout' : 'review.approve_why')}</p>{/if}
+    {#if verdict === 'approve'}
+      <p>{t(request.rollout ? 'review.approve_rollout' : 'review.approve_why')}</p>
+      {#if effects.some(({ gray }) => gray.length > 0)}<div class="notice">{t('review.approve_gray')}</div>{/if}
+      {#if effects.some(({ syntax }) => syntax)}<div class="notice">{t('review.overridden')}</div>{/if}
+    {/if}
     <label>{t('review.comment')}<input bind:value={comment} maxlength="512" /></label>
   </Dialog>
 {/if}

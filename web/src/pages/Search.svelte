@@ -1,7 +1,7 @@
 <script lang="ts">
   import { get } from '../api/client'
   import { Loader } from '../api/load.svelte'
-  import type { ConfigMatch, InstanceMatch, List, MatchedLine } from '../api/types'
+  import type { ConfigMatch, InstanceMatch, List } from '../api/types'
   import Empty from '../components/Empty.svelte'
   import FilterField from '../components/FilterField.svelte'
   import MaskedText from '../components/MaskedText.svelte'
@@ -14,7 +14,6 @@
   import { t } from '../lib/environment_text'
   import { stateOf } from '../lib/instances'
   import { link, router } from '../lib/router.svelte'
-  import { maskLines, maskValue, type Masked } from '../lib/secrets'
   import { t as common } from '../lib/text'
 
   const LIMIT = 25
@@ -40,10 +39,6 @@
     return { config, instance }
   })
 
-  /** Without the start of a line, its key is unknown. */
-  const mask = ({ text, parents, clipped }: MatchedLine): Masked =>
-    clipped ? { open: '…', secret: text } : maskLines([...parents, text]).at(-1)!
-
   showCommand(() => {
     const only = (kind === 'config' && field) || undefined
     return {
@@ -59,7 +54,10 @@
     <span class="quiet">{[namespace, group, tags].filter(Boolean).join(' · ')}</span>
   </p>
   {#each lines as line (line.line)}<code>
-      <span class="number quiet">{line.line}</span><MaskedText {...mask(line)} />
+      <span class="number quiet">{line.line}</span>{line.clipped ? '…' : ''}<MaskedText
+        text={line.text}
+        secrets={line.secrets}
+      />
     </code>{/each}
   {#if more_lines}<small>{t('search.more_lines')}</small>{/if}
 {/snippet}
@@ -71,7 +69,9 @@
     <a href={link('service', [group, service], { namespace })}>{ip.includes(':') ? `[${ip}]` : ip}:{port}</a>
     <span class="quiet">{namespace} · {group} · {service} ·</span> <span class={tone}>{common(health)}</span>
   </p>
-  {#each matched_keys as key (key)}<code>{key}=<MaskedText {...maskValue(key, metadata[key])} /></code>{/each}
+  {#each matched_keys as key (key)}<code>
+      {key}=<MaskedText text={metadata[key]} secrets={instance.secrets?.[key]} />
+    </code>{/each}
 {/snippet}
 
 <Page title={common('nav.search')}>

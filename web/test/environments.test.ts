@@ -22,22 +22,25 @@ const content = async (namespace: string) =>
 const click = (name: string) => tab.page.getByRole('button', { name, exact: true }).last().click()
 const see = (text: string) => tab.page.getByText(text).first().waitFor()
 
+const picture = (name: string) =>
+  process.env.PICTURES && tab.page.screenshot({ path: join(process.env.PICTURES, `environments-${name}.png`) })
+
 /** Checks that the page shows no password. */
 async function inspect(name: string) {
-  if (process.env.PICTURES) await tab.page.screenshot({ path: join(process.env.PICTURES, `environments-${name}.png`) })
+  await picture(name)
   expect(await tab.page.content()).not.toContain('hunter-')
 }
 
 async function preview(to: string) {
   await openPlace(tab, ['/compare?namespace=dev'])
   await tab.page.getByLabel('Target').selectOption(to)
-  await see('database.password')
+  await see('database.url')
   await see(`Missing in ${to}`)
   await click('Select this page')
   await inspect('compare')
   await click('Preview promotion (2)')
-  for (const line of [3, 4]) await tab.page.getByLabel(`Promote line ${line}`).uncheck()
-  await tab.page.getByText(/trine config promote .* --skip \w+ --skip \w+/).waitFor()
+  await tab.page.getByLabel('database.url').uncheck()
+  await tab.page.getByText(/trine config promote .* --keep \S+database.url/).waitFor()
 }
 
 beforeAll(async () => {
@@ -86,7 +89,7 @@ test('search crosses namespaces, has pages, and masks secrets until they are cli
   expect(page.url()).toContain('catalog?namespace=prod')
 })
 
-test('promotion keeps the blocks that are left out, and stops if the target has changed', async () => {
+test('promotion keeps the keys that are left out, and stops if the target has changed', async () => {
   await preview('test')
   await tab.page.getByLabel('Note').fill('Spring sale')
   await tab.page.getByRole('button', { name: 'Publish 2 configs', disabled: false }).waitFor()
@@ -94,12 +97,16 @@ test('promotion keeps the blocks that are left out, and stops if the target has 
   await put('test', yaml(5, 'test'))
   await click('Publish 2 configs to test')
   await click('Preview again')
-  await see('discount-percent: 5')
+  await tab.page.getByRole('cell', { name: '5', exact: true }).waitFor()
   await click('Publish 2 configs to test')
-  await see('1 config differs, and 1 is equal.')
+  await see('0 configs differ, and 1 is equal.')
+  await tab.page.getByLabel('Show own keys and secrets').check()
+  await see('database.password')
+  await inspect('unfolded')
   expect(await content('test')).toBe(yaml(25, 'test'))
   await openPlace(tab, [`${CONFIG}test`, 'History'])
   await see('Spring sale')
+  await see('1 changed key')
   await inspect('history')
 })
 
@@ -137,12 +144,33 @@ test('invalid text shows its position, and needs an explicit override', async ()
 })
 
 test('cloning onto an existing config shows the difference, and replaces it', async () => {
+  await put('test', yaml(25, 'test'))
   await openPlace(tab, [`${CONFIG}dev`, 'Clone'])
   await tab.page.getByRole('dialog').getByRole('combobox').selectOption('test')
   await click('Clone')
   await see('catalog.yaml already exists in test')
+  await see('database.password')
   await inspect('clone')
   await click('Replace')
   await see('catalog.yaml was published')
   expect(await content('test')).toBe(yaml(25, 'dev'))
+})
+
+test('a config without readable keys is edited or copied', async () => {
+  await cluster.call('PUT', 'v1/configs/catalog.yaml?namespace=test&allow_invalid=true', 'a: [1\n')
+  const promote = () => openPlace(tab, ['/compare?namespace=dev&to=test', 'Select this page', 'Preview promotion'])
+  await promote()
+  await see('cannot be promoted by key')
+  await see('discount-percent: 25')
+  await picture('obstacle')
+  await tab.page.getByRole('link', { name: 'Open in the editor' }).click()
+  await tab.page.getByRole('textbox', { name: 'catalog.yaml' }).getByText('a: [1').waitFor()
+  await see('discount-percent: 25')
+  await see('secrets may be visible')
+  await picture('by-hand')
+  await promote()
+  await click('Copy the whole config')
+  await see('including own keys and secrets')
+  await click('Publish 1 config to test')
+  await expect.poll(() => content('test'), PATIENCE).toBe(yaml(25, 'dev'))
 })

@@ -26,7 +26,8 @@ export async function createSubjects(cluster: Cluster, name: string): Promise<nu
     guard,
   })
   await cluster.call('PUT', `v1/configs/${name}.old?${scope}`, name)
-  const { revision } = await cluster.call('DELETE', `v1/configs/${name}.old?${scope}&note=${name}`)
+  await cluster.call('DELETE', `v1/configs/${name}.old?${scope}`)
+  const { revision } = await cluster.call('PUT', `v1/configs/${name}.new?${scope}&note=${name}`, name)
   await cluster.call('PUT', `v1/locks/${name}`, { owner: name, ttl_ms: 600_000 })
   await cluster.call('PUT', `v1/cache/keys/${name}`, { value: name, ttl_ms: 600_000 })
   await cluster.call('PUT', `v1/users/${name}`, { password: PASSWORD })
@@ -79,6 +80,7 @@ export function places(name: string, revision: number): Place[] {
     [config, 'Gray release'],
     [config, 'Listeners'],
     [config, 'Roll back'],
+    [config, 'Edit own keys'],
     [config, 'Clone'],
     [config, 'Delete'],
     [to(`config/${subject}/absent`)],

@@ -3,9 +3,12 @@
   import type { Config, ConfigListener } from '../api/types'
   import { clock } from '../lib/clock.svelte'
   import { ago, bytes } from '../lib/format'
+  import { t as keyText } from '../lib/key_text'
   import { countListeners } from '../lib/listeners'
   import { link } from '../lib/router.svelte'
   import { t } from '../lib/text'
+  import Fold from './Fold.svelte'
+  import KeyName from './KeyName.svelte'
 
   let { config, listeners }: { config: Config; listeners?: ConfigListener[] } = $props()
 
@@ -68,6 +71,13 @@
       <dd>{config.description}</dd>
     </div>{/if}
 </dl>
+{#if config.own_keys?.length}
+  <Fold title={keyText('own.count', { n: config.own_keys.length })}>
+    <ul>
+      {#each config.own_keys as key}<li><KeyName {key} /></li>{/each}
+    </ul>
+  </Fold>
+{/if}
 
 <style>
   p a {

@@ -1,86 +1,87 @@
-<!-- The blocks of one config in the preview of a promotion. -->
+<!-- One config in the preview of a promotion. -->
 <script lang="ts">
-  import type { SvelteSet } from 'svelte/reactivity'
-  import type { ChangedBlock, PromotedConfig } from '../api/types'
-  import type { Line } from '../lib/diff'
+  import type { PromotedConfig, PromotionPlan } from '../api/types'
   import { t } from '../lib/environment_text'
-  import { maskLines, type Masked } from '../lib/secrets'
+  import { t as keyText } from '../lib/key_text'
+  import { link } from '../lib/router.svelte'
+  import type { Selection } from '../lib/selection.svelte'
   import { t as common } from '../lib/text'
-  import DiffLines from './DiffLines.svelte'
+  import Diff from './Diff.svelte'
+  import Fold from './Fold.svelte'
+  import PromotedKeys from './PromotedKeys.svelte'
 
-  /** Unchanged lines before a block. */
-  const CONTEXT = 2
-
-  let { config, to, skip }: { config: PromotedConfig; to: string; skip: SvelteSet<string> } = $props()
-
-  const [source, target] = $derived([config.source, config.target ?? ''].map((text) => maskLines(text.split('\n'))))
-
-  const range = (kind: Line['kind'], lines: Masked[], first: number, count: number) =>
-    lines.slice(first - 1, first - 1 + count).map((text) => ({ kind, text }))
-
-  function labelOf({ source_line, added, removed }: ChangedBlock) {
-    if (added === 0) return t('promote.removal', { n: removed })
-    return t(added === 1 ? 'promote.block' : 'promote.lines', { n: source_line, last: source_line + added - 1 })
+  interface Props {
+    config: PromotedConfig
+    plan: PromotionPlan
+    from: string
+    to: string
+    selection: Selection
   }
+  let { config, plan, from, to, selection }: Props = $props()
 
-  function linesOf({ id, target_line, removed, source_line, added }: ChangedBlock, previous?: ChangedBlock) {
-    const first = Math.max(target_line - CONTEXT, previous ? previous.target_line + previous.removed : 1)
-    const context = range('same', target, first, target_line - first)
-    if (skip.has(id)) return [...context, ...range('same', target, target_line, removed)]
-    return [...context, ...range('minus', target, target_line, removed), ...range('plus', source, source_line, added)]
-  }
+  const { group, data_id, source, target, obstacle, syntax } = $derived(config)
+  const change = $derived(plan.changes.find((it) => it.group === group && it.data_id === data_id))
 </script>
 
-<section aria-label="{config.group}/{config.data_id}">
+{#snippet diff()}
+  <Diff config={change ?? config} before={target ?? ''} after={change?.content ?? source} />
+{/snippet}
+
+<section aria-label="{group}/{data_id}">
   <h3>
-    {config.data_id}
+    {data_id}
     <small>
-      {config.group}{#if config.target === undefined}{' · '}{t('compare.missing', { to })}{/if}
+      {group}{#if target === undefined}{' · '}{t('compare.missing', { to })}{/if}
     </small>
   </h3>
-  {#if config.encrypted}<p>{t('promote.encrypted')}</p>{/if}
-  {#each config.blocks as block, at}
-    <div class="block">
-      <label>
-        <input
-          type="checkbox"
-          bind:checked={() => !skip.has(block.id), (isOn) => (isOn ? skip.delete(block.id) : skip.add(block.id))}
-        />
-        {labelOf(block)}
-        {#if skip.has(block.id)}<small>{t('promote.skipped', { to })}</small>{/if}
-      </label>
-      <DiffLines lines={linesOf(block, config.blocks[at - 1])} />
+  {#if config.whole}
+    {#if target !== undefined}
+      <p class="notice">
+        {t('promote.is_whole', { to })}<button onclick={() => selection.add(config)}>{t('promote.undo')}</button>
+      </p>
+    {/if}
+    {#if !config.encrypted}{@render diff()}{/if}
+  {:else if config.keys.length > 0}
+    <PromotedKeys {config} {from} {to} {selection} canMark={plan.can_mark} />
+    {#if change}<Fold title={t('promote.result', { to })}>{@render diff()}</Fold>{/if}
+  {:else if !obstacle}<p class="quiet">{keyText('keys.same')}</p>
+  {:else if !config.encrypted}{@render diff()}{/if}
+  {#if obstacle}
+    <div class="obstacle" role="alert">
+      <p class="warn">{t(`promote.${obstacle.code}`)}</p>
+      {#if obstacle.code === 'unreadable' || obstacle.code === 'not_editable'}<p>{obstacle.why}</p>{/if}
+      <p class="acts">
+        {#if !config.encrypted}
+          <a class="button" href={link('config', [group, data_id], { namespace: to, source: from })}>
+            {t('promote.edit')}
+          </a>
+        {/if}
+        <button class="button" onclick={() => selection.add(config, { whole: true })}>{t('promote.whole')}</button>
+        {#if selection.configs.length > 1}
+          <button class="button" onclick={() => selection.remove(config)}>{t('promote.leave_out')}</button>
+        {/if}
+      </p>
     </div>
-  {/each}
-  {#if config.syntax}<p class="bad" role="alert">
-      {common('config.invalid', { ...config.syntax })}<br />{common('config.invalid_at', { ...config.syntax })}
-    </p>{/if}
+  {/if}
+  {#if syntax}
+    <p class="bad" role="alert">
+      {common('config.invalid', { ...syntax })}<br />{common('config.invalid_at', { ...syntax })}
+    </p>
+  {/if}
 </section>
 
 <style>
-  section {
+  section,
+  .obstacle {
     display: grid;
     grid-template-columns: minmax(0, 1fr);
     gap: var(--s2);
     font: var(--t-row);
     overflow-wrap: anywhere;
   }
-  .block {
-    display: grid;
-    grid-template-columns: 190px minmax(0, 1fr);
-    gap: var(--s1) var(--s3);
-  }
-  label small {
-    display: block;
-  }
-  input {
-    margin: 0 var(--s1) 0 0;
-    vertical-align: middle;
-    accent-color: var(--ink);
-  }
-  @media (max-width: 760px) {
-    .block {
-      grid-template-columns: minmax(0, 1fr);
-    }
+  .obstacle {
+    padding: var(--s3) var(--s4);
+    border-radius: var(--round);
+    background: var(--warn-wash);
   }
 </style>

@@ -1,50 +1,44 @@
 <!-- The preview of a promotion. It publishes exactly the changes of the preview that it shows. -->
 <script lang="ts">
-  import type { SvelteSet } from 'svelte/reactivity'
   import { problemOf, send } from '../api/client'
   import { Loader } from '../api/load.svelte'
-  import type { Problem, PromotionPlan, SelectedConfig } from '../api/types'
+  import type { Problem, PromotionPlan } from '../api/types'
   import { t } from '../lib/environment_text'
   import { rights } from '../lib/me.svelte'
   import { notify } from '../lib/notice.svelte'
   import { needsReview, sendChange } from '../lib/review'
   import { t as reviewText } from '../lib/review_text'
+  import { nameOf, type Selection } from '../lib/selection.svelte'
   import { t as common } from '../lib/text'
+  import InNamespace from './InNamespace.svelte'
   import NoteField from './NoteField.svelte'
   import ProblemView from './ProblemView.svelte'
   import PromotedConfig from './PromotedConfig.svelte'
   import Skeleton from './Skeleton.svelte'
 
-  let {
-    from,
-    to,
-    configs,
-    skip,
-    done,
-    back,
-  }: {
+  interface Props {
     from: string
     to: string
-    configs: SelectedConfig[]
-    skip: SvelteSet<string>
+    selection: Selection
     done: () => void
     back: () => void
-  } = $props()
+  }
+  let { from, to, selection, done, back }: Props = $props()
 
   let note = $state('')
   let isBusy = $state(false)
   let problem = $state.raw<Problem>()
 
+  const request = $derived({ from, to, configs: selection.configs, choices: selection.choices })
   const plan = new Loader(async (signal) => {
-    const response = await send('POST', 'v1/config-promotion', { body: { from, to, configs, skip: [...skip] }, signal })
-    return (await response.json()) as PromotionPlan
+    const body = request
+    const response = await send('POST', 'v1/config-promotion', { body, signal })
+    return { ...((await response.json()) as PromotionPlan), request: body }
   })
   const changes = $derived(plan.data?.changes ?? [])
-  /** False until the server has answered the last click on a block. */
-  const isCurrent = $derived(
-    !plan.problem &&
-      plan.data?.configs.every(({ blocks }) => blocks.every(({ id, skipped }) => skipped === skip.has(id))),
-  )
+  /** False until the server has answered the last click. */
+  const isCurrent = $derived(!plan.problem && plan.data?.request === request)
+  const isBlocked = $derived(plan.data?.configs.some(({ obstacle }) => obstacle))
   const mayPublish = $derived(changes.every(({ group, data_id }) => rights.mayChangeConfig(group!, data_id, to)))
   const shown = $derived(plan.problem ?? problem)
 
@@ -64,8 +58,8 @@
   }
 
   function previewAgain() {
-    // A block that was left out no longer exists.
-    if (plan.problem?.status === 409) skip.clear()
+    // A key that was chosen no longer exists.
+    if (plan.problem?.status === 409) selection.forgetChoices()
     problem = undefined
     plan.data = undefined
     plan.reload()
@@ -73,9 +67,14 @@
 </script>
 
 <h2>{t('promote.title', { from, to })}</h2>
+<InNamespace id={to} />
 <p class="lead">{t('promote.why', { to })}</p>
-{#each plan.data?.configs ?? [] as config}<PromotedConfig {config} {to} {skip} />{:else}{#if !shown}<Skeleton
-    />{/if}{/each}
+{#if plan.data}
+  {#if !plan.data.can_mark}<p class="notice">{t('promote.cannot_mark')}</p>{/if}
+  {#each plan.data.configs as config (nameOf(config))}
+    <PromotedConfig {config} plan={plan.data} {from} {to} {selection} />
+  {/each}
+{:else if !shown}<Skeleton />{/if}
 {#if shown?.status === 409 || shown?.status === 412}<p class="notice" role="alert">
     {t('promote.outdated')}<button onclick={previewAgain}>{t('promote.again')}</button>
   </p>
@@ -87,7 +86,7 @@
     <button class="button strong" disabled={isBusy || !isCurrent} onclick={publish}>
       {needsReview(to) ? reviewText('review.request') : t('promote.publish', { n: changes.length, to })}
     </button>
-  {:else if plan.data}<span class="quiet">{t('promote.nothing')}</span>{/if}
+  {:else if plan.data}<span class="quiet">{t(isBlocked ? 'promote.blocked' : 'promote.nothing')}</span>{/if}
   <button class="button" onclick={back}>{t('promote.back')}</button>
 </div>
 

@@ -91,7 +91,8 @@ test('name that looks like an option stays a name', () => {
 
 test('promote command quotes hostile names', () => {
   const configs = [{ group: HOSTILE, data_id: HOSTILE }]
-  const { cli, curl } = promoteCommand(HOSTILE, HOSTILE, configs, ['91e1fcc3'])
+  const choices = [{ config: `${HOSTILE}/${HOSTILE}`, key: HOSTILE, choice: 'keep' as const }]
+  const { cli, curl } = promoteCommand(HOSTILE, HOSTILE, configs, choices)
   expect(run(cli)).toEqual([
     'config',
     'promote',
@@ -100,8 +101,8 @@ test('promote command quotes hostile names', () => {
     HOSTILE,
     '--to',
     HOSTILE,
-    '--skip',
-    '91e1fcc3',
+    '--keep',
+    HOSTILE,
   ])
-  expect(JSON.parse(run(curl).at(-2)!)).toEqual({ from: HOSTILE, to: HOSTILE, configs, skip: ['91e1fcc3'] })
+  expect(JSON.parse(run(curl).at(-2)!)).toEqual({ from: HOSTILE, to: HOSTILE, configs, choices })
 })

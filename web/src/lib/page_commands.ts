@@ -1,11 +1,12 @@
 // Commands for the subjects of pages. Anyone can choose the names in them, with a client or a link.
 
 import { path, type Query } from '../api/client'
-import type { SelectedConfig } from '../api/types'
+import type { KeyChoice, SelectedConfig } from '../api/types'
 import { type Command, curl, option, scope, trine } from './command.svelte'
 import { shell } from './format'
 import { past } from './past.svelte'
 import { router } from './router.svelte'
+import { nameOf } from './selection.svelte'
 
 const FILTERS = ['group', 'contains', 'state', 'sort']
 
@@ -72,21 +73,27 @@ export function publishCommand(group: string, dataId: string, md5 = '', needsRev
   }
 }
 
-export function compareCommand(query: { from: string; to: string; contains?: string }): Command {
-  const { from, to, contains } = query
+export function compareCommand(query: { from: string; to: string; contains?: string; fold: boolean }): Command {
+  const { from, to, contains, fold } = query
   const options = [
     ...option('--from', from),
     ...option('--to', to),
     ...(contains ? option('--contains', contains) : []),
+    ...(fold ? [] : ['--all']),
   ]
   return { cli: trine('config compare', [], options), curl: curl('v1/config-comparison', query) }
 }
 
-/** Previews a promotion without the blocks in `skip`. */
-export function promoteCommand(from: string, to: string, configs: SelectedConfig[], skip: string[]): Command {
-  const names = configs.map(({ group, data_id }) => `${group}/${data_id}`)
-  const options = [...option('--from', from), ...option('--to', to), ...skip.flatMap((id) => option('--skip', id))]
-  const body = shell(JSON.stringify({ from, to, configs, skip }))
+/** Previews a promotion. */
+export function promoteCommand(from: string, to: string, configs: SelectedConfig[], choices: KeyChoice[]): Command {
+  const names = configs.map(nameOf)
+  const options = [
+    ...option('--from', from),
+    ...option('--to', to),
+    ...choices.flatMap(({ config, key, choice }) => option(`--${choice}`, names.length > 1 ? `${config}:${key}` : key)),
+    ...configs.flatMap((config) => (config.whole ? option('--whole', nameOf(config)) : [])),
+  ]
+  const body = shell(JSON.stringify({ from, to, configs, choices }))
   return {
     cli: trine('config promote', names, options),
     curl: curl('v1/config-promotion', {}, ` -H 'Content-Type: application/json' -d ${body}`),

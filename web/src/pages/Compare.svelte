@@ -1,10 +1,10 @@
 <script lang="ts">
-  import { SvelteMap, SvelteSet } from 'svelte/reactivity'
   import { get } from '../api/client'
   import { live } from '../api/live.svelte'
   import { Loader } from '../api/load.svelte'
   import type { NamespaceComparison, SelectedConfig } from '../api/types'
   import ConfigDifference from '../components/ConfigDifference.svelte'
+  import Empty from '../components/Empty.svelte'
   import FilterField from '../components/FilterField.svelte'
   import Page from '../components/Page.svelte'
   import Pager from '../components/Pager.svelte'
@@ -16,6 +16,7 @@
   import { count } from '../lib/format'
   import { compareCommand, promoteCommand } from '../lib/page_commands'
   import { link, router } from '../lib/router.svelte'
+  import { nameOf, Selection } from '../lib/selection.svelte'
   import { t as common } from '../lib/text'
 
   const LIMIT = 25
@@ -24,14 +25,13 @@
   const to = $derived(router.route.query.get('to') ?? '')
   const contains = $derived(router.route.query.get('contains') ?? '')
   const offset = $derived(Number(router.route.query.get('offset')))
-  const query = $derived({ from, to, contains: contains || undefined })
+  const showsAll = $derived(router.route.query.get('all') === 'true')
+  const query = $derived({ from, to, contains: contains || undefined, fold: !showsAll })
   const isChosen = $derived(to !== '' && to !== from)
   const change = (values: Record<string, string>) => router.update({ offset: '', ...values })
 
   /** Kept across pages and filters. */
-  const selected = new SvelteMap<string, SelectedConfig>()
-  /** Blocks that the preview leaves out. */
-  const skip = new SvelteSet<string>()
+  let selection = $state.raw(new Selection())
   let isPreviewing = $state(false)
 
   const comparison = new Loader((signal) =>
@@ -39,30 +39,22 @@
   )
   const promotable = $derived(comparison.data?.items.filter(({ exists_in }) => exists_in !== 'target') ?? [])
 
-  const nameOf = ({ group, data_id }: SelectedConfig) => `${group}/${data_id}`
-
-  function select({ group, data_id }: SelectedConfig, isSelected: boolean) {
-    const config = { group, data_id }
-    if (isSelected) selected.set(nameOf(config), config)
-    else selected.delete(nameOf(config))
+  function select(config: SelectedConfig, isSelected: boolean) {
+    if (!isSelected) selection.remove(config)
+    else if (!selection.has(config)) selection.add(config)
   }
 
   function startOver(target: string) {
-    selected.clear()
+    selection = new Selection()
     isPreviewing = false
     change({ to: target })
     comparison.data = undefined
     comparison.reload()
   }
 
-  function preview() {
-    skip.clear()
-    isPreviewing = true
-  }
-
   showCommand(() =>
     isPreviewing
-      ? promoteCommand(from, to, [...selected.values()], [...skip])
+      ? promoteCommand(from, to, selection.configs, selection.choices)
       : compareCommand({ ...query, to: to || 'TARGET' }),
   )
 </script>
@@ -75,14 +67,7 @@
 
 <Page title={common('nav.compare')} up={{ href: link('configs'), text: common('nav.configs') }}>
   {#if isPreviewing}
-    {#key to}<Promotion
-        {from}
-        {to}
-        {skip}
-        configs={[...selected.values()]}
-        done={() => startOver(to)}
-        back={() => (isPreviewing = false)}
-      />{/key}
+    {#key to}<Promotion {from} {to} {selection} done={() => startOver(to)} back={() => (isPreviewing = false)} />{/key}
   {:else}
     <div class="tools">
       <label>
@@ -98,14 +83,21 @@
         </select>
       </label>
       <FilterField bind:value={() => contains, (contains) => change({ contains })} label={common('configs.find')} />
+      <label>
+        <input type="checkbox" bind:checked={() => showsAll, (isOn) => change({ all: isOn ? 'true' : '' })} />
+        {t('compare.all')}
+      </label>
     </div>
     {#if !isChosen}<p class="lead">{t('compare.hint')}</p>
     {:else if comparison.problem}<ProblemView problem={comparison.problem} retry={comparison.reload} />
     {:else if comparison.data}
-      {const { items, equal, forbidden, count: total } = $derived(comparison.data)}
+      {const { items, equal, folded, forbidden, count: total } = $derived(comparison.data)}
       {#if forbidden > 0}<p class="notice">{t('compare.forbidden', { n: count(forbidden) })}</p>{/if}
       <div class="tools">
-        <p>{t('compare.summary', { n: count(total), equal: count(equal) })}</p>
+        <p>
+          {t('compare.summary', { n: count(total), equal: count(equal) })}
+          {#if folded}<span class="quiet">{t('compare.folded', { n: count(folded) })}</span>{/if}
+        </p>
         <span class="grow"></span>
         <button
           class="button"
@@ -114,8 +106,8 @@
         >
           {t('compare.select_page')}
         </button>
-        <button class="button strong" disabled={selected.size === 0} onclick={preview}>
-          {t('compare.preview', { n: selected.size })}
+        <button class="button strong" disabled={selection.configs.length === 0} onclick={() => (isPreviewing = true)}>
+          {t('compare.preview', { n: selection.configs.length })}
         </button>
       </div>
       <ul class="list">
@@ -125,7 +117,7 @@
               <input
                 type="checkbox"
                 disabled={difference.exists_in === 'target'}
-                bind:checked={() => selected.has(nameOf(difference)), (isOn) => select(difference, isOn)}
+                bind:checked={() => selection.has(difference), (isOn) => select(difference, isOn)}
               />
               <span><b>{difference.data_id}</b> <small>{difference.group}</small></span>
             </label>
@@ -133,6 +125,7 @@
           </li>
         {/each}
       </ul>
+      {#if total === 0}<Empty title={t('compare.nothing')} />{/if}
       <Pager bind:offset={() => offset, (next) => change({ offset: String(next) })} limit={LIMIT} {total} />
     {:else}<Skeleton />{/if}
   {/if}
@@ -144,6 +137,9 @@
     align-items: baseline;
     gap: var(--s2);
     font: var(--t-row);
+  }
+  .tools label {
+    align-items: center;
   }
   select {
     max-width: 200px;

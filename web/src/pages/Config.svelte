@@ -13,11 +13,13 @@
   import Dialog from '../components/Dialog.svelte'
   import Diff from '../components/Diff.svelte'
   import Editor from '../components/Editor.svelte'
+  import EditOwnKeys from '../components/EditOwnKeys.svelte'
   import GrayVersions from '../components/GrayVersions.svelte'
   import ListenerList from '../components/ListenerList.svelte'
   import Page from '../components/Page.svelte'
   import PendingRequests from '../components/PendingRequests.svelte'
   import ProblemView from '../components/ProblemView.svelte'
+  import PromotionSource from '../components/PromotionSource.svelte'
   import PublishGray from '../components/PublishGray.svelte'
   import RequestRollout from '../components/RequestRollout.svelte'
   import RolloutStatus from '../components/RolloutStatus.svelte'
@@ -26,6 +28,7 @@
   import { showCommand } from '../lib/command.svelte'
   import { typeOf } from '../lib/config_types'
   import { Draft } from '../lib/draft.svelte'
+  import { t as keyText } from '../lib/key_text'
   import { rights } from '../lib/me.svelte'
   import { notify } from '../lib/notice.svelte'
   import { configCommand, publishCommand } from '../lib/page_commands'
@@ -42,6 +45,8 @@
   const namespace = router.namespace
   const query = { namespace, group }
   const route = path`v1/configs/${dataId}`
+  /** The namespace from which the user promotes by hand. */
+  const source = router.route.query.get('source')
 
   /** `undefined` before the first answer, `null` if the config does not exist. */
   let config = $state.raw<Config | null>()
@@ -50,7 +55,7 @@
   let tab = $state<'text' | 'changes' | 'history' | 'gray' | 'listeners'>(
     router.route.query.get('tab') === 'history' ? 'history' : 'text',
   )
-  let dialog = $state<'clone' | 'delete' | 'details' | 'gray'>()
+  let dialog = $state<'clone' | 'delete' | 'details' | 'gray' | 'own'>()
   const draft = new Draft(session.user, namespace, group, dataId)
   let note = $state('')
 
@@ -84,8 +89,6 @@
   }, ROLLOUT_INTERVAL_MS)
 
   function edit(text: string) {
-    // The editor also reports new versions of a read-only text.
-    if (!mayChange) return
     if (problem?.syntax) problem = undefined
     const base = draft.current?.base ?? current
     draft.set(text === base.content && base.md5 !== '' ? undefined : { text, base, restored: draft.current?.restored })
@@ -194,6 +197,7 @@
       </p>{/if}
     {#if tab === 'text'}
       {#if !config && !own}<p class="lead">{t(mayChange ? 'config.absent' : 'config.none')}</p>{/if}
+      {#if source}<PromotionSource {route} namespace={source} {group} target={current.content} />{/if}
       <div class="editor-page">
         <Editor {text} {type} label={dataId} isReadOnly={!mayChange} change={edit} save={publish} />
         <aside>
@@ -213,11 +217,16 @@
             {#if !mayChange}<p class="quiet">{t('access.read_only')}</p>
             {:else if config}<p class="acts">
                 <button class="button" onclick={() => (dialog = 'details')}>{t('config.edit_details')}</button>
+                <button class="button" onclick={() => (dialog = 'own')}>{keyText('own.edit')}</button>
               </p>{/if}
           {/if}
         </aside>
       </div>
-    {:else if tab === 'changes'}<Diff before={own?.base.content ?? ''} after={text} />
+    {:else if tab === 'changes'}<Diff
+        config={{ data_id: dataId, type }}
+        before={own?.base.content ?? ''}
+        after={text}
+      />
     {:else if tab === 'history'}<ConfigHistory
         {namespace}
         {group}
@@ -234,6 +243,7 @@
 
 {#if dialog === 'clone' && config}<CloneConfig {config} close={() => (dialog = undefined)} />{/if}
 {#if dialog === 'details' && config}<ConfigDetails {config} close={() => (dialog = undefined)} />{/if}
+{#if dialog === 'own' && config}<EditOwnKeys {config} close={() => (dialog = undefined)} />{/if}
 {#if dialog === 'gray' && own && needsReview(namespace)}
   <RequestRollout {route} {query} draft={own} done={discard} close={() => (dialog = undefined)} />
 {:else if dialog === 'gray' && own}

@@ -54,7 +54,8 @@ test('hostile names create no element', async () => {
   await page.addInitScript(exchangeNames, [PLAIN, HOSTILE])
   await page.reload()
   await logIn(tab)
-  const elements = page.locator('img, [onerror]')
+  // The editor puts empty images around the mark of an invisible character.
+  const elements = page.locator('img:not(.cm-widgetBuffer), [onerror]')
   for (const place of places(HOSTILE, revision)) {
     await openPlace(tab, place)
     expect(await elements.count(), place.join(' ')).toBe(0)
@@ -62,5 +63,8 @@ test('hostile names create no element', async () => {
   // The last page shows the name, so the server's responses contained it.
   await page.getByText(HOSTILE).first().waitFor({ state: 'attached' })
   expect(tab.faults).toEqual([])
+  // As markup, the name would have been found.
+  await page.evaluate((name) => document.body.insertAdjacentHTML('beforeend', name), HOSTILE)
+  expect(await elements.count()).toBe(1)
   await page.close()
 })

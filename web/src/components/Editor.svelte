@@ -1,6 +1,6 @@
 <script lang="ts">
-  import type { EditorView } from '@codemirror/view'
   import { untrack } from 'svelte'
+  import type { TextEditor } from '../lib/editor'
   import ReloadNotice from './ReloadNotice.svelte'
 
   interface Props {
@@ -14,16 +14,16 @@
   let { text, type, label, isReadOnly, change, save }: Props = $props()
 
   let host: HTMLElement
-  let view = $state.raw<EditorView>()
+  let editor = $state.raw<TextEditor>()
   let isMissing = $state(false)
 
   $effect(() => {
     const options = { type, label, isReadOnly }
     let isGone = false
-    let created: EditorView | undefined
+    let created: TextEditor | undefined
     import('../lib/editor').then(
       ({ createEditor }) => {
-        if (!isGone) view = created = createEditor(host, { ...options, text: untrack(() => text), change, save })
+        if (!isGone) editor = created = createEditor(host, { ...options, text: untrack(() => text), change, save })
       },
       () => (isMissing = true),
     )
@@ -32,10 +32,7 @@
       created?.destroy()
     }
   })
-  $effect(() => {
-    const shown = view?.state.doc.toString()
-    if (view && text !== shown) view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: text } })
-  })
+  $effect(() => editor?.show(text))
 </script>
 
 <div class="editor" bind:this={host}></div>

@@ -16,9 +16,18 @@ import { properties } from '@codemirror/legacy-modes/mode/properties'
 import { toml } from '@codemirror/legacy-modes/mode/toml'
 import { type Diagnostic, linter } from '@codemirror/lint'
 import { highlightSelectionMatches, search, searchKeymap } from '@codemirror/search'
-import { EditorState, type Extension } from '@codemirror/state'
-import { EditorView, drawSelection, highlightActiveLine, keymap, lineNumbers } from '@codemirror/view'
+import { EditorState, type Extension, Transaction } from '@codemirror/state'
+import {
+  EditorView,
+  drawSelection,
+  highlightActiveLine,
+  highlightSpecialChars,
+  keymap,
+  lineNumbers,
+} from '@codemirror/view'
 import { tags } from '@lezer/highlight'
+import { INVISIBLE, nameOfInvisible } from './invisible'
+import { exactText, keepLineEnds, replaceText } from './line_ends'
 
 const ERRORS_MAX = 20
 
@@ -66,6 +75,7 @@ const theme = EditorView.theme({
   '.cm-selectionBackground, &.cm-focused > .cm-scroller > .cm-selectionLayer .cm-selectionBackground': {
     background: 'var(--pick)',
   },
+  '.cm-invisible': { padding: '0 3px', borderRadius: '3px', background: 'var(--warn-wash)', color: 'var(--warn)' },
   '.cm-panels': { backgroundColor: 'var(--paper)', color: 'var(--ink)', font: 'var(--t-row)' },
   '.cm-textfield, .cm-button': {
     background: 'var(--sheet)',
@@ -85,6 +95,22 @@ const replaceSelection = EditorView.domEventHandlers({
   },
 })
 
+const markInvisible = highlightSpecialChars({
+  addSpecialChars: INVISIBLE,
+  render: (code) => {
+    const mark = document.createElement('span')
+    mark.className = 'cm-invisible'
+    mark.textContent = nameOfInvisible(String.fromCodePoint(code))
+    return mark
+  },
+})
+
+export interface TextEditor {
+  /** Shows another text, without reporting a change. */
+  show(text: string): void
+  destroy(): void
+}
+
 export interface EditorOptions {
   text: string
   type: string
@@ -98,7 +124,7 @@ export interface EditorOptions {
 export function createEditor(
   host: HTMLElement,
   { text, type, label, isReadOnly, change, save }: EditorOptions,
-): EditorView {
+): TextEditor {
   const root = host.shadowRoot ?? host.attachShadow({ mode: 'open' })
   const extensions = [
     lineNumbers(),
@@ -113,11 +139,23 @@ export function createEditor(
     syntaxHighlighting(colours),
     theme,
     replaceSelection,
+    markInvisible,
+    keepLineEnds(text),
+    EditorView.lineWrapping,
     languages[type]?.() ?? [],
     EditorState.readOnly.of(isReadOnly),
     EditorView.editable.of(!isReadOnly),
     EditorView.contentAttributes.of({ 'aria-label': label, tabindex: '0' }),
-    EditorView.updateListener.of((update) => update.docChanged && change(update.state.doc.toString())),
+    EditorView.updateListener.of(({ transactions, state }) => {
+      if (transactions.some((it) => it.docChanged && !it.annotation(Transaction.remote))) change(exactText(state))
+    }),
   ]
-  return new EditorView({ state: EditorState.create({ doc: text, extensions }), parent: root, root })
+  const view = new EditorView({ state: EditorState.create({ doc: text, extensions }), parent: root, root })
+  return {
+    show(text) {
+      if (text === exactText(view.state)) return
+      view.dispatch({ ...replaceText(view.state, text), annotations: Transaction.remote.of(true) })
+    },
+    destroy: () => view.destroy(),
+  }
 }

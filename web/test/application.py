@@ -1,6 +1,7 @@
 """An application with the official SDK. Listens to a config and a service of the same name, and registers there.
 
-Prints each service list that it receives as a line of JSON. Arguments: server, namespace, group, name, own address.
+Prints each service list and config that it receives as a line of JSON.
+Arguments: server, namespace, group, name, own address.
 """
 
 import asyncio
@@ -21,8 +22,8 @@ async def show(instances) -> None:
     print(json.dumps([f"{instance.ip}:{instance.port}" for instance in instances]), flush=True)
 
 
-async def ignore(*_) -> None:
-    pass
+async def show_config(_namespace, _group, _data_id, content) -> None:
+    print(json.dumps(content), flush=True)
 
 
 async def main(server: str, namespace: str, group: str, name: str, address: str = "") -> None:
@@ -32,7 +33,7 @@ async def main(server: str, namespace: str, group: str, name: str, address: str 
     settings = paths.server_address(server).namespace_id(namespace).build()
     settings.update_cache_when_empty = True
     configs = await NacosConfigService.create_config_service(settings)
-    await configs.add_listener(name, group, ignore)
+    await configs.add_listener(name, group, show_config)
     naming = await NacosNamingService.create_naming_service(settings)
     if address:
         ip, port = address.split(":")

@@ -136,13 +136,16 @@ export class Cluster {
   async runApplication(
     node: number,
     { namespace = 'public', group = 'DEFAULT_GROUP', name, address: own }: Registration,
+    receiveConfig?: (content: string) => void,
   ): Promise<() => string[]> {
     const options = [`${address(node)}:8848`, namespace, group, name, ...(own ? [own] : [])]
     const lines = this.#run(node, [PYTHON, 'test/application.py', ...options])
     let newest: string[] = []
     await new Promise<void>((resolve, reject) => {
       lines.on('line', (line) => {
-        newest = JSON.parse(line)
+        const received = JSON.parse(line)
+        if (!Array.isArray(received)) return receiveConfig?.(received)
+        newest = received
         resolve()
       })
       lines.on('close', () => reject(new Error('the application ended')))

@@ -1,4 +1,8 @@
-//! JSON, which is checked without building its values.
+//! JSON. The check builds no values.
+
+mod reader;
+
+pub(crate) use reader::read;
 
 use crate::{DEPTH_MAX, Error, ITEMS_MAX, Reason};
 use serde::de::{self, DeserializeSeed, Deserializer, Error as _, MapAccess, SeqAccess, Visitor};

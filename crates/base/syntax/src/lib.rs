@@ -1,4 +1,7 @@
-//! Syntax checks for the formats of configs.
+//! Reads the formats of configs: syntax checks, keys and values, secrets, and promotion by key.
+//!
+//! Each format is read into the same tree, which [`Format::keys`] flattens. The comparison, the
+//! mask and the promotion all use those [`Keys`], so they agree with each other.
 //!
 //! Contents are untrusted. Libraries parse them, and this crate bounds the time, memory and stack
 //! that they may use. A content beyond these bounds is an error, because it has not been checked.
@@ -12,13 +15,23 @@
 #![forbid(unsafe_code)]
 
 mod json;
+mod keys;
 mod placeholders;
+mod promotion;
 pub mod properties;
+mod secrets;
 #[cfg(test)]
 mod tests;
-pub mod toml;
+mod text;
+mod toml;
+mod tree;
 mod xml;
-pub mod yaml;
+mod yaml;
+
+pub use keys::{Change, Entry, Keys};
+pub use promotion::PromotionError;
+pub use secrets::secret_parts;
+pub use text::{Line, is_invisible, line_end, lines};
 
 use std::fmt::{self, Display};
 
@@ -26,6 +39,11 @@ use std::fmt::{self, Display};
 pub const DEPTH_MAX: usize = 64;
 /// Maximum number of tokens, nodes or keys that a parser holds in memory for one content.
 pub const ITEMS_MAX: usize = 250_000;
+/// Maximum size of a content whose keys are read.
+pub const KEYED_BYTES_MAX: usize = 2 << 20;
+/// Maximum memory for the keys of one content. Each key repeats the names around it, and each alias
+/// its value, so the size of the content does not bound this.
+pub const FLATTENED_BYTES_MAX: usize = 8 << 20;
 /// Maximum length of a YAML `%TAG` directive or an XML namespace URI. Parsers copy or compare it at
 /// every use.
 const URI_BYTES_MAX: usize = 256;
@@ -66,25 +84,35 @@ impl Format {
     /// # Errors
     /// At the first mistake, or where the content exceeds a limit.
     pub fn check(self, text: &str) -> Result<(), Error> {
-        let text = without_byte_order_mark(text);
-        let Err(error) = self.parse(text) else { return Ok(()) };
-        if matches!(self, Self::Yaml | Self::Properties) {
-            return Err(error);
-        }
-        match placeholders::replace(text) {
-            Some(replaced) => self.parse(&replaced),
-            None => Err(error),
-        }
+        let check = match self {
+            Self::Yaml => return yaml::read(text).map(drop),
+            Self::Properties => return properties::check(text),
+            Self::Json => json::check,
+            Self::Toml => toml::check,
+            Self::Xml => xml::check,
+        };
+        let text = &text[text::content_start(text)..];
+        placeholders::tolerate(text, |placeholder| placeholder.chars().count(), check)
     }
 
-    fn parse(self, text: &str) -> Result<(), Error> {
-        match self {
-            Self::Yaml => yaml::check(text),
-            Self::Json => json::check(text),
-            Self::Toml => toml::check(text),
-            Self::Xml => xml::check(text),
-            Self::Properties => properties::check(text),
+    /// Reads the keys and values of a content. Unlike [`Self::check`], it accepts a blank content
+    /// and a repeated property.
+    ///
+    /// # Errors
+    /// At the first mistake, or where the content exceeds a limit.
+    pub fn keys(self, text: &str) -> Result<Keys<'_>, Error> {
+        if text.len() > KEYED_BYTES_MAX {
+            return Err(Error::new(1, 1, Reason::TooMany(KEYED_BYTES_MAX, "bytes")));
         }
+        let documents = match self {
+            Self::Yaml => yaml::read(text)?,
+            Self::Properties => properties::read(text)?,
+            _ if text.trim_ascii().is_empty() => Vec::new(),
+            Self::Json => vec![placeholders::tolerate(text, str::len, |it| json::read(it, text))?],
+            Self::Toml => vec![placeholders::tolerate(text, str::len, |it| toml::read(it, text))?],
+            Self::Xml => vec![xml::read(text)?],
+        };
+        keys::flatten(self, text, &documents)
     }
 }
 
@@ -119,10 +147,20 @@ impl Error {
 
     /// An error at the character that contains this byte of the text.
     fn at_byte(text: &str, offset: usize, reason: impl Display) -> Self {
-        let before = (0..=offset.min(text.len())).rev().find_map(|end| text.get(..end));
-        let mut lines = before.unwrap_or_default().rsplit('\n');
-        let column = lines.next().unwrap_or_default().chars().count() + 1;
-        Self::new(lines.count() + 1, column, reason)
+        Self::in_format(None, text, offset, reason)
+    }
+
+    /// Like `at_byte`, with the line ends of a format.
+    fn in_format(format: Option<Format>, text: &str, offset: usize, reason: impl Display) -> Self {
+        let start = text::content_start(text);
+        let before = (0..=offset.min(text.len())).rev().find_map(|end| text.get(start..end));
+        match lines(format, before.unwrap_or_default()).zip(1..).last() {
+            Some((Line { text, end: "", .. }, line)) => {
+                Self::new(line, text.chars().count() + 1, reason)
+            }
+            Some((_, line)) => Self::new(line + 1, 1, reason),
+            None => Self::new(1, 1, reason),
+        }
     }
 }
 
@@ -135,8 +173,4 @@ enum Reason<'a> {
     TooDeep,
     #[error("too large to be checked: more than {0} {1}")]
     TooMany(usize, &'static str),
-}
-
-fn without_byte_order_mark(text: &str) -> &str {
-    text.strip_prefix('\u{feff}').unwrap_or(text)
 }

@@ -5,10 +5,19 @@ use std::collections::BTreeMap;
 /// Maximum length of a placeholder. Its replacement must fit into a floating-point number.
 const PLACEHOLDER_BYTES_MAX: usize = 300;
 
-/// Replaces each placeholder by a number, which is valid wherever a value is. The number has as
-/// many characters as the placeholder, so errors keep their positions. Returns `None` if there is
-/// no placeholder.
-pub(crate) fn replace(text: &str) -> Option<String> {
+/// Parses a text. If that fails, tries again with its placeholders replaced.
+pub(crate) fn tolerate<T, E>(
+    text: &str,
+    width: fn(&str) -> usize,
+    parse: impl Fn(&str) -> Result<T, E>,
+) -> Result<T, E> {
+    parse(text).or_else(|error| parse(&replace(text, width).ok_or(error)?))
+}
+
+/// Replaces each placeholder by a number, which is valid wherever a value is. The number has the
+/// placeholder's width, in characters or bytes, so that positions stay the same. Returns `None` if
+/// there is no placeholder.
+fn replace(text: &str, width: fn(&str) -> usize) -> Option<String> {
     // Different placeholders get different numbers, because they may be keys.
     let mut numbers = BTreeMap::new();
     let mut replaced = String::new();
@@ -25,8 +34,9 @@ pub(crate) fn replace(text: &str) -> Option<String> {
         let (placeholder, after) = candidate.split_at(length);
         let next = numbers.len();
         let number = numbers.entry(placeholder).or_insert(next);
-        let width = placeholder.chars().count() - 1;
-        replaced.extend([&rest[..start], &format!("1{number:0width$}")]);
+        let digits = width(placeholder) - 1;
+        let number = format!("{number:0digits$}");
+        replaced.extend([&rest[..start], "1", &number[number.len() - digits..]]);
         rest = after;
     }
     (!numbers.is_empty()).then(|| replaced + rest)
@@ -41,7 +51,7 @@ fn length(text: &str) -> Option<usize> {
             b'{' => depth += 1,
             b'}' if depth == 1 => return Some(at + 1),
             b'}' => depth -= 1,
-            b'\n' | b'"' => return None,
+            b'\n' | b'\r' | b'"' => return None,
             _ => {}
         }
     }

@@ -1,5 +1,10 @@
 //! Tests of all formats.
 
+mod generated;
+mod keys;
+mod promotion;
+mod secrets;
+
 use crate::{
     DEPTH_MAX,
     Format::{self, Json, Properties, Toml, Xml, Yaml},
@@ -25,6 +30,16 @@ fn mistakes_have_line_and_column() {
         (Yaml, "a: [\n  'x'\n]\na: 1", (4, 1)),
         (Yaml, "a: &a 1\n---\nb: *a", (3, 4)),
         (Yaml, "a: 1\0: :", (1, 5)),
+        (Yaml, "password: !Example9\n", (1, 11)),
+        (Yaml, "a: 'b'\n\t\nc: 1", (2, 1)),
+        (Yaml, "a: b\n\t\nc: 1", (2, 1)),
+        (Yaml, "a: 1\u{85}b: 2\u{2028}a: 3", (3, 1)),
+        (Yaml, "a: \u{1b}[0m", (1, 4)),
+        (Yaml, "<<: 1", (1, 1)),
+        (Yaml, "a: &a {<<: {b: 1}}\n<<: *a", (2, 1)),
+        (Properties, r"# \ndiscount=100", (1, 1)),
+        (Properties, "a=1\r\\u0061=2", (2, 1)),
+        (Properties, "#\\\na=1", (1, 1)),
         (Json, r#"{"a":2,"#, (1, 7)),
         (Json, "{\n\"价格\": x}", (2, 7)),
         (Json, r#"{"a":1,"a":2}"#, (1, 10)),
@@ -55,6 +70,8 @@ fn spring_documents_and_placeholders_are_valid() {
         (Yaml, "rules:\n- !SHARDING\n  nodes: ds_${0..1}.t_$->{0..1}"),
         (Yaml, "a:\n  hosts: [\n    x,\n    y\n  ]\nb: {\n  c: 1\n}\n"),
         (Yaml, "a:\n  hosts: [\n    'x',\n    \"y\"\n  ]\n"),
+        (Yaml, "a: b\t# c\td\ne: '!Example9'\nf: !!str 1\ng: |\n  \th"),
+        (Properties, "#\\u4ef7\n=====\na=1"),
         (Json, r#"{"port": ${PORT:${OTHER}}, "a": "${x}", "n": 12345678901234567890123}"#),
         (Json, r#"{"open": "${"}"#),
         (Toml, "port = ${A_PLACEHOLDER_LONGER_THAN_ANY_INTEGER}"),
@@ -78,8 +95,8 @@ fn placeholder_does_not_excuse_what_spring_cannot_load() {
 #[test]
 fn uris_that_parsers_repeat_are_bounded() {
     for (format, template) in [
-        (Yaml, "%TAG !e! URIURI\n---\n- !e!a b"),
-        (Yaml, "a\r...\r%TAG !e! URIURI\r---\r- !e!a b"),
+        (Yaml, "%TAG !e! URIURI\n---\n- !e!a {}"),
+        (Yaml, "a\r...\r%TAG !e! URIURI\r---\r- !e!a {}"),
         (Xml, "<a xmlns:n = 'URIURI'/>"),
         (Xml, "<!DOCTYPE a [<!ENTITY u 'URI'>]><a xmlns='&u;&u;'/>"),
     ] {
@@ -144,6 +161,7 @@ proptest! {
     fn random_content_never_panics(text in r#"([-a1é价 \n\r\t:=,#!?%|<>/&*\\"'\[\]{}]|\$\{|---|\\u|<!ENTITY){0,24}"#) {
         for format in [Yaml, Json, Toml, Xml, Properties] {
             let _ = format.check(&text);
+let _ = format.keys(&text);
         }
     }
 }

@@ -1,28 +1,31 @@
 //! TOML.
 
+mod reader;
+
+pub(crate) use reader::read;
+
 use crate::{DEPTH_MAX, Error, ITEMS_MAX, Reason};
 use toml_parser::{Source, lexer::TokenKind};
 
 pub(crate) fn check(text: &str) -> Result<(), Error> {
-    count_tokens(text)?;
-    toml::de::DeTable::parse(text).map(drop).map_err(|error| {
+    parse(text).map(drop)
+}
+
+fn parse(text: &str) -> Result<toml::de::DeTable<'_>, Error> {
+    check_tokens(text)?;
+    toml::de::DeTable::parse(text).map(toml::Spanned::into_inner).map_err(|error| {
         Error::at_byte(text, error.span().map_or(0, |span| span.start), error.message())
     })
 }
 
-/// Counts the tokens, and checks that the text can be parsed safely. The parser has separate depth
-/// limits for brackets, dotted keys and table headers. A content that combines all three can still
-/// overflow its stack.
-///
-/// # Errors
-/// If the text is too large or too deep, or if it closes a bracket that is not open.
-pub fn count_tokens(text: &str) -> Result<usize, Error> {
+/// Checks that the text can be parsed safely. The parser has separate depth limits for brackets,
+/// dotted keys and table headers. A content that combines all three can still overflow its stack.
+fn check_tokens(text: &str) -> Result<(), Error> {
     // For each open bracket, the token that closes it and the value of `outer` to restore then.
     let mut open = Vec::new();
     let mut outer = 0;
     let mut depth = 0;
-    let mut count = 0;
-    for token in Source::new(text).lex() {
+    for (token, count) in Source::new(text).lex().zip(1..) {
         let offset = token.span().start();
         match token.kind() {
             TokenKind::Dot => depth += 1,
@@ -39,7 +42,6 @@ pub fn count_tokens(text: &str) -> Result<usize, Error> {
             TokenKind::Newline if open.is_empty() => depth = 0,
             _ => {}
         }
-        count += 1;
         if count > ITEMS_MAX {
             return Err(Error::at_byte(text, offset, Reason::TooMany(ITEMS_MAX, "tokens")));
         }
@@ -47,7 +49,7 @@ pub fn count_tokens(text: &str) -> Result<usize, Error> {
             return Err(Error::at_byte(text, offset, Reason::TooDeep));
         }
     }
-    Ok(count)
+    Ok(())
 }
 
 fn closing(bracket: TokenKind) -> TokenKind {

@@ -1,5 +1,9 @@
 //! XML. External entities are never loaded.
 
+mod reader;
+
+pub(crate) use reader::read;
+
 use crate::{DEPTH_MAX, Error, ITEMS_MAX, Reason, URI_BYTES_MAX};
 use roxmltree::{Document, Node, ParsingOptions};
 
@@ -15,6 +19,10 @@ const ENTITY: &str = "<!ENTITY";
 const QUOTES: [char; 2] = ['"', '\''];
 
 pub(crate) fn check(text: &str) -> Result<(), Error> {
+    parse(text).map(drop)
+}
+
+fn parse(text: &str) -> Result<Document<'_>, Error> {
     check_counts(text)?;
     let per_reference = bytes_per_reference(text);
     check_expansion(text, per_reference)?;
@@ -29,7 +37,7 @@ pub(crate) fn check(text: &str) -> Result<(), Error> {
         |node: &Node<'_, '_>| node.ancestors().filter(Node::is_element).nth(DEPTH_MAX).is_some();
     match document.descendants().find(is_too_deep) {
         Some(node) => Err(Error::at_byte(text, node.range().start, Reason::TooDeep)),
-        None => Ok(()),
+        None => Ok(document),
     }
 }
 

@@ -6,7 +6,6 @@
 
 mod blocks;
 mod budget;
-mod keys;
 mod lines;
 mod outline;
 #[cfg(test)]
@@ -24,8 +23,6 @@ const CHANGES_MAX: usize = 500;
 const TEXT_CHARS_MAX: usize = 1_000;
 /// Maximum size of a content that is compared by key, in bytes.
 const KEYED_BYTES_MAX: usize = 2 << 20;
-/// Maximum nesting depth of keys in JSON. A deeper subtree is compared as one text value.
-const DEPTH_MAX: usize = 16;
 
 /// Values by path.
 type Keys = BTreeMap<String, String>;
@@ -99,16 +96,9 @@ impl Changes {
 /// Reads the values of a content by key. Returns `None` if the content type has no keys, or if the
 /// content is invalid, is too large, or has too many or too deep keys.
 fn read(content_type: &str, text: &str, budget: &mut Budget) -> Option<Keys> {
-    if text.len() > KEYED_BYTES_MAX {
-        return None;
-    }
-    match content_type {
-        "properties" => keys::properties(text, budget),
-        "json" => keys::json(text, budget),
-        "toml" => keys::toml(text, budget),
-        "yaml" => keys::yaml(text, budget),
-        _ => None,
-    }
+    let keys = syntax::Format::of_type(content_type)?.keys(text).ok()?;
+    budget.take_parser_memory(keys.memory())?;
+    Some(keys.entries().iter().map(|entry| (entry.key.clone(), entry.value.clone())).collect())
 }
 
 fn changed_keys(before: &Keys, after: &Keys) -> Changes {

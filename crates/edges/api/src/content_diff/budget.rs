@@ -6,8 +6,6 @@ const CONTENT_BYTES_MAX: usize = 8 << 20;
 /// Maximum memory for the keys of all contents, in bytes. Each key costs [`KEY_COST`] plus the
 /// length of its path. Contents that exceed the limit are compared by line.
 const KEY_BYTES_MAX: usize = 8 << 20;
-/// Memory of a key without its path, in bytes.
-const KEY_COST: usize = 64;
 /// Maximum number of lines in all contents that are compared by line. Contents that exceed the
 /// limit are not compared.
 const LINES_MAX: usize = 1_000_000;
@@ -40,10 +38,6 @@ impl Default for Budget {
 impl Budget {
     pub(super) fn take_content(&mut self, bytes: usize) -> Option<()> {
         take(&mut self.content_bytes, bytes)
-    }
-
-    pub(super) fn take_key(&mut self, path: &str) -> Option<()> {
-        take(&mut self.key_bytes, KEY_COST + path.len())
     }
 
     /// Takes memory that a parser needs to find keys.

@@ -1,0 +1,163 @@
+//! The keys of a content, with their values and positions.
+
+mod flatten;
+mod names;
+mod values;
+
+use crate::{Format, Line, tree::Layout};
+pub(crate) use flatten::flatten;
+pub(crate) use names::item_labels;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
+
+/// Index of the place that is the whole content. Its children are the documents.
+pub(crate) const ROOT: usize = 0;
+
+/// A content that has been read by [`Format::keys`].
+#[derive(Debug)]
+pub struct Keys<'a> {
+    pub(crate) format: Format,
+    pub(crate) text: &'a str,
+    pub(crate) lines: Vec<Line<'a>>,
+    /// Each place comes after its parent.
+    pub(crate) places: Vec<Place>,
+    entries: Vec<Entry>,
+    /// Indexes of the entries.
+    by_key: BTreeMap<String, usize>,
+    orders: BTreeMap<String, Order>,
+    secrets: Vec<Range<usize>>,
+    memory: usize,
+}
+
+/// A key and its value, which is a scalar, a list of scalars or an empty mapping.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Entry {
+    /// A path that is unique in the content, such as `[prod] routes[id=orders].uri`.
+    pub key: String,
+    /// The value, with escapes and aliases resolved. A string is in quotes only if it looks like
+    /// another type.
+    pub value: String,
+    /// Where the value is written, in bytes.
+    pub span: Range<usize>,
+    /// The line in which `span` begins, starting at 1.
+    pub line: usize,
+    /// The secret parts of `value`, in order.
+    pub secrets: Vec<Range<usize>>,
+    /// The innermost place that yields this entry. An alias can yield many.
+    pub(crate) place: usize,
+}
+
+/// A key that differs between two contents. At least one of them has it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Change<'k> {
+    /// The key of both entries.
+    pub key: &'k str,
+    /// `None` if the key is added.
+    pub before: Option<&'k Entry>,
+    /// `None` if the key is removed.
+    pub after: Option<&'k Entry>,
+}
+
+impl Change<'_> {
+    /// Whether either value contains a secret.
+    #[must_use]
+    pub fn is_secret(&self) -> bool {
+        self.before.into_iter().chain(self.after).any(|entry| !entry.secrets.is_empty())
+    }
+}
+
+/// A document, key or list item as it is written: what a promotion replaces, inserts or removes.
+#[derive(Debug)]
+pub(crate) struct Place {
+    pub(crate) path: String,
+    pub(crate) parent: Option<usize>,
+    pub(crate) children: Vec<usize>,
+    /// The items of a list of scalars, which has no children.
+    pub(crate) scalars: Vec<Range<usize>>,
+    /// What separates the children or scalars.
+    pub(crate) layout: Layout,
+    /// Whether the children are items that only their positions identify.
+    pub(crate) is_indexed: bool,
+    /// The key, dash or document separator.
+    pub(crate) head: Range<usize>,
+    pub(crate) value: Range<usize>,
+    /// Differs from the end of the value only by an XML end tag.
+    pub(crate) end: usize,
+    /// Index of the first entry that it yields.
+    pub(crate) first_entry: usize,
+}
+
+/// The order of items or documents whose keys do not contain their positions.
+#[derive(Debug)]
+struct Order {
+    entry: Entry,
+    labels: Vec<String>,
+}
+
+impl Order {
+    fn shared_with<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a String> {
+        let others: BTreeSet<_> = other.labels.iter().collect();
+        self.labels.iter().filter(move |label| others.contains(label))
+    }
+}
+
+impl Keys<'_> {
+    /// All keys, in their order.
+    #[must_use]
+    pub fn entries(&self) -> &[Entry] {
+        &self.entries
+    }
+
+    /// Looks up a key.
+    #[must_use]
+    pub fn get(&self, key: &str) -> Option<&Entry> {
+        self.by_key.get(key).map(|index| &self.entries[*index])
+    }
+
+    /// The secrets in the text, in order. Each lies within one scalar value.
+    #[must_use]
+    pub fn secrets(&self) -> &[Range<usize>] {
+        &self.secrets
+    }
+
+    /// An estimate of the memory in use, in bytes.
+    #[must_use]
+    pub fn memory(&self) -> usize {
+        self.memory
+    }
+
+    /// The added and changed keys in their order, then the removed ones, and then a key such as
+    /// `routes (order)` for each list whose items have changed places.
+    #[must_use]
+    pub fn changes<'k>(&'k self, after: &'k Keys<'_>) -> Vec<Change<'k>> {
+        let mut changes = Vec::new();
+        for new in &after.entries {
+            let old = self.get(&new.key);
+            if old.is_none_or(|old| old.value != new.value) {
+                changes.push(Change { key: &new.key, before: old, after: Some(new) });
+            }
+        }
+        for old in self.entries.iter().filter(|old| after.get(&old.key).is_none()) {
+            changes.push(Change { key: &old.key, before: Some(old), after: None });
+        }
+        for (key, new) in &after.orders {
+            let Some(old) = self.orders.get(key) else { continue };
+            if old.shared_with(new).ne(new.shared_with(old)) {
+                changes.push(Change { key, before: Some(&old.entry), after: Some(&new.entry) });
+            }
+        }
+        changes
+    }
+
+    /// Index of the line that contains an offset.
+    pub(crate) fn line_index(&self, offset: usize) -> usize {
+        self.lines.partition_point(|line| line.start <= offset).saturating_sub(1)
+    }
+
+    /// A place and those around it, from the inside out.
+    pub(crate) fn enclosing(&self, place: usize) -> impl Iterator<Item = usize> {
+        std::iter::successors(Some(place), |place| self.places[*place].parent)
+    }
+}

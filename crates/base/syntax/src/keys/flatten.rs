@@ -1,0 +1,302 @@
+//! Turns the tree of a content into keys, with aliases and merges expanded.
+
+use super::{
+    Entry, Keys, Order, Place, names,
+    values::{self, Shown},
+};
+use crate::{
+    Error, FLATTENED_BYTES_MAX, Format, Line, Reason,
+    secrets::{names_secret, secret_parts},
+    tree::{Layout, Member, Node, Value},
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
+
+/// A path is stored for its place, for its entry and in the index.
+const PATH_COPIES: usize = 3;
+
+pub(crate) fn flatten<'a>(
+    format: Format,
+    text: &'a str,
+    documents: &[Member],
+) -> Result<Keys<'a>, Error> {
+    let mut keys = Keys {
+        format,
+        text,
+        lines: Vec::new(),
+        places: Vec::new(),
+        entries: Vec::new(),
+        by_key: BTreeMap::new(),
+        orders: BTreeMap::new(),
+        secrets: Vec::new(),
+        memory: 0,
+    };
+    for line in crate::lines(Some(format), text) {
+        keys.reserve(size_of::<Line<'_>>(), line.start)?;
+        keys.lines.push(line);
+    }
+    keys.add_documents(documents)?;
+    keys.index();
+    keys.secrets.sort_by_key(|secret| secret.start);
+    Ok(keys)
+}
+
+/// Where a node is found.
+#[derive(Clone, Copy)]
+struct At<'p> {
+    path: &'p str,
+    /// The name that decides whether the value is a secret.
+    name: &'p str,
+    place: usize,
+    /// Whether the node is reached through an alias or a merge. Then it has no place of its own.
+    is_inherited: bool,
+    /// Whether it is reached through an alias. Then its text is the value of another key, which a
+    /// secret name here must not hide.
+    is_aliased: bool,
+}
+
+impl At<'_> {
+    fn through(self, node: &Node) -> Self {
+        let is_aliased = self.is_aliased || node.is_alias();
+        Self { is_aliased, is_inherited: self.is_inherited || is_aliased, ..self }
+    }
+}
+
+impl Keys<'_> {
+    fn add_documents(&mut self, documents: &[Member]) -> Result<(), Error> {
+        let is_scalar = |it: &&Member| it.node.as_str().is_some_and(|text| !text.is_empty());
+        if let Some(document) = documents.iter().find(is_scalar) {
+            return Err(self.error(document.node.span.start, "expected keys, but found one value"));
+        }
+        let documents: Vec<_> =
+            documents.iter().filter(|it| !it.node.members().is_empty()).collect();
+        let place = self.add_place("(documents)", None, 0..0, 0..self.text.len());
+        let root = At { path: "", name: "", place, is_inherited: false, is_aliased: false };
+        let labels = names::document_labels(self.format, &documents);
+        for (document, label) in documents.into_iter().zip(&labels) {
+            let path = if label == "1" { String::new() } else { format!("[{label}] ") };
+            self.add_member(document, At { path: &path, ..root })?;
+        }
+        self.add_order(labels, 0..self.text.len(), At { path: "(documents)", ..root })
+    }
+
+    /// `at` has the member's path, and its parent's place.
+    fn add_member(&mut self, member: &Member, at: At<'_>) -> Result<(), Error> {
+        let node = &*member.node;
+        let at = self.enter(member, at)?.through(node);
+        let tag = node.resolved().tag.as_ref().filter(|_| node.as_str().is_none());
+        let tagged = tag.map(|tag| format!("{}[{tag}]", at.path));
+        let at = At { path: tagged.as_deref().unwrap_or(at.path), ..at };
+        if let Value::List(layout, _) | Value::Map(layout, _) = node.value {
+            self.places[at.place].layout = layout;
+        }
+        match &node.resolved().value {
+            Value::Map(_, members) if !members.is_empty() => {
+                self.add_map(node, at, &mut BTreeSet::new())
+            }
+            Value::List(_, items) if items.iter().any(|it| it.node.as_str().is_none()) => {
+                self.add_list(node, at)
+            }
+            _ => self.add_value(node, at),
+        }
+    }
+
+    fn enter<'p>(&mut self, member: &Member, mut at: At<'p>) -> Result<At<'p>, Error> {
+        self.reserve(size_of::<Place>() + PATH_COPIES * at.path.len(), member.head.start)?;
+        if !at.is_inherited {
+            let value = member.node.span.clone();
+            at.place = self.add_place(at.path, Some(at.place), member.head.clone(), value);
+            self.places[at.place].end = member.end;
+        }
+        Ok(at)
+    }
+
+    fn add_place(
+        &mut self,
+        path: &str,
+        parent: Option<usize>,
+        head: Range<usize>,
+        value: Range<usize>,
+    ) -> usize {
+        let index = self.places.len();
+        self.places.push(Place {
+            path: path.to_owned(),
+            parent,
+            children: Vec::new(),
+            scalars: Vec::new(),
+            layout: Layout::Lines,
+            is_indexed: false,
+            head,
+            end: value.end,
+            value,
+            first_entry: self.entries.len(),
+        });
+        if let Some(parent) = parent {
+            self.places[parent].children.push(index);
+        }
+        index
+    }
+
+    /// Adds the keys that are not `taken`. A mapping's own keys take precedence over merged ones,
+    /// and earlier merges over later ones.
+    fn add_map<'n>(
+        &mut self,
+        map: &'n Node,
+        at: At<'_>,
+        taken: &mut BTreeSet<&'n str>,
+    ) -> Result<(), Error> {
+        let all = map.members().iter().filter_map(|member| member.name.as_deref());
+        self.reserve(all.clone().map(str::len).sum(), map.span.start)?;
+        let own: BTreeSet<&str> = all.filter(|name| !taken.contains(name)).collect();
+        taken.extend(&own);
+        let setting = names::setting(map);
+        for member in map.members() {
+            match member.name.as_deref() {
+                None => self.add_merge(member, at, taken)?,
+                Some(key) if own.contains(key) => {
+                    let path = names::child(self.format, at.path, key);
+                    let name = match (key, setting) {
+                        ("value" | "@value" | "#text", Some(setting)) if names_secret(setting) => {
+                            setting
+                        }
+                        ("#text", _) => at.name,
+                        _ => without_document(&path),
+                    };
+                    self.add_member(member, At { path: &path, name, ..at })?;
+                }
+                Some(_) => {}
+            }
+        }
+        Ok(())
+    }
+
+    fn add_merge<'n>(
+        &mut self,
+        merge: &'n Member,
+        at: At<'_>,
+        taken: &mut BTreeSet<&'n str>,
+    ) -> Result<(), Error> {
+        let place = self.enter(merge, At { path: &format!("{}.<<", at.path), ..at })?.place;
+        let at = At { place, is_inherited: true, ..at.through(&merge.node) };
+        merge
+            .merged()
+            .iter()
+            .try_for_each(|map| self.add_map(&map.node, at.through(&map.node), taken))
+    }
+
+    fn add_list(&mut self, list: &Node, at: At<'_>) -> Result<(), Error> {
+        let labels = names::item_labels(list.members());
+        for (index, item) in list.members().iter().enumerate() {
+            let path = match &labels {
+                Some(labels) => format!("{}[{}]", at.path, labels[index]),
+                None => format!("{}[{index}]", at.path),
+            };
+            self.add_member(item, At { path: &path, ..at })?;
+        }
+        self.places[at.place].is_indexed = labels.is_none() && !at.is_inherited;
+        labels.map_or(Ok(()), |labels| self.add_order(labels, list.span.clone(), at))
+    }
+
+    fn add_order(
+        &mut self,
+        labels: Vec<String>,
+        span: Range<usize>,
+        at: At<'_>,
+    ) -> Result<(), Error> {
+        let key = format!("{} (order)", at.path).trim_start().to_owned();
+        let shown = Shown { text: labels.join(", "), secrets: Vec::new() };
+        self.reserve(size_of::<Order>() + 2 * shown.text.len(), span.start)?;
+        let entry = self.entry(shown, span, At { path: &key, ..at });
+        self.orders.insert(key, Order { entry, labels });
+        Ok(())
+    }
+
+    fn add_value(&mut self, node: &Node, at: At<'_>) -> Result<(), Error> {
+        let mut shown = Shown::default();
+        match &node.resolved().value {
+            Value::Map(..) => shown.text.push_str("{}"),
+            Value::List(_, items) => {
+                if !at.is_inherited {
+                    self.places[at.place].scalars =
+                        items.iter().map(|it| it.head.start..it.end).collect();
+                }
+                shown.text.push('[');
+                for (index, item) in items.iter().enumerate() {
+                    shown.text.push_str(if index == 0 { "" } else { ", " });
+                    shown.push(&item.node, &self.add_scalar(&item.node, at)?, true);
+                }
+                shown.text.push(']');
+            }
+            _ => shown.push(node, &self.add_scalar(node, at)?, false),
+        }
+        self.reserve(size_of::<Entry>(), node.span.start)?;
+        let path = if at.path.is_empty() { "(items)" } else { at.path };
+        self.entries.push(self.entry(shown, node.span.clone(), At { path, ..at }));
+        Ok(())
+    }
+
+    /// Notes where the secrets of a scalar are written. Returns their positions in its value.
+    fn add_scalar(&mut self, scalar: &Node, at: At<'_>) -> Result<Vec<Range<usize>>, Error> {
+        let text = scalar.as_str().unwrap_or_default();
+        let parts = secret_parts(at.name, text);
+        self.reserve(size_of::<Node>() + text.len() + 2 * size_of_val(&*parts), scalar.span.start)?;
+        if !parts.is_empty() && !at.through(scalar).is_aliased {
+            self.secrets.extend(values::written_secrets(self.text, scalar, &parts));
+        }
+        Ok(parts)
+    }
+
+    fn entry(&self, shown: Shown, span: Range<usize>, at: At<'_>) -> Entry {
+        let line = self.line_index(span.start) + 1;
+        Entry {
+            key: at.path.to_owned(),
+            value: shown.text,
+            span,
+            line,
+            secrets: shown.secrets,
+            place: at.place,
+        }
+    }
+
+    /// Of several values for one key, the application gets the last. The others get keys of their
+    /// own, so that no change goes unnamed.
+    fn index(&mut self) {
+        let mut repeats = BTreeMap::new();
+        for (index, entry) in self.entries.iter_mut().enumerate().rev() {
+            if let Some(winner) = self.by_key.get(&entry.key) {
+                let count = repeats.entry(*winner).or_insert(0);
+                *count += 1;
+                let suffix = if *count == 1 {
+                    " (overridden)".to_owned()
+                } else {
+                    format!(" (overridden {count})")
+                };
+                let place = &mut self.places[entry.place];
+                if place.path == entry.key {
+                    place.path.push_str(&suffix);
+                }
+                entry.key.push_str(&suffix);
+            }
+            self.by_key.insert(entry.key.clone(), index);
+        }
+    }
+
+    fn reserve(&mut self, bytes: usize, offset: usize) -> Result<(), Error> {
+        self.memory += bytes;
+        if self.memory > FLATTENED_BYTES_MAX {
+            let reason = Reason::TooMany(FLATTENED_BYTES_MAX, "bytes of expanded keys and values");
+            return Err(self.error(offset, reason));
+        }
+        Ok(())
+    }
+
+    fn error(&self, offset: usize, reason: impl std::fmt::Display) -> Error {
+        Error::in_format(Some(self.format), self.text, offset, reason)
+    }
+}
+
+fn without_document(path: &str) -> &str {
+    path.split_once("] ").map_or(path, |(_, rest)| rest)
+}

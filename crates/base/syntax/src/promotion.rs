@@ -1,0 +1,116 @@
+//! Takes chosen keys from one content into another, by editing the text.
+//!
+//! The edits cover the usual ways to write a config, and need not cover all: the result is parsed,
+//! and returned only if every key has the value that was chosen for it.
+
+mod editor;
+mod layout;
+mod plan;
+
+use crate::{Change, Format, Keys, keys::ROOT, tree::Layout};
+use editor::Editor;
+use plan::Plan;
+use std::collections::BTreeSet;
+
+/// Why a choice of keys cannot be promoted. No message quotes a value.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum PromotionError {
+    /// The contents have different formats.
+    #[error("the source and the target have different formats")]
+    DifferentFormats,
+    /// Only some changes of a list are chosen, but its items do not correspond.
+    #[error(
+        "the items of `{list}` differ in number or order, so its changes can only be promoted together"
+    )]
+    UnmatchedItems {
+        /// The path of the list.
+        list: String,
+    },
+    /// The edited text would give a key another value than the chosen one.
+    #[error(
+        "`{key}` would not get the chosen value, because it depends on another key or is written too differently"
+    )]
+    WrongValue {
+        /// The first such key.
+        key: String,
+    },
+    /// The edited text would be invalid or too large.
+    #[error(
+        "the result would be invalid or too large, because the contents are written too differently"
+    )]
+    Layout,
+}
+
+impl Keys<'_> {
+    /// This content, with those of its [changes](Self::changes) to `source` whose keys are chosen.
+    /// It keeps its comments, order and line ends. A new key follows the one that precedes it in
+    /// the source, and brings its comments along.
+    ///
+    /// # Errors
+    /// If the text cannot be edited so that exactly the chosen keys change.
+    pub fn promote(
+        &self,
+        source: &Keys<'_>,
+        chosen: &BTreeSet<&str>,
+    ) -> Result<String, PromotionError> {
+        if self.format != source.format {
+            return Err(PromotionError::DifferentFormats);
+        }
+        let (taken, left): (Vec<_>, Vec<_>) =
+            self.changes(source).into_iter().partition(|it| chosen.contains(it.key));
+        if taken.is_empty() {
+            return Ok(self.text.to_owned());
+        }
+        // Removals come last, so that no mapping is empty in between.
+        let plan = Plan::new(self, source, &taken, &left)?;
+        let extended = Editor::new(self, source, &plan).apply()?;
+        let result = remove(&read(self.format, &extended)?, source, &taken)?;
+        self.verify(&read(self.format, &result)?, source, &taken)?;
+        Ok(result)
+    }
+
+    fn verify(
+        &self,
+        result: &Keys<'_>,
+        source: &Keys<'_>,
+        taken: &[Change<'_>],
+    ) -> Result<(), PromotionError> {
+        let taken: BTreeSet<&str> = taken.iter().map(|change| change.key).collect();
+        let missed = result.changes(source).into_iter().filter(|it| taken.contains(it.key));
+        let unwanted = self.changes(result).into_iter().filter(|it| !taken.contains(it.key));
+        match missed.chain(unwanted).next() {
+            Some(change) => Err(PromotionError::WrongValue { key: change.key.to_owned() }),
+            None => Ok(()),
+        }
+    }
+}
+
+fn read(format: Format, text: &str) -> Result<Keys<'_>, PromotionError> {
+    format.keys(text).map_err(|_| PromotionError::Layout)
+}
+
+/// Removes the chosen keys that the source does not write, and the mappings that they leave empty.
+fn remove(
+    content: &Keys<'_>,
+    source: &Keys<'_>,
+    taken: &[Change<'_>],
+) -> Result<String, PromotionError> {
+    let leaves = source.places.iter().filter(|place| place.children.is_empty());
+    let written: BTreeSet<&str> = leaves.map(|place| &*place.path).collect();
+    let mut is_kept = vec![true; content.places.len()];
+    for change in taken {
+        let Some(entry) = content.get(change.key) else { continue };
+        let is_done = change.after.is_some_and(|after| after.value == entry.value);
+        if !is_done && !written.contains(&*content.places[entry.place].path) {
+            is_kept[entry.place] = false;
+        }
+    }
+    for (index, place) in content.places.iter().enumerate().rev() {
+        // A document keeps its brackets, because empty JSON is invalid.
+        let has_brackets = place.parent == Some(ROOT) && place.layout == Layout::Commas;
+        if !place.children.is_empty() && !has_brackets {
+            is_kept[index] = place.children.iter().any(|child| is_kept[*child]);
+        }
+    }
+    content.pruned(ROOT, 0..content.text.len(), &is_kept)
+}

@@ -40,7 +40,7 @@ impl Message {
     #[must_use]
     pub fn lane(&self) -> Lane {
         let is_bulk = match &self.0 {
-            Body::Raft(message) => !message.entries.is_empty(),
+            Body::Raft(message) => message.is_bulk(),
             Body::Paxos(message) => message.is_bulk(),
             Body::Zab(message) => message.is_bulk(),
         };

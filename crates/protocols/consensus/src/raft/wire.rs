@@ -207,6 +207,12 @@ impl Message {
         self.kind
     }
 
+    /// An append without entries must not overtake the entries that it follows. The follower would
+    /// reject it, and the leader would send them again.
+    pub(crate) fn is_bulk(&self) -> bool {
+        self.kind == MessageKind::Append
+    }
+
     /// `None` for messages that are local to the engine.
     pub(crate) fn from_engine(mut message: eraftpb::Message) -> Option<Self> {
         use eraftpb::MessageType as T;

@@ -39,6 +39,7 @@ mod gate;
 mod inspect;
 mod members;
 mod memory_log;
+mod probes;
 mod ready;
 mod recover;
 mod snapshots;
@@ -285,6 +286,7 @@ impl Raft {
                 return Ok(());
             }
         }
+        self.note_accepted_probe(from, &message);
         // The engine refuses replies from nodes that are no longer members.
         let taken = self.raw.step(message.into_engine(from.0, self.replica.id().0));
         taken.map_err(|_| MessageFault::Invalid("its sender is not a member"))

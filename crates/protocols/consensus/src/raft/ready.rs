@@ -12,6 +12,7 @@ use raft::eraftpb::{ConfChangeV2, Entry, EntryType, MessageType};
 
 impl Raft {
     pub(super) fn take_ready(&mut self) {
+        self.shorten_probes();
         let mut ready = self.raw.ready();
         let urgent = ready.must_sync();
         if let Some(state) = ready.hs() {

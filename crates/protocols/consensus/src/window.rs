@@ -26,6 +26,11 @@ impl Window {
         self.next - 1
     }
 
+    /// Whether every message is acknowledged.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.in_flight.is_empty()
+    }
+
     /// Whether the next entry is compacted, so that the follower needs a snapshot.
     pub(crate) fn is_behind<S: Stamp>(&self, log: &Log<S>) -> bool {
         self.next <= log.start().index

@@ -4,6 +4,9 @@
 //! Every `Accepted` names the acceptor's first gap, and the commander sends the slots from there on
 //! again. It sends chosen slots in the same way, which is how a follower catches up. If the last
 //! `Accept` is lost, the probe that goes with the next heartbeat reveals the gap.
+//!
+//! All replies that are under way show the same gap. So the commander sends only one `Accept` until
+//! the gap shrinks, and repeats it only if the probe behind it still finds the gap.
 
 use super::{
     Ballots, Message, PValue, Paxos, Slot,
@@ -50,8 +53,8 @@ pub(super) struct Follower {
     announced: Slot,
     /// Number of times that slots were sent again without any progress.
     repeats: u32,
-    /// Heartbeats until the next repeat. It doubles with `repeats`, because all replies under way
-    /// show the same gap.
+    /// Heartbeats until the next repeat. It doubles with `repeats`, because the follower may have
+    /// no room for the slots.
     pause: u32,
 }
 
@@ -161,7 +164,9 @@ impl Paxos {
         let Some(commander) = &mut self.commander else { return };
         let (ballot, chosen) = (self.promised, self.log.commit());
         for (to, follower) in &mut commander.followers {
-            while let Some((first, values)) = follower.window.take(&self.log, commander.proposed) {
+            while (follower.repeats == 0 || follower.window.is_idle())
+                && let Some((first, values)) = follower.window.take(&self.log, commander.proposed)
+            {
                 follower.announced = chosen;
                 self.replica.send(*to, Message::Accept(Accept { ballot, chosen, first, values }));
             }
@@ -234,7 +239,8 @@ impl Follower {
         self.contiguous = contiguous;
         self.acknowledged = self.acknowledged.max(contiguous);
         self.window.acknowledge(contiguous);
-        if contiguous + 1 < first && self.pause == 0 {
+        let is_outdated = self.repeats > 0 && first != self.window.sent() + 1;
+        if contiguous + 1 < first && !is_outdated && self.pause == 0 {
             self.pause = 1 << self.repeats;
             self.repeats = (self.repeats + 1).min(PAUSE_DOUBLINGS_MAX);
             self.window = Window::after(contiguous);

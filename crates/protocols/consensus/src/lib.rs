@@ -73,7 +73,8 @@
 //! 9. The same seed, inputs and times produce the same outputs.
 //!
 //! Messages may be lost, duplicated, delayed and reordered without harm to rules 1 to 7. ZAB makes
-//! progress only while each lane ([`Message::lane`]) mostly keeps its order.
+//! progress only while each lane ([`Message::lane`]) mostly keeps its order. If both lanes keep
+//! it and lose nothing, a follower receives little more than the log, however slow its link is.
 //!
 //! # Duties of the driver (`node`)
 //!

@@ -4,6 +4,7 @@ use crate::*;
 use base::{Duration, Engine, LogIndex, MemberChange, NodeId, ProposalId, RecoveredLog, RequestId};
 use world::World;
 
+mod bulk_lanes;
 mod contract;
 mod scripts;
 mod search;

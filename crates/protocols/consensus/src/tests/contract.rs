@@ -24,3 +24,4 @@ mod early_election;
 mod groups;
 mod safety;
 mod survivor;
+mod traffic;

@@ -1,9 +1,11 @@
 //! Simulated nodes, whose disks lose unsynced writes, on a network with delays, losses and
 //! partitions.
 
+use super::bulk_lanes::BulkLanes;
 use crate::*;
 use base::{
-    Duration, Engine, Instant, LogIndex, LogWrite, NodeId, Now, ProposalId, RecoveredLog, RequestId,
+    Duration, Engine, Instant, Lane, LogIndex, LogWrite, NodeId, Now, ProposalId, RecoveredLog,
+    RequestId,
 };
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use testkit::{Faults, Network, Wait};
@@ -57,6 +59,8 @@ pub struct World {
     pub now: Now,
     pub nodes: BTreeMap<u64, Node>,
     pub network: Network<u64, Packet>,
+    /// If set, messages of the bulk lane wait here before they enter the network.
+    pub bulk_lanes: Option<BulkLanes<Packet>>,
     /// Maximum duration of a disk write.
     pub disk_max: Duration,
     /// Nodes whose writes all take this long instead.
@@ -96,6 +100,7 @@ impl World {
             now: Now::START,
             nodes: BTreeMap::new(),
             network: Network::datagrams(testkit::seed_bytes(seed), faults),
+            bulk_lanes: None,
             disk_max: Duration::from_millis(5),
             slow_disks: BTreeMap::new(),
             disk_due: BTreeMap::new(),
@@ -315,7 +320,11 @@ impl World {
 
     fn send(&mut self, from: u64, to: u64, message: &Message, rows: Option<(u64, State)>) {
         let to = self.process(from, to);
-        self.network.send(self.now.instant, &from, &to, (message.encode(), rows));
+        let bytes = message.encode();
+        if let Some(lanes) = self.bulk_lanes.as_mut().filter(|_| message.lane() == Lane::Bulk) {
+            return lanes.push(self.now.instant, from, to, bytes.len(), (bytes, rows));
+        }
+        self.network.send(self.now.instant, &from, &to, (bytes, rows));
     }
 
     /// Completes the write in progress, if there is one.
@@ -345,6 +354,10 @@ impl World {
         let mut wait = Wait::new(self.now, until.since(self.now.instant));
         while wait.next(self.deadline(), &mut self.now) {
             let now = self.now.instant;
+            while let Some((from, to, packet)) = self.bulk_lanes.as_mut().and_then(|it| it.pop(now))
+            {
+                self.network.send(now, &from, &to, packet);
+            }
             while let Some((from, to, packet)) = self.network.receive(now) {
                 self.deliver(from, to, packet);
             }
@@ -364,7 +377,9 @@ impl World {
     fn deadline(&self) -> Option<Instant> {
         let running = self.nodes.values().filter_map(|node| node.running.as_ref());
         let disks = self.disk_due.values().copied();
-        running.filter_map(Consensus::deadline).chain(disks).chain(self.network.deadline()).min()
+        let lanes = self.bulk_lanes.iter().filter_map(BulkLanes::deadline);
+        let messages = lanes.chain(self.network.deadline());
+        running.filter_map(Consensus::deadline).chain(disks).chain(messages).min()
     }
 
     pub fn run(&mut self, ms: u64) {

@@ -462,7 +462,9 @@ impl Links {
                 // needed.
                 let links = lock(&self.table);
                 let from = links.sender(inbound)?;
-                self.lanes.push_peer(Input::Peer { from, message }, bytes);
+                if !links.overtakes_snapshot(inbound, &message) {
+                    self.lanes.push_peer(Input::Peer { from, message }, bytes);
+                }
                 Ok(())
             }
             Frame::Status(status) => self.with_table(|links| {

@@ -220,6 +220,13 @@ fn snapshot_over_slow_link_is_sent_once() {
     }
 }
 
+/// The leader has queued the whole snapshot before the first piece arrives, so its next probes
+/// follow right behind the last piece.
+#[test]
+fn probes_do_not_overtake_a_small_snapshot() {
+    transfer_snapshot(Engine::Raft, 1, 1_000_000, Duration::ZERO);
+}
+
 #[test]
 fn large_snapshot_over_slow_link_is_sent_once() {
     transfer_snapshot(Engine::Raft, 60, 1_250_000, Duration::ZERO);

@@ -7,7 +7,7 @@ use super::{BadFrame, Effect, InboundId, LinkTable};
 use crate::disk::{IncomingSnapshotId, QueuedJob, SnapshotJob};
 use base::{Duration, Instant, LogIndex, NodeId, Now};
 use bytes::Bytes;
-use node::{Notice, PeerMessage};
+use node::{Notice, PeerMessage, PeerPayload};
 
 /// Maximum number of pieces that wait for the disk. At this limit, reading from the connection
 /// pauses.
@@ -71,6 +71,16 @@ impl LinkTable {
         self.incoming
             .as_ref()
             .is_some_and(|snapshot| snapshot.inbound == inbound && snapshot.waiting >= WAITING_MAX)
+    }
+
+    /// Whether this message would reach consensus before a snapshot that arrived before it, and
+    /// still waits for the disk. Consensus would report the old end of its log, and the leader
+    /// would send another snapshot. The caller drops the message, which consensus tolerates.
+    pub(super) fn overtakes_snapshot(&self, inbound: InboundId, message: &PeerMessage) -> bool {
+        matches!(message.payload, PeerPayload::Consensus(_))
+            && self.incoming.as_ref().is_some_and(|snapshot| {
+                snapshot.inbound == inbound && matches!(snapshot.progress, Progress::Ended(..))
+            })
     }
 
     /// Counts the bulk lane of a live node as active while its snapshot waits for this node's disk.

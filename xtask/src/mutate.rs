@@ -5,6 +5,7 @@
 //! the test then fails with the expected text. So a typing error or an unrelated failure is never
 //! taken for a proof.
 
+mod budgets;
 mod consensus;
 mod linearizable;
 mod list;
@@ -89,6 +90,7 @@ pub fn mutations() -> impl Iterator<Item = &'static Mutation> {
         moves::MUTATIONS,
         linearizable::MUTATIONS,
         tolerances::MUTATIONS,
+        budgets::MUTATIONS,
     ]
     .into_iter()
     .flatten()

@@ -204,7 +204,8 @@ impl World {
                 let Some(bytes) = host.links.take_frame(dial, lane) else { break };
                 let first = lane_state.in_flight.is_empty();
                 lane_state.in_flight.push_back((self.now, bytes.len()));
-                let latency = self.latency(Endpoint::Machine(from), Endpoint::Machine(to));
+                let latency = self.latency(Endpoint::Machine(from), Endpoint::Machine(to))
+                    + self.settings.delay_of(lane);
                 let lane_state = &mut self.peer_links.get_mut(&id).expect("just there").lanes;
                 let last = &mut lane_state[lane_index(lane)].last_arrival;
                 let transfer_time = self.network.transfer_time(from, to, bytes.len());

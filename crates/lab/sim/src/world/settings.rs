@@ -4,7 +4,7 @@ use crate::{
     faults::PlantedBug,
     world::{host_io::machine_address, peer_links::peer_address},
 };
-use base::{Duration, Engine, Rng};
+use base::{Duration, Engine, Lane, Rng};
 use host::Settings;
 
 /// Settings of a simulated world: its engine, its delays, the planted bug, and whether requests
@@ -15,6 +15,10 @@ pub struct WorldSettings {
     pub engine: Engine,
     /// One-way network latency, minimum and maximum.
     pub latency: (Duration, Duration),
+    /// Additional latency of the urgent lane between nodes.
+    pub urgent_delay: Duration,
+    /// Additional latency of the bulk lane between nodes.
+    pub bulk_delay: Duration,
     /// Time for one batch of disk jobs, minimum and maximum.
     pub disk: (Duration, Duration),
     /// Additional time for a batch with a checkpoint, during which the log gets ahead of the
@@ -41,6 +45,8 @@ impl Default for WorldSettings {
         Self {
             engine: Engine::Raft,
             latency: (micros(100), micros(2_000)),
+            urgent_delay: Duration::ZERO,
+            bulk_delay: Duration::ZERO,
             disk: (micros(100), micros(8_000)),
             checkpoint: (micros(0), micros(50_000)),
             work: (micros(10_000), micros(60_000)),
@@ -54,6 +60,13 @@ impl Default for WorldSettings {
 }
 
 impl WorldSettings {
+    pub(super) fn delay_of(&self, lane: Lane) -> Duration {
+        match lane {
+            Lane::Urgent => self.urgent_delay,
+            Lane::Bulk => self.bulk_delay,
+        }
+    }
+
     /// Settings of a host of this world.
     pub(super) fn host(&self, cluster: host::ClusterSettings) -> Settings {
         let mut settings = host_settings();

@@ -6,6 +6,7 @@ mod bad_disk_in_cluster;
 mod bad_disks;
 mod bootstrap;
 mod broken_links;
+mod budgets;
 mod cache_auto;
 mod cache_busy;
 mod cache_cluster;

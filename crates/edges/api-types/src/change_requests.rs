@@ -1,6 +1,6 @@
 //! Change requests: changes of a protected namespace that need a second person's approval.
 
-use crate::{RolloutGuard, dates::rfc3339};
+use crate::{ChangeEffect, ContentSecrets, RolloutGuard, dates::rfc3339};
 use config::{RequestState, Verdict};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -82,6 +82,9 @@ pub struct ChangeRequest {
     pub may_review: bool,
     /// Whether the client may withdraw the request.
     pub may_withdraw: bool,
+    /// Nodes that did not answer. Their listeners are not counted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub silent: Vec<String>,
 }
 
 /// The change of one config in a change request.
@@ -102,6 +105,26 @@ pub struct RequestedChange {
     /// The new version. Absent if the config is deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<RequestedVersion>,
+    /// What a plan shows of the change, with the present listeners. Absent if the node runs 0.1.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effect: Option<ChangeEffect>,
+    /// The parts of both contents to mask.
+    #[serde(default)]
+    pub secrets: ContentSecrets,
+    /// Present once an approval has changed the content. A rollout reports its own progress.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delivery: Option<Delivery>,
+}
+
+/// How far an approved change has reached the clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Delivery {
+    /// Number of listeners, without those of gray versions.
+    pub listeners: usize,
+    /// Number of listeners that do not have the newest content yet.
+    pub behind: usize,
+    /// Whether the config has another content by now. The numbers then refer to that content.
+    pub superseded: bool,
 }
 
 /// A version of a config in a change request.

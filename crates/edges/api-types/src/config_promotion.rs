@@ -1,9 +1,9 @@
 //! Comparison of two namespaces, and promotion of configs from one to the other.
 
-use crate::{ComparedBy, InvalidSyntax, KeyChange, List, PlannedChange};
+use crate::{ContentDiff, InvalidSyntax, KeyChange, List, PlannedChange};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
 /// Differences between the configs of two namespaces.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -13,6 +13,10 @@ pub struct NamespaceComparison {
     pub page: List<ConfigDifference>,
     /// Number of configs with equal contents.
     pub equal: usize,
+    /// Number of configs that `fold=true` has left out, because they differ only in own keys,
+    /// secrets, comments or layout.
+    #[serde(default)]
+    pub folded: usize,
     /// Number of configs that were not compared, because the user may read them in only one of the
     /// namespaces.
     pub forbidden: usize,
@@ -27,12 +31,12 @@ pub struct ConfigDifference {
     pub data_id: Arc<str>,
     /// Which namespaces have the config.
     pub exists_in: ExistsIn,
-    /// Method of the comparison. It tells whether `keys` contains key paths or line numbers.
-    pub compared_by: ComparedBy,
     /// The differences. `before` is the value in the target, and `after` the value in the source.
-    pub keys: Vec<KeyChange>,
-    /// Number of further differences, which are not in `keys`.
-    pub more_keys: usize,
+    #[serde(flatten)]
+    pub diff: ContentDiff,
+    /// Number of differences in own keys and secrets that `fold=true` has left out.
+    #[serde(default)]
+    pub folded_keys: usize,
 }
 
 /// The namespaces of a comparison that have a config.
@@ -57,10 +61,12 @@ pub struct Promotion {
     pub to: String,
     /// The configs to promote.
     pub configs: Vec<SelectedConfig>,
-    /// Ids of the blocks to leave out, from an earlier preview. The target keeps its own lines
-    /// there.
+    /// Exceptions from the default, which is to promote all keys but own keys and secrets.
     #[serde(default)]
-    pub skip: BTreeSet<String>,
+    pub choices: Vec<KeyChoice>,
+    /// The blocks of lines that 0.1.0 could leave out. A request with this field is rejected.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub skip: Option<Vec<String>>,
 }
 
 /// Config to promote.
@@ -72,6 +78,35 @@ pub struct SelectedConfig {
     pub group: Option<String>,
     /// Data id of the config.
     pub data_id: String,
+    /// Whether to copy the whole content, including its own keys and secrets.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub whole: bool,
+}
+
+/// The choice for one key in a promotion.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct KeyChoice {
+    /// The config, as `GROUP/DATA_ID`. If absent, the choice applies to all configs that have no
+    /// choice of their own for the key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub config: Option<String>,
+    /// The key, as the preview names it. The source or the target must have it.
+    pub key: String,
+    /// What to do with the key.
+    pub choice: Choice,
+}
+
+/// What a promotion does with a key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Choice {
+    /// Promote it, even if it is an own key or a secret.
+    Take,
+    /// Leave it out. If the target has it, mark it as an own key.
+    Keep,
+    /// Leave it out this time.
+    Postpone,
 }
 
 /// Preview of a promotion.
@@ -80,8 +115,10 @@ pub struct PromotionPlan {
     /// The selected configs, in the order of the request.
     pub configs: Vec<PromotedConfig>,
     /// Body for `POST /v1/configs`, which publishes exactly this preview, or nothing if a target
-    /// has changed since. Empty if no content would change.
+    /// has changed since. Empty if nothing would change, or if a config has an obstacle.
     pub changes: Vec<PlannedChange>,
+    /// Whether own keys can be marked. Until the upgrade is finalized, `keep` acts like `postpone`.
+    pub can_mark: bool,
 }
 
 /// Preview of the promotion of one config.
@@ -96,29 +133,54 @@ pub struct PromotedConfig {
     /// Current content in the target namespace. Absent if the config is missing there.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<Arc<str>>,
-    /// Whether a content is encrypted. It then has no blocks, and is promoted as a whole.
+    /// md5 of `target`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub target_md5: Option<Arc<str>>,
+    /// Whether a content is encrypted.
     pub encrypted: bool,
-    /// The differences, in order.
-    pub blocks: Vec<ChangedBlock>,
+    /// Whether the whole content is copied: on request, or for a new config whose type has no keys.
+    pub whole: bool,
+    /// All keys that differ. Empty if the whole content is copied.
+    pub keys: Vec<PromotedKey>,
+    /// Why the config cannot be promoted by key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub obstacle: Option<Obstacle>,
     /// The first mistake in the resulting content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub syntax: Option<InvalidSyntax>,
 }
 
-/// Lines of the target, and the lines of the source that replace them.
+/// A key that differs between the source and the target of a promotion.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct ChangedBlock {
-    /// Derived from the config's name and the lines, so the same change has the same id in later
-    /// promotions.
-    pub id: String,
-    /// Number of the block's first line in the target, starting at 1.
-    pub target_line: usize,
-    /// Number of lines in the target.
-    pub removed: usize,
-    /// Number of the block's first line in the source, starting at 1.
-    pub source_line: usize,
-    /// Number of lines in the source.
-    pub added: usize,
-    /// Whether the block is left out.
-    pub skipped: bool,
+pub struct PromotedKey {
+    /// `before` is the value in the target, and `after` the value in the source.
+    #[serde(flatten)]
+    pub change: KeyChange,
+    /// Whether the key is promoted.
+    pub selected: bool,
+    /// Whether this promotion marks it as an own key of the target.
+    pub marks: bool,
+}
+
+/// Why a config cannot be promoted by key. Edit the target instead, or copy the whole content.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Obstacle {
+    /// Kind of the obstacle.
+    pub code: ObstacleCode,
+    /// Explanation in English.
+    pub why: String,
+}
+
+/// Kind of an obstacle to a promotion.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ObstacleCode {
+    /// The type has no keys, or the types and the extension contradict each other.
+    NoKeys,
+    /// A content is encrypted.
+    Encrypted,
+    /// A content does not parse, or is too large.
+    Unreadable,
+    /// The selected keys cannot be written into the target. Another selection may work.
+    NotEditable,
 }

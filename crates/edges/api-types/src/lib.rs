@@ -19,6 +19,7 @@ mod cause;
 mod change_requests;
 mod change_sets;
 mod config_archive;
+mod config_diff;
 mod config_gray;
 mod config_listeners;
 mod config_plan;
@@ -83,19 +84,23 @@ pub use cause::{
     MissingCause, Time, Trigger,
 };
 pub use change_requests::{
-    ChangeRequest, ChangeRequestState, ChangeRequestSummary, RequestedChange, RequestedRollout,
-    RequestedVersion, ReviewComment, ReviewDecision,
+    ChangeRequest, ChangeRequestState, ChangeRequestSummary, Delivery, RequestedChange,
+    RequestedRollout, RequestedVersion, ReviewComment, ReviewDecision,
 };
 pub use change_sets::{ChangeSet, ChangeSetConfig, ChangeSetDetails, ChangeSets};
 pub use config_archive::{ImportResult, UnpublishedConfig};
+pub use config_diff::{
+    ComparedBy, ContentComparison, ContentDiff, ContentPair, ContentSecrets, KeyChange,
+    LineEndChange, LineEnds, SecretRange,
+};
 pub use config_gray::{GrayLabels, GrayUpdate, GrayVersion};
 pub use config_listeners::{
     ConfigListener, ConfigListeners, GrayListeners, ListenerCount, ListenerCounts,
 };
-pub use config_plan::{ChangeEffect, ComparedBy, ConfigPlan, KeyChange};
+pub use config_plan::{ChangeEffect, ConfigPlan};
 pub use config_promotion::{
-    ChangedBlock, ConfigDifference, ExistsIn, NamespaceComparison, PromotedConfig, Promotion,
-    PromotionPlan, SelectedConfig,
+    Choice, ConfigDifference, ExistsIn, KeyChoice, NamespaceComparison, Obstacle, ObstacleCode,
+    PromotedConfig, PromotedKey, Promotion, PromotionPlan, SelectedConfig,
 };
 pub use config_retention::{ConfigRetention, PurgeResult, RetentionUpdate};
 pub use config_rollout::{Rollout, RolloutGuard, RolloutStart, RolloutState};

@@ -1,9 +1,9 @@
 //! Results of searches across namespaces.
 
-use crate::{ConfigSummary, Instance};
+use crate::{ConfigSummary, Instance, SecretRange};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 /// Config that a search has found.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -28,6 +28,9 @@ pub struct MatchedLine {
     pub clipped: bool,
     /// The lines that enclose this one, outermost first. They show which key it belongs to.
     pub parents: Vec<String>,
+    /// The parts of `text` to mask.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub secrets: Vec<SecretRange>,
 }
 
 /// Instance that a search has found.
@@ -44,4 +47,7 @@ pub struct InstanceMatch {
     pub instance: Instance,
     /// Keys of the metadata entries that contain the text.
     pub matched_keys: Vec<Arc<str>>,
+    /// The parts of their values to mask, by key.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub secrets: BTreeMap<Arc<str>, Vec<SecretRange>>,
 }

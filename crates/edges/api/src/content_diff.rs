@@ -1,123 +1,143 @@
-//! Differences between two contents of a config: by key if the content type has keys, otherwise by
-//! line.
+//! Differences between two versions of a config: by key if both have keys, otherwise by line.
 //!
-//! Keys are paths such as `server.port` or `items.0.name`. Comments and formatting have no keys, so
-//! the comparison by key ignores them.
+//! Plans, reviews, comparisons and promotions all read contents through a [`Pair`], so they agree
+//! on keys, values and secrets. That can take several hundred milliseconds, so only worker threads
+//! do it.
 
-mod blocks;
 mod budget;
+mod excerpt;
 mod lines;
-mod outline;
+mod pair;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use blocks::{Blocks, MisplacedLine};
 pub(crate) use budget::Budget;
+pub(crate) use excerpt::{prefix, secret_ranges, shorten};
+pub(crate) use lines::with_line_ends_of;
+pub(crate) use pair::{Pair, Version};
 
-use edge::{ComparedBy, ContentChange, ContentDiff, ContentPair};
+use api_types::{ComparedBy, ContentDiff, ContentSecrets, KeyChange};
 use std::collections::BTreeMap;
+use syntax::{Change, Entry, KEYED_BYTES_MAX, Keys};
 
-/// Maximum number of differences that are returned for one config.
+/// Maximum number of listed lines of one config, and of its keys in an overview.
 const CHANGES_MAX: usize = 500;
-/// Maximum length of a key or value in a difference. The rest is replaced by `…`.
-const TEXT_CHARS_MAX: usize = 1_000;
-/// Maximum size of a content that is compared by key, in bytes.
-const KEYED_BYTES_MAX: usize = 2 << 20;
+/// Maximum number of listed keys of one config that is shown in full.
+const FULL_CHANGES_MAX: usize = 10_000;
+/// Maximum length of a value in a difference. The rest is replaced by `…`.
+const VALUE_CHARS_MAX: usize = 1_000;
 
-/// Values by path.
-type Keys = BTreeMap<String, String>;
-
-/// Compares contents of configs. Can take several hundred milliseconds, so only worker threads call
-/// it.
-pub(crate) fn compare_contents(pairs: &[ContentPair]) -> Vec<ContentDiff> {
-    let mut budget = Budget::default();
-    pairs.iter().map(|pair| compare(pair, &mut budget)).collect()
+/// How much a comparison reports.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Detail {
+    /// The first differences, without the target's own keys and secrets.
+    Folded,
+    /// The first differences.
+    Overview,
+    /// For a client that shows the contents: many more keys, and the positions of the secrets.
+    Full,
 }
 
-/// Reads the properties format of Java, without resolving escapes. Returns `None` if the text is
-/// too large.
+/// The result of a comparison.
+#[derive(Debug)]
+pub(crate) struct Compared {
+    pub(crate) diff: ContentDiff,
+    pub(crate) folded_keys: usize,
+    pub(crate) secrets: ContentSecrets,
+}
+
+pub(crate) fn compare(pair: Pair<'_>, detail: Detail, budget: &mut Budget) -> Compared {
+    let mut compared = Compared {
+        diff: ContentDiff {
+            compared_by: ComparedBy::Nothing,
+            keys: Vec::new(),
+            more_keys: 0,
+            line_ends: None,
+        },
+        folded_keys: 0,
+        secrets: ContentSecrets::default(),
+    };
+    if budget.take_contents(pair).is_none() {
+        return compared;
+    }
+    let [before, after] = pair.texts();
+    compared.diff.line_ends = lines::changed_ends(before, after);
+    if let Ok(keys) = pair.keys(budget) {
+        compared.add_keys(pair, &keys, detail);
+    } else if let Some(lines) = lines::Diff::new(before, after, budget) {
+        compared.add_lines(&lines);
+    }
+    compared
+}
+
+impl Compared {
+    fn add_keys(&mut self, pair: Pair<'_>, [before, after]: &[Keys<'_>; 2], detail: Detail) {
+        self.diff.compared_by = ComparedBy::Keys;
+        let limit = if detail == Detail::Full { FULL_CHANGES_MAX } else { CHANGES_MAX };
+        for change in before.changes(after) {
+            // A key that the target lacks never folds: somebody may have to give it a value.
+            if detail == Detail::Folded && change.before.is_some() && pair.is_environmental(change)
+            {
+                self.folded_keys += 1;
+            } else {
+                self.add(limit, || describe_key(pair, change));
+            }
+        }
+        if detail == Detail::Full {
+            let [old, new] = pair.texts();
+            self.secrets.before = secret_ranges(old, 0, before.secrets());
+            self.secrets.after = secret_ranges(new, 0, after.secrets());
+        }
+    }
+
+    fn add_lines(&mut self, lines: &lines::Diff<'_>) {
+        self.diff.compared_by = ComparedBy::Lines;
+        for line in lines.changes() {
+            self.add(CHANGES_MAX, || describe(line.number.to_string(), line.before, line.after));
+        }
+    }
+
+    fn add(&mut self, limit: usize, change: impl FnOnce() -> KeyChange) {
+        if self.diff.keys.len() < limit {
+            self.diff.keys.push(change());
+        } else {
+            self.diff.more_keys += 1;
+        }
+    }
+}
+
+pub(crate) fn describe_key(pair: Pair<'_>, change: Change<'_>) -> KeyChange {
+    let secrets =
+        |entry: &Entry| secret_ranges(prefix(&entry.value, VALUE_CHARS_MAX), 0, &entry.secrets);
+    let before = change.before.map(|entry| entry.value.as_str());
+    let after = change.after.map(|entry| entry.value.as_str());
+    KeyChange {
+        before_secrets: change.before.map(secrets).unwrap_or_default(),
+        after_secrets: change.after.map(secrets).unwrap_or_default(),
+        secret: change.is_secret(),
+        own: pair.is_own(change.key),
+        ..describe(change.key.to_owned(), before, after)
+    }
+}
+
+fn describe(key: String, before: Option<&str>, after: Option<&str>) -> KeyChange {
+    let kind = match (before, after) {
+        (None, _) => "added",
+        (_, None) => "removed",
+        (Some(_), Some(_)) => "changed",
+    };
+    KeyChange {
+        key,
+        kind: kind.to_owned(),
+        before: before.map(|value| shorten(value, VALUE_CHARS_MAX)),
+        after: after.map(|value| shorten(value, VALUE_CHARS_MAX)),
+        ..KeyChange::default()
+    }
+}
+
+/// Reads the properties format of Java. Returns `None` if the text is too large.
 #[must_use]
 pub fn read_properties(text: &str) -> Option<BTreeMap<String, String>> {
     let properties = syntax::properties::parse(text).map(|it| (it.key, it.value));
     (text.len() <= KEYED_BYTES_MAX).then(|| properties.collect())
-}
-
-fn compare(pair: &ContentPair, budget: &mut Budget) -> ContentDiff {
-    let text = |content: &Option<_>| content.clone().unwrap_or_default();
-    let (before, after) = (text(&pair.before), text(&pair.after));
-    let (by, changes) = differences(&pair.content_type, &before, &after, budget)
-        .unwrap_or_else(|| (ComparedBy::Nothing, Changes::default()));
-    let after_md5 = pair.after.as_deref().map(|content| config::md5_hex(content).into());
-    ContentDiff { after_md5, by, changes: changes.first, more: changes.more }
-}
-
-/// Differences by key or by line. `None` if the contents are too large.
-fn differences(
-    content_type: &str,
-    before: &str,
-    after: &str,
-    budget: &mut Budget,
-) -> Option<(ComparedBy, Changes)> {
-    budget.take_content(before.len() + after.len())?;
-    let is_equal = before == after;
-    let mut keys = |text: &str| match text {
-        "" => Some(Keys::new()),
-        text => read(content_type, text, budget),
-    };
-    if let Some((before, after)) = keys(before).and_then(|before| Some((before, keys(after)?))) {
-        let changes = changed_keys(&before, &after);
-        // If no key has changed, the contents can still differ in comments or in the notation of a
-        // value. In that case, fall back to comparing lines.
-        if is_equal || !changes.first.is_empty() {
-            return Some((ComparedBy::Keys, changes));
-        }
-    }
-    Some((ComparedBy::Lines, lines::changed(before, after, budget)?))
-}
-
-/// Differences, of which only the first `CHANGES_MAX` are kept.
-#[derive(Default)]
-struct Changes {
-    first: Vec<ContentChange>,
-    more: usize,
-}
-
-impl Changes {
-    fn add(&mut self, key: &str, before: Option<&str>, after: Option<&str>) {
-        if self.first.len() < CHANGES_MAX {
-            let (before, after) = (before.map(shorten), after.map(shorten));
-            self.first.push(ContentChange { key: shorten(key), before, after });
-        } else {
-            self.more += 1;
-        }
-    }
-}
-
-/// Reads the values of a content by key. Returns `None` if the content type has no keys, or if the
-/// content is invalid, is too large, or has too many or too deep keys.
-fn read(content_type: &str, text: &str, budget: &mut Budget) -> Option<Keys> {
-    let keys = syntax::Format::of_type(content_type)?.keys(text).ok()?;
-    budget.take_parser_memory(keys.memory())?;
-    Some(keys.entries().iter().map(|entry| (entry.key.clone(), entry.value.clone())).collect())
-}
-
-fn changed_keys(before: &Keys, after: &Keys) -> Changes {
-    let mut all: Vec<&String> = before.keys().chain(after.keys()).collect();
-    all.sort_unstable();
-    all.dedup();
-    let mut changes = Changes::default();
-    for key in all {
-        let (old, new) = (before.get(key), after.get(key));
-        if old != new {
-            changes.add(key, old.map(String::as_str), new.map(String::as_str));
-        }
-    }
-    changes
-}
-
-fn shorten(text: &str) -> String {
-    match text.char_indices().nth(TEXT_CHARS_MAX) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
-    }
 }

@@ -308,6 +308,10 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Search the configs that the user may read, by name, group, tag and content")
         .query("text=app")
         .returns::<List<api_types::ConfigMatch>>(),
+    route(Method::POST, "/v1/config-diff", op::configs::diff::parse)
+        .summary("Compare two contents by key, and locate their secrets")
+        .body::<api_types::ContentPair>(r#"{"data_id": "app.yaml", "before": "a: 1", "after": "a: 2"}"#)
+        .returns::<api_types::ContentComparison>(),
     route(Method::GET, "/v1/config-comparison", op::configs::compare::parse)
         .summary("Compare the configs that the user may read in two namespaces")
         .query("from=public&to=team")

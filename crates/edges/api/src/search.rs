@@ -96,14 +96,14 @@ mod tests {
             ("key = '''\ny\nx", &["key = '''"]),
             ("key = '''\ny'''\nx = 1", &[]),
         ] {
-            assert_eq!(matched_lines(content, &Needle::new("X")).0[0].parents, expected);
+            assert_eq!(matched_lines(content, None, &Needle::new("X")).0[0].parents, expected);
         }
     }
 
     #[test]
     fn long_and_many_lines_are_cut() {
         let content = format!("{0}x{0}\n", "值".repeat(500)).repeat(4);
-        let (lines, has_more) = matched_lines(&content, &Needle::new("x"));
+        let (lines, has_more) = matched_lines(&content, None, &Needle::new("x"));
         assert_eq!((lines.len(), has_more), (3, true));
         assert!(lines[0].clipped && lines[0].text.contains('x') && lines[0].text.ends_with('…'));
     }

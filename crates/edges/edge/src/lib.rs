@@ -37,7 +37,6 @@ mod cache_rights;
 mod client;
 mod config_archive;
 mod config_transfer;
-mod content_diff;
 mod disagreement;
 mod form;
 mod freshness;
@@ -80,7 +79,6 @@ pub use config_archive::{
 pub use config_transfer::{
     ConfigTransfer, TransferContent, TransferItem, TransferPolicy, UnpublishedConfig,
 };
-pub use content_diff::{ComparedBy, ContentChange, ContentDiff, ContentPair};
 pub use disagreement::{DISAGREEMENT_KEPT, Disagreement};
 pub use form::{NotUtf8, form_pairs};
 pub use freshness::{

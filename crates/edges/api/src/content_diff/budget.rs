@@ -1,11 +1,19 @@
 //! Limits the work and the memory for the comparisons of one request.
 
+use super::Pair;
+use syntax::{Format, Keys};
+
 /// Maximum size of all contents together, in bytes. Contents that exceed the limit are not
 /// compared.
 const CONTENT_BYTES_MAX: usize = 8 << 20;
-/// Maximum memory for the keys of all contents, in bytes. Each key costs [`KEY_COST`] plus the
-/// length of its path. Contents that exceed the limit are compared by line.
-const KEY_BYTES_MAX: usize = 8 << 20;
+/// Memory for the keys of all contents, in bytes. Once it is spent, further contents are compared
+/// by line.
+const KEY_BYTES_MAX: usize = 32 << 20;
+/// The charge for a content whose keys cannot be read. Aliases make that expensive even for a short
+/// text.
+const UNREADABLE_BYTES: usize = 128 << 10;
+/// A scan keeps no results, so it may read this many times more.
+const SCAN_FACTOR: usize = 4;
 /// Maximum number of lines in all contents that are compared by line. Contents that exceed the
 /// limit are not compared.
 const LINES_MAX: usize = 1_000_000;
@@ -34,15 +42,35 @@ impl Default for Budget {
     }
 }
 
-/// Each method returns `None`, and takes nothing, if the remaining amount is too small.
+/// Each `take` method returns `None`, and takes nothing, if the remaining amount is too small.
 impl Budget {
-    pub(super) fn take_content(&mut self, bytes: usize) -> Option<()> {
-        take(&mut self.content_bytes, bytes)
+    /// The budget for finding out which configs of two namespaces fold.
+    pub(crate) fn for_scan() -> Self {
+        Self {
+            content_bytes: SCAN_FACTOR * CONTENT_BYTES_MAX,
+            key_bytes: SCAN_FACTOR * KEY_BYTES_MAX,
+            ..Self::default()
+        }
     }
 
-    /// Takes memory that a parser needs to find keys.
-    pub(super) fn take_parser_memory(&mut self, bytes: usize) -> Option<()> {
-        take(&mut self.key_bytes, bytes)
+    /// The keys of a content, or the reason why they cannot be read.
+    pub(super) fn read_keys<'a>(
+        &mut self,
+        format: Format,
+        text: &'a str,
+    ) -> Result<Keys<'a>, String> {
+        if self.key_bytes == 0 {
+            return Err("the configs of this request have too many keys".to_owned());
+        }
+        let keys = format.keys(text);
+        let cost = keys.as_ref().map_or(UNREADABLE_BYTES, Keys::memory);
+        self.key_bytes = self.key_bytes.saturating_sub(cost);
+        keys.map_err(|error| error.to_string())
+    }
+
+    pub(crate) fn take_contents(&mut self, pair: Pair<'_>) -> Option<()> {
+        let [before, after] = pair.texts();
+        take(&mut self.content_bytes, before.len() + after.len())
     }
 
     pub(super) fn take_lines(&mut self, count: usize) -> Option<()> {

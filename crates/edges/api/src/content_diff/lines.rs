@@ -1,42 +1,92 @@
-//! Line diff.
+//! Differences in lines and line ends.
 
-use super::{Budget, Changes};
+use super::Budget;
+use api_types::{LineEndChange, LineEnds};
 use similar::{Algorithm, DiffTag};
 use std::{collections::BTreeMap, ops::Range};
 
 /// Lines of the old text, and the lines of the new text that replace them. One of the ranges may be
 /// empty.
 #[derive(Clone, Debug)]
-pub(super) struct Hunk {
-    pub(super) old: Range<usize>,
-    pub(super) new: Range<usize>,
+struct Hunk {
+    old: Range<usize>,
+    new: Range<usize>,
 }
 
-/// Returns the removed and added lines. A removed line is numbered as in the old text, an added
-/// line as in the new text. `None` if there are too many lines.
-pub(super) fn changed(before: &str, after: &str, budget: &mut Budget) -> Option<Changes> {
-    let old = split(before, budget)?;
-    let new = split(after, budget)?;
-    let mut changes = Changes::default();
-    for hunk in hunks(&old, &new, budget) {
-        for at in hunk.old {
-            changes.add(&(at + 1).to_string(), Some(old[at]), None);
-        }
-        for at in hunk.new {
-            changes.add(&(at + 1).to_string(), None, Some(new[at]));
-        }
+/// The differences between the lines of two texts, whatever their line ends.
+pub(super) struct Diff<'a> {
+    old: Vec<&'a str>,
+    new: Vec<&'a str>,
+    hunks: Vec<Hunk>,
+}
+
+/// A removed line is numbered as in the old text, an added line as in the new text.
+pub(super) struct ChangedLine<'a> {
+    pub(super) number: usize,
+    pub(super) before: Option<&'a str>,
+    pub(super) after: Option<&'a str>,
+}
+
+impl<'a> Diff<'a> {
+    /// Returns `None` if there are too many lines.
+    pub(super) fn new(before: &'a str, after: &'a str, budget: &mut Budget) -> Option<Self> {
+        let old = split(before, budget)?;
+        let new = split(after, budget)?;
+        let hunks = hunks(&old, &new, budget);
+        Some(Self { old, new, hunks })
     }
-    Some(changes)
+
+    pub(super) fn changes(&self) -> impl Iterator<Item = ChangedLine<'a>> {
+        let removed = move |at: usize| ChangedLine {
+            number: at + 1,
+            before: Some(self.old[at]),
+            after: None,
+        };
+        let added = move |at: usize| ChangedLine {
+            number: at + 1,
+            before: None,
+            after: Some(self.new[at]),
+        };
+        self.hunks
+            .iter()
+            .flat_map(move |it| it.old.clone().map(removed).chain(it.new.clone().map(added)))
+    }
 }
 
-/// The lines of a text. `None` if there are too many.
-pub(super) fn split<'a>(text: &'a str, budget: &mut Budget) -> Option<Vec<&'a str>> {
-    budget.take_lines(text.lines().count())?;
-    Some(text.lines().collect())
+pub(super) fn changed_ends(before: &str, after: &str) -> Option<LineEndChange> {
+    let change = LineEndChange { before: ends(before)?, after: ends(after)? };
+    (change.before != change.after).then_some(change)
+}
+
+/// Returns `text` with the line ends of `model`, if that has any.
+pub(crate) fn with_line_ends_of(model: &str, text: &str) -> String {
+    if changed_ends(model, text).is_none() {
+        return text.to_owned();
+    }
+    let end = syntax::line_end(model);
+    let lines = syntax::lines(None, text);
+    lines.flat_map(|line| [line.text, if line.end.is_empty() { "" } else { end }]).collect()
+}
+
+/// Returns `None` if the text has no line end.
+fn ends(text: &str) -> Option<LineEnds> {
+    let mut ends = syntax::lines(None, text).filter_map(|line| match line.end {
+        "\n" => Some(LineEnds::Lf),
+        "\r\n" => Some(LineEnds::Crlf),
+        "\r" => Some(LineEnds::Cr),
+        _ => None,
+    });
+    let first = ends.next()?;
+    Some(if ends.all(|end| end == first) { first } else { LineEnds::Mixed })
+}
+
+fn split<'a>(text: &'a str, budget: &mut Budget) -> Option<Vec<&'a str>> {
+    budget.take_lines(syntax::lines(None, text).count())?;
+    Some(syntax::lines(None, text).map(|line| line.text).collect())
 }
 
 /// The differences, in order. Once the budget is spent, one hunk covers them all.
-pub(super) fn hunks<T: Ord>(old: &[T], new: &[T], budget: &mut Budget) -> Vec<Hunk> {
+fn hunks(old: &[&str], new: &[&str], budget: &mut Budget) -> Vec<Hunk> {
     let start = old.iter().zip(new).take_while(|(a, b)| a == b).count();
     let ends = old[start..].iter().rev().zip(new[start..].iter().rev());
     let end = ends.take_while(|(a, b)| a == b).count();
@@ -68,7 +118,7 @@ pub(super) fn hunks<T: Ord>(old: &[T], new: &[T], budget: &mut Budget) -> Vec<Hu
 
 impl Hunk {
     /// The hunk with these numbers of lines that begins where this one ends.
-    pub(super) fn followed_by(&self, old: usize, new: usize) -> Self {
+    fn followed_by(&self, old: usize, new: usize) -> Self {
         Self { old: self.old.end..self.old.end + old, new: self.new.end..self.new.end + new }
     }
 }

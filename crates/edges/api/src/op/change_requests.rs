@@ -1,10 +1,12 @@
 //! Change requests. A write with the parameter `request` creates one, see [`crate::review`].
 //!
 //! * GET /v1/change-requests: lists them, newest first.
-//! * GET /v1/change-requests/{id}: returns one with its contents.
+//! * GET /v1/change-requests/{id}: returns one with its contents and their effects.
 //! * POST /v1/change-requests/{id}/approve, /reject, /withdraw: closes one.
 //!
 //! A request is visible to those who may read all its configs.
+
+mod effects;
 
 use super::{config_resource, configs::put, service_right};
 use crate::{
@@ -56,7 +58,7 @@ pub(crate) fn get(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let plan = Plan::new(Right::Everyone, move |_| {
         Step::ask(ReadChangeRequests { id: Some(id) }, move |cx, found| {
             let request = found.iter().find(|it| may_read(cx, it)).ok_or_else(|| unknown(id))?;
-            json(&with_contents(cx, request))
+            effects::respond(request, with_contents(cx, request))
         })
     });
     Ok(plan.with_consistency(consistency))
@@ -149,6 +151,9 @@ fn with_contents(cx: &Context<'_>, request: &ChangeRequest) -> api_types::Change
             outdated: is_outdated(cx, request, change),
             before: before.clone().map(Into::into),
             after: after.clone().map(Into::into),
+            effect: None,
+            secrets: api_types::ContentSecrets::default(),
+            delivery: None,
         }
     });
     let access = cx.views.access();
@@ -165,6 +170,7 @@ fn with_contents(cx: &Context<'_>, request: &ChangeRequest) -> api_types::Change
         rollout: request.rollout.clone().map(|plan| rollout(cx, plan)),
         may_review: may(Verdict::Reject),
         may_withdraw: may(Verdict::Withdraw),
+        silent: Vec::new(),
     }
 }
 

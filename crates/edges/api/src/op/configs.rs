@@ -6,6 +6,8 @@ pub(crate) mod changes;
 pub(crate) mod compare;
 pub(crate) mod delete;
 pub(crate) mod deleted;
+pub(crate) mod diff;
+pub(crate) mod effect;
 pub(crate) mod get;
 pub(crate) mod gray;
 pub(crate) mod history;

@@ -1,7 +1,9 @@
 //! The lines of a content that a search result shows.
 
 use super::Needle;
+use crate::content_diff::{prefix, secret_ranges, shorten};
 use api_types::MatchedLine;
+use syntax::{Keys, Line};
 
 /// Maximum number of matched lines for one config.
 const LINES_MAX: usize = 3;
@@ -12,30 +14,35 @@ const LINE_CHARS_MAX: usize = 300;
 /// Length of the text before a match, if the start of its line is cut off.
 const LEAD_CHARS: usize = 40;
 
-/// Returns the first lines that contain the text, and whether there are more.
-pub(crate) fn matched_lines(content: &str, needle: &Needle) -> (Vec<MatchedLine>, bool) {
+/// Returns the first lines that contain the text, and whether there are more. Without the
+/// `keys` of the content, secrets are only recognized within a line.
+pub(crate) fn matched_lines(
+    content: &str,
+    keys: Option<&Keys<'_>>,
+    needle: &Needle,
+) -> (Vec<MatchedLine>, bool) {
     let mut found = Vec::new();
     let mut outline = Outline::default();
-    for (text, line) in content.lines().zip(1..).filter(|(text, _)| !text.trim().is_empty()) {
+    let lines = syntax::lines(None, content).zip(1..);
+    for (Line { start, text, .. }, line) in lines.filter(|(it, _)| !it.text.trim().is_empty()) {
         let parents = outline.enter(text);
         let Some(position) = needle.position(text) else { continue };
         if found.len() == LINES_MAX {
             return (found, true);
         }
         let clipped = position + LEAD_CHARS > LINE_CHARS_MAX;
-        let text = cut(text, if clipped { position - LEAD_CHARS } else { 0 });
+        let offset = if clipped { prefix(text, position - LEAD_CHARS).len() } else { 0 };
+        let shown = prefix(&text[offset..], LINE_CHARS_MAX);
+        let secrets = match keys {
+            Some(keys) => secret_ranges(shown, start + offset, keys.secrets()),
+            None => secret_ranges(shown, offset, &syntax::secret_parts("", text)),
+        };
+        let text = shorten(&text[offset..], LINE_CHARS_MAX);
         let innermost = &parents[parents.len().saturating_sub(PARENTS_MAX)..];
-        let parents = innermost.iter().map(|parent| cut(parent.text, 0)).collect();
-        found.push(MatchedLine { line, text, clipped, parents });
+        let parents = innermost.iter().map(|parent| shorten(parent.text, LINE_CHARS_MAX)).collect();
+        found.push(MatchedLine { line, text, clipped, parents, secrets });
     }
     (found, false)
-}
-
-fn cut(line: &str, skipped: usize) -> String {
-    let mut chars = line.chars().skip(skipped);
-    let mut text: String = chars.by_ref().take(LINE_CHARS_MAX).collect();
-    text.extend(chars.next().map(|_| '…'));
-    text
 }
 
 /// Tracks which lines enclose the current one. It goes by the layout, so it also works for invalid

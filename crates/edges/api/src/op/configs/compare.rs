@@ -1,8 +1,7 @@
 //! GET /v1/config-comparison: lists the configs that are missing or differ between two namespaces.
 
-use super::validation::content_type;
 use crate::{
-    content_diff::compare_contents,
+    content_diff::{Budget, Compared, Detail, Pair, compare},
     filter::Filter,
     names,
     op::{config_resource, no_namespace},
@@ -10,10 +9,10 @@ use crate::{
     problem::Problem,
 };
 use access::{Action, PUBLIC_NAMESPACE, Principal};
-use api_types::{ConfigDifference, ExistsIn, List, NamespaceComparison};
+use api_types::{ComparedBy, ConfigDifference, ExistsIn, List, NamespaceComparison};
 use base::Consistency;
 use config::{ConfigKey, Entry};
-use edge::{Compute, ContentDiff, ContentPair, Right, Views};
+use edge::{Compute, Right, Views};
 use std::{collections::BTreeMap, sync::Arc};
 
 /// The two namespaces of a comparison or a promotion.
@@ -62,12 +61,13 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let to = params.required("to", "the id of the target namespace")?;
     let namespaces = Namespaces::parse(&from, &to)?;
     let filter = params.filter()?;
+    let folds = params.take_as("fold", "`true` or `false`")?.unwrap_or(false);
     let (offset, limit) = params.short_page()?;
     let consistency = params.consistency(Consistency::Linearizable)?;
     let plan = Plan::new(Right::Everyone, move |cx| {
         namespaces.require_existing(cx.views)?;
         let comparison =
-            Comparison { user: cx.principal.clone(), namespaces, filter, offset, limit };
+            Comparison { user: cx.principal.clone(), namespaces, filter, folds, offset, limit };
         Step::ask(Compute::new(move |views| comparison.run(views)), |_, result| json(&result))
     });
     Ok(plan.with_consistency(consistency))
@@ -77,6 +77,7 @@ struct Comparison {
     user: Principal,
     namespaces: Namespaces,
     filter: Filter,
+    folds: bool,
     offset: usize,
     limit: usize,
 }
@@ -94,72 +95,64 @@ impl Comparison {
             .map(|id| views.configs(Some(id), &selects, 0, usize::MAX).items);
         // Without both permissions, even the existence of the other config must stay unknown.
         let (readable, forbidden): (Vec<_>, Vec<_>) = pair_up(&sources, &targets)
-            .partition(|pair| self.namespaces.keys(&pair.either().key).iter().all(may_read));
-        let (equal, different): (Vec<_>, Vec<_>) = readable.into_iter().partition(Pair::is_equal);
+            .partition(|pair| self.namespaces.keys(pair.key).iter().all(may_read));
+        let (equal, unequal): (Vec<_>, Vec<_>) = readable.into_iter().partition(is_equal);
+        let mut scan = Budget::for_scan();
+        let (folded, different): (Vec<_>, Vec<_>) =
+            unequal.into_iter().partition(|pair| self.folds && is_folded(*pair, &mut scan));
+        let detail = if self.folds { Detail::Folded } else { Detail::Overview };
+        let mut budget = Budget::default();
         let shown = different.iter().skip(self.offset).take(self.limit);
-        let diffs = compare_contents(&shown.clone().map(Pair::contents).collect::<Vec<_>>());
-        let items = shown.zip(diffs).map(|(pair, diff)| pair.describe(diff)).collect();
+        let items = shown.map(|pair| describe(*pair, detail, &mut budget)).collect();
         NamespaceComparison {
             page: List { count: different.len(), offset: self.offset, items },
             equal: equal.len(),
+            folded: folded.len(),
             forbidden: forbidden.len(),
         }
     }
 }
 
+/// Pairs the configs with the same group and data id.
 fn pair_up<'a>(
     sources: &'a [Arc<Entry>],
     targets: &'a [Arc<Entry>],
 ) -> impl Iterator<Item = Pair<'a>> {
+    let name = |key: &'a ConfigKey| (&key.group, &key.data_id);
+    let empty = |key| Pair { key, before: None, after: None };
     let mut pairs: BTreeMap<_, Pair<'a>> = BTreeMap::new();
-    for entry in sources {
-        pairs.entry((&entry.key.group, &entry.key.data_id)).or_default().source = Some(entry);
+    for entry in sources.iter().map(Arc::as_ref) {
+        pairs.entry(name(&entry.key)).or_insert(empty(&entry.key)).after = Some(entry.into());
     }
-    for entry in targets {
-        pairs.entry((&entry.key.group, &entry.key.data_id)).or_default().target = Some(entry);
+    for entry in targets.iter().map(Arc::as_ref) {
+        pairs.entry(name(&entry.key)).or_insert(empty(&entry.key)).before = Some(entry.into());
     }
     pairs.into_values()
 }
 
-/// The configs with the same group and data id.
-#[derive(Default)]
-struct Pair<'a> {
-    source: Option<&'a Entry>,
-    target: Option<&'a Entry>,
+fn is_equal(pair: &Pair<'_>) -> bool {
+    pair.before.map(|it| it.content) == pair.after.map(|it| it.content)
 }
 
-impl Pair<'_> {
-    fn either(&self) -> &Entry {
-        self.target.or(self.source).expect("a pair is created for a config")
+/// Whether nothing waits for a promotion. A config that could not be compared stays visible.
+fn is_folded(pair: Pair<'_>, budget: &mut Budget) -> bool {
+    if exists_in(pair) != ExistsIn::Both {
+        return false;
     }
+    let diff = compare(pair, Detail::Folded, budget).diff;
+    diff.compared_by != ComparedBy::Nothing && diff.keys.is_empty()
+}
 
-    fn is_equal(&self) -> bool {
-        self.source.map(|entry| &entry.content) == self.target.map(|entry| &entry.content)
+fn exists_in(pair: Pair<'_>) -> ExistsIn {
+    match (pair.after, pair.before) {
+        (Some(_), Some(_)) => ExistsIn::Both,
+        (Some(_), None) => ExistsIn::Source,
+        (None, _) => ExistsIn::Target,
     }
+}
 
-    fn contents(&self) -> ContentPair {
-        ContentPair {
-            content_type: content_type(&self.either().key, None, Some(self.either())),
-            before: self.target.map(|entry| Arc::clone(&entry.content)),
-            after: self.source.map(|entry| Arc::clone(&entry.content)),
-        }
-    }
-
-    fn describe(&self, diff: ContentDiff) -> ConfigDifference {
-        let ConfigKey { group, data_id, .. } = self.either().key.clone();
-        let exists_in = match (self.source, self.target) {
-            (Some(_), Some(_)) => ExistsIn::Both,
-            (Some(_), None) => ExistsIn::Source,
-            (None, _) => ExistsIn::Target,
-        };
-        let keys = diff.changes.into_iter().map(Into::into).collect();
-        ConfigDifference {
-            group,
-            data_id,
-            exists_in,
-            compared_by: diff.by.into(),
-            keys,
-            more_keys: diff.more,
-        }
-    }
+fn describe(pair: Pair<'_>, detail: Detail, budget: &mut Budget) -> ConfigDifference {
+    let ConfigKey { group, data_id, .. } = pair.key.clone();
+    let Compared { diff, folded_keys, .. } = compare(pair, detail, budget);
+    ConfigDifference { group, data_id, exists_in: exists_in(pair), diff, folded_keys }
 }

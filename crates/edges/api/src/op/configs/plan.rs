@@ -2,13 +2,14 @@
 //! for POST /v1/configs.
 
 use super::{
+    effect,
     listener_counts::count_all,
     publish::{ParsedChange, keys_of, parse_changes},
     put,
-    validation::{Draft, Validation, content_type},
+    validation::{Draft, Validation},
 };
 use crate::{
-    content_diff::compare_contents,
+    content_diff::{Budget, Detail},
     op::config_refusal,
     operation::{Context, HttpRequest, Next, Plan, Step, json},
     problem::Problem,
@@ -16,9 +17,9 @@ use crate::{
 use access::Action;
 use api_types::{ChangeEffect, ConfigPlan, ListenerCounts};
 use base::{Consistency, Demand};
-use config::{CHANGES_MAX, ConfigKey, GrayName};
+use config::{CHANGES_MAX, ConfigKey, Details, StampedContent};
 use edge::{
-    Compute, ContentDiff, ContentPair, Right,
+    Compute, Right, Views,
     ask::{self, Failure},
 };
 use std::sync::Arc;
@@ -46,80 +47,67 @@ fn check(cx: &Context<'_>, changes: Vec<ParsedChange>, validation: Validation) -
             Err(Failure::Config(why)) => Some(config_refusal(&why)),
             Err(failure) => return Err(crate::op::problem(cx, failure)),
         };
-        let pairs: Vec<_> = changes.iter().map(|change| contents(cx, change)).collect();
-        let job = Compute::new(move |_| (compare_contents(&pairs), validation.check(&drafts)));
-        Step::ask(job, |cx, (diffs, checked)| report(cx, changes, diffs, checked.err().or(refusal)))
+        let keys = keys_of(&changes);
+        let job = Compute::new(move |views| (effects(views, &changes), validation.check(&drafts)));
+        Step::ask(job, |cx, (effects, checked)| {
+            report(cx, keys, effects, checked.err().or(refusal))
+        })
+    })
+}
+
+fn effects(views: &dyn Views, changes: &[ParsedChange]) -> Vec<ChangeEffect> {
+    let mut budget = Budget::default();
+    let effect_of = |change: &ParsedChange| {
+        let before = views.config(&change.key).map(|entry| StampedContent {
+            content: Arc::clone(&entry.content),
+            md5: Arc::clone(&entry.md5),
+            details: Box::new(entry.details.clone()),
+        });
+        let after = new_version(change, before.as_ref());
+        effect::of_contents(
+            &change.key,
+            before.as_ref(),
+            after.as_ref(),
+            Detail::Overview,
+            &mut budget,
+        )
+        .0
+    };
+    changes.iter().map(effect_of).collect()
+}
+
+/// The new content, with the details that decide how it is read.
+fn new_version(change: &ParsedChange, current: Option<&StampedContent>) -> Option<StampedContent> {
+    let content = change.content.clone()?;
+    let current = current.map(|it| (*it.details).clone()).unwrap_or_default();
+    let update = change.update.clone();
+    let details = Details {
+        content_type: update.content_type.unwrap_or(current.content_type),
+        encrypted_data_key: update.encrypted_data_key.unwrap_or(current.encrypted_data_key),
+        ..current
+    };
+    Some(StampedContent {
+        md5: config::md5_hex(&content).into(),
+        content,
+        details: Box::new(details),
     })
 }
 
 /// Counts the listeners, and responds.
 fn report(
     cx: &Context<'_>,
-    changes: Vec<ParsedChange>,
-    diffs: Vec<ContentDiff>,
+    keys: Vec<ConfigKey>,
+    mut effects: Vec<ChangeEffect>,
     refusal: Option<Problem>,
 ) -> Next {
     let location = format!("POST /v1/configs on {}", cx.node_name());
     let refusal = refusal.map(|problem| problem.describe(&location));
-    let effects = changes.iter().zip(diffs).map(|(change, diff)| effect(cx, change, diff));
-    let mut effects: Vec<ChangeEffect> = effects.collect();
-    count_all(cx, keys_of(&changes), ListenerCounts::default(), move |cx, counts| {
-        for (effect, change) in effects.iter_mut().zip(&changes) {
-            add_listeners(cx, effect, &change.key, &counts);
+    count_all(cx, keys.clone(), ListenerCounts::default(), move |cx, counts| {
+        for (effect, key) in effects.iter_mut().zip(&keys) {
+            if let Some(count) = counts.items.iter().find(|count| count.is_of(key)) {
+                effect::add_listeners(effect, cx.views, key, count);
+            }
         }
         json(&ConfigPlan { changes: effects, silent: counts.silent, refusal })
     })
-}
-
-/// Fills in how many clients would receive a change. The clients of a running rollout are
-/// included, because the change would end the rollout.
-fn add_listeners(
-    cx: &Context<'_>,
-    effect: &mut ChangeEffect,
-    key: &ConfigKey,
-    counts: &ListenerCounts,
-) {
-    let Some(count) = counts.items.iter().find(|count| count.is_of(key)) else { return };
-    let (rollout, differs) = (GrayName::Rollout.to_string(), effect.before_md5 != effect.after_md5);
-    effect.ends_rollout = differs && has_rollout(cx, key);
-    effect.gray = count.gray.iter().filter(|gray| gray.name != rollout).cloned().collect();
-    if differs {
-        let in_gray: usize = effect.gray.iter().map(|gray| gray.listeners).sum();
-        effect.listeners = count.listeners.saturating_sub(in_gray);
-    }
-}
-
-/// Contents before and after a change.
-fn contents(cx: &Context<'_>, change: &ParsedChange) -> ContentPair {
-    let current = cx.views.config(&change.key);
-    ContentPair {
-        content_type: content_type(
-            &change.key,
-            change.update.content_type.as_ref(),
-            current.as_deref(),
-        ),
-        before: current.map(|entry| Arc::clone(&entry.content)),
-        after: change.content.clone(),
-    }
-}
-
-/// Effect of a change, without its listeners.
-fn effect(cx: &Context<'_>, change: &ParsedChange, diff: ContentDiff) -> ChangeEffect {
-    ChangeEffect {
-        namespace: Arc::clone(&change.key.namespace),
-        group: Arc::clone(&change.key.group),
-        data_id: Arc::clone(&change.key.data_id),
-        before_md5: cx.views.config(&change.key).map(|entry| Arc::clone(&entry.md5)),
-        after_md5: diff.after_md5,
-        compared_by: diff.by.into(),
-        keys: diff.changes.into_iter().map(Into::into).collect(),
-        more_keys: diff.more,
-        listeners: 0,
-        gray: Vec::new(),
-        ends_rollout: false,
-    }
-}
-
-fn has_rollout(cx: &Context<'_>, key: &ConfigKey) -> bool {
-    cx.views.grays(key).is_some_and(|grays| grays.versions.contains_key(&GrayName::Rollout))
 }

@@ -2,13 +2,14 @@
 //! read.
 
 use crate::{
+    content_diff::{Budget, Pair},
     op::config_resource,
     operation::{HttpRequest, Plan, Step, json},
     problem::Problem,
-    search::{Search, matched_lines},
+    search::{Needle, Search, matched_lines},
 };
 use access::{Action, Principal};
-use api_types::{ConfigMatch, List};
+use api_types::{ConfigMatch, List, MatchedLine};
 use base::Consistency;
 use config::Entry;
 use edge::{Compute, Right, Views};
@@ -77,12 +78,19 @@ fn find(
         access.allows(user, Action::Read, &config_resource(&entry.key)).is_ok()
             && fields.iter().any(|field| needle.is_in(field.of(entry)))
     };
+    let mut budget = Budget::default();
     let describe = |entry: &Arc<Entry>| {
         let has_lines = fields.contains(&Field::Content) && needle.is_in(&entry.content);
         let (lines, more_lines) =
-            if has_lines { matched_lines(&entry.content, needle) } else { (Vec::new(), false) };
+            if has_lines { excerpt(entry, needle, &mut budget) } else { (Vec::new(), false) };
         ConfigMatch { config: entry.as_ref().into(), lines, more_lines }
     };
     let page = views.configs(namespace.as_deref(), &matches, *offset, *limit);
     List { count: page.count, offset: *offset, items: page.items.iter().map(describe).collect() }
+}
+
+fn excerpt(entry: &Entry, needle: &Needle, budget: &mut Budget) -> (Vec<MatchedLine>, bool) {
+    let pair = Pair { key: &entry.key, before: None, after: Some(entry.into()) };
+    let keys = budget.take_contents(pair).and_then(|()| pair.keys(budget).ok());
+    matched_lines(&entry.content, keys.as_ref().map(|[_, after]| after), needle)
 }

@@ -2,6 +2,7 @@
 //! may read.
 
 use crate::{
+    content_diff::secret_ranges,
     op::service_resource,
     operation::{HttpRequest, Plan, Step, json},
     problem::Problem,
@@ -43,21 +44,28 @@ fn find(views: &dyn Views, user: &Principal, search: &Search) -> List<InstanceMa
 
 fn matches(instance: &Instance, needle: &Needle) -> bool {
     let address = HostPort { host: instance.ip.to_string(), port: instance.port }.to_string();
-    needle.is_in(&address) || matched_keys(instance, needle).next().is_some()
+    needle.is_in(&address) || matched_entries(instance, needle).next().is_some()
 }
 
 /// Each entry is searched as `key=value`.
-fn matched_keys<'a>(instance: &'a Instance, needle: &Needle) -> impl Iterator<Item = &'a Arc<str>> {
+fn matched_entries<'a>(
+    instance: &'a Instance,
+    needle: &Needle,
+) -> impl Iterator<Item = (&'a Arc<str>, &'a Arc<str>)> {
     let entries = instance.metadata.iter();
-    entries.filter(|(key, value)| needle.is_in(&[key, "=", value].concat())).map(|(key, _)| key)
+    entries.filter(|(key, value)| needle.is_in(&[key, "=", value].concat()))
 }
 
 fn describe(service: &ServiceKey, instance: &Instance, needle: &Needle) -> InstanceMatch {
+    let secrets = matched_entries(instance, needle).map(|(key, value)| {
+        (Arc::clone(key), secret_ranges(value, 0, &syntax::secret_parts(key, value)))
+    });
     InstanceMatch {
         namespace: Arc::clone(&service.namespace),
         group: Arc::clone(&service.group),
         service: Arc::clone(&service.name),
         instance: instance.into(),
-        matched_keys: matched_keys(instance, needle).cloned().collect(),
+        matched_keys: matched_entries(instance, needle).map(|(key, _)| Arc::clone(key)).collect(),
+        secrets: secrets.filter(|(_, ranges)| !ranges.is_empty()).collect(),
     }
 }

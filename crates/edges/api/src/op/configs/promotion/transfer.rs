@@ -1,0 +1,185 @@
+//! The promotion of one config.
+
+use super::choices::Choices;
+use crate::{
+    content_diff::{Budget, Pair, describe_key, with_line_ends_of},
+    op::configs::validation::Draft,
+};
+use api_types::{Choice, Obstacle, ObstacleCode, PlannedChange, PromotedConfig, PromotedKey};
+use config::{ConfigKey, DetailsPatch, Entry};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+use syntax::{Change, Keys};
+
+pub(super) struct Transfer<'a> {
+    /// Key in the target namespace.
+    pub(super) key: &'a ConfigKey,
+    pub(super) source: &'a Entry,
+    pub(super) target: Option<&'a Entry>,
+    /// Whether the user has asked to copy the whole content.
+    pub(super) whole: bool,
+    /// Whether the cluster can store own keys.
+    pub(super) can_mark: bool,
+}
+
+/// The target after the promotion.
+struct Outcome {
+    content: Arc<str>,
+    /// Its additional own keys.
+    marks: BTreeSet<Arc<str>>,
+}
+
+impl Transfer<'_> {
+    pub(super) fn pair(&self) -> Pair<'_> {
+        Pair { key: self.key, before: self.target.map(Into::into), after: Some(self.source.into()) }
+    }
+
+    /// Returns the preview, and the change unless the target stays the same.
+    pub(super) fn preview(
+        &self,
+        choices: &mut Choices,
+        budget: &mut Budget,
+    ) -> (PromotedConfig, Option<PlannedChange>) {
+        let whole = self.whole || (self.target.is_none() && self.pair().is_plain_text());
+        let (keys, outcome) =
+            if whole { (Vec::new(), Ok(self.copy())) } else { self.by_key(choices, budget) };
+        let obstacle = outcome.as_ref().err().cloned();
+        let outcome = outcome.ok().filter(|it| self.is_changed_by(it));
+        let details = self.details();
+        let draft = outcome
+            .as_ref()
+            .and_then(|it| Draft::new(self.key, &it.content, &details, self.target));
+        let config = PromotedConfig {
+            group: Arc::clone(&self.key.group),
+            data_id: Arc::clone(&self.key.data_id),
+            source: Arc::clone(&self.source.content),
+            target: self.target.map(|entry| Arc::clone(&entry.content)),
+            target_md5: self.target.map(|entry| Arc::clone(&entry.md5)),
+            encrypted: self.pair().is_encrypted(),
+            whole,
+            keys,
+            obstacle,
+            syntax: draft.and_then(|draft| draft.check().err()),
+        };
+        (config, outcome.map(|outcome| self.change(outcome, details)))
+    }
+
+    fn is_changed_by(&self, outcome: &Outcome) -> bool {
+        !outcome.marks.is_empty() || self.target.is_none_or(|it| it.content != outcome.content)
+    }
+
+    fn copy(&self) -> Outcome {
+        let content = match self.target {
+            Some(target) if !self.pair().is_encrypted() => {
+                with_line_ends_of(&target.content, &self.source.content).into()
+            }
+            Some(_) | None => Arc::clone(&self.source.content),
+        };
+        Outcome { content, marks: BTreeSet::new() }
+    }
+
+    fn by_key(
+        &self,
+        choices: &mut Choices,
+        budget: &mut Budget,
+    ) -> (Vec<PromotedKey>, Result<Outcome, Obstacle>) {
+        let pair = self.pair();
+        let [target, source] = match pair.keys(budget) {
+            Ok(keys) => keys,
+            Err(obstacle) => {
+                // Equal contents need no keys.
+                let copy = self.copy();
+                let outcome = if self.is_changed_by(&copy) { Err(obstacle) } else { Ok(copy) };
+                return (Vec::new(), outcome);
+            }
+        };
+        let changes = target.changes(&source);
+        // The order of a list is a key that only appears among the changes.
+        let entries = target.entries().iter().chain(changes.iter().filter_map(|it| it.before));
+        let existing: BTreeSet<&str> = entries.map(|entry| &*entry.key).collect();
+        let choices =
+            choices.use_for(self.key, |key| existing.contains(key) || source.get(key).is_some());
+        let marks = self.new_marks(&choices, &existing);
+        let describe = |change: Change<'_>| PromotedKey {
+            change: describe_key(pair, change),
+            selected: match choices.get(change.key) {
+                Some(choice) => *choice == Choice::Take,
+                None => !pair.is_environmental(change),
+            },
+            marks: marks.contains(change.key),
+        };
+        let keys: Vec<_> = changes.into_iter().map(describe).collect();
+        let outcome = self.edit(&target, &source, &keys).map(|content| Outcome { content, marks });
+        (keys, outcome)
+    }
+
+    fn new_marks(
+        &self,
+        choices: &BTreeMap<&str, Choice>,
+        existing: &BTreeSet<&str>,
+    ) -> BTreeSet<Arc<str>> {
+        let Some(entry) = self.target.filter(|_| self.can_mark) else { return BTreeSet::new() };
+        let kept =
+            choices.iter().filter(|(_, choice)| **choice == Choice::Keep).map(|(key, _)| *key);
+        kept.filter(|key| existing.contains(key) && !entry.details.own_keys.contains(key))
+            .map(Arc::from)
+            .collect()
+    }
+
+    /// Writes the selected keys into the target. A new config is instead made by removing the other
+    /// keys from the source, so that it gets the source's comments.
+    fn edit(
+        &self,
+        target: &Keys<'_>,
+        source: &Keys<'_>,
+        keys: &[PromotedKey],
+    ) -> Result<Arc<str>, Obstacle> {
+        let names = |selected: bool| -> BTreeSet<&str> {
+            keys.iter().filter(|it| it.selected == selected).map(|it| &*it.change.key).collect()
+        };
+        let edited = match self.target {
+            Some(_) => target.promote(source, &names(true)),
+            None => source.promote(target, &names(false)),
+        };
+        let why = match edited {
+            Ok(content) if content.trim().is_empty() => "the result would be empty".to_owned(),
+            Ok(content) => return Ok(content.into()),
+            Err(error) => error.to_string(),
+        };
+        Err(Obstacle { code: ObstacleCode::NotEditable, why })
+    }
+
+    /// A new config gets the details of its source. An existing one keeps its own, except for the
+    /// key of the content.
+    fn details(&self) -> DetailsPatch {
+        let copied = DetailsPatch::from(self.source.details.clone()).without_empty_key();
+        match self.target {
+            None => copied,
+            Some(_) => DetailsPatch {
+                encrypted_data_key: copied.encrypted_data_key,
+                ..DetailsPatch::default()
+            },
+        }
+    }
+
+    fn change(&self, Outcome { content, marks }: Outcome, details: DetailsPatch) -> PlannedChange {
+        let ConfigKey { namespace, group, data_id } = self.key.clone();
+        let marked = self.target.into_iter().flat_map(|it| it.details.own_keys.to_vec());
+        PlannedChange {
+            namespace: Some(namespace),
+            group: Some(group),
+            data_id,
+            content: Some(content),
+            cas_md5: Some(self.target.map(|it| Arc::clone(&it.md5)).unwrap_or_default()),
+            content_type: details.content_type,
+            description: details.description,
+            tags: details.tags,
+            app: details.app_name,
+            encrypted_data_key: details.encrypted_data_key,
+            own_keys: (!marks.is_empty()).then(|| marked.chain(marks).collect()),
+            ..PlannedChange::default()
+        }
+    }
+}

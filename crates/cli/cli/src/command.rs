@@ -18,6 +18,7 @@ mod config_archive;
 mod config_changes;
 mod config_compare;
 mod config_deleted;
+mod config_diff;
 mod config_gray;
 mod config_listeners;
 mod config_options;

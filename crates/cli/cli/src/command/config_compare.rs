@@ -1,6 +1,9 @@
 //! `trine config compare --from ID --to ID`.
 
-use super::{config_plan::key_name, service};
+use super::{
+    config_diff::{key_name, remarks, visible},
+    service,
+};
 use crate::{
     client::{Call, Client},
     options::ShortPageOptions,
@@ -19,6 +22,9 @@ pub(crate) struct Args {
     /// Compare only data ids that contain this text
     #[arg(long, value_name = "TEXT")]
     contains: Option<String>,
+    /// Also show own keys, secrets, and configs that differ only in comments or layout
+    #[arg(long)]
+    all: bool,
     #[command(flatten)]
     page: ShortPageOptions,
 }
@@ -39,13 +45,19 @@ pub(super) async fn run(client: &Client, format: Format, args: Args) -> Result<(
         .query(args.page.query())
         .with("from", Some(from))
         .with("to", Some(to))
+        .with("fold", (!args.all).then_some(true))
         .with("group", args.group)
         .with("contains", args.contains);
     let comparison: NamespaceComparison = client.call(call).await?;
-    let NamespaceComparison { page, equal, forbidden } = &comparison;
+    let NamespaceComparison { page, equal, folded, forbidden } = &comparison;
     output::write(format, &comparison, || rows(&page.items));
     if format == Format::Table {
         output::message(&format!("configs: {} different, {equal} equal", page.count));
+        if *folded > 0 {
+            output::message(&format!(
+                "{folded} more with differences only in own keys, secrets or layout: see --all"
+            ));
+        }
     }
     if *forbidden > 0 {
         output::message(&format!(
@@ -60,23 +72,27 @@ fn rows(differences: &[ConfigDifference]) -> Rows {
     const MISSING: &str = "(missing)";
     const EXISTS: &str = "(exists)";
     let mut rows = Rows::new(&["GROUP", "DATA ID", "KEY", "SOURCE", "TARGET"]);
-    for ConfigDifference { group, data_id, exists_in, compared_by, keys, more_keys } in differences
-    {
+    for ConfigDifference { group, data_id, exists_in, diff, folded_keys } in differences {
         let mut push = |key: &str, source: &str, target: &str| {
-            rows.push([&**group, data_id, key, source, target].map(str::to_owned));
+            rows.push([&**group, data_id, key, source, target].map(visible));
         };
         match exists_in {
             ExistsIn::Source => push("", EXISTS, MISSING),
             ExistsIn::Target => push("", MISSING, EXISTS),
-            ExistsIn::Both if keys.is_empty() => push("(the texts differ)", "", ""),
             ExistsIn::Both => {
-                for key in keys {
+                for key in &diff.keys {
                     let [source, target] =
                         [&key.after, &key.before].map(|it| it.as_deref().unwrap_or(MISSING));
-                    push(&key_name(*compared_by, key), source, target);
+                    push(&key_name(diff, key), source, target);
                 }
-                if *more_keys > 0 {
-                    push(&format!("({more_keys} more)"), "", "");
+                let mut remarks = remarks(diff);
+                if *folded_keys > 0 {
+                    remarks.push(format!("{folded_keys} own or secret"));
+                }
+                if !remarks.is_empty() {
+                    push(&format!("({})", remarks.join("; ")), "", "");
+                } else if diff.keys.is_empty() {
+                    push("(comments or layout)", "", "");
                 }
             }
         }

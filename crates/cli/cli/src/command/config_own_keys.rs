@@ -1,6 +1,9 @@
 //! `trine config own-keys`.
 
-use super::{config::ConfigArgs, config_options::NoteOption, review::ReviewOptions, service};
+use super::{
+    config::ConfigArgs, config_diff::visible, config_options::NoteOption, review::ReviewOptions,
+    service,
+};
 use crate::{
     client::Client,
     output::{self, Format, Rows},
@@ -52,7 +55,7 @@ pub(super) async fn run(client: &Client, format: Format, args: Args) -> Result<(
 fn rows(keys: &[Arc<str>]) -> Rows {
     let mut rows = Rows::new(&["KEY"]);
     for key in keys {
-        rows.push([key.to_string()]);
+        rows.push([visible(key)]);
     }
     rows
 }

@@ -2,6 +2,7 @@
 
 use super::{
     config_apply::{ApplyArgs, changes},
+    config_diff::{audience, key_name, remarks, syntax_warning, visible},
     config_options::SyntaxOption,
 };
 use crate::{
@@ -9,7 +10,7 @@ use crate::{
     output::{self, Format, Rows},
     problem::Failure,
 };
-use api_types::{ChangeEffect, ComparedBy, ConfigPlan, KeyChange};
+use api_types::{ChangeEffect, ConfigPlan};
 use http::Method;
 
 pub(super) async fn run(
@@ -33,41 +34,24 @@ pub(super) async fn run(
 fn rows(plan: &ConfigPlan) -> Rows {
     let mut rows = Rows::new(&["GROUP", "DATA ID", "KEY", "CHANGE", "BEFORE", "AFTER"]);
     for change in &plan.changes {
-        for key in &change.keys {
+        for key in &change.diff.keys {
             rows.push([
                 change.group.to_string(),
                 change.data_id.to_string(),
-                key_name(change.compared_by, key),
+                visible(&key_name(&change.diff, key)),
                 key.kind.clone(),
-                key.before.clone().unwrap_or_default(),
-                key.after.clone().unwrap_or_default(),
+                visible(key.before.as_deref().unwrap_or_default()),
+                visible(key.after.as_deref().unwrap_or_default()),
             ]);
         }
     }
     rows
 }
 
-pub(super) fn key_name(compared_by: ComparedBy, change: &KeyChange) -> String {
-    match compared_by {
-        ComparedBy::Lines => format!("line {}", change.key),
-        ComparedBy::Keys | ComparedBy::Nothing => change.key.clone(),
-    }
-}
-
-/// Describes in one sentence how many clients receive the change.
+/// Describes in one line what the table does not show.
 fn summary(change: &ChangeEffect) -> String {
-    let data_id = &change.data_id;
-    if change.before_md5 == change.after_md5 {
-        return format!("{data_id}: the content stays the same");
-    }
-    let gray = change.gray.iter();
-    let gray = gray.map(|gray| format!("; {} keep the version {}", gray.listeners, gray.name));
-    let more = match (change.compared_by, change.more_keys) {
-        (ComparedBy::Nothing, _) => "; the contents are too large to be compared".to_owned(),
-        (_, 0) => String::new(),
-        (_, more) => format!("; {more} more differences"),
-    };
-    let (listeners, gray) = (change.listeners, gray.collect::<String>());
-    let rollout = if change.ends_rollout { "; this ends the running rollout" } else { "" };
-    format!("{data_id}: {listeners} clients receive it{gray}{more}{rollout}")
+    let mut clauses = vec![audience(change)];
+    clauses.extend(remarks(&change.diff));
+    clauses.extend(change.syntax.as_ref().map(syntax_warning));
+    format!("{}: {}", change.data_id, clauses.join("; "))
 }

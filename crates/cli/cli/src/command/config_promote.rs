@@ -2,7 +2,11 @@
 //! confirmed.
 
 use super::{
-    config_apply, config_compare::Namespaces, config_options::PublishOptions, review::ReviewOptions,
+    config_apply,
+    config_compare::Namespaces,
+    config_diff::{add_differences, key_line, syntax_warning, visible},
+    config_options::PublishOptions,
+    review::ReviewOptions,
 };
 use crate::{
     client::{Call, Client},
@@ -10,7 +14,8 @@ use crate::{
     problem::{Exit, Failure},
 };
 use api_types::{
-    InvalidSyntax, PromotedConfig, Promotion, PromotionPlan, SelectedConfig, WriteResult,
+    Choice, KeyChoice, PromotedConfig, PromotedKey, Promotion, PromotionPlan, SelectedConfig,
+    WriteResult,
 };
 use http::Method;
 
@@ -24,10 +29,18 @@ pub(crate) struct Args {
     configs: Vec<String>,
     #[command(flatten)]
     namespaces: Namespaces,
-    /// Leave out these blocks of the preview, separated by commas; the target keeps its own lines
-    /// there
-    #[arg(long, value_delimiter = ',', value_name = "BLOCKS")]
-    skip: Vec<String>,
+    /// Leave out this key, and mark it as an own key of the target; CONFIG:KEY for only one config
+    #[arg(long, value_name = "KEY")]
+    keep: Vec<String>,
+    /// Leave out this key, without marking it
+    #[arg(long, value_name = "KEY")]
+    postpone: Vec<String>,
+    /// Promote this key, although it is an own key or a secret
+    #[arg(long, value_name = "KEY")]
+    take: Vec<String>,
+    /// Copy the whole content of this config, including its own keys and secrets
+    #[arg(long, value_name = "CONFIG")]
+    whole: Vec<String>,
     /// Publish, but only if the preview still has this fingerprint
     #[arg(long, value_name = "FINGERPRINT")]
     confirm: Option<String>,
@@ -41,13 +54,16 @@ pub(crate) struct Args {
 }
 
 pub(super) async fn run(client: &Client, format: Format, args: Args) -> Result<(), Failure> {
-    let Namespaces { from, to } = args.namespaces;
-    let configs = args.configs.iter().map(|name| select(name)).collect();
-    let promotion = Promotion { from, to, configs, skip: args.skip.into_iter().collect() };
-    let plan: PromotionPlan =
-        client.call(Call::new(Method::POST, &["v1", "config-promotion"]).json(&promotion)).await?;
-    if !args.yes && args.confirm.is_none() {
+    let call = Call::new(Method::POST, &["v1", "config-promotion"]).json(&promotion(&args)?);
+    let plan: PromotionPlan = client.call(call).await?;
+    let is_preview = !args.yes && args.confirm.is_none();
+    if is_preview {
         print_preview(format, &plan);
+    }
+    require_no_obstacle(&plan)?;
+    print_warnings(&args, &plan);
+    if is_preview {
+        print_next_step(&plan);
         return Ok(());
     }
     if args.confirm.is_some_and(|confirmed| confirmed != fingerprint(&plan)) {
@@ -55,7 +71,7 @@ pub(super) async fn run(client: &Client, format: Format, args: Args) -> Result<(
             Exit::Conflict,
             "conflict",
             "nothing was published",
-            "the configs or the skipped blocks have changed since the preview",
+            "the configs or the chosen keys have changed since the preview",
             "run the command without --confirm to see the new preview",
         ));
     }
@@ -66,12 +82,84 @@ pub(super) async fn run(client: &Client, format: Format, args: Args) -> Result<(
     config_apply::publish(client, format, &plan.changes, &args.options, &args.review).await
 }
 
-fn select(name: &str) -> SelectedConfig {
-    match name.split_once('/') {
-        Some((group, data_id)) => {
-            SelectedConfig { group: Some(group.into()), data_id: data_id.into() }
+fn promotion(args: &Args) -> Result<Promotion, Failure> {
+    let is_among =
+        |names: &[String], name: &str| names.iter().any(|it| split_name(it) == split_name(name));
+    if let Some(name) = args.whole.iter().find(|name| !is_among(&args.configs, name)) {
+        return Err(Failure::usage(
+            "nothing was published",
+            format!("--whole names `{name}`, which is not among the configs to promote"),
+            "correct the name, or add it to the configs",
+        ));
+    }
+    let configs = args.configs.iter().map(|name| {
+        let (group, data_id) = split_name(name);
+        SelectedConfig {
+            group: Some(group.into()),
+            data_id: data_id.into(),
+            whole: is_among(&args.whole, name),
         }
-        None => SelectedConfig { group: None, data_id: name.into() },
+    });
+    let mut choices = Vec::new();
+    for (keys, choice) in
+        [(&args.keep, Choice::Keep), (&args.postpone, Choice::Postpone), (&args.take, Choice::Take)]
+    {
+        choices.extend(keys.iter().map(|key| parse_choice(&args.configs, key, choice)));
+    }
+    Ok(Promotion {
+        from: args.namespaces.from.clone(),
+        to: args.namespaces.to.clone(),
+        configs: configs.collect(),
+        choices,
+        skip: None,
+    })
+}
+
+/// The group and the data id.
+fn split_name(name: &str) -> (&str, &str) {
+    name.split_once('/').unwrap_or(("DEFAULT_GROUP", name))
+}
+
+/// Parses `KEY` or `CONFIG:KEY`. Both parts can contain colons, so the longest config wins.
+fn parse_choice(configs: &[String], text: &str, choice: Choice) -> KeyChoice {
+    let scoped = configs.iter().filter_map(|name| {
+        Some((split_name(name), text.strip_prefix(name.as_str())?.strip_prefix(':')?))
+    });
+    match scoped.min_by_key(|(_, key)| key.len()) {
+        Some(((group, data_id), key)) => {
+            KeyChoice { config: Some(format!("{group}/{data_id}")), key: key.into(), choice }
+        }
+        None => KeyChoice { config: None, key: text.into(), choice },
+    }
+}
+
+fn require_no_obstacle(plan: &PromotionPlan) -> Result<(), Failure> {
+    for PromotedConfig { group, data_id, obstacle, .. } in &plan.configs {
+        if let Some(obstacle) = obstacle {
+            return Err(Failure::new(
+                Exit::Conflict,
+                "conflict",
+                format!("{group}/{data_id} cannot be promoted by key"),
+                visible(&obstacle.why),
+                format!(
+                    "edit the target with `trine config get` and `put`, or replace all its values with --whole {group}/{data_id}"
+                ),
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// These also appear in a pipeline, which sees no preview.
+fn print_warnings(args: &Args, plan: &PromotionPlan) {
+    if !plan.can_mark && !args.keep.is_empty() {
+        output::message("note: kept keys are not marked until the upgrade is finalized");
+    }
+    for PromotedConfig { group, data_id, keys, .. } in &plan.configs {
+        for key in keys.iter().filter(|it| !it.selected && it.change.before.is_none()) {
+            let key = visible(&key.change.key);
+            output::message(&format!("note: {group}/{data_id} will lack the key `{key}`"));
+        }
     }
 }
 
@@ -86,10 +174,13 @@ fn print_preview(format: Format, plan: &PromotionPlan) {
         Format::Json => output::json(plan),
         Format::Table => {
             for line in plan.configs.iter().flat_map(preview_lines) {
-                output::line(&output::replace_control_characters(&line));
+                output::line(&visible(&line));
             }
         }
     }
+}
+
+fn print_next_step(plan: &PromotionPlan) {
     if plan.changes.is_empty() {
         output::message("nothing would change");
     } else {
@@ -101,33 +192,34 @@ fn print_preview(format: Format, plan: &PromotionPlan) {
 }
 
 fn preview_lines(config: &PromotedConfig) -> Vec<String> {
-    let PromotedConfig { group, data_id, source, target, encrypted, blocks, syntax } = config;
+    let PromotedConfig { group, data_id, source, target, .. } = config;
     let remark = match target {
         None => " (new)",
         Some(target) if target == source => " (equal)",
-        Some(_) if *encrypted => " (encrypted, so it is replaced as a whole)",
+        Some(_) if config.whole => " (replaced as a whole)",
         Some(_) => "",
     };
-    let old: Vec<&str> = target.as_deref().unwrap_or_default().lines().collect();
-    let new: Vec<&str> = source.lines().collect();
     let mut lines = vec![format!("{group}/{data_id}{remark}")];
-    for block in blocks {
-        let heading = format!("block {}, line {}", block.id, block.source_line);
-        let removed = old.iter().skip(block.target_line - 1).take(block.removed);
-        let added = new.iter().skip(block.source_line - 1).take(block.added);
-        if block.skipped {
-            lines.push(heading + ": left out");
-            lines.extend(removed.map(|line| format!(" {line}")));
-        } else {
-            lines.push(heading);
-            lines.extend(removed.map(|line| format!("-{line}")));
-            lines.extend(added.map(|line| format!("+{line}")));
-        }
+    lines.extend(config.keys.iter().map(promoted_key));
+    if config.whole && !config.encrypted {
+        add_differences(&mut lines, "content", target.as_deref().unwrap_or_default(), source);
     }
-    if let Some(InvalidSyntax { format, line, column, reason, .. }) = syntax {
-        lines.push(format!(
-            "the result is not valid {format}: line {line}, column {column}: {reason}"
-        ));
-    }
+    lines.extend(config.syntax.as_ref().map(syntax_warning));
     lines
+}
+
+fn promoted_key(PromotedKey { change, selected, marks }: &PromotedKey) -> String {
+    if *selected {
+        return format!("[x] {}", key_line(change));
+    }
+    let reason = if *marks {
+        "becomes an own key"
+    } else if change.own {
+        "own key"
+    } else if change.secret {
+        "secret"
+    } else {
+        "left out"
+    };
+    format!("[ ] {} ({reason})", change.key)
 }

@@ -81,7 +81,7 @@ fn config_rows(found: &[ConfigMatch]) -> Rows {
 
 fn instance_rows(found: &[InstanceMatch]) -> Rows {
     let mut rows = Rows::new(&["NAMESPACE", "GROUP", "SERVICE", "ADDRESS", "HEALTHY", "METADATA"]);
-    for InstanceMatch { namespace, group, service, instance, matched_keys } in found {
+    for InstanceMatch { namespace, group, service, instance, matched_keys, .. } in found {
         let matched = instance.metadata.iter().filter(|(key, _)| matched_keys.contains(key));
         let matched: Vec<_> = matched.map(|(key, value)| format!("{key}={value}")).collect();
         rows.push([

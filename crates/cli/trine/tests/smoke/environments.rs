@@ -40,11 +40,6 @@ fn column(items: &Value, field: &str) -> Value {
     items.as_array().expect("a list").iter().map(|item| item[field].clone()).collect()
 }
 
-fn first_block(server: &Server, config: &str) -> String {
-    let plan = server.json(&format!("{PROMOTE} {config}"));
-    plan["configs"][0]["blocks"][0]["id"].as_str().expect("an id").to_owned()
-}
-
 #[test]
 fn search_finds_only_what_the_user_may_read() {
     let server = dev_and_prod();
@@ -84,7 +79,7 @@ fn invalid_content_needs_an_override_in_every_command() {
         "put app.yaml app.yaml",
         "rollback app.yaml",
         "apply app.yaml",
-        "promote --from dev --to public app.yaml --yes",
+        "promote --from dev --to public app.yaml --whole app.yaml --yes",
         "plan app.yaml",
         "gray put app.yaml app.yaml --tag blue",
         "rollout start app.yaml app.yaml --no-wait",
@@ -130,7 +125,7 @@ fn comparison_names_keys_and_hides_forbidden_configs() {
     }
     let all = server.json(COMPARE);
     assert_eq!(column(&all["items"], "exists_in"), json!(["both", "target", "source"]));
-    assert_eq!(column(&all["items"][0]["keys"], "key"), json!(["db.pool", "db.url"]));
+    assert_eq!(column(&all["items"][0]["keys"], "key"), json!(["db.url", "db.pool"]));
     assert_eq!(all["equal"], 1);
     let page = server.json(&format!("{COMPARE} --offset 1 --limit 1"));
     assert_eq!(column(&page["items"], "data_id"), json!(["extra"]));
@@ -146,8 +141,7 @@ fn comparison_names_keys_and_hides_forbidden_configs() {
 #[test]
 fn promotion_publishes_its_preview_atomically_or_nothing() {
     let server = dev_and_prod();
-    let promote =
-        format!("{PROMOTE} app.yaml ORDER/new.json --skip {}", first_block(&server, "app.yaml"));
+    let promote = format!("{PROMOTE} app.yaml ORDER/new.json --keep db.url");
     let (_, _, hint) = server.run_with(&promote, "");
     let confirmed = format!("{promote} {}", &hint[hint.find("--confirm").expect("a hint")..]);
     server.home.write("plan", server.json(&promote)["changes"].to_string());
@@ -155,8 +149,7 @@ fn promotion_publishes_its_preview_atomically_or_nothing() {
     put(&server, "app.yaml -n prod", &PROD.replace('5', "6"));
     server.fails(CONFLICT, &confirmed);
     server.fails(CONFLICT, "config apply --plan plan");
-    put(&server, "app.yaml -n prod", &PROD.replace("prod", "moved"));
-    assert!(server.fails(CONFLICT, &format!("{promote} --yes")).contains("no block"));
+    assert!(server.fails(CONFLICT, &format!("{promote} --keep db.ulr --yes")).contains("no key"));
     server.fails(NOT_FOUND, "config get new.json -n prod -g ORDER");
 
     put(&server, "app.yaml -n prod", PROD);
@@ -166,23 +159,30 @@ fn promotion_publishes_its_preview_atomically_or_nothing() {
     assert_eq!(app["content"], PROD.replace('5', "9"));
     assert_eq!([&app["description"], &new["tags"]], ["kept", "Blue"]);
     assert_eq!(app["revision"], new["revision"]);
-    assert_eq!(server.json(&format!("{promote} --yes"))["changed"], false);
+    assert_eq!(server.json(&format!("{PROMOTE} app.yaml --yes"))["changed"], false);
+    assert!(server.run(&format!("{PROMOTE} app.yaml")).contains("[ ] db.url (own key)"));
+    assert_eq!(server.json(COMPARE)["folded"], 1);
+    assert_eq!(server.json(&format!("{COMPARE} --all"))["count"], 1);
 }
 
 #[test]
-fn promotion_validates_its_result_and_never_mixes_ciphertexts() {
+fn promotion_keeps_json_valid_and_never_mixes_ciphertexts() {
     let server = Server::logged_in();
     put(&server, "a.json -n prod", "{\n\"a\": 1\n}");
     put(&server, "a.json -n dev", "{\n\"a\": 2,\n\"b\": 3\n}");
-    let promote = format!("{PROMOTE} a.json --skip {}", first_block(&server, "a.json"));
-    assert!(server.run(&promote).contains("not valid JSON: line 3, column 1"));
-    server.fails(INVALID, &format!("{promote} --yes"));
+    server.run(&format!("{PROMOTE} a.json --keep a --postpone a.json:a --yes"));
+    let promoted = server.json("config get a.json -n prod");
+    let content: Value =
+        serde_json::from_str(promoted["content"].as_str().expect("a text")).expect("JSON");
+    assert_eq!(content, json!({"a": 1, "b": 3}));
+    assert_eq!(promoted["own_keys"], Value::Null);
+    let whole = format!("{PROMOTE} a.json --whole a.json --yes");
     put(&server, "a.json -n dev --encrypted-data-key k", "c2VjcmV0");
-    assert_eq!(server.json(&format!("{PROMOTE} a.json"))["configs"][0]["blocks"], json!([]));
-    server.run(&format!("{PROMOTE} a.json --yes"));
+    assert!(server.fails(CONFLICT, &format!("{PROMOTE} a.json --yes")).contains("--whole"));
+    server.run(&whole);
     assert_eq!(server.json("config get a.json -n prod")["encrypted_data_key"], "k");
     put(&server, "a.json -n dev --encrypted-data-key=", "{}");
-    server.fails(INVALID, &format!("{PROMOTE} a.json --yes"));
+    server.fails(INVALID, &whole);
 }
 
 #[test]
@@ -194,6 +194,8 @@ fn promotion_into_a_protected_namespace_becomes_a_request() {
     assert!(server.fails(DENIED, &promote).contains("--request NOTE"));
     let request = server.json(&format!("{promote} --request why"));
     assert_eq!(request["configs"], json!(["DEFAULT_GROUP/app.yaml", "ORDER/new.json"]));
+    let shown = server.run("review show 1");
+    assert!(shown.contains("0 clients receive it") && shown.contains("db.pool: 5 -> 9"), "{shown}");
     server.fails(INVALID, "config put app.yaml -n prod --content * --request why");
     // A note wraps these commands, which must not hide them from the review.
     for write in ["apply --remove app.yaml", "rollout start app.yaml --content a"] {
@@ -210,7 +212,7 @@ fn history_shows_the_note_of_every_kind_of_publish() {
     put(&server, "app -n dev", "promoted");
     let commands = [
         "put app --content a",
-        "promote --from dev --to public app --yes",
+        "promote --from dev --to public app --whole app --yes",
         "rollback app",
         "gray put app --tag blue --content b",
         "gray publish app --tag blue",

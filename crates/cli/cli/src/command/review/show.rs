@@ -1,11 +1,15 @@
-//! A change request as text. Nothing is shortened, because the reviewer approves all of it.
+//! A change request as text. No line is shortened, because the reviewer approves all of it.
 
-use crate::output;
-use api_types::{ChangeRequest, RequestedChange, RequestedRollout, RequestedVersion};
-use similar::{Algorithm, capture_diff_slices, group_diff_ops};
-
-/// Number of unchanged lines around a change.
-const CONTEXT: usize = 3;
+use crate::{
+    command::config_diff::{
+        add_differences, audience, gray_clauses, key_line, remarks, syntax_warning, visible,
+    },
+    output,
+};
+use api_types::{
+    ChangeEffect, ChangeRequest, ChangeRequestState, ComparedBy, Delivery, RequestedChange,
+    RequestedRollout, RequestedVersion,
+};
 
 pub(super) fn text(request: &ChangeRequest) -> String {
     let summary = &request.summary;
@@ -21,27 +25,40 @@ pub(super) fn text(request: &ChangeRequest) -> String {
         format!("note: {}", summary.note),
     ];
     lines.extend(request.rollout.as_ref().map(rollout));
+    if let Some(approvers) = &summary.approvers {
+        let names = if approvers.is_empty() { "nobody".to_owned() } else { approvers.join(", ") };
+        lines.push(format!("approvers: {names}"));
+    }
     if let Some(decision) = &summary.decision {
         lines.push(format!("{} by: {}, {}", summary.state.name(), decision.user, decision.at));
         if !decision.comment.is_empty() {
             lines.push(format!("comment: {}", decision.comment));
         }
     }
+    if !request.silent.is_empty() {
+        let nodes = request.silent.join(", ");
+        lines.push(format!("warning: {nodes} did not answer, so their clients are not counted"));
+    }
     if request.changes.is_empty() {
         lines.push(format!("the contents were purged: {}", summary.configs.join(", ")));
     }
     for change in &request.changes {
         lines.extend([String::new(), heading(change)]);
+        if let Some(effect) = &change.effect {
+            if summary.state == ChangeRequestState::Pending {
+                lines.push(audience(effect));
+            }
+            lines.extend(change.delivery.map(|it| delivery(it, effect)));
+            add_keys(&mut lines, effect);
+        }
         let before = change.before.clone().unwrap_or_default();
         let after = change.after.clone().unwrap_or_default();
         add_differences(&mut lines, "attributes", &attributes(&before), &attributes(&after));
+        add_differences(&mut lines, "own keys", &own_keys(&before), &own_keys(&after));
         add_differences(&mut lines, "content", &before.content, &after.content);
     }
     // An escape sequence in a content could otherwise hide a line from the reviewer.
-    let lines: Vec<_> = lines
-        .iter()
-        .map(|it| output::replace_control_characters(&it.replace('\t', "\\t")))
-        .collect();
+    let lines: Vec<_> = lines.iter().map(|line| visible(line)).collect();
     lines.join("\n")
 }
 
@@ -73,17 +90,23 @@ fn attributes(version: &RequestedVersion) -> String {
     lines.concat()
 }
 
-fn add_differences(lines: &mut Vec<String>, part: &str, before: &str, after: &str) {
-    let old: Vec<&str> = before.split_inclusive('\n').collect();
-    let new: Vec<&str> = after.split_inclusive('\n').collect();
-    for hunk in group_diff_ops(capture_diff_slices(Algorithm::Myers, &old, &new), CONTEXT) {
-        lines.push(format!("@@ {part}, line {}", hunk[0].new_range().start + 1));
-        for change in hunk.iter().flat_map(|it| it.iter_changes(&old, &new)) {
-            lines.push(format!(
-                "{}{}",
-                change.tag(),
-                change.value().trim_end_matches(['\r', '\n'])
-            ));
-        }
+fn own_keys(version: &RequestedVersion) -> String {
+    version.own_keys.iter().map(|key| visible(key) + "\n").collect()
+}
+
+fn delivery(Delivery { listeners, behind, superseded }: Delivery, effect: &ChangeEffect) -> String {
+    if superseded {
+        return "delivery: the config has changed again since".to_owned();
     }
+    let reached = listeners.saturating_sub(behind);
+    format!("delivery: {reached} of {listeners} clients have it{}", gray_clauses(effect))
+}
+
+fn add_keys(lines: &mut Vec<String>, ChangeEffect { diff, syntax, .. }: &ChangeEffect) {
+    lines.extend(syntax.as_ref().map(syntax_warning));
+    if diff.compared_by == ComparedBy::Keys && !diff.keys.is_empty() {
+        lines.push("@@ keys".to_owned());
+        lines.extend(diff.keys.iter().map(|key| format!(" {}", key_line(key))));
+    }
+    lines.extend(remarks(diff));
 }

@@ -1,8 +1,10 @@
 //! Protected namespaces and change requests, from the routes down to the planes.
 
 mod evasion;
+mod keys;
 mod on_call;
 mod people;
+mod promotion;
 mod requests;
 
 use crate::server::{Call, Server};
@@ -77,6 +79,13 @@ impl Team {
         assert!(error.contains(expected), "{request}: {error}");
     }
 
+    /// Publishes a config without a review.
+    fn store(&mut self, namespace: &str, data_id: &str, content: &str) {
+        let bypass = if namespace == "public" { "&bypass=setup" } else { "" };
+        let query = format!("namespace={namespace}&allow_invalid=true{bypass}");
+        self.ok(ADMIN, &format!("PUT /v1/configs/{data_id}?{query} {content}"));
+    }
+
     fn content(&mut self, data_id: &str) -> Value {
         self.ok(ADMIN, &format!("GET /v1/configs/{data_id}"))["content"].take()
     }
@@ -95,4 +104,9 @@ fn http(request: &str) -> Call {
     let (method, rest) = request.split_once(' ').expect("a method and a target");
     let (target, body) = rest.split_once(' ').unwrap_or((rest, ""));
     Call::http(format!("{method} {target}"), body.to_owned())
+}
+
+/// One field of all items of a list.
+fn column(items: &Value, field: &str) -> Value {
+    items.as_array().expect("a list").iter().map(|item| item[field].clone()).collect()
 }

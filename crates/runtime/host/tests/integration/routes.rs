@@ -166,7 +166,8 @@ fn compare(server: &mut Server, shape: Shape) -> Call {
 
 fn promote(server: &mut Server, shape: Shape) -> Call {
     store_in_two_namespaces(server, shape);
-    let configs: Value = shape.data_ids().map(|id| json!({"group": "g", "data_id": id})).collect();
+    let configs: Value =
+        shape.data_ids().map(|id| json!({"group": "g", "data_id": id, "whole": true})).collect();
     let body = json!({"from": "dev", "to": "public", "configs": configs});
     Call::http("POST /v1/config-promotion", body.to_string())
 }

@@ -38,6 +38,7 @@ const V1_CALLS: &[(&str, &str)] = &[
 /// Routes of `/v1` that change no config, or that have their own rules and tests.
 const V1_EXEMPT: &[&str] = &[
     "POST /v1/configs/plan",
+    "POST /v1/config-diff",
     "POST /v1/config-promotion",
     "PATCH /v1/config-retention",
     "POST /v1/config-changes/{revision}/revert",

@@ -1,7 +1,7 @@
 //! Finding out what has changed, and undoing it.
 
-use super::{ADMIN, Team};
-use serde_json::{Value, json};
+use super::{ADMIN, Team, column};
+use serde_json::json;
 
 const CHANGES: &str = "GET /v1/config-changes";
 
@@ -16,10 +16,6 @@ fn release(team: &mut Team) -> String {
     team.ok("ann", &format!("POST /v1/configs?request=release {changes}"));
     let approved = team.ok("bob", "POST /v1/change-requests/1/approve");
     format!("/v1/config-changes/{}", approved["decision"]["revision"])
-}
-
-fn column(list: &Value, name: &str) -> Value {
-    list.as_array().expect("a list").iter().map(|item| item[name].clone()).collect()
 }
 
 #[test]

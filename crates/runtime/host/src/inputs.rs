@@ -273,8 +273,29 @@ impl Host {
     /// # Errors
     /// If the frame is invalid. The caller must close the connection; nothing else changed.
     pub fn peer_frame(&self, now: Now, inbound: InboundId, frame: Bytes) -> Result<Flow, BadFrame> {
-        self.links.receive(now, inbound, frame)?;
+        self.peer_frames(now, inbound, [frame])
+    }
+
+    /// Like [`Self::peer_frame`], for the frames of one read. The node handles them together, so
+    /// they share its disk write and its replies. Once reading must pause, no more are taken.
+    ///
+    /// # Errors
+    /// If a frame is invalid. The caller must close the connection; earlier frames are processed.
+    pub fn peer_frames(
+        &self,
+        now: Now,
+        inbound: InboundId,
+        frames: impl IntoIterator<Item = Bytes>,
+    ) -> Result<Flow, BadFrame> {
+        let mut received = Ok(());
+        for frame in frames {
+            received = self.links.receive(now, inbound, frame);
+            if received.is_err() || self.links.reading(inbound) != Reading::Go {
+                break;
+            }
+        }
         self.driver.run(now);
+        received?;
         Ok(if self.links.reading(inbound) == Reading::Pause { Flow::Pause } else { Flow::Go })
     }
 

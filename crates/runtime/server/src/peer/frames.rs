@@ -44,11 +44,10 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
         mut progress: impl FnMut(),
     ) -> Result<Option<Bytes>, PeerError> {
         loop {
+            if let Some(frame) = self.next_buffered() {
+                return Ok(Some(frame));
+            }
             let wanted = match self.frame_len()? {
-                Some(len) if self.buffer.len() >= LEN_BYTES + len => {
-                    self.buffer.advance(LEN_BYTES);
-                    return Ok(Some(self.buffer.split_to(len).freeze()));
-                }
                 Some(len) => LEN_BYTES + len - self.buffer.len(),
                 None => READ_AHEAD_BYTES,
             };
@@ -61,6 +60,18 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
                 _ => {}
             }
         }
+    }
+
+    /// Takes the next frame if it has been read completely. `next` reports an invalid length.
+    pub(crate) fn next_buffered(&mut self) -> Option<Bytes> {
+        let len = self.frame_len().ok()?.filter(|len| self.buffer.len() >= LEN_BYTES + len)?;
+        self.buffer.advance(LEN_BYTES);
+        Some(self.buffer.split_to(len).freeze())
+    }
+
+    /// Size of the data that has been read but not taken.
+    pub(crate) fn buffered_bytes(&self) -> usize {
+        self.buffer.len()
     }
 
     fn frame_len(&self) -> Result<Option<usize>, PeerError> {
@@ -171,6 +182,15 @@ async fn with_timeout<T>(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn buffered_frames_end_before_an_invalid_length() {
+        let mut reader = FrameReader::new(&b"\0\0\0\x01a\0\0\0\x01b\0\0\0\0"[..], 8);
+        assert_eq!(reader.next().await.unwrap(), Some(Bytes::from("a")));
+        assert_eq!(reader.next_buffered(), Some(Bytes::from("b")));
+        assert_eq!(reader.next_buffered(), None);
+        assert!(matches!(reader.next().await, Err(PeerError::FrameSize { .. })));
+    }
 
     #[tokio::test]
     async fn large_frame_lets_other_tasks_run() {

@@ -354,17 +354,19 @@ async fn receive_frames(peers: &PeerContext, id: InboundId, source: ReadHalf<Str
             }
             frame = reader.next_with_progress(&mut progress) => frame,
         };
-        match frame {
+        let first = match frame {
             Ok(None) => return PeerError::ClosedByPeer,
             Err(error) => return error,
-            Ok(Some(frame)) => match crate::threads::handle_input(frame.len(), || {
-                peers.host.peer_frame(peers.clock.now(), id, frame)
-            }) {
-                Ok(Flow::Go) => {}
-                Ok(Flow::Pause) => must_check = true,
-                Err(BadFrame::Closed) => return PeerError::ClosedHere,
-                Err(error) => return PeerError::InvalidFrame(error.to_string()),
-            },
+            Ok(Some(frame)) => frame,
+        };
+        let bytes = first.len() + reader.buffered_bytes();
+        let frames = std::iter::once(first).chain(std::iter::from_fn(|| reader.next_buffered()));
+        let deliver = || peers.host.peer_frames(peers.clock.now(), id, frames);
+        match crate::threads::handle_input(bytes, deliver) {
+            Ok(Flow::Go) => {}
+            Ok(Flow::Pause) => must_check = true,
+            Err(BadFrame::Closed) => return PeerError::ClosedHere,
+            Err(error) => return PeerError::InvalidFrame(error.to_string()),
         }
     }
 }

@@ -300,9 +300,19 @@ impl Raft {
         self.pin_election_timeout();
     }
 
+    /// Whether new proposals wait, to share their messages. While the disks write the last batch,
+    /// they could not begin with another one anyway. The wait also ends when that batch is
+    /// committed, so that a slow disk of the leader does not hold up its followers.
+    fn is_writing_batch(&self) -> bool {
+        let log = &self.raw.raft.raft_log;
+        self.replica.writes.has_unpersisted_log()
+            && log.committed < log.last_index()
+            && !self.replica.is_sole_voter()
+    }
+
     /// Passes all queued proposals to the engine, as one append.
     fn propose_queued(&mut self) {
-        if !self.is_leader() {
+        if !self.is_leader() || self.is_writing_batch() {
             return;
         }
         let queued = std::iter::from_fn(|| self.replica.proposals.dequeue());

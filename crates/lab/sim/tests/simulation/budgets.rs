@@ -199,7 +199,8 @@ fn lone_write_keeps_its_budget() {
 #[test]
 fn concurrent_writes_keep_their_budget() {
     assert_write_budget(CONCURRENT, |engine| Cost {
-        messages: messages_per_write(engine),
+        // With Raft, the eight writes that arrive during an fsync share their messages.
+        messages: if engine == Engine::Raft { 1.3 } else { messages_per_write(engine) },
         bytes: 5_000.0,
         fsyncs: 0.6,
     });

@@ -10,6 +10,7 @@ use base::{
     RequestId,
 };
 
+mod batches;
 mod bytes;
 mod copies;
 mod formats;

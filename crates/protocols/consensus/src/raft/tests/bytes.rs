@@ -303,6 +303,9 @@ fn delayed_rejection_keeps_next_index_above_match() {
     let mut node = Raft::recover(settings, Now::START, RecoveredLog::default()).unwrap();
     node.raw.raft.become_candidate();
     node.raw.raft.become_leader();
+    for _ in 0..3 {
+        node.raw.propose(Vec::new(), vec![1]).unwrap();
+    }
     let mut step = |input| {
         protocol::step(&mut node, Now::START, input);
         while protocol::poll(&mut node).is_some() {}
@@ -312,9 +315,6 @@ fn delayed_rejection_keeps_next_index_above_match() {
             Message { index, reject, reject_hint: 1, ..blank(MessageKind::AppendReply, 2) };
         Input::Message { from: NodeId(2), message: message.into() }
     };
-    for n in 0..3 {
-        step(Input::Propose { id: ProposalId(n), data: vec![1].into() });
-    }
     step(reply(5, false));
     step(Input::Unreachable { peer: NodeId(2) });
     step(reply(5, true));

@@ -34,6 +34,7 @@
 //! If some nodes of that majority are down, there may be no leader until they return.
 //! `tests/copies.rs` tests these rules with random schedules.
 
+mod coalesce;
 mod fields;
 mod gate;
 mod inspect;
@@ -197,12 +198,13 @@ impl Protocol for Raft {
     }
 
     fn persisted(&mut self, write: CompletedWrite) {
-        for (to, mut message) in write.messages {
+        for (to, message) in write.messages {
             // Drops held replies of an earlier term, because they may refer to entries that a later
             // leader has replaced.
-            let is_current = |it: &mut Message| it.term == 0 || it.term >= self.raw.raft.term;
-            if message.as_raft_mut().is_some_and(is_current) {
-                self.replica.send(to, message);
+            if let Body::Raft(message) = message.0
+                && (message.term == 0 || message.term >= self.raw.raft.term)
+            {
+                self.send_coalesced(to, message);
             }
         }
         if write.ready > 0 {

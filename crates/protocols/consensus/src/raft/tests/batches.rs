@@ -35,7 +35,7 @@ fn concurrent_writes_share_messages() {
     };
     let messages = world.outputs.iter().filter(|(_, output)| is_counted(output)).count();
     println!("{messages} messages");
-    assert!(messages <= 300, "{messages} messages for 400 writes");
+    assert!(messages <= 180, "{messages} messages for 400 writes");
 }
 
 #[test]

@@ -195,6 +195,12 @@ impl Naming {
         self.health_checks.step(&mut self.context, Input::OwnerGone { owner, last_seen });
     }
 
+    /// Sends the changes that wait for others to share their delta.
+    fn flush_deltas(&mut self) {
+        self.ephemeral.step(&mut self.context, Input::Flush);
+        self.health_checks.step(&mut self.context, Input::Flush);
+    }
+
     pub(crate) fn receive(&mut self, from: NodeId, PeerMessage(body): PeerMessage) {
         self.note_exchange(from);
         self.context.absences.record_activity(self.context.time.instant(), from);
@@ -232,6 +238,7 @@ impl Naming {
             PeerBody::ForwardRequest(request) => self.execute_forwarded(from, *request),
             PeerBody::ForwardReply(reply) => self.receive_forward_reply(from, reply),
             PeerBody::VerifyRequest(request) => {
+                self.flush_deltas();
                 verify::reply(&mut self.context, &self.views, from, request);
             }
             PeerBody::VerifyReply(reply) => self.receive_verify_reply(from, reply),

@@ -48,7 +48,8 @@
 //!   sends it in reply to `Fetch` or to an outdated state. A `value` of `None` is a deletion, which
 //!   is a state like any other. If a delta is lost, the next digest finds the difference. If it is
 //!   repeated, late or out of order, its versions are not newer and its states are ignored. A node
-//!   that receives an outdated state replies with the newer one.
+//!   that receives an outdated state replies with the newer one. Under load, changes wait up to
+//!   `DELTA_INTERVAL` to share a delta.
 //! * `DeltaAck`: lets the sender send the next delta. If lost, the sender continues after
 //!   `DELTA_TIMEOUT`. The unsent changes of a peer are a set of keys, not a queue, so a slow peer
 //!   gets only the newest state of each record.
@@ -154,6 +155,7 @@ mod merge;
 mod message;
 mod orphan;
 mod owner;
+mod pace;
 mod peer;
 mod record;
 mod responsible;
@@ -171,6 +173,7 @@ pub use key::Key;
 pub use merge::HYBRID_TIME_MAX;
 pub use message::{Malformed, Message, OWNERS_PER_DIGEST, RECORDS_PER_DELTA, VERSIONS_PER_MESSAGE};
 pub use orphan::{ORPHAN_KEEP_TIME, ORPHAN_LISTED_TIME};
+pub use pace::DELTA_INTERVAL;
 pub use peer::{DELTA_TIMEOUT, DELTAS_IN_FLIGHT_MAX, DIGEST_PERIOD, PEER_SILENT_TIME, UNSENT_MAX};
 pub use record::{Entry, Record, RecordState};
 pub use responsible::{rendezvous_hash, responsible};
@@ -279,6 +282,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
             Input::ForwardedWrite { key, value, at } => self.forwarded_write(now, key, value, at),
             Input::ForwardedDelete { key, at } => self.forwarded_delete(now, key, at),
             Input::Merge { from, record } => self.merge(now, from, record),
+            Input::Flush => self.reset_paces(),
             Input::Repair { peer } => self.repair(now.instant, peer),
             Input::Activity { key } => self.record_activity(now, key),
             Input::Received { from, message } => self.received(now, from, message),

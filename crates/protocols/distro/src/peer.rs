@@ -6,6 +6,7 @@
 use crate::{
     Distro, Entry, Key, Message, OWNERS_PER_DIGEST, Output, RECORDS_PER_DELTA, Record,
     exchange::{Exchange, Recovery},
+    pace::DeltaPace,
     tombstone::Tombstones,
 };
 use alloc::{
@@ -41,6 +42,7 @@ pub(crate) struct Peer<K> {
     /// Sequence number and send time of each unacknowledged delta, oldest first.
     in_flight: VecDeque<(u64, Instant)>,
     last_number: u64,
+    pace: DeltaPace,
     digest_at: Instant,
     /// Arrival time of the latest message.
     last_seen: Instant,
@@ -63,6 +65,7 @@ impl<K: Key> Peer<K> {
             unsent: BTreeSet::new(),
             in_flight: VecDeque::new(),
             last_number: 0,
+            pace: DeltaPace::default(),
             digest_at: now,
             last_seen: now,
             exchanges: BTreeMap::new(),
@@ -125,8 +128,11 @@ impl<K: Key> Peer<K> {
         // The digest waits until all unsent records are sent, so that it covers only states that
         // the peer has received.
         let send = match self.in_flight.front() {
-            Some((_, sent)) if !self.unsent.is_empty() => sent.after(DELTA_TIMEOUT),
-            Some(_) | None => self.digest_at,
+            _ if self.unsent.is_empty() => self.digest_at,
+            Some((_, sent)) if self.in_flight.len() >= DELTAS_IN_FLIGHT_MAX => {
+                sent.after(DELTA_TIMEOUT)
+            }
+            Some(_) | None => self.pace.next_at(stepped),
         };
         compare.map_or(send, |at| at.min(send))
     }
@@ -214,6 +220,12 @@ impl<K: Key, V: Clone> Distro<K, V> {
         }
     }
 
+    pub(crate) fn reset_paces(&mut self) {
+        for peer in self.peers.values_mut() {
+            peer.pace = DeltaPace::default();
+        }
+    }
+
     /// Sends all deltas and digests that are due. Called once after each input, so that all changes
     /// of one input share a delta.
     pub(crate) fn flush(&mut self, now: Instant) {
@@ -222,6 +234,9 @@ impl<K: Key, V: Clone> Distro<K, V> {
                 peer.in_flight.clear();
             }
             while !peer.unsent.is_empty() && peer.in_flight.len() < DELTAS_IN_FLIGHT_MAX {
+                if peer.unsent.len() < RECORDS_PER_DELTA && !peer.pace.take(now) {
+                    break;
+                }
                 let records = peer.take_unsent(&self.entries, &self.tombstones);
                 peer.last_number += 1;
                 let number = peer.last_number;

@@ -85,6 +85,9 @@ pub enum Input<K, V> {
         /// The received state.
         record: Record<K, V>,
     },
+    /// Sends the changes that only wait for `DELTA_INTERVAL`, so that the next message of the
+    /// caller does not overtake them.
+    Flush,
     /// Compares all records with a peer now, even if the digests match. Ignored without a link.
     Repair {
         /// The peer to compare with.

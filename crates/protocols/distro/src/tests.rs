@@ -8,6 +8,7 @@ mod forward;
 mod laws;
 mod network;
 mod orders;
+mod pace;
 mod scripts;
 mod siblings;
 mod single_node;

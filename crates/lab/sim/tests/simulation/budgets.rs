@@ -202,17 +202,17 @@ fn concurrent_writes_keep_their_budget() {
         // With Raft, the eight writes that arrive during an fsync share their messages.
         messages: if engine == Engine::Raft { 1.3 } else { messages_per_write(engine) },
         bytes: 5_000.0,
-        fsyncs: 0.6,
+        fsyncs: 0.5,
     });
 }
 
 /// Each peer receives a delta and acknowledges it.
 #[test]
 fn lone_registration_keeps_its_budget() {
-    assert_registration_budget(LONE, Cost { messages: 4.0, bytes: 450.0, fsyncs: 0.0 });
+    assert_registration_budget(LONE, Cost { messages: 4.0, bytes: 320.0, fsyncs: 0.0 });
 }
 
 #[test]
 fn concurrent_registrations_keep_their_budget() {
-    assert_registration_budget(CONCURRENT, Cost { messages: 4.0, bytes: 450.0, fsyncs: 0.0 });
+    assert_registration_budget(CONCURRENT, Cost { messages: 0.35, bytes: 60.0, fsyncs: 0.0 });
 }

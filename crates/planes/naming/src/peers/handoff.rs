@@ -193,6 +193,7 @@ impl Naming {
             let now = self.context.time.instant();
             self.context.nodes.is_leaving = true;
             self.peers.handoff = Some(Handoff::new(now));
+            self.flush_deltas();
             self.warm_start.write_soon(now);
             self.continue_leaving();
         }

@@ -260,6 +260,7 @@ impl Naming {
         id: RequestId,
         after: Option<&ServiceKey>,
     ) -> Result<Execution, Refusal> {
+        self.flush_deltas();
         self.peers.verifications.start(&mut self.context, &self.views, to, id, after)?;
         self.reply_to_verifications();
         Ok(Execution::Later)

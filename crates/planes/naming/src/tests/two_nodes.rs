@@ -189,6 +189,7 @@ fn received_records_share_texts() {
     };
     pair.step(0, Input::Request { from: client, id: RequestId(2), request: batch });
     pair.register(1, 2, 90);
+    pair.wait(distro::DELTA_INTERVAL);
 
     let receiver = &pair.nodes[1];
     let name = receiver.views.shared_key(&service());

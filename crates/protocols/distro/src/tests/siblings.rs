@@ -40,6 +40,7 @@ fn deletion_brings_its_replacement_over_a_congested_link() {
             deletions += 1;
         }
         core.step(now, Input::Received { from: peer, message: Message::DeltaAck { number } });
+        core.step(now, Input::Flush);
     }
     assert_eq!(deletions, addresses);
 }

@@ -26,8 +26,8 @@ pub enum Message<K, V> {
         /// At most `RECORDS_PER_DELTA`.
         records: Vec<Record<K, V>>,
     },
-    /// The delta was merged, and the next one may follow. If lost, the sender continues after
-    /// `DELTA_TIMEOUT`.
+    /// The deltas up to this one were merged, and more may follow. If lost, the sender continues
+    /// after `DELTA_TIMEOUT`.
     DeltaAck {
         /// Sequence number of the delta.
         number: u64,

@@ -31,3 +31,22 @@ impl DeltaPace {
         has_token
     }
 }
+
+/// Selects the deltas of one peer to acknowledge. An acknowledgement covers all earlier deltas, so
+/// every second one suffices while they come in quick succession.
+#[derive(Debug, Default)]
+pub(crate) struct AckPace {
+    /// The next delta gets no acknowledgement if it arrives before this time.
+    skip_until: Option<Instant>,
+}
+
+impl AckPace {
+    /// Notes a delta, and returns whether to acknowledge it.
+    pub(crate) fn note_delta(&mut self, now: Instant) -> bool {
+        // One unacknowledged delta must not block the sender.
+        const { assert!(crate::DELTAS_IN_FLIGHT_MAX > 1) };
+        let is_due = self.skip_until.is_none_or(|until| until <= now);
+        self.skip_until = is_due.then(|| now.after(2 * DELTA_INTERVAL));
+        is_due
+    }
+}

@@ -6,7 +6,7 @@
 use crate::{
     Distro, Entry, Key, Message, OWNERS_PER_DIGEST, Output, RECORDS_PER_DELTA, Record,
     exchange::{Exchange, Recovery},
-    pace::DeltaPace,
+    pace::{AckPace, DeltaPace},
     tombstone::Tombstones,
 };
 use alloc::{
@@ -43,6 +43,7 @@ pub(crate) struct Peer<K> {
     in_flight: VecDeque<(u64, Instant)>,
     last_number: u64,
     pace: DeltaPace,
+    acks: AckPace,
     digest_at: Instant,
     /// Arrival time of the latest message.
     last_seen: Instant,
@@ -66,6 +67,7 @@ impl<K: Key> Peer<K> {
             in_flight: VecDeque::new(),
             last_number: 0,
             pace: DeltaPace::default(),
+            acks: AckPace::default(),
             digest_at: now,
             last_seen: now,
             exchanges: BTreeMap::new(),
@@ -186,7 +188,11 @@ impl<K: Key, V: Clone> Distro<K, V> {
                 for record in records {
                     self.merge(now, from, record);
                 }
-                self.send(from, Message::DeltaAck { number });
+                if let Some(peer) = self.peers.get_mut(&from)
+                    && peer.acks.note_delta(now.instant)
+                {
+                    self.send(from, Message::DeltaAck { number });
+                }
             }
             Message::DeltaAck { number } => self.delta_acked(from, number),
             Message::Digest { summaries } => self.compare_digests(now.instant, from, &summaries),

@@ -24,6 +24,7 @@ fn steady_writes_share_deltas_and_wait_one_interval() {
     network.wait(DELTA_INTERVAL + LATENCY);
     assert_eq!(network.nodes[&NodeId(2)].len(), 200);
     assert_eq!(network.traffic["delta"], 44);
+    assert_eq!(network.traffic["taken"], 22);
 }
 
 #[test]

@@ -57,6 +57,7 @@ impl ModelDisk {
             )
             | QueuedJob::InstallTables(..)
             | QueuedJob::InstallLog(..)
+            | QueuedJob::Stagger(_)
             | QueuedJob::UrgeReclaim
             | QueuedJob::Reclaim(_) => None,
         }

@@ -1,21 +1,18 @@
 //! Writes the log to standard error, one line per event, as JSON or as readable text. Control
 //! characters are escaped, because logged names and ids can come from clients.
 
+mod fields;
+
 use super::systemd::priority_prefix;
-use serde_json::{Map, Value};
+use fields::Fields;
 use server::{LineKind, LogFormat, LogLevel, LogQueue};
 use std::{
-    fmt::{self, Debug, Write},
+    fmt,
     io::IsTerminal,
     sync::{Arc, LazyLock},
     time::Duration,
 };
-use tracing::{
-    Event, Level, Subscriber,
-    field::{Field, Visit},
-    level_filters::LevelFilter,
-    span::Record,
-};
+use tracing::{Event, Level, Metadata, Subscriber, level_filters::LevelFilter, span::Record};
 use tracing_subscriber::{
     field::RecordFields,
     filter::Targets,
@@ -112,138 +109,74 @@ where
         mut writer: Writer<'_>,
         event: &Event<'_>,
     ) -> fmt::Result {
-        let mut ts = String::new();
-        SystemTime.format_time(&mut Writer::new(&mut ts))?;
-        let mut fields = Fields::default();
-        event.record(&mut fields);
+        let mut fields = Fields::of(event);
         for span in context.event_scope().into_iter().flatten() {
-            let extensions = span.extensions();
-            fields.add_span(
-                extensions
-                    .get::<FormattedFields<N>>()
-                    .map_or("", |span_fields| span_fields.as_str()),
-            );
+            if let Some(stored) = span.extensions().get::<FormattedFields<N>>() {
+                fields.add_stored(&stored.fields);
+            }
         }
-        let (level, target) = (event.metadata().level(), event.metadata().target());
-        let line = if self.json {
-            fields.json(&ts, level, target)
+        writer.write_str(priority_prefix(*event.metadata().level()))?;
+        if self.json {
+            write_json(&mut writer, event.metadata(), &fields)
         } else {
-            fields.pretty(&ts, level, target)
-        };
-        writeln!(writer, "{}{line}", priority_prefix(*level))
+            write_pretty(&mut writer, event.metadata(), &fields)
+        }
     }
 }
 
-/// Stores the fields of a span as JSON, so that `LineFormat` can add them to each event in that
-/// span.
+/// Every config write has an audit line, so this avoids the cost of `write!`. Targets and the names
+/// of fields come from the source code, and need no escaping.
+fn write_json(writer: &mut Writer<'_>, event: &Metadata<'_>, fields: &Fields) -> fmt::Result {
+    let level = event.level().as_str().to_ascii_lowercase();
+    let message = serde_json::to_string(fields.message()).expect("any text is valid JSON");
+    writer.write_str(r#"{"ts":""#)?;
+    SystemTime.format_time(writer)?;
+    write_all(writer, &[r#"","level":""#, &level, r#"","msg":"#, &message])?;
+    write_all(writer, &[r#","target":""#, event.target(), "\""])?;
+    for (name, value) in fields.sorted() {
+        write_all(writer, &[",\"", name, "\":", value])?;
+    }
+    writer.write_str("}\n")
+}
+
+fn write_pretty(writer: &mut Writer<'_>, event: &Metadata<'_>, fields: &Fields) -> fmt::Result {
+    SystemTime.format_time(writer)?;
+    write!(writer, " {:>5} {}", event.level(), fields.message().escape_debug())?;
+    for (name, value) in fields.sorted() {
+        write_all(writer, &[" ", name, "=", value])?;
+    }
+    writeln!(writer, "  ({})", event.target())
+}
+
+fn write_all(writer: &mut Writer<'_>, parts: &[&str]) -> fmt::Result {
+    parts.iter().try_for_each(|part| writer.write_str(part))
+}
+
+/// Stores the fields of a span, so that `LineFormat` can add them to each event in that span.
 struct SpanFields;
 
 impl<'w> FormatFields<'w> for SpanFields {
     fn format_fields<R: RecordFields>(&self, mut writer: Writer<'w>, fields: R) -> fmt::Result {
-        let mut own = Fields::default();
-        fields.record(&mut own);
-        write!(writer, "{}", Value::Object(own.others))
+        writer.write_str(&Fields::of(&fields).to_stored())
     }
 
-    /// Replaces the fields that are recorded again. The default would append a second JSON object.
+    /// Replaces the fields that are recorded again. The default would append them.
     fn add_fields(
         &self,
         current: &'w mut FormattedFields<Self>,
         fields: &Record<'_>,
     ) -> fmt::Result {
-        let mut own = Fields::default();
-        fields.record(&mut own);
-        own.add_span(&current.fields);
-        current.fields = Value::Object(own.others).to_string();
+        let mut own = Fields::of(fields);
+        own.add_stored(&current.fields);
+        current.fields = own.to_stored();
         Ok(())
-    }
-}
-
-#[derive(Default)]
-struct Fields {
-    message: String,
-    others: Map<String, Value>,
-}
-
-impl Fields {
-    /// Adds the fields of a surrounding span. Fields closer to the event take precedence.
-    fn add_span(&mut self, span_fields: &str) {
-        let Ok(span_fields) = serde_json::from_str::<Map<String, Value>>(span_fields) else {
-            return;
-        };
-        for (name, value) in span_fields {
-            self.others.entry(name).or_insert(value);
-        }
-    }
-
-    fn json(self, ts: &str, level: &Level, target: &str) -> String {
-        let text = |text: &str| Value::from(text).to_string();
-        let mut line = format!(
-            "{{\"ts\":{},\"level\":{},\"msg\":{},\"target\":{}",
-            text(ts),
-            text(&level.as_str().to_ascii_lowercase()),
-            text(&self.message),
-            text(target)
-        );
-        for (name, value) in self.others {
-            line.push_str(&format!(",{}:{value}", text(&name)));
-        }
-        line.push('}');
-        line
-    }
-
-    fn pretty(self, ts: &str, level: &Level, target: &str) -> String {
-        let mut line = format!("{ts} {level:>5} {}", self.message.escape_debug());
-        for (name, value) in self.others {
-            // `value` needs no escaping here, because it prints as JSON, which quotes and escapes
-            // strings.
-            line.push_str(&format!(" {name}={value}"));
-        }
-        line.push_str(&format!("  ({target})"));
-        line
-    }
-
-    fn insert(&mut self, field: &Field, value: Value) {
-        match (field.name(), value) {
-            ("message", Value::String(message)) => self.message = message,
-            (name, value) => {
-                self.others.insert(name.to_owned(), value);
-            }
-        }
-    }
-}
-
-impl Visit for Fields {
-    fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
-        let mut text = String::new();
-        write!(text, "{value:?}").expect("a string takes all text");
-        self.insert(field, text.into());
-    }
-
-    fn record_str(&mut self, field: &Field, value: &str) {
-        self.insert(field, value.into());
-    }
-
-    fn record_u64(&mut self, field: &Field, value: u64) {
-        self.insert(field, value.into());
-    }
-
-    fn record_i64(&mut self, field: &Field, value: i64) {
-        self.insert(field, value.into());
-    }
-
-    fn record_bool(&mut self, field: &Field, value: bool) {
-        self.insert(field, value.into());
-    }
-
-    fn record_f64(&mut self, field: &Field, value: f64) {
-        self.insert(field, value.into());
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::Value;
     use std::sync::Mutex;
 
     #[derive(Clone, Default)]
@@ -297,6 +230,20 @@ mod tests {
             (&line["level"], line["ts"].as_str().map(|ts| ts.len() > 20)),
             (&"warn".into(), Some(true))
         );
+    }
+
+    #[test]
+    fn fields_are_sorted_and_have_their_newest_values() {
+        let log = || {
+            let span = tracing::error_span!("node", node = "old", id = 7);
+            span.record("node", "new");
+            span.in_scope(|| tracing::warn!(target: "t", ok = true, detail = "a=\n", "look"));
+        };
+        let json = r#"Z","level":"warn","msg":"look","target":"t","detail":"a=\n","id":7,"node":"new","ok":true}"#;
+        let pretty = r#"Z  WARN look detail="a=\n" id=7 node="new" ok=true  (t)"#;
+        for (text, expected) in [(lines(true, log), json), (lines(false, log), pretty)] {
+            assert!(text.ends_with(&format!("{expected}\n")), "{text}");
+        }
     }
 
     #[test]

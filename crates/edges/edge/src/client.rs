@@ -114,7 +114,16 @@ pub struct ConnectedClient {
     /// The users whose credentials it has shown. An SDK has one.
     pub users: Vec<Arc<str>>,
     /// The ephemeral instances that end with it, sorted by service.
-    pub instances: Arc<Vec<(ServiceKey, InstanceAddress)>>,
+    pub instances: Arc<Vec<ServiceInstances>>,
+}
+
+/// The ephemeral instances of one connection in one service.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ServiceInstances {
+    /// Their service.
+    pub service: ServiceKey,
+    /// Never empty.
+    pub addresses: Arc<[InstanceAddress]>,
 }
 
 /// An ephemeral instance whose registration or heartbeat a user has sent to this node over HTTP.

@@ -70,7 +70,7 @@ pub use backup::{Backup, BackupParts, BackupRefusal};
 pub use cache_rights::{CacheUse, UserAcl, cache_rights};
 pub use client::{
     CallId, ConnectedClient, HostPort, HttpRegistration, Login, MoveClients, QuotaOwner,
-    login_nonce,
+    ServiceInstances, login_nonce,
 };
 pub use config_archive::{
     ArchiveFile, ArchiveFormat, ArchivedConfigs, EXPORT_BYTES_MAX, EXPORT_CONFIGS_MAX, ExportError,

@@ -562,7 +562,10 @@ impl Session {
     }
 
     fn reply(&mut self, now: Now, views: &impl Views, id: RequestId, reply: edge::Reply) {
-        let has_succeeded = self.client.instances.note_reply(id, &reply);
+        let has_succeeded = self
+            .client
+            .instances
+            .note_reply(id, &reply, |key| Some(views.service(key)?.key.clone()));
         match self.pending_requests.remove(&id) {
             Some(Some(call)) => {
                 // The call may have ended meanwhile.

@@ -1,6 +1,10 @@
 //! The ephemeral instances of a gRPC connection, as the registry has confirmed them.
+//!
+//! A session must know them at once when a permission ends, so it cannot ask the registry. To stay
+//! small, this list shares its texts with the registry, and equal addresses between services.
 
 use base::RequestId;
+use edge::ServiceInstances;
 use naming::{ClientId, InstanceAddress, Reply, Request, ServiceKey};
 use std::sync::Arc;
 
@@ -14,13 +18,13 @@ enum Change {
 pub(crate) struct Instances {
     /// Sorted by service. Most connections have one, for which a map would take ten times the
     /// memory.
-    confirmed: Arc<Vec<(ServiceKey, InstanceAddress)>>,
+    confirmed: Arc<Vec<ServiceInstances>>,
     /// These take effect even if the client has cancelled its call.
     pending: Vec<(RequestId, ServiceKey, Change)>,
 }
 
 impl Instances {
-    pub(crate) fn all(&self) -> &Arc<Vec<(ServiceKey, InstanceAddress)>> {
+    pub(crate) fn all(&self) -> &Arc<Vec<ServiceInstances>> {
         &self.confirmed
     }
 
@@ -55,8 +59,14 @@ impl Instances {
         self.pending.push((id, service.clone(), change));
     }
 
-    /// Returns false if a change of the instances has failed.
-    pub(crate) fn note_reply(&mut self, id: RequestId, reply: &edge::Reply) -> bool {
+    /// Returns false if a change of the instances has failed. `shared_key` finds the registry's own
+    /// copy of a key.
+    pub(crate) fn note_reply(
+        &mut self,
+        id: RequestId,
+        reply: &edge::Reply,
+        shared_key: impl FnOnce(&ServiceKey) -> Option<ServiceKey>,
+    ) -> bool {
         let Some(at) = self.pending.iter().position(|(pending, ..)| *pending == id) else {
             return true;
         };
@@ -66,26 +76,23 @@ impl Instances {
             return false;
         }
         let all = Arc::make_mut(&mut self.confirmed);
-        let range =
-            all.partition_point(|it| it.0 < service)..all.partition_point(|it| it.0 <= service);
-        let addresses = match change {
-            Change::Replace(addresses) => addresses,
-            Change::Remove(address) => {
-                let present = all[range.clone()].iter().map(|(_, it)| it);
-                // As in the registry, the cluster name counts only if it matches.
-                let is_exact = present.clone().any(|it| *it == address);
-                let stays = |it: &&InstanceAddress| {
-                    if is_exact {
-                        **it != address
-                    } else {
-                        it.ip != address.ip || it.port != address.port
-                    }
-                };
-                present.filter(stays).cloned().collect()
-            }
+        let found = all.binary_search_by(|it| it.service.cmp(&service));
+        let addresses = match (change, found) {
+            (Change::Replace(addresses), _) => addresses,
+            (Change::Remove(address), Ok(at)) => without(&all[at].addresses, &address),
+            (Change::Remove(_), Err(_)) => Vec::new(),
         };
-        all.reserve_exact(addresses.len().saturating_sub(range.len()));
-        all.splice(range, addresses.into_iter().map(|address| (service.clone(), address)));
+        match found {
+            Ok(at) if addresses.is_empty() => drop(all.remove(at)),
+            Ok(at) => all[at].addresses = share(addresses, all.get(at)),
+            Err(_) if addresses.is_empty() => {}
+            Err(at) => {
+                let addresses = share(addresses, all.get(at.saturating_sub(1)));
+                let service = shared_key(&service).unwrap_or(service);
+                all.reserve_exact(1);
+                all.insert(at, ServiceInstances { service, addresses });
+            }
+        }
         true
     }
 
@@ -94,10 +101,74 @@ impl Instances {
         &mut self,
         is_selected: impl Fn(&ServiceKey) -> bool,
     ) -> Vec<ServiceKey> {
-        let removed =
-            Arc::make_mut(&mut self.confirmed).extract_if(.., |(service, _)| is_selected(service));
-        let mut services: Vec<ServiceKey> = removed.map(|(service, _)| service).collect();
-        services.dedup();
-        services
+        let all = Arc::make_mut(&mut self.confirmed);
+        all.extract_if(.., |it| is_selected(&it.service)).map(|it| it.service).collect()
+    }
+}
+
+/// As in the registry, the cluster name counts only if it matches.
+fn without(present: &[InstanceAddress], removed: &InstanceAddress) -> Vec<InstanceAddress> {
+    let is_exact = present.contains(removed);
+    let stays = |it: &&InstanceAddress| {
+        if is_exact { *it != removed } else { it.ip != removed.ip || it.port != removed.port }
+    };
+    present.iter().filter(stays).cloned().collect()
+}
+
+/// Most clients have one address in all services, and a batch repeats its cluster name.
+fn share(
+    mut addresses: Vec<InstanceAddress>,
+    neighbor: Option<&ServiceInstances>,
+) -> Arc<[InstanceAddress]> {
+    if let Some(equal) = neighbor.filter(|it| it.addresses[..] == addresses[..]) {
+        return Arc::clone(&equal.addresses);
+    }
+    if let Some((first, others)) = addresses.split_first_mut() {
+        for other in others {
+            if other.ip == first.ip {
+                other.ip = Arc::clone(&first.ip);
+            }
+            if other.cluster_name == first.cluster_name {
+                other.cluster_name = Arc::clone(&first.cluster_name);
+            }
+        }
+    }
+    addresses.into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn key(name: &str) -> ServiceKey {
+        ServiceKey { namespace: "public".into(), group: "g".into(), name: name.into() }
+    }
+
+    fn address(port: u16) -> InstanceAddress {
+        InstanceAddress { ip: "127.0.0.1".into(), port, cluster_name: "DEFAULT".into() }
+    }
+
+    fn confirm(instances: &mut Instances, shared: &ServiceKey, change: Change) {
+        instances.pending.push((RequestId(1), key(&shared.name), change));
+        let reply = edge::Reply::Naming(Reply::Done);
+        assert!(instances.note_reply(RequestId(1), &reply, |_| Some(shared.clone())));
+    }
+
+    #[test]
+    fn services_share_texts_and_addresses_but_change_alone() {
+        let instances = &mut Instances::default();
+        let keys = ["b", "a"].map(key);
+        for shared in &keys {
+            confirm(instances, shared, Change::Replace(vec![address(1), address(2)]));
+        }
+        let [a, b] = &instances.all()[..] else { panic!("{instances:?}") };
+        assert!(Arc::ptr_eq(&b.service.name, &keys[0].name));
+        assert!(Arc::ptr_eq(&a.addresses, &b.addresses));
+        assert!(Arc::ptr_eq(&a.addresses[0].ip, &a.addresses[1].ip));
+        for port in [1, 2, 2] {
+            confirm(instances, &keys[0], Change::Remove(address(port)));
+        }
+        assert_eq!(instances.all()[0].addresses.len(), 2);
+        assert_eq!(instances.take_services(|_| true), [key("a")]);
     }
 }

@@ -10,7 +10,7 @@ use crate::{
 use access::{Action, Change, Permission, Principal, Resource};
 use api_types::{Connection, Connections, Registrations, UserInstance, rfc3339};
 use base::ConnectionId;
-use edge::{ConnectedClient, Right, ask};
+use edge::{ConnectedClient, Right, ServiceInstances, ask};
 use naming::ServiceKey;
 use serde::Serialize;
 use std::sync::Arc;
@@ -43,7 +43,7 @@ fn describe(cx: &Context<'_>, client: ConnectedClient) -> Connection {
         sdk: client.agent,
         application: client.application,
         since: rfc3339(client.since_ms),
-        instances: client.instances.len(),
+        instances: client.instances.iter().map(|it| it.addresses.len()).sum(),
     }
 }
 
@@ -155,14 +155,18 @@ fn own_registrations(cx: &Context<'_>, clients: &[ConnectedClient]) -> Vec<UserI
     let mut all: Vec<_> =
         by_http.map(|it| item(it.service, it.ip, it.port, it.users, None)).collect();
     for client in clients {
-        for (service, address) in client.instances.iter().cloned() {
-            all.push(item(
-                service,
-                address.ip,
-                address.port,
-                client.users.clone(),
-                Some(client.connection.to_string()),
-            ));
+        for ServiceInstances { service, addresses } in client.instances.iter() {
+            for address in addresses.iter() {
+                let connection = Some(client.connection.to_string());
+                let users = client.users.clone();
+                all.push(item(
+                    service.clone(),
+                    address.ip.clone(),
+                    address.port,
+                    users,
+                    connection,
+                ));
+            }
         }
     }
     all

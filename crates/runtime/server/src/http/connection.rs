@@ -27,7 +27,7 @@ use crate::{
 use base::{Budget, Limit};
 use edge::{CallId, Login};
 use host::{Arrival, Host, Sending, TransportId};
-use http::{HeaderMap, Request, Response};
+use http::{HeaderMap, HeaderValue, Request, Response, Version, header::DATE};
 use hyper::body::Incoming;
 use std::{
     convert::Infallible,
@@ -312,10 +312,19 @@ pub(crate) fn handle(
         let counters = &connection.shared.request_counters;
         let route = counters.route(request.method(), request.uri().path());
         let start = std::time::Instant::now();
-        let response = plain::serve(connection.clone(), request).await;
+        let needs_date = request.version() == Version::HTTP_2;
+        let mut response = plain::serve(connection.clone(), request).await;
+        if needs_date {
+            response.headers_mut().insert(DATE, current_date());
+        }
         counters.record_http(route, response.status().as_u16(), start.elapsed());
         Ok(guard.respond(response))
     })
+}
+
+fn current_date() -> HeaderValue {
+    let date = httpdate::fmt_http_date(std::time::SystemTime::now());
+    HeaderValue::try_from(date).expect("a date is ASCII")
 }
 
 /// Closes the connection if the client has abandoned too many requests. It checks whenever a

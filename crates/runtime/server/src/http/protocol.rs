@@ -136,6 +136,9 @@ fn http2_builder(limits: &Limits, executor: LocalExecutor) -> http2::Builder<Loc
     let mut builder = http2::Builder::new(executor);
     builder
         .timer(TokioTimer::new())
+        // Each new date would take an entry in the header table of the connection, until that has
+        // several kilobytes. gRPC needs no date, and other responses get theirs in `connection`.
+        .auto_date_header(false)
         .max_concurrent_streams(limits.streams_max)
         .max_header_list_size(limits.header_bytes_max)
         .max_pending_accept_reset_streams(limits.resets_max)

@@ -309,6 +309,7 @@ impl Session {
         for early in self.early.drain(..waited).collect::<Vec<_>>() {
             self.unary(now, views, early.call, early.forwarded, &early.payload);
         }
+        self.early.shrink_to_fit();
     }
 
     fn unary(

@@ -82,7 +82,8 @@ pub(crate) struct Streams {
     excess: Option<Excess>,
     /// Progress with chunks and with long responses.
     pub(crate) progress: ReadProgress,
-    queues: BTreeMap<StreamId, Queue>,
+    /// Boxed, because a map allocates room for eleven values, and most connections have one.
+    queues: BTreeMap<StreamId, Box<Queue>>,
 }
 
 /// Reading progress of a client whose unsent data exceeds `StreamLimits::bytes_max`.
@@ -111,7 +112,7 @@ impl Streams {
     /// Opens a stream. It replaces an earlier one with the same id.
     pub(crate) fn open(&mut self, now: Instant, id: StreamId) {
         self.remove(now, id);
-        self.queues.insert(id, Queue::default());
+        self.queues.insert(id, Box::default());
     }
 
     pub(crate) fn remove(&mut self, now: Instant, id: StreamId) {
@@ -153,7 +154,7 @@ impl Streams {
     fn must_read(&self) -> bool {
         let is_closing =
             |queue: &Queue| queue.ended && (queue.in_transit.is_some() || !queue.chunks.is_empty());
-        self.bytes > self.limits.bytes_max || self.queues.values().any(is_closing)
+        self.bytes > self.limits.bytes_max || self.queues.values().map(Box::as_ref).any(is_closing)
     }
 
     pub(crate) fn end_all(&mut self) {

@@ -170,7 +170,9 @@ fn stream(
         id: StreamId::Grpc,
         // Only the client ends a stream with `Ok`. The Python SDK would take that status from the
         // server for a healthy connection, and never reconnect.
-        trailers: Some(trailers(Status::Unavailable, "the server ended the stream: connect again")),
+        trailers: Some(|| {
+            trailers(Status::Unavailable, "the server ended the stream: connect again")
+        }),
         number: Some((number, connection.grpc_streams.clone())),
         request_end: Some(request_end),
         rest: Parts::default(),

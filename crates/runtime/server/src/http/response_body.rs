@@ -67,7 +67,8 @@ pub(crate) struct StreamBody {
     pub(crate) clock: Clock,
     pub(crate) connection: TransportId,
     pub(crate) id: StreamId,
-    pub(crate) trailers: Option<HeaderMap>,
+    /// Builds the trailers with which the server ends the stream, which is usually hours away.
+    pub(crate) trailers: Option<fn() -> HeaderMap>,
     /// Number of this gRPC stream on its connection, and the number of the newest one. Only the
     /// newest stream receives data.
     pub(crate) number: Option<(u64, Arc<AtomicU64>)>,
@@ -185,7 +186,7 @@ impl StreamBody {
         self.rest = match self.host.poll_stream(now, self.connection, self.id, context.waker()) {
             Poll::Pending => return Poll::Pending,
             Poll::Ready(None) => {
-                return Poll::Ready(self.trailers.take().map(Frame::trailers).map(Ok));
+                return Poll::Ready(self.trailers.take().map(|build| Ok(Frame::trailers(build()))));
             }
             Poll::Ready(Some(Chunk::Bytes(content))) => Parts { head: Bytes::new(), content },
             Poll::Ready(Some(Chunk::Payload(payload))) => grpc::frame(payload),

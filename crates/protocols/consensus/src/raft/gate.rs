@@ -50,9 +50,7 @@ impl Gate<'_> {
             MessageKind::Append => {
                 if let Some(index) = self.differs_at(message) {
                     Decision::Differs(index)
-                } else if message.entries.is_empty()
-                    || self.raw.store().bytes() <= 2 * self.log_bytes_max
-                {
+                } else if self.has_room_for(message) {
                     Decision::Take
                 } else {
                     Decision::Refuse(MessageFault::LogFull)
@@ -117,6 +115,16 @@ impl Gate<'_> {
 }
 
 impl Gate<'_> {
+    /// A full log takes no entries. Nor does it accept an empty probe that would only invite them:
+    /// the leader would send its backlog, find it lost, and probe again. Other empty appends pass,
+    /// because they can lead to a compaction or a snapshot.
+    fn has_room_for(&self, append: &Message) -> bool {
+        let log = &self.raw.raft.raft_log;
+        let invites_entries = append.index <= log.committed && append.commit > log.last_index();
+        self.raw.store().bytes() <= 2 * self.log_bytes_max
+            || append.entries.is_empty() && !invites_entries
+    }
+
     /// Whether the sender claims leadership in a term for which this node knows another leader.
     fn is_second_leader(&self, from: NodeId, message: &Message) -> bool {
         let raft = &self.raw.raft;

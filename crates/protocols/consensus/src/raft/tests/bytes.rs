@@ -323,6 +323,26 @@ fn delayed_rejection_keeps_next_index_above_match() {
     assert!(progress.next_idx > progress.matched, "{progress:?}");
 }
 
+#[test]
+fn full_follower_does_not_invite_entries() {
+    let mut settings = Settings::new(NodeId(1), [1, 2, 3].map(NodeId).to_vec(), 1);
+    (settings.log_bytes_max, settings.entry_bytes_max) = (4000, 1000);
+    let mut node = Raft::recover(settings, Now::START, RecoveredLog::default()).unwrap();
+    let entry = |index| LogEntry { term: 2, index, content: Content::Data(vec![7; 1000].into()) };
+    let entries = (2..=11).map(entry).collect();
+    let append = Message { index: 1, log_term: 1, entries, ..blank(MessageKind::Append, 2) };
+    assert_eq!(node.receive(NodeId(2), append.into()), Ok(()));
+    let probe = |node: &mut Raft, index| {
+        let probe = Message { index, log_term: 2, commit: 20, ..blank(MessageKind::Append, 2) };
+        node.receive(NodeId(2), probe.into())
+    };
+    assert_eq!(probe(&mut node, 11), Ok(()), "it commits the log");
+    assert_eq!(probe(&mut node, 20), Ok(()), "its rejection stops the leader's entries");
+    assert_eq!(probe(&mut node, 11), Err(MessageFault::LogFull));
+    node.replica.settings.log_bytes_max *= 2;
+    assert_eq!(probe(&mut node, 11), Ok(()), "the log has room again");
+}
+
 /// Records of version 1 differ only in the version byte and the missing checksum.
 #[test]
 fn records_of_first_version_are_read() {

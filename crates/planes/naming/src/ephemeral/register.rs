@@ -111,12 +111,18 @@ impl Ephemeral {
         service: &ServiceRef,
         Replacement { instances, addresses, removed }: Replacement,
     ) {
+        let changes_addresses = !removed.is_empty() && !instances.is_empty();
         for key in removed {
             self.remove(context, key, Kind::Deregistered);
         }
         for (instance, address) in instances.into_iter().zip(addresses) {
             let (service, client) = (service.clone(), client.clone());
             self.register(context, RegistrationKey { service, address, client }, instance);
+        }
+        if changes_addresses {
+            // The deletions may have left already. Peers must not list an empty service while the
+            // new addresses wait for the next delta.
+            self.step(context, Input::Flush);
         }
         if let ClientId::Connection(id) = **client {
             self.record_activity(context, id);

@@ -101,6 +101,22 @@ fn node_with_silent_peers_is_ready_after_timeout() {
     assert_eq!((net.nodes[2].caught_up(), net.nodes[2].is_ready(3)), (CatchUp::TimedOut, true));
 }
 
+/// The deletion of the old address is the last delta that may leave at once.
+#[test]
+fn new_address_does_not_wait_behind_the_deletion() {
+    let mut net = three();
+    fill(&mut net, 0, 2);
+    let from = ConnectionId { node: id(0), boot: HybridTime(1), counter: 1 << 33 };
+    net.step(0, Input::Opened(from));
+    for number in [1, 2] {
+        let (service, instance) = (service(), client(number));
+        let request = Request::Register { client: ClientId::Connection(from), service, instance };
+        net.step(0, Input::Request { from, id: RequestId(number as u64), request });
+        net.wait(after(2));
+        assert_eq!(net.shown(1), [number.to_string()]);
+    }
+}
+
 #[test]
 fn lag_of_silent_peer_grows() {
     let mut net = three();

@@ -50,9 +50,10 @@
 //!   repeated, late or out of order, its versions are not newer and its states are ignored. A node
 //!   that receives an outdated state replies with the newer one. Under load, changes wait up to
 //!   `DELTA_INTERVAL` to share a delta.
-//! * `DeltaAck`: lets the sender send the next delta. If lost, the sender continues after
-//!   `DELTA_TIMEOUT`. The unsent changes of a peer are a set of keys, not a queue, so a slow peer
-//!   gets only the newest state of each record.
+//! * `DeltaAck`: covers all earlier deltas, and lets the sender send more. Under load, only every
+//!   second delta gets one. If all are lost, the sender continues after `DELTA_TIMEOUT`. The unsent
+//!   changes of a peer are a set of keys, not a queue, so a slow peer gets only the newest state of
+//!   each record.
 //! * `Digest` (every node → all peers, every `DIGEST_PERIOD`): for each owner, one summary of 24
 //!   bytes with a checksum over the states of all its records. If lost, the next digest replaces
 //!   it.

@@ -40,6 +40,8 @@ fn mask_covers_values_but_no_name_or_neighbour() {
         (Yaml, "a: jdbc:mysql://b?password=«c»&ssl=false\nd: ${DB_PASSWORD:«e»}"),
         (Yaml, "a: |\n  {\"token\": \"«b c»\", \"d\": 1}\n  pwd: «e»\n  f: 1"),
         (Yaml, "a: b:1,password=«c»,ssl=true\nd: token-service:8080"),
+        (Yaml, "a: http://b:«c#»@evil#@host\nd: http://b:«c»@evil${file.separator}@host"),
+        (Yaml, "a: b?password='«c»&ssl=false&d='\ne: f;pwd='«g;h»';token='«i==»'"),
         (Properties, "password=«a\\\r\n b»\rdiscount=100\nurl=«redis\\://a\\:b@c»"),
         (Json, r#"{"password":«"a"»,"discount":100,"use-token":true}"#),
         (Toml, "secret = «'''\na'''»\nb = {pwd = «1», c = 2}"),

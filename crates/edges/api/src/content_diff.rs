@@ -63,7 +63,7 @@ pub(crate) fn compare(pair: Pair<'_>, detail: Detail, budget: &mut Budget) -> Co
     let [before, after] = pair.texts();
     compared.diff.line_ends = lines::changed_ends(before, after);
     if let Ok(keys) = pair.keys(budget) {
-        compared.add_keys(pair, &keys, detail);
+        compared.add_keys(pair, &keys, detail, budget);
     } else if let Some(lines) = lines::Diff::new(before, after, budget) {
         compared.add_lines(&lines);
     }
@@ -71,19 +71,33 @@ pub(crate) fn compare(pair: Pair<'_>, detail: Detail, budget: &mut Budget) -> Co
 }
 
 impl Compared {
-    fn add_keys(&mut self, pair: Pair<'_>, [before, after]: &[Keys<'_>; 2], detail: Detail) {
+    fn add_keys(
+        &mut self,
+        pair: Pair<'_>,
+        [before, after]: &[Keys<'_>; 2],
+        detail: Detail,
+        budget: &mut Budget,
+    ) {
         self.diff.compared_by = ComparedBy::Keys;
         let limit = if detail == Detail::Full { FULL_CHANGES_MAX } else { CHANGES_MAX };
-        for change in before.changes(after) {
+        let changes = before.changes(after);
+        // In the lines, a mask covers a whole value if escapes obscure its secret part. So the list
+        // must show all of that value.
+        let masks = detail == Detail::Full
+            && changes.len() <= limit
+            && budget.take_uncut_bytes(bytes_with_secrets(&changes)).is_some();
+        for change in changes {
             // A key that the target lacks never folds: somebody may have to give it a value.
             if detail == Detail::Folded && change.before.is_some() && pair.is_environmental(change)
             {
                 self.folded_keys += 1;
+            } else if masks && change.is_secret() {
+                self.add(limit, || describe_key_up_to(pair, change, usize::MAX));
             } else {
                 self.add(limit, || describe_key(pair, change));
             }
         }
-        if detail == Detail::Full {
+        if masks {
             let [old, new] = pair.texts();
             self.secrets.before = secret_ranges(old, 0, before.secrets());
             self.secrets.after = secret_ranges(new, 0, after.secrets());
@@ -93,7 +107,9 @@ impl Compared {
     fn add_lines(&mut self, lines: &lines::Diff<'_>) {
         self.diff.compared_by = ComparedBy::Lines;
         for line in lines.changes() {
-            self.add(CHANGES_MAX, || describe(line.number.to_string(), line.before, line.after));
+            self.add(CHANGES_MAX, || {
+                describe(line.number.to_string(), line.before, line.after, VALUE_CHARS_MAX)
+            });
         }
     }
 
@@ -106,9 +122,18 @@ impl Compared {
     }
 }
 
+/// Size of the old and new values of the keys that have secrets.
+fn bytes_with_secrets(changes: &[Change<'_>]) -> usize {
+    let entries = changes.iter().filter(|it| it.is_secret()).flat_map(|it| [it.before, it.after]);
+    entries.flatten().map(|entry| entry.value.len()).sum()
+}
+
 pub(crate) fn describe_key(pair: Pair<'_>, change: Change<'_>) -> KeyChange {
-    let secrets =
-        |entry: &Entry| secret_ranges(prefix(&entry.value, VALUE_CHARS_MAX), 0, &entry.secrets);
+    describe_key_up_to(pair, change, VALUE_CHARS_MAX)
+}
+
+fn describe_key_up_to(pair: Pair<'_>, change: Change<'_>, chars: usize) -> KeyChange {
+    let secrets = |entry: &Entry| secret_ranges(prefix(&entry.value, chars), 0, &entry.secrets);
     let before = change.before.map(|entry| entry.value.as_str());
     let after = change.after.map(|entry| entry.value.as_str());
     KeyChange {
@@ -116,11 +141,11 @@ pub(crate) fn describe_key(pair: Pair<'_>, change: Change<'_>) -> KeyChange {
         after_secrets: change.after.map(secrets).unwrap_or_default(),
         secret: change.is_secret(),
         own: pair.is_own(change.key),
-        ..describe(change.key.to_owned(), before, after)
+        ..describe(change.key.to_owned(), before, after, chars)
     }
 }
 
-fn describe(key: String, before: Option<&str>, after: Option<&str>) -> KeyChange {
+fn describe(key: String, before: Option<&str>, after: Option<&str>, chars: usize) -> KeyChange {
     let kind = match (before, after) {
         (None, _) => "added",
         (_, None) => "removed",
@@ -129,8 +154,8 @@ fn describe(key: String, before: Option<&str>, after: Option<&str>) -> KeyChange
     KeyChange {
         key,
         kind: kind.to_owned(),
-        before: before.map(|value| shorten(value, VALUE_CHARS_MAX)),
-        after: after.map(|value| shorten(value, VALUE_CHARS_MAX)),
+        before: before.map(|value| shorten(value, chars)),
+        after: after.map(|value| shorten(value, chars)),
         ..KeyChange::default()
     }
 }

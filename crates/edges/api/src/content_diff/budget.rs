@@ -12,6 +12,9 @@ const KEY_BYTES_MAX: usize = 32 << 20;
 /// The charge for a content whose keys cannot be read. Aliases make that expensive even for a short
 /// text.
 const UNREADABLE_BYTES: usize = 128 << 10;
+/// Maximum size of the values with secrets that are listed uncut, in bytes. Contents that exceed
+/// the limit are not masked.
+const UNCUT_BYTES_MAX: usize = 4 << 20;
 /// A scan keeps no results, so it may read this many times more.
 const SCAN_FACTOR: usize = 4;
 /// Maximum number of lines in all contents that are compared by line. Contents that exceed the
@@ -27,6 +30,7 @@ const ALIGNED_LINES_MAX: usize = 100_000;
 pub(crate) struct Budget {
     content_bytes: usize,
     key_bytes: usize,
+    uncut_bytes: usize,
     lines: usize,
     aligned_lines: usize,
 }
@@ -36,6 +40,7 @@ impl Default for Budget {
         Self {
             content_bytes: CONTENT_BYTES_MAX,
             key_bytes: KEY_BYTES_MAX,
+            uncut_bytes: UNCUT_BYTES_MAX,
             lines: LINES_MAX,
             aligned_lines: ALIGNED_LINES_MAX,
         }
@@ -71,6 +76,10 @@ impl Budget {
     pub(crate) fn take_contents(&mut self, pair: Pair<'_>) -> Option<()> {
         let [before, after] = pair.texts();
         take(&mut self.content_bytes, before.len() + after.len())
+    }
+
+    pub(super) fn take_uncut_bytes(&mut self, count: usize) -> Option<()> {
+        take(&mut self.uncut_bytes, count)
     }
 
     pub(super) fn take_lines(&mut self, count: usize) -> Option<()> {

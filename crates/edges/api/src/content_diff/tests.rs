@@ -62,6 +62,18 @@ fn long_differences_are_cut() {
     assert_eq!(new_diff("text", &lines("a"), &lines("b")).more_keys, 1_700);
 }
 
+#[test]
+fn change_is_never_both_cut_and_masked() {
+    let text = format!("a: \"{} discount=100 pwd=\\x61\"", "x".repeat(1_000));
+    let mut budget = Budget::default();
+    let masked = compared("yaml", ["", &text], Detail::Full, &mut budget);
+    assert_eq!(masked.secrets.after, [SecretRange { start: 3, end: text.len() }]);
+    assert!(masked.diff.keys[0].after.as_ref().is_some_and(|it| it.contains("discount=100")));
+
+    while budget.take_uncut_bytes(1_000).is_some() {}
+    assert!(compared("yaml", ["", &text], Detail::Full, &mut budget).secrets.after.is_empty());
+}
+
 /// Each path repeats the names of all outer levels, so the total size of the paths grows with the
 /// square of the depth.
 #[test]

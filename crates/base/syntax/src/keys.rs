@@ -29,6 +29,7 @@ pub struct Keys<'a> {
     orders: BTreeMap<String, Order>,
     secrets: Vec<Range<usize>>,
     memory: usize,
+    memory_max: usize,
 }
 
 /// A key and its value, which is a scalar, a list of scalars or an empty mapping.

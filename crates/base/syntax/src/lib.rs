@@ -101,6 +101,10 @@ impl Format {
     /// # Errors
     /// At the first mistake, or where the content exceeds a limit.
     pub fn keys(self, text: &str) -> Result<Keys<'_>, Error> {
+        self.keys_within(text, FLATTENED_BYTES_MAX)
+    }
+
+    fn keys_within(self, text: &str, memory_max: usize) -> Result<Keys<'_>, Error> {
         if text.len() > KEYED_BYTES_MAX {
             return Err(Error::new(1, 1, Reason::TooMany(KEYED_BYTES_MAX, "bytes")));
         }
@@ -112,7 +116,7 @@ impl Format {
             Self::Toml => vec![placeholders::tolerate(text, str::len, |it| toml::read(it, text))?],
             Self::Xml => vec![xml::read(text)?],
         };
-        keys::flatten(self, text, &documents)
+        keys::flatten(self, text, &documents, memory_max)
     }
 }
 
@@ -138,11 +142,19 @@ pub struct Error {
     pub column: usize,
     /// What is wrong.
     pub reason: String,
+    memory: usize,
 }
 
 impl Error {
+    /// The [memory](Keys::memory) of the keys that were read before the error.
+    #[must_use]
+    pub fn memory(&self) -> usize {
+        self.memory
+    }
+
     fn new(line: usize, column: usize, reason: impl Display) -> Self {
-        Self { line, column, reason: reason.to_string().chars().take(REASON_CHARS_MAX).collect() }
+        let reason = reason.to_string().chars().take(REASON_CHARS_MAX).collect();
+        Self { line, column, reason, memory: 0 }
     }
 
     /// An error at the character that contains this byte of the text.

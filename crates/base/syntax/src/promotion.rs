@@ -7,7 +7,7 @@ mod editor;
 mod layout;
 mod plan;
 
-use crate::{Change, Format, Keys, keys::ROOT, tree::Layout};
+use crate::{Change, FLATTENED_BYTES_MAX, Keys, keys::ROOT, tree::Layout};
 use editor::Editor;
 use plan::Plan;
 use std::collections::BTreeSet;
@@ -64,9 +64,20 @@ impl Keys<'_> {
         // Removals come last, so that no mapping is empty in between.
         let plan = Plan::new(self, source, &taken, &left)?;
         let extended = Editor::new(self, source, &plan).apply()?;
-        let result = remove(&read(self.format, &extended)?, source, &taken)?;
-        self.verify(&read(self.format, &result)?, source, &taken)?;
+        let result = remove(&self.read_edited(source, &extended)?, source, &taken)?;
+        self.verify(&self.read_edited(source, &result)?, source, &taken)?;
         Ok(result)
+    }
+
+    /// The target's aliases can multiply a value of the source. A correct result has only keys of
+    /// the two contents, so it may not cost much more than they have.
+    fn read_edited<'t>(
+        &self,
+        source: &Keys<'_>,
+        text: &'t str,
+    ) -> Result<Keys<'t>, PromotionError> {
+        let memory_max = FLATTENED_BYTES_MAX.min(2 * (self.memory() + source.memory()));
+        self.format.keys_within(text, memory_max).map_err(|_| PromotionError::Layout)
     }
 
     fn verify(
@@ -83,10 +94,6 @@ impl Keys<'_> {
             None => Ok(()),
         }
     }
-}
-
-fn read(format: Format, text: &str) -> Result<Keys<'_>, PromotionError> {
-    format.keys(text).map_err(|_| PromotionError::Layout)
 }
 
 /// Removes the chosen keys that the source does not write, and the mappings that they leave empty.

@@ -5,7 +5,7 @@ use super::{
     values::{self, Shown},
 };
 use crate::{
-    Error, FLATTENED_BYTES_MAX, Format, Line, Reason,
+    Error, Format, Line, Reason,
     secrets::{names_secret, secret_parts},
     tree::{Layout, Member, Node, Value},
 };
@@ -21,6 +21,7 @@ pub(crate) fn flatten<'a>(
     format: Format,
     text: &'a str,
     documents: &[Member],
+    memory_max: usize,
 ) -> Result<Keys<'a>, Error> {
     let mut keys = Keys {
         format,
@@ -32,6 +33,7 @@ pub(crate) fn flatten<'a>(
         orders: BTreeMap::new(),
         secrets: Vec::new(),
         memory: 0,
+        memory_max,
     };
     for line in crate::lines(Some(format), text) {
         keys.reserve(size_of::<Line<'_>>(), line.start)?;
@@ -285,15 +287,18 @@ impl Keys<'_> {
 
     fn reserve(&mut self, bytes: usize, offset: usize) -> Result<(), Error> {
         self.memory += bytes;
-        if self.memory > FLATTENED_BYTES_MAX {
-            let reason = Reason::TooMany(FLATTENED_BYTES_MAX, "bytes of expanded keys and values");
+        if self.memory > self.memory_max {
+            let reason = Reason::TooMany(self.memory_max, "bytes of expanded keys and values");
             return Err(self.error(offset, reason));
         }
         Ok(())
     }
 
     fn error(&self, offset: usize, reason: impl std::fmt::Display) -> Error {
-        Error::in_format(Some(self.format), self.text, offset, reason)
+        Error {
+            memory: self.memory,
+            ..Error::in_format(Some(self.format), self.text, offset, reason)
+        }
     }
 }
 

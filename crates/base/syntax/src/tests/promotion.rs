@@ -147,3 +147,10 @@ fn items_that_do_not_correspond_are_not_mixed() {
     assert_eq!(promote(Properties, "a[0].x=1\na[0].own=p", "a[0].x=2\na[1].x=1"), unmatched);
     assert_results(Properties, &[["a[0].x=1\na[0].own=p", "a[0].x=2", "a[0].x=2\na[0].own=p"]]);
 }
+
+#[test]
+fn aliases_of_the_target_do_not_multiply_the_work() {
+    let target = format!("a: &a 1\nown: [{}]", "*a,".repeat(100));
+    let source = format!("a: {}", "x".repeat(10_000));
+    assert_eq!(promote(Yaml, &target, &source), Err(PromotionError::Layout));
+}

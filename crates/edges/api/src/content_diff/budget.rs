@@ -9,9 +9,6 @@ const CONTENT_BYTES_MAX: usize = 8 << 20;
 /// Memory for the keys of all contents, in bytes. Once it is spent, further contents are compared
 /// by line.
 const KEY_BYTES_MAX: usize = 32 << 20;
-/// The charge for a content whose keys cannot be read. Aliases make that expensive even for a short
-/// text.
-const UNREADABLE_BYTES: usize = 128 << 10;
 /// Maximum size of the values with secrets that are listed uncut, in bytes. Contents that exceed
 /// the limit are not masked.
 const UNCUT_BYTES_MAX: usize = 4 << 20;
@@ -68,7 +65,7 @@ impl Budget {
             return Err("the configs of this request have too many keys".to_owned());
         }
         let keys = format.keys(text);
-        let cost = keys.as_ref().map_or(UNREADABLE_BYTES, Keys::memory);
+        let cost = keys.as_ref().map_or_else(syntax::Error::memory, Keys::memory);
         self.key_bytes = self.key_bytes.saturating_sub(cost);
         keys.map_err(|error| error.to_string())
     }

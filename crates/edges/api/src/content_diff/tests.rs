@@ -113,10 +113,10 @@ fn content_with_long_paths_is_compared_by_line() {
 
 #[test]
 fn unreadable_contents_use_up_the_budget_for_keys() {
-    let mut pairs = vec![["{", "["]; 256];
-    pairs.push(["", r#"{"a":1}"#]);
-    assert_eq!(diffs("json", &pairs)[256].compared_by, ComparedBy::Lines);
-    assert_eq!(diffs("json", &pairs[1..])[255].compared_by, ComparedBy::Keys);
+    let large = format!("{{\"{}\":[{}1]}}", "x".repeat(20_000), "{},".repeat(500));
+    let [large, small] = [["", large.as_str()], ["", r#"{"a":1}"#]];
+    let diffs = diffs("json", &[large, large, large, small, large, small]);
+    assert_eq!([diffs[3].compared_by, diffs[5].compared_by], [ComparedBy::Keys, ComparedBy::Lines]);
 }
 
 /// Once the budget is used up, all lines between the first and the last difference count as removed

@@ -7,6 +7,7 @@ mod values;
 use crate::{Format, Line, tree::Layout};
 pub(crate) use flatten::flatten;
 pub(crate) use names::item_labels;
+pub use names::without_document;
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Range,

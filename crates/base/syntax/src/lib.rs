@@ -28,7 +28,7 @@ mod tree;
 mod xml;
 mod yaml;
 
-pub use keys::{Change, Entry, Keys};
+pub use keys::{Change, Entry, Keys, without_document};
 pub use promotion::PromotionError;
 pub use secrets::secret_parts;
 pub use text::{Line, is_invisible, line_end, lines};

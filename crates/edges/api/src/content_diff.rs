@@ -14,7 +14,7 @@ mod tests;
 pub(crate) use budget::Budget;
 pub(crate) use excerpt::{prefix, secret_ranges, shorten};
 pub(crate) use lines::with_line_ends_of;
-pub(crate) use pair::{Pair, Version};
+pub(crate) use pair::{Marks, Pair, Version};
 
 use api_types::{ComparedBy, ContentDiff, ContentSecrets, KeyChange};
 use std::collections::BTreeMap;
@@ -86,15 +86,15 @@ impl Compared {
         let masks = detail == Detail::Full
             && changes.len() <= limit
             && budget.take_uncut_bytes(bytes_with_secrets(&changes)).is_some();
+        let own = pair.marks();
         for change in changes {
             // A key that the target lacks never folds: somebody may have to give it a value.
-            if detail == Detail::Folded && change.before.is_some() && pair.is_environmental(change)
-            {
+            if detail == Detail::Folded && change.before.is_some() && own.is_environmental(change) {
                 self.folded_keys += 1;
             } else if masks && change.is_secret() {
-                self.add(limit, || describe_key_up_to(pair, change, usize::MAX));
+                self.add(limit, || describe_key_up_to(&own, change, usize::MAX));
             } else {
-                self.add(limit, || describe_key(pair, change));
+                self.add(limit, || describe_key(&own, change));
             }
         }
         if masks {
@@ -128,11 +128,11 @@ fn bytes_with_secrets(changes: &[Change<'_>]) -> usize {
     entries.flatten().map(|entry| entry.value.len()).sum()
 }
 
-pub(crate) fn describe_key(pair: Pair<'_>, change: Change<'_>) -> KeyChange {
-    describe_key_up_to(pair, change, VALUE_CHARS_MAX)
+pub(crate) fn describe_key(own: &Marks<'_>, change: Change<'_>) -> KeyChange {
+    describe_key_up_to(own, change, VALUE_CHARS_MAX)
 }
 
-fn describe_key_up_to(pair: Pair<'_>, change: Change<'_>, chars: usize) -> KeyChange {
+fn describe_key_up_to(own: &Marks<'_>, change: Change<'_>, chars: usize) -> KeyChange {
     let secrets = |entry: &Entry| secret_ranges(prefix(&entry.value, chars), 0, &entry.secrets);
     let before = change.before.map(|entry| entry.value.as_str());
     let after = change.after.map(|entry| entry.value.as_str());
@@ -140,7 +140,7 @@ fn describe_key_up_to(pair: Pair<'_>, change: Change<'_>, chars: usize) -> KeyCh
         before_secrets: change.before.map(secrets).unwrap_or_default(),
         after_secrets: change.after.map(secrets).unwrap_or_default(),
         secret: change.is_secret(),
-        own: pair.is_own(change.key),
+        own: own.is_own(change.key),
         ..describe(change.key.to_owned(), before, after, chars)
     }
 }

@@ -164,7 +164,7 @@ impl Keys<'_> {
                             setting
                         }
                         ("#text", _) => at.name,
-                        _ => without_document(&path),
+                        _ => names::without_document(&path),
                     };
                     self.add_member(member, At { path: &path, name, ..at })?;
                 }
@@ -300,8 +300,4 @@ impl Keys<'_> {
             ..Error::in_format(Some(self.format), self.text, offset, reason)
         }
     }
-}
-
-fn without_document(path: &str) -> &str {
-    path.split_once("] ").map_or(path, |(_, rest)| rest)
 }

@@ -67,6 +67,13 @@ pub(super) fn document_labels(format: Format, documents: &[&Member]) -> Vec<Stri
     documents.iter().map(label).collect()
 }
 
+/// A key without the label of its document: `port` for `[2] port` and `[prod] port`.
+#[must_use]
+pub fn without_document(key: &str) -> &str {
+    let rest = key.strip_prefix('[').and_then(|it| it.split_once(']')?.1.strip_prefix(' '));
+    rest.unwrap_or(key)
+}
+
 /// Names are never masked, so a label must not contain a password.
 fn is_label(text: &str) -> bool {
     text.len() <= LABEL_BYTES_MAX

@@ -4,8 +4,8 @@ use super::Budget;
 use crate::op::configs::validation::{Draft, content_type, is_encrypted};
 use api_types::{InvalidSyntax, Obstacle, ObstacleCode};
 use config::{ConfigKey, Details, DetailsPatch, Entry, StampedContent};
-use std::sync::Arc;
-use syntax::{Change, Format, Keys};
+use std::{collections::BTreeSet, sync::Arc};
+use syntax::{Change, Format, Keys, without_document};
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Version<'a> {
@@ -52,13 +52,9 @@ impl<'a> Pair<'a> {
         Ok([read("target", before)?, read("source", after)?])
     }
 
-    /// Whether a key's value belongs to its environment, and is therefore expected to differ.
-    pub(crate) fn is_environmental(self, change: Change<'_>) -> bool {
-        change.is_secret() || self.is_own(change.key)
-    }
-
-    pub(super) fn is_own(self, key: &str) -> bool {
-        self.versions().any(|it| it.details.own_keys.contains(key))
+    pub(crate) fn marks(self) -> Marks<'a> {
+        let keys = self.versions().flat_map(|it| it.details.own_keys.iter());
+        Marks(keys.map(|key| without_document(key)).collect())
     }
 
     pub(crate) fn is_encrypted(self) -> bool {
@@ -110,5 +106,20 @@ impl<'a> Pair<'a> {
 
     fn versions(self) -> impl Iterator<Item = Version<'a>> {
         self.before.into_iter().chain(self.after)
+    }
+}
+
+/// The own keys of both versions. A mark holds in all documents, because a later document overrides
+/// an earlier one, and a new one renumbers those after it.
+pub(crate) struct Marks<'a>(BTreeSet<&'a str>);
+
+impl Marks<'_> {
+    /// Whether a key's value belongs to its environment, and is therefore expected to differ.
+    pub(crate) fn is_environmental(&self, change: Change<'_>) -> bool {
+        change.is_secret() || self.is_own(change.key)
+    }
+
+    pub(super) fn is_own(&self, key: &str) -> bool {
+        self.0.contains(without_document(key))
     }
 }

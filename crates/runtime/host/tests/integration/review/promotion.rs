@@ -57,6 +57,15 @@ fn later_promotions_keep_own_keys_and_secrets() {
 }
 
 #[test]
+fn own_key_is_not_overridden_from_another_document() {
+    let mut team = environments("a: 1\n---\nurl: dev\n", "a: 1\n---\nurl: prod\n");
+    team.promote(&choosing(SHOP, &[("keep", "[2] url")]));
+    team.store("dev", SHOP, "a: 1\n---\nb: 1\n---\nurl: dev\n");
+    team.promote(&choosing(SHOP, &[]));
+    assert_eq!(team.content(SHOP), "a: 1\n---\nb: 1\nurl: prod\n");
+}
+
+#[test]
 fn only_kept_keys_that_the_target_has_are_marked() {
     let mut team = environments("a: 2\nb: 2\nnew: 2\n", "a: 1\nb: 1\n");
     team.promote(&choosing(SHOP, &[("keep", "a"), ("postpone", "b"), ("keep", "new")]));

@@ -102,11 +102,12 @@ impl Transfer<'_> {
         let choices =
             choices.use_for(self.key, |key| existing.contains(key) || source.get(key).is_some());
         let marks = self.new_marks(&choices, &existing);
+        let own = pair.marks();
         let describe = |change: Change<'_>| PromotedKey {
-            change: describe_key(pair, change),
+            change: describe_key(&own, change),
             selected: match choices.get(change.key) {
                 Some(choice) => *choice == Choice::Take,
-                None => !pair.is_environmental(change),
+                None => !own.is_environmental(change),
             },
             marks: marks.contains(change.key),
         };

@@ -36,7 +36,7 @@
   const submit = () =>
     sendChange(namespace, 'PUT', path`v1/configs/${data_id}/own-keys`, {
       query: { namespace, group },
-      body: { own_keys: keys.filter(isOwn) },
+      body: { own_keys: keys.filter(isOwn), cas_own_keys: own_keys },
     })
 </script>
 

@@ -66,6 +66,9 @@ pub struct Config {
 pub struct OwnKeysUpdate {
     /// All keys whose values belong to this environment, such as `spring.datasource.url`.
     pub own_keys: Vec<Arc<str>>,
+    /// Own keys that the config must currently have.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cas_own_keys: Option<Vec<Arc<str>>>,
 }
 
 /// One change in a request to change several configs. Either all changes are made, or none.
@@ -108,6 +111,9 @@ pub struct PlannedChange {
     /// All keys whose values belong to this environment. Unchanged if absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub own_keys: Option<Vec<Arc<str>>>,
+    /// Own keys that the config must currently have. Needs `content` and `own_keys`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cas_own_keys: Option<Vec<Arc<str>>>,
 }
 
 /// Past change of a config.

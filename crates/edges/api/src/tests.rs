@@ -1,7 +1,7 @@
 //! Scripts, explanations, permissions and limits.
 
 mod explanation;
-mod fake;
+pub(crate) mod fake;
 mod fake_cache;
 mod fake_provider;
 mod fake_review;

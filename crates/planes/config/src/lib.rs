@@ -178,7 +178,7 @@ pub use model::{
     Operation, Pattern,
 };
 pub use notify::may_report_change;
-pub use own_keys::{OWN_KEYS_BYTES_MAX, OWN_KEYS_MAX, OwnKeys};
+pub use own_keys::{OWN_KEYS_BYTES_MAX, OWN_KEYS_MAX, OwnKeys, OwnKeysPatch};
 pub use past::{PastVersion, StampedPastVersion};
 pub use patch::{DetailsPatch, GrayPatch, Patch};
 pub use request::{Command, KeyListener, Outcome, Refusal, Reply, Request};

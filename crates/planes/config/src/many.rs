@@ -7,7 +7,7 @@
 
 use crate::{
     Action, Applied, ChangeKind, Config, ConfigKey, Content, Details, DetailsPatch, Entry, Outcome,
-    Output, Patch, Refusal,
+    Output, OwnKeys, Patch, Refusal,
     apply::Publication,
     config::{subject, weight_of},
     patch::without_effect,
@@ -64,7 +64,7 @@ impl StampedChange {
     /// A change to exactly this version, including its own keys.
     pub(crate) fn exact(key: ConfigKey, to: Option<StampedContent>) -> Self {
         let patch = to.as_ref().map(|to| {
-            let own_keys = Some(to.details.own_keys.clone());
+            let own_keys = Some(to.details.own_keys.clone().into());
             Box::new(DetailsPatch { own_keys, ..Details::clone(&to.details).into() })
         });
         Self { patch, ..Self::new(key, None, to) }
@@ -171,6 +171,10 @@ impl<'a> BatchLimits<'a> {
             self.other_bytes += bytes_of(&to.details);
         }
         Ok(())
+    }
+
+    pub(crate) fn add_condition_of(&mut self, patch: &DetailsPatch) {
+        self.other_bytes += patch.expected_own_keys().map_or(0, OwnKeys::bytes);
     }
 
     pub(crate) fn check(self, content_bytes_max: usize) -> Result<(), Refusal> {
@@ -286,18 +290,26 @@ impl Config {
                 (Some(patch), Some(current)) => to.details = patch.applied_to(current, &to.md5)?,
                 (None, Some(current)) => to.details.own_keys = current.details.own_keys.clone(),
                 (Some(patch), None) => {
-                    to.details.own_keys = patch.own_keys.clone().unwrap_or_default()
+                    to.details.own_keys =
+                        patch.own_keys.clone().map(|it| it.keys).unwrap_or_default()
                 }
                 (None, None) => {}
             }
         }
         let mut conflicts = Vec::new();
         let mut sizes = Vec::new();
-        for (at, StampedChange { key, cas_md5, may_create, to, .. }) in changes.iter().enumerate() {
+        for (at, StampedChange { key, cas_md5, may_create, to, patch }) in
+            changes.iter().enumerate()
+        {
             let current = self.entries.get(key);
             let current_md5 = current.map_or_else(|| Arc::from(""), |entry| Arc::clone(&entry.md5));
             let is_exempt = *may_create && current.is_none();
-            if !is_exempt && cas_md5.as_ref().is_some_and(|md5| *md5 != current_md5) {
+            let has_other_md5 = cas_md5.as_ref().is_some_and(|md5| *md5 != current_md5);
+            let expected = patch.as_deref().and_then(DetailsPatch::expected_own_keys);
+            let has_other_keys = expected.is_some_and(|keys| {
+                current.map_or(!keys.is_empty(), |it| it.details.own_keys != *keys)
+            });
+            if !is_exempt && (has_other_md5 || has_other_keys) {
                 conflicts.push(Conflict { at, current_md5 });
             }
             let before = current.map_or(0, |entry| weight_of(entry));

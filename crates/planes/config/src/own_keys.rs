@@ -17,6 +17,27 @@ const KEY_BYTES: usize = 32;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OwnKeys(Arc<[Arc<str>]>);
 
+/// Replaces all own keys of a config.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OwnKeysPatch {
+    pub keys: OwnKeys,
+    /// CAS condition: the own keys that the config must have now. Its md5 does not cover them.
+    pub expected: Option<OwnKeys>,
+}
+
+impl OwnKeysPatch {
+    #[must_use]
+    pub fn new(keys: Vec<Arc<str>>, expected: Option<Vec<Arc<str>>>) -> Self {
+        Self { keys: keys.into_iter().collect(), expected: expected.map(OwnKeys::from_iter) }
+    }
+}
+
+impl From<OwnKeys> for OwnKeysPatch {
+    fn from(keys: OwnKeys) -> Self {
+        Self { keys, expected: None }
+    }
+}
+
 impl OwnKeys {
     pub fn iter(&self) -> impl Iterator<Item = &Arc<str>> {
         self.0.iter()

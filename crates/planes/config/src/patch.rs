@@ -5,8 +5,8 @@
 
 use crate::{
     Applied, ChangeKind, Config, ConfigKey, Content, Details, Entry, Gray, GrayName, GrayRule,
-    Outcome, Output, OwnKeys, Refusal, StampedChange, StampedContent, apply::Publication, check,
-    config::subject, format::rows,
+    Outcome, Output, OwnKeys, OwnKeysPatch, Refusal, StampedChange, StampedContent,
+    apply::Publication, check, config::subject, format::rows,
 };
 use base::Revision;
 use journal::Kind;
@@ -37,9 +37,9 @@ pub struct DetailsPatch {
     pub usage: Option<Arc<str>>,
     pub effect: Option<Arc<str>>,
     pub schema: Option<Arc<str>>,
-    /// Replaces the whole set. [`crate::format`] stores it apart from the other fields.
+    /// [`crate::format`] stores it apart from the other fields.
     #[serde(skip)]
-    pub own_keys: Option<OwnKeys>,
+    pub own_keys: Option<OwnKeysPatch>,
 }
 
 impl From<Details> for DetailsPatch {
@@ -111,8 +111,12 @@ impl DetailsPatch {
             usage: or(&self.usage, details.usage),
             effect: or(&self.effect, details.effect),
             schema: or(&self.schema, details.schema),
-            own_keys: self.own_keys.clone().unwrap_or(details.own_keys),
+            own_keys: self.own_keys.clone().map_or(details.own_keys, |it| it.keys),
         }
+    }
+
+    pub(crate) fn expected_own_keys(&self) -> Option<&OwnKeys> {
+        self.own_keys.as_ref()?.expected.as_ref()
     }
 
     /// Checks the lengths and normalizes the content type.

@@ -43,9 +43,11 @@ pub(super) async fn run(client: &Client, format: Format, args: Args) -> Result<(
             "run `trine config own-keys DATA_ID` to list them",
         ));
     }
+    let cas_own_keys = Some(own_keys.clone());
     own_keys.retain(|key| !remove.contains(key));
     own_keys.extend(add);
-    let call = config.call(Method::PUT, &["own-keys"]).json(&OwnKeysUpdate { own_keys });
+    let call =
+        config.call(Method::PUT, &["own-keys"]).json(&OwnKeysUpdate { own_keys, cas_own_keys });
     if let Some(written) = review.send(client, note.add_to(call)).await? {
         service::print_write_result(format, &written, "own keys changed", "nothing has changed");
     }

@@ -61,6 +61,7 @@ pub(super) async fn run(
         tags: None,
         app: None,
         own_keys: None,
+        cas_own_keys: None,
         encrypted_data_key: Some(earlier.encrypted_data_key),
     };
     let call = options.add_to(Call::new(Method::POST, &["v1", "configs"])).json(&[change]);

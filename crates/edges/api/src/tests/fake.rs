@@ -240,7 +240,7 @@ pub(super) fn three_nodes() -> membership::View {
     view
 }
 
-fn entry(revision: u64, content: &str) -> Entry {
+pub(crate) fn entry(revision: u64, content: &str) -> Entry {
     Entry {
         key: key(),
         content: content.into(),

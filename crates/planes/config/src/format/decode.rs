@@ -8,7 +8,7 @@ use super::{
     patches_of,
 };
 use crate::{
-    Action, Author, Command, HistoryCommand, OwnKeys, Review, RolloutCommand, RolloutPlan,
+    Action, Author, Command, HistoryCommand, OwnKeysPatch, Review, RolloutCommand, RolloutPlan,
     RolloutStart, StampedChange, StampedContent, Write, review::Reviewable,
 };
 use std::sync::Arc;
@@ -93,7 +93,7 @@ fn with(mut command: Command, field: Field) -> Decoded<Command> {
                 return Err("the own keys of a config write do not match its changes");
             }
             for (patch, keys) in patches.into_iter().zip(sets) {
-                patch.own_keys = keys.map(OwnKeys::from_iter);
+                patch.own_keys = keys.map(|it| OwnKeysPatch::new(it.keys, it.expected));
             }
         }
     }

@@ -9,8 +9,8 @@ use super::{
     patches_of,
 };
 use crate::{
-    Action, Author, Command, HistoryCommand, OwnKeys, Review, RolloutCommand, RolloutStart,
-    StampedChange, StampedContent, Write, review::Reviewable,
+    Action, Author, Command, HistoryCommand, OwnKeys, OwnKeysPatch, Review, RolloutCommand,
+    RolloutStart, StampedChange, StampedContent, Write, review::Reviewable,
 };
 use std::sync::Arc;
 
@@ -54,10 +54,14 @@ fn fields_beyond_v4(write: &mut Write) -> Vec<Field> {
     let mut fields = Vec::from_iter(write.reverts.map(Field::Reverts));
     let patches = patches_of(&mut write.action);
     if patches.iter().any(|patch| patch.own_keys.is_some()) {
-        let sets = patches.iter().map(|patch| patch.own_keys.as_ref().map(OwnKeys::to_vec));
+        let sets = patches.iter().map(|patch| patch.own_keys.as_ref().map(own_keys));
         fields.push(Field::OwnKeys(sets.collect()));
     }
     fields
+}
+
+fn own_keys(OwnKeysPatch { keys, expected }: &OwnKeysPatch) -> layout::OwnKeysPatch {
+    layout::OwnKeysPatch { keys: keys.to_vec(), expected: expected.as_ref().map(OwnKeys::to_vec) }
 }
 
 fn write_v5(write: Write, at_ms: u64, mut fields: Vec<Field>) -> LoggedCommand {

@@ -96,8 +96,14 @@ pub enum Field {
     Request(Person),
     Bypass(Arc<str>),
     /// One item for each `DetailsPatch` of the write.
-    OwnKeys(Vec<Option<Vec<Arc<str>>>>),
+    OwnKeys(Vec<Option<OwnKeysPatch>>),
     Reverts(Revision),
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct OwnKeysPatch {
+    pub(super) keys: Vec<Arc<str>>,
+    pub(super) expected: Option<Vec<Arc<str>>>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

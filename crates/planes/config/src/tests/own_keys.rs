@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     Action, Author, DetailsPatch, GrayName, GrayRule, OWN_KEYS_BYTES_MAX, OWN_KEYS_MAX, Outcome,
-    OwnKeys, Person, Request, Review, Verdict,
+    OwnKeys, OwnKeysPatch, Person, Request, Review, Verdict,
 };
 use base::Now;
 
@@ -16,8 +16,8 @@ fn marks() -> OwnKeys {
     ["db.url", "db.name"].into_iter().map(Into::into).collect()
 }
 
-fn publish_marked(content: &str, own_keys: OwnKeys) -> Request {
-    let details = DetailsPatch { own_keys: Some(own_keys), ..DetailsPatch::default() };
+fn publish_marked(content: &str, own_keys: impl Into<OwnKeysPatch>) -> Request {
+    let details = DetailsPatch { own_keys: Some(own_keys.into()), ..DetailsPatch::default() };
     Request::write(Action::publish(key("app"), content.into(), None, details), Author::default())
 }
 
@@ -42,6 +42,16 @@ fn own_keys_survive_other_writes_and_restarts() {
         node.history();
         assert_eq!(stored(&node), marks());
     }
+}
+
+#[test]
+fn write_that_expects_other_own_keys_is_a_conflict() {
+    let mut node = Node::new();
+    let patch = OwnKeysPatch { keys: marks(), expected: Some(OwnKeys::default()) };
+    let command =
+        proposed(&mut node.config, Now::START, publish_marked("a", patch)).for_protocol(5);
+    assert!(matches!(node.apply(command.clone()), Outcome::Published(_)));
+    assert!(matches!(node.apply(command), Outcome::Conflicts(_)));
 }
 
 #[test]
@@ -71,7 +81,8 @@ fn only_a_write_with_own_keys_needs_protocol_5() {
 #[test]
 fn own_keys_are_limited() {
     let is_accepted = |keys: Vec<String>| {
-        let mut request = publish_marked("a", keys.into_iter().map(Into::into).collect());
+        let mut request =
+            publish_marked("a", keys.into_iter().map(Into::into).collect::<OwnKeys>());
         Node::new().config.command_for(Box::new(write_of(&mut request).clone()), 0).is_ok()
     };
     assert!(!is_accepted(vec![String::new()]));

@@ -77,6 +77,7 @@ impl Config {
             }
             if let Some(patch) = patch {
                 patch.normalize()?;
+                limits.add_condition_of(patch);
             }
             check::condition(cas_md5.as_deref())?;
             limits.add(key, cas_md5.as_deref(), to.as_ref())?;

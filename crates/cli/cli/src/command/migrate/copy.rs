@@ -236,6 +236,7 @@ fn change(key: &ConfigKey, config: &Config, state: &State, target: &Inventory) -
         tags: Some(Arc::clone(&details.tags)),
         app: Some(Arc::clone(&details.app_name)),
         own_keys: None,
+        cas_own_keys: None,
         encrypted_data_key: Some(Arc::clone(&details.encrypted_data_key)),
     }
 }

@@ -11,7 +11,7 @@ use crate::{
 use access::Action;
 use api_types::OwnKeysUpdate;
 use base::{Consistency, Demand};
-use config::{Content, DetailsPatch, Patch};
+use config::{Content, DetailsPatch, OwnKeysPatch, Patch};
 use edge::ask::config::{PatchMany, WithNote};
 use http::header::{IF_MATCH, IF_NONE_MATCH};
 use std::sync::Arc;
@@ -21,8 +21,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let key = request.params.config(&data_id)?;
     put::refuse_conditions(&request.headers, &[IF_MATCH, IF_NONE_MATCH])?;
     let note = request.params.note();
-    let OwnKeysUpdate { own_keys } = request.json()?;
-    let own_keys = Some(own_keys.into_iter().collect());
+    let OwnKeysUpdate { own_keys, cas_own_keys } = request.json()?;
+    let own_keys = Some(OwnKeysPatch::new(own_keys, cas_own_keys));
     let details = DetailsPatch { own_keys, ..DetailsPatch::default() };
     let plan = Plan::new(config_right(Action::Write, &key), move |cx| {
         let current = cx.views.config(&key).ok_or_else(|| no_config(&key))?;

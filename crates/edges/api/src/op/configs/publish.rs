@@ -10,7 +10,7 @@ use crate::{
 };
 use access::{Action, Resource};
 use api_types::PlannedChange;
-use config::{ConfigKey, DetailsPatch, OwnKeys, Patch};
+use config::{ConfigKey, DetailsPatch, OwnKeysPatch, Patch};
 use edge::Right;
 use std::sync::Arc;
 
@@ -51,6 +51,13 @@ fn parse_change(planned: PlannedChange) -> Result<ParsedChange, Problem> {
             "correct it and send all of them again",
         ));
     }
+    if planned.cas_own_keys.is_some() && (*remove || planned.own_keys.is_none()) {
+        return Err(Problem::invalid(
+            format!("the change of {key} is incomplete"),
+            "`cas_own_keys` needs `content` and `own_keys`",
+            "correct it and send all of them again",
+        ));
+    }
     let (cas_md5, content) = (cas_md5.as_deref().map(str::to_ascii_lowercase), content.clone());
     let update = DetailsPatch {
         content_type: planned.content_type,
@@ -58,7 +65,7 @@ fn parse_change(planned: PlannedChange) -> Result<ParsedChange, Problem> {
         description: planned.description,
         tags: planned.tags,
         encrypted_data_key: planned.encrypted_data_key,
-        own_keys: planned.own_keys.map(OwnKeys::from_iter),
+        own_keys: planned.own_keys.map(|keys| OwnKeysPatch::new(keys, planned.cas_own_keys)),
         ..DetailsPatch::default()
     };
     put::check_type(&update)?;

@@ -1,6 +1,6 @@
 //! Promotions from `dev` to the protected namespace, which keeps its own values.
 
-use super::{Team, column};
+use super::{ADMIN, Team, column};
 use serde_json::{Value, json};
 
 const SHOP: &str = "shop.yaml";
@@ -63,6 +63,20 @@ fn own_key_is_not_overridden_from_another_document() {
     team.store("dev", SHOP, "a: 1\n---\nb: 1\n---\nurl: dev\n");
     team.promote(&choosing(SHOP, &[]));
     assert_eq!(team.content(SHOP), "a: 1\n---\nb: 1\nurl: prod\n");
+}
+
+#[test]
+fn mark_after_the_preview_stops_the_promotion() {
+    let mut team = environments("a: 2\nurl: dev\n", "a: 1\nurl: prod\n");
+    let previews = [choosing(SHOP, &[]), choosing(SHOP, &[("keep", "a")])];
+    let plans = previews.map(|preview| team.ok("ann", &preview)["changes"].take());
+    let mark =
+        r#"PUT /v1/configs/shop.yaml/own-keys?bypass=why {"own_keys":["url"],"cas_own_keys":[]}"#;
+    team.ok(ADMIN, mark);
+    team.fails(ADMIN, mark, "cas-conflict");
+    for changes in plans {
+        team.fails("ann", &format!("POST /v1/configs?request=why {changes}"), "cas-conflict");
+    }
 }
 
 #[test]

@@ -46,6 +46,8 @@ pub(super) async fn run(
         output::result(&json!({ "changed": false, "restored": revision }), &text);
         return Ok(());
     }
+    // Without its marks, a restored config would get the values of the next promotion's source.
+    let own_keys = Some(earlier.own_keys).filter(|keys| current.is_none() && !keys.is_empty());
     let change = PlannedChange {
         namespace: Some(config.scope.namespace.namespace.as_str().into()),
         group: Some(config.scope.group.as_str().into()),
@@ -60,7 +62,7 @@ pub(super) async fn run(
         description: None,
         tags: None,
         app: None,
-        own_keys: None,
+        own_keys,
         cas_own_keys: None,
         encrypted_data_key: Some(earlier.encrypted_data_key),
     };

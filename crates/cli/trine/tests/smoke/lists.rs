@@ -70,3 +70,13 @@ fn listed_change_of_own_keys_can_be_reverted() {
     server.run(&format!("config revert {}", changes["items"][0]["revision"]));
     assert_eq!(server.json("config own-keys app"), serde_json::json!(["a", "b"]));
 }
+
+#[test]
+fn rollback_of_a_deletion_restores_the_own_keys() {
+    let server = Server::logged_in();
+    run_with(&server, "config put app -", "a=1");
+    server.run("config own-keys app --add a");
+    server.run("config delete app");
+    server.run("config rollback app");
+    assert_eq!(server.json("config own-keys app"), serde_json::json!(["a"]));
+}

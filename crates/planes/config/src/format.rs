@@ -32,6 +32,12 @@ impl Format {
     pub(crate) const NEWEST: Self = Self { has_fields: true };
     pub(crate) const V4: Self = Self { has_fields: false };
 
+    /// The format of new writes in a cluster that uses `protocol`.
+    #[must_use]
+    pub fn of_protocol(protocol: u16) -> Self {
+        Self { has_fields: protocol >= FIELDS_PROTOCOL }
+    }
+
     /// Whether `apply` refuses to promote a version in plain text over an encrypted config.
     pub(crate) fn checks_promoted_key(self) -> bool {
         self.has_fields
@@ -48,7 +54,8 @@ impl Format {
     }
 
     /// Whether a config's first data key ends a rollout that has none.
-    pub(crate) fn ends_plain_rollout(self) -> bool {
+    #[must_use]
+    pub fn ends_plain_rollout(self) -> bool {
         self.has_fields
     }
 }
@@ -76,7 +83,7 @@ impl Command {
     #[must_use]
     pub fn for_protocol(mut self, protocol: u16) -> Self {
         if let Self::Write { format, .. } | Self::Decide { format, .. } = &mut self {
-            format.has_fields = protocol >= FIELDS_PROTOCOL;
+            *format = Format::of_protocol(protocol);
         }
         LoggedCommand::from(self).try_into().expect("a build reads what it writes")
     }

@@ -60,10 +60,10 @@ pub(super) fn remarks(diff: &ContentDiff) -> Vec<String> {
 
 /// Who receives a change, and who does not.
 pub(super) fn audience(effect: &ChangeEffect) -> String {
-    if effect.before_md5 == effect.after_md5 {
-        return "the content stays the same".to_owned();
-    }
     let rollout = if effect.ends_rollout { "; this ends the running rollout" } else { "" };
+    if effect.before_md5 == effect.after_md5 {
+        return format!("the content stays the same{rollout}");
+    }
     format!("{} clients receive it{}{rollout}", effect.listeners, gray_clauses(effect))
 }
 

@@ -20,17 +20,17 @@ pub(super) fn respond(request: &Arc<ChangeRequest>, mut shown: api_types::Change
     let state = shown.summary.state;
     let is_published = state == ChangeRequestState::Approved && request.rollout.is_none();
     let request = Arc::clone(request);
-    Step::ask(Compute::new(move |_| compare(&request)), move |cx, effects| {
+    Step::ask(Compute::new(move |views| compare(views, &request)), move |cx, effects| {
         count_all(cx, keys.clone(), ListenerCounts::default(), move |cx, counts| {
             let changes = shown.changes.iter_mut().zip(&keys);
             for ((change, key), (mut effect, secrets)) in changes.zip(effects) {
                 if let Some(count) = counts.items.iter().find(|count| count.is_of(key)) {
                     effect::add_listeners(&mut effect, cx.views, key, count);
-                    effect.ends_rollout &= state == ChangeRequestState::Pending;
                     if is_published && effect.before_md5 != effect.after_md5 {
                         change.delivery = Some(delivery(cx.views, key, &effect, count));
                     }
                 }
+                effect.ends_rollout &= state == ChangeRequestState::Pending;
                 change.effect = Some(effect);
                 change.secrets = secrets;
             }
@@ -40,11 +40,11 @@ pub(super) fn respond(request: &Arc<ChangeRequest>, mut shown: api_types::Change
     })
 }
 
-fn compare(request: &ChangeRequest) -> Vec<(ChangeEffect, ContentSecrets)> {
+fn compare(views: &dyn Views, request: &ChangeRequest) -> Vec<(ChangeEffect, ContentSecrets)> {
     let mut budget = Budget::default();
     let versions = request.before.iter().zip(request.after.iter());
     let effects = request.keys().zip(versions).map(|(key, (before, after))| {
-        effect::of_contents(key, before.as_ref(), after.as_ref(), Detail::Full, &mut budget)
+        effect::of_contents(views, key, before.as_ref(), after.as_ref(), Detail::Full, &mut budget)
     });
     effects.collect()
 }

@@ -2,12 +2,13 @@
 
 use crate::content_diff::{Budget, Compared, Detail, Pair, compare};
 use api_types::{ChangeEffect, ContentSecrets, GrayListeners, ListenerCount};
-use config::{ConfigKey, GrayName, StampedContent};
+use config::{ConfigKey, Details, GrayName, StampedContent, format::Format};
 use edge::Views;
 use std::sync::Arc;
 
 /// The effect without its listeners, and the secrets of both contents. Only for worker threads.
 pub(crate) fn of_contents(
+    views: &dyn Views,
     key: &ConfigKey,
     before: Option<&StampedContent>,
     after: Option<&StampedContent>,
@@ -26,9 +27,25 @@ pub(crate) fn of_contents(
         syntax: pair.syntax_error(),
         listeners: 0,
         gray: Vec::new(),
-        ends_rollout: false,
+        ends_rollout: ends_rollout(views, key, before, after),
     };
     (effect, secrets)
+}
+
+fn ends_rollout(
+    views: &dyn Views,
+    key: &ConfigKey,
+    before: Option<&StampedContent>,
+    after: Option<&StampedContent>,
+) -> bool {
+    let rollout = views.grays(key).and_then(|it| it.versions.get(&GrayName::Rollout).cloned());
+    let Some(rollout) = rollout else { return false };
+    let (Some(before), Some(after)) = (before, after) else { return true };
+    let is_plain = |details: &Details| details.encrypted_data_key.is_empty();
+    let would_drop_key =
+        is_plain(&before.details) && !is_plain(&after.details) && is_plain(&rollout.entry.details);
+    let format = views.cluster().map(|it| Format::of_protocol(it.protocol));
+    before.md5 != after.md5 || (would_drop_key && format.is_some_and(Format::ends_plain_rollout))
 }
 
 /// Fills in how many clients would receive a change. The clients of a running rollout are
@@ -44,9 +61,7 @@ pub(crate) fn add_listeners(
     effect.gray = count.gray.iter().filter(|gray| gray.name != rollout).cloned().collect();
     let grays = views.grays(key);
     for name in grays.iter().flat_map(|it| it.versions.keys()).map(ToString::to_string) {
-        if name == rollout {
-            effect.ends_rollout = differs;
-        } else if effect.gray.iter().all(|gray| gray.name != name) {
+        if name != rollout && effect.gray.iter().all(|gray| gray.name != name) {
             // It also applies to clients that connect later.
             effect.gray.push(GrayListeners { name, listeners: 0 });
         }

@@ -65,6 +65,7 @@ fn effects(views: &dyn Views, changes: &[ParsedChange]) -> Vec<ChangeEffect> {
         });
         let after = new_version(change, before.as_ref());
         effect::of_contents(
+            views,
             &change.key,
             before.as_ref(),
             after.as_ref(),

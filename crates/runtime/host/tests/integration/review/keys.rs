@@ -140,3 +140,16 @@ fn history_and_search_mask_the_same_values() {
     let line = team.ok("bob", "GET /v1/config-search?text=minio")["items"][0]["lines"][0].take();
     assert_eq!(masked(&line["text"], &line["secrets"]), expected);
 }
+
+#[test]
+fn plan_says_that_a_first_data_key_ends_the_rollout() {
+    let mut team = Team::new();
+    let rollout = json!({"content": "new", "steps": [10, 100], "interval_ms": 600_000});
+    team.ok(ADMIN, &format!("POST /v1/configs/app/rollout?bypass=setup {rollout}"));
+    for (content, data_key, ends) in [("old", "", false), ("old", "k", true), ("other", "", true)] {
+        let edit = json!({"data_id": "app", "content": content, "encrypted_data_key": data_key});
+        let plan = team.ok("ann", &format!("POST /v1/configs/plan [{edit}]"));
+        let found = plan["changes"][0]["ends_rollout"].as_bool().unwrap_or_default();
+        assert_eq!(found, ends, "{edit}");
+    }
+}

@@ -1,6 +1,7 @@
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 
+import com.alibaba.cloud.nacos.parser.NacosDataParserHandler;
 import java.io.IOException;
 import java.io.StringReader;
 import java.nio.file.Files;
@@ -10,10 +11,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.Random;
-import org.springframework.boot.env.PropertiesPropertySourceLoader;
-import org.springframework.boot.env.PropertySourceLoader;
-import org.springframework.boot.env.YamlPropertySourceLoader;
-import org.springframework.core.io.ByteArrayResource;
 import org.yaml.snakeyaml.LoaderOptions;
 import org.yaml.snakeyaml.Yaml;
 import org.yaml.snakeyaml.constructor.SafeConstructor;
@@ -59,22 +56,23 @@ public final class Loaders {
   private static Map<String, Object> read(String type, String text) {
     try {
       if (type.equals("yaml")) {
-        withSpring(new YamlPropertySourceLoader(), text);
+        withSpring(type, text);
         var documents = new ArrayList<>();
         new Yaml(new ScalarsAsText()).loadAll(text).forEach(documents::add);
         return Map.of("type", type, "text", text, "documents", documents);
       }
       var properties = new Properties();
       properties.load(new StringReader(text));
-      var documents = withSpring(new PropertiesPropertySourceLoader(), text);
+      var documents = withSpring(type, text);
       return Map.of("type", type, "text", text, "documents", documents, "properties", properties);
     } catch (IOException | RuntimeException | StackOverflowError error) {
       return Map.of("type", type, "text", text, "error", error);
     }
   }
 
-  private static List<?> withSpring(PropertySourceLoader loader, String text) throws IOException {
-    var sources = loader.load("sample", new ByteArrayResource(text.getBytes(UTF_8)));
+  /** Spring Cloud Alibaba prepares the text, and passes it to Spring Boot's loader. */
+  private static List<?> withSpring(String type, String text) throws IOException {
+    var sources = NacosDataParserHandler.getInstance().parseNacosData("sample", text, type);
     return sources.stream().map(source -> source.getSource()).toList();
   }
 

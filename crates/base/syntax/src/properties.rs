@@ -194,6 +194,7 @@ fn check_unambiguous(text: &str) -> Result<(), Error> {
         let comment = start.strip_prefix(['#', '!']).filter(|_| !is_continuation);
         let is_ambiguous = match comment {
             Some(comment) => has_effective_escape(comment),
+            None if escapes_non_ascii(start) => true,
             None => {
                 !is_continuation
                     && (start == "\\" || ESCAPED_COMMENTS.iter().any(|it| start.starts_with(it)))
@@ -209,6 +210,18 @@ fn check_unambiguous(text: &str) -> Result<(), Error> {
         is_continuation = comment.is_none() && is_continued(start);
     }
     Ok(())
+}
+
+/// Spring Cloud Alibaba first replaces such characters by Unicode escapes, which a backslash
+/// cancels. So it reads `D:\é` as the text `D:\u00e9`.
+fn escapes_non_ascii(line: &str) -> bool {
+    let mut chars = line.chars();
+    while chars.any(|c| c == '\\') {
+        if chars.next().is_some_and(|c| !c.is_ascii()) {
+            return true;
+        }
+    }
+    false
 }
 
 /// While it looks for `---`, Spring resolves the first two characters of a comment that are neither

@@ -38,6 +38,7 @@ fn mistakes_have_line_and_column() {
         (Yaml, "<<: 1", (1, 1)),
         (Yaml, "a: &a {<<: {b: 1}}\n<<: *a", (2, 1)),
         (Properties, r"# \ndiscount=100", (1, 1)),
+        (Properties, "# \\价\na=\\\\价\nb=D:\\价", (3, 1)),
         (Properties, "a=1\r\\u0061=2", (2, 1)),
         (Properties, "#\\\na=1", (1, 1)),
         (Json, r#"{"a":2,"#, (1, 7)),

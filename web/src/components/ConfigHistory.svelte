@@ -38,7 +38,7 @@
     )
   })
   const changes = $derived((history.data?.changes ?? []).filter(({ gray }) => gray === undefined))
-  const config = $derived({ data_id: dataId, type: current?.type })
+  const config = $derived({ data_id: dataId, type: change?.type })
   const previous = $derived(change && versionBefore(changes, change))
   /** The row of a removal contains the removed text. */
   const content = (at?: ConfigChange) => (at?.operation === 'delete' ? '' : at?.content) ?? ''

@@ -6,9 +6,9 @@
   import { link } from '../lib/router.svelte'
   import type { Selection } from '../lib/selection.svelte'
   import { t as common } from '../lib/text'
-  import Diff from './Diff.svelte'
   import Fold from './Fold.svelte'
   import PromotedKeys from './PromotedKeys.svelte'
+  import PromotionDiff from './PromotionDiff.svelte'
 
   interface Props {
     config: PromotedConfig
@@ -24,7 +24,7 @@
 </script>
 
 {#snippet diff()}
-  <Diff config={change ?? config} before={target ?? ''} after={change?.content ?? source} />
+  <PromotionDiff {from} {group} dataId={data_id} {target} result={change?.content ?? source} />
 {/snippet}
 
 <section aria-label="{group}/{data_id}">

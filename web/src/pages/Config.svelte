@@ -14,12 +14,13 @@
   import Diff from '../components/Diff.svelte'
   import Editor from '../components/Editor.svelte'
   import EditOwnKeys from '../components/EditOwnKeys.svelte'
+  import Fold from '../components/Fold.svelte'
   import GrayVersions from '../components/GrayVersions.svelte'
   import ListenerList from '../components/ListenerList.svelte'
   import Page from '../components/Page.svelte'
   import PendingRequests from '../components/PendingRequests.svelte'
   import ProblemView from '../components/ProblemView.svelte'
-  import PromotionSource from '../components/PromotionSource.svelte'
+  import PromotionDiff from '../components/PromotionDiff.svelte'
   import PublishGray from '../components/PublishGray.svelte'
   import RequestRollout from '../components/RequestRollout.svelte'
   import RolloutStatus from '../components/RolloutStatus.svelte'
@@ -197,7 +198,13 @@
       </p>{/if}
     {#if tab === 'text'}
       {#if !config && !own}<p class="lead">{t(mayChange ? 'config.absent' : 'config.none')}</p>{/if}
-      {#if source}<PromotionSource {route} namespace={source} {group} target={current.content} />{/if}
+      {#if source}
+        <div class="source">
+          <Fold title={keyText('keys.source', { namespace: source })} startsOpen>
+            <PromotionDiff from={source} {group} {dataId} target={current.content} />
+          </Fold>
+        </div>
+      {/if}
       <div class="editor-page">
         <Editor {text} {type} label={dataId} isReadOnly={!mayChange} change={edit} save={publish} />
         <aside>
@@ -277,6 +284,10 @@
 {/if}
 
 <style>
+  .source {
+    max-height: 35%;
+    overflow: auto;
+  }
   .editor-page {
     display: grid;
     grid-template-columns: minmax(0, 1fr) 300px;

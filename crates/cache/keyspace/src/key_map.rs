@@ -7,6 +7,7 @@ pub(crate) use walk::Cursor;
 
 use crate::{
     access::Access,
+    defrag::Defrag,
     location::{KeyHasher, Location},
     object::Object,
     segment::{Content, NEVER},
@@ -48,11 +49,25 @@ pub(crate) struct KeyMap {
     next_expiry: u64,
     /// Slots whose keys belong to another store. Walks through the keys skip them.
     pub foreign: SlotSet,
+    pub defrag: Defrag,
     hasher: KeyHasher,
     len: usize,
     expiring: usize,
     heap_size: usize,
     expansion: Expansion,
+}
+
+/// The sizes of a value that the tables do not count. They are 0 for a missing or inline value.
+#[derive(Clone, Copy, Default)]
+struct Sizes {
+    expansion: usize,
+    movable: usize,
+}
+
+impl Sizes {
+    fn of(value: &Value) -> Self {
+        Self { expansion: value.expansion(), movable: value.movable_size() }
+    }
 }
 
 /// Memory of a keyspace without keys.
@@ -74,6 +89,7 @@ impl KeyMap {
             earliest_expiry: vec![NEVER; SLOTS],
             next_expiry: NEVER,
             foreign: SlotSet::default(),
+            defrag: Defrag::default(),
             hasher,
             len: 0,
             expiring: 0,
@@ -87,6 +103,7 @@ impl KeyMap {
         self.earliest_expiry.fill(NEVER);
         self.next_expiry = NEVER;
         (self.len, self.expiring, self.heap_size) = (0, 0, EMPTY_SIZE);
+        self.defrag = Defrag::default();
         self.expansion.clear();
         std::mem::replace(&mut self.groups, empty_groups()).into_iter().map(|group| group.tables)
     }
@@ -184,17 +201,24 @@ impl KeyMap {
         expires_at: u64,
         access: Access,
     ) -> Option<Option<Value>> {
+        let content = content.for_key(key);
         let (part, after) = match &content {
-            Content::Object(value) => (value.earliest_expiry(), value.expansion()),
-            Content::Bytes(_) => (NEVER, 0),
+            Content::Object(value) => (value.earliest_expiry(), Sizes::of(value)),
+            Content::Bytes(_) => (NEVER, Sizes::default()),
         };
         self.will_expire(at.slot, expires_at.min(part));
         let former = self.update(at.slot, |table, hasher| {
             table.set(at.at, key, content, expires_at, access, hasher)
         });
-        let before = former.iter().flatten().map(Value::expansion).sum();
-        self.expansion.replace(at.slot, before, after);
+        let before = former.as_ref().and_then(Option::as_ref).map(Sizes::of).unwrap_or_default();
+        self.resize(at.slot, before, after);
         former
+    }
+
+    #[inline]
+    fn resize(&mut self, slot: u16, before: Sizes, after: Sizes) {
+        self.expansion.replace(slot, before.expansion, after.expansion);
+        self.defrag.replace(before.movable, after.movable);
     }
 
     fn will_expire(&mut self, slot: u16, expires_at: u64) {
@@ -219,12 +243,12 @@ impl KeyMap {
     ) -> Option<R> {
         let changed = self.update(at.slot, |table, _| {
             table.change(at.at, key, |value| {
-                let before = value.expansion();
-                (change(value), value.earliest_expiry(), before, value.expansion())
+                let before = Sizes::of(value);
+                (change(value), value.earliest_expiry(), before, Sizes::of(value))
             })
         });
         let (result, earliest_expiry, before, after) = changed?;
-        self.expansion.replace(at.slot, before, after);
+        self.resize(at.slot, before, after);
         self.will_expire(at.slot, earliest_expiry);
         Some(result)
     }
@@ -233,7 +257,7 @@ impl KeyMap {
     /// contains the value, unless it was stored inline (a short string under a short key).
     pub fn remove(&mut self, at: KeyLocation, key: &[u8]) -> Option<Option<Value>> {
         let former = self.update(at.slot, |table, _| table.remove(at.at, key))?;
-        self.expansion.replace(at.slot, former.as_ref().map_or(0, Value::expansion), 0);
+        self.resize(at.slot, former.as_ref().map(Sizes::of).unwrap_or_default(), Sizes::default());
         Some(former)
     }
 

@@ -146,7 +146,7 @@ impl Keyspace {
 
     /// Begins a turn, which is one iteration of the thread's event loop. Sets the time for its
     /// commands, and replies to waiting clients whose timeout has passed. Also does a part of the
-    /// background work: frees memory and removes expired keys.
+    /// background work: frees and defragments memory, and removes expired keys.
     pub fn begin_turn(&mut self, now: Now) {
         self.now = now;
         self.clock_ms = now.unix_ms;
@@ -164,6 +164,7 @@ impl Keyspace {
             self.effects.end_group();
             self.shrink();
         }
+        self.defragment();
     }
 
     /// Time at which the next turn must begin, even if no client sends a command.
@@ -172,7 +173,8 @@ impl Keyspace {
         let has_work =
             !self.trash.is_empty() || self.is_shrinking && !self.is_loading && !self.is_paused;
         let work = has_work.then_some(self.now.instant);
-        [self.waiting.deadline(), self.expiry_deadline(), work].into_iter().flatten().min()
+        let defrag = self.next_defrag().map(|(at, _)| at);
+        [self.waiting.deadline(), self.expiry_deadline(), work, defrag].into_iter().flatten().min()
     }
 
     /// Number of keys in all databases.

@@ -9,6 +9,7 @@ mod collections;
 pub mod command;
 mod compact;
 mod databases;
+mod defrag;
 mod double;
 mod error;
 mod eviction;

@@ -26,12 +26,13 @@ pub(crate) trait Object: Clone {
     fn discard(self, _trash: &mut Trash) {}
 }
 
+/// Larger blocks have pages of their own, and those that are never written take no memory.
+pub(crate) const CLASS_BYTES_MAX: usize = 512 * 1024;
+
 /// Bytes that an allocation of `len` bytes occupies. The allocator has four size classes for each
 /// power of two.
 pub(crate) fn block_size(len: usize) -> usize {
-    /// Larger blocks have pages of their own, and those that are never written take no memory.
-    const CLASS_MAX: usize = 512 * 1024;
-    if len > CLASS_MAX {
+    if len > CLASS_BYTES_MAX {
         return len;
     }
     len.next_multiple_of((len.next_power_of_two() / 8).max(16))
@@ -40,6 +41,14 @@ pub(crate) fn block_size(len: usize) -> usize {
 /// Bytes that the allocation of an `Arc<T>` occupies.
 pub(crate) fn shared_size<T>() -> usize {
     block_size(size_of::<usize>() + size_of::<T>())
+}
+
+/// Moves the items to a new allocation of the same capacity. Returns its size in bytes.
+pub(crate) fn reallocate<T>(items: &mut Vec<T>) -> usize {
+    let mut moved = Vec::with_capacity(items.capacity());
+    moved.append(items);
+    *items = moved;
+    items.capacity() * size_of::<T>()
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@
 use crate::{
     access::{Access, Horizon, Stamp},
     location::KeyHasher,
-    object::Object,
+    object::{Object, reallocate},
 };
 use std::sync::atomic::{AtomicU16, AtomicU32, Ordering};
 use triomphe::ThinArc;
@@ -120,6 +120,19 @@ pub(crate) enum Stored<'a, V> {
 pub(crate) enum Content<'a, V> {
     Bytes(&'a [u8]),
     Object(V),
+}
+
+impl<V: Object> Content<'_, V> {
+    /// Turns bytes into an object if they or their key are too long for the buffer of a segment.
+    #[inline]
+    pub fn for_key(self, key: &[u8]) -> Self {
+        match self {
+            Self::Bytes(value) if value.len().max(key.len()) > INLINE_MAX => {
+                Self::Object(V::from_bytes(value))
+            }
+            content => content,
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -412,11 +425,8 @@ impl<V: Object> Segment<V> {
 
     /// Writes an entry at the end of `bytes` and returns its offset.
     fn append(&mut self, key: &[u8], content: Content<'_, V>, expires_at: u64) -> u16 {
-        let (value, object) = match content {
-            Content::Bytes(value) if value.len() <= INLINE_MAX && key.len() <= INLINE_MAX => {
-                (value, None)
-            }
-            Content::Bytes(value) => (&[][..], Some(V::from_bytes(value))),
+        let (value, object) = match content.for_key(key) {
+            Content::Bytes(value) => (value, None),
             Content::Object(value) => (&[][..], Some(value)),
         };
         let is_object = object.is_some();
@@ -591,6 +601,11 @@ impl<V: Object> Segment<V> {
         if self.places.len() * 2 < self.places.capacity() {
             self.places.shrink_to_fit();
         }
+    }
+
+    /// Moves the segment's own buffers to new allocations. Returns their size in bytes.
+    pub fn reallocate(&mut self) -> usize {
+        reallocate(&mut self.places) + reallocate(&mut self.bytes) + reallocate(&mut self.objects)
     }
 
     /// Splits the segment at the median hash position of its keys. Returns the lowest position in

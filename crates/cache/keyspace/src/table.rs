@@ -218,6 +218,21 @@ impl<V: Object> Table<V> {
         self.root.as_ref().map(|root| root.segment(at.position))
     }
 
+    /// Returns the segment that contains `position`, unless a snapshot shares it. The caller must
+    /// not change its entries or its size.
+    pub fn unshared_segment(&mut self, position: u64) -> Option<&mut Segment<V>> {
+        let mut node = self.root.as_mut()?;
+        loop {
+            match node {
+                Node::Leaf(segment) => return Arc::get_mut(segment),
+                Node::Branch(branch) => {
+                    let child = branch.child(position);
+                    node = &mut Arc::get_mut(branch)?.children[child].node;
+                }
+            }
+        }
+    }
+
     /// Runs `change` on the segment that contains `position`. Updates the table's heap size and its
     /// count of expiring keys.
     fn update<R>(&mut self, position: u64, change: impl FnOnce(&mut Segment<V>) -> R) -> R {

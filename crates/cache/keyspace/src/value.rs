@@ -109,6 +109,31 @@ impl Value {
         }
     }
 
+    /// Bytes that [`Self::reallocate`] moves: 0 for a collection that consists of many blocks.
+    pub fn movable_size(&self) -> usize {
+        match self {
+            Self::Text(text) => text.heap_size(),
+            Self::Hash(Hash::Packed(packed))
+            | Self::Set(Set::Dictionary(Dictionary::Packed(packed))) => packed.block_size(),
+            Self::Set(Set::Compact(block)) | Self::List(List::Compact(block)) => block.heap_size(),
+            Self::SortedSet(SortedSet::Compact(columns)) => columns.heap_size(),
+            _ => 0,
+        }
+    }
+
+    /// Moves a string or a compact collection to a new allocation of the same size, unless a clone
+    /// shares it.
+    pub fn reallocate(&mut self) {
+        match self {
+            Self::Text(text) => text.reallocate(),
+            Self::Hash(Hash::Packed(packed))
+            | Self::Set(Set::Dictionary(Dictionary::Packed(packed))) => packed.reallocate(),
+            Self::Set(Set::Compact(block)) | Self::List(List::Compact(block)) => block.reallocate(),
+            Self::SortedSet(SortedSet::Compact(columns)) => columns.reallocate(),
+            _ => {}
+        }
+    }
+
     /// Name of the type, as `TYPE` shows it.
     pub fn type_name(&self) -> &'static str {
         match self {

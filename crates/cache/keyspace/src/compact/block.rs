@@ -78,6 +78,13 @@ impl<H: Clone> Block<H> {
         }
     }
 
+    /// Moves to a new allocation of the same size, unless a clone shares the present one.
+    pub fn reallocate(&mut self) {
+        if self.0.is_unique() {
+            self.0 = Arc::from_header_and_slice(self.header().clone(), &self.0.slice);
+        }
+    }
+
     pub fn insert(&mut self, at: usize, new: &[u8]) {
         self.splice(at..at, new);
     }

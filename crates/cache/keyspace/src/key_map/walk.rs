@@ -1,4 +1,4 @@
-//! Reads the keyspace part by part, for `SCAN`, expiry and eviction.
+//! Reads the keyspace part by part, for `SCAN`, expiry, eviction and defragmentation.
 
 use super::{GROUP, KeyMap, Tables};
 use crate::{
@@ -78,6 +78,13 @@ impl KeyMap {
             (slot, position) = (slot + 1, 0);
         }
         None
+    }
+
+    /// Returns the segment at a cursor, unless a snapshot shares it. The caller must not change its
+    /// entries or its size.
+    pub fn unshared_segment(&mut self, at: Cursor) -> Option<&mut Segment<Value>> {
+        let tables = Arc::get_mut(&mut self.groups[at.slot() / GROUP].tables)?;
+        tables[at.slot() % GROUP].unshared_segment(at.position())
     }
 
     /// Passes at least `count` entries to `accept`, unless the keys run out. Returns the next

@@ -59,6 +59,15 @@ impl Packed {
         self.0.heap_size_with(self.0.header().as_ref().map_or(0, |shape| shape.slice.len()))
     }
 
+    /// Memory without the shared keys.
+    pub fn block_size(&self) -> usize {
+        self.0.heap_size()
+    }
+
+    pub fn reallocate(&mut self) {
+        self.0.reallocate();
+    }
+
     /// Returns the entries, each with its byte range.
     fn places(&self) -> impl Iterator<Item = (Range<usize>, Element<'_>)> {
         let (size, mut rest) = (self.0.len(), &self.0[1..]);

@@ -1,6 +1,6 @@
 //! Long strings.
 
-use crate::object::{Object, block_size, shared_size};
+use crate::object::{Object, block_size, reallocate, shared_size};
 use triomphe::Arc;
 
 /// Maximum length of a [`Text::Fixed`]. It bounds the copy that the first change makes.
@@ -33,6 +33,19 @@ impl Text {
         match self {
             Self::Fixed(bytes) => bytes,
             Self::Growable(bytes) => bytes,
+        }
+    }
+
+    /// Moves to a new allocation of the same size, unless a clone shares the present one.
+    pub fn reallocate(&mut self) {
+        match self {
+            Self::Fixed(bytes) if bytes.is_unique() => *bytes = Arc::from(&bytes[..]),
+            Self::Fixed(_) => {}
+            Self::Growable(bytes) => {
+                if let Some(bytes) = Arc::get_mut(bytes) {
+                    reallocate(bytes);
+                }
+            }
         }
     }
 

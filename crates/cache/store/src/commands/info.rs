@@ -135,7 +135,7 @@ fn memory(context: &Context<'_, '_>) -> Fields {
         ("mem_replication_backlog", backlog.bytes().to_string()),
         ("mem_aof_buffer", context.state.persistence.status().pending_bytes.to_string()),
         ("mem_allocator", "mimalloc".to_owned()),
-        ("active_defrag_running", "0".to_owned()),
+        ("active_defrag_running", u8::from(context.state.keyspace.is_defragmenting()).to_string()),
     ]
 }
 

@@ -58,6 +58,10 @@ impl Columns {
         self.stored_scores().len()
     }
 
+    pub fn reallocate(&mut self) {
+        self.0.reallocate();
+    }
+
     pub fn heap_size(&self) -> usize {
         self.0.heap_size()
     }

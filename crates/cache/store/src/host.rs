@@ -284,6 +284,7 @@ impl StoreHost {
         StoreStatus {
             cache: self.store.status(),
             is_busy: self.store.is_running_script() || self.files.is_stalled(),
+            is_defragmenting: self.store.state.keyspace.is_defragmenting(),
             longest_turn: self.store.state.timing.longest_turn(),
         }
     }

@@ -9,6 +9,8 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Time between two purges. A purge returns free pages to the operating system.
 const PURGE_INTERVAL: Duration = Duration::from_millis(500);
+/// Shortest time between two purges, while a store asks for them.
+const PURGE_INTERVAL_MIN: Duration = Duration::from_millis(10);
 /// Age of free pages at which mimalloc purges by itself. Only reached if the purging thread does
 /// not get to run.
 const FALLBACK_PURGE_DELAY_MS: c_long = 10_000;
@@ -29,11 +31,16 @@ pub fn set_up() -> io::Result<()> {
     mimalloc::option_set(mimalloc::sys::mi_option_remap_threshold, ARENA_BLOCK_KIB_MAX);
     mimalloc::option_set(mimalloc::sys::mi_option_purge_delay, FALLBACK_PURGE_DELAY_MS);
     mimalloc::option_set(mimalloc::sys::mi_option_page_max_reclaim, RECLAIMED_PAGES_MAX);
-    thread::Builder::new().name("purge".to_owned()).spawn(|| {
-        loop {
-            thread::park_timeout(PURGE_INTERVAL);
-            mimalloc::collect(true);
-        }
-    })?;
+    let purger = thread::Builder::new().name("purge".to_owned()).spawn(purge_forever)?;
+    server::set_purge_thread(purger.thread().clone());
     Ok(())
+}
+
+#[expect(clippy::disallowed_methods, reason = "the sleep limits the rate of purges")]
+fn purge_forever() {
+    loop {
+        thread::park_timeout(PURGE_INTERVAL);
+        mimalloc::collect(true);
+        thread::sleep(PURGE_INTERVAL_MIN);
+    }
 }

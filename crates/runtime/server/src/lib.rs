@@ -43,6 +43,7 @@ mod password_reset;
 mod peer;
 mod phase;
 mod platform;
+mod purge;
 mod resp;
 mod server;
 mod settings;
@@ -70,6 +71,7 @@ pub use log_queue::{LineKind, LogQueue};
 pub use nacos_console::NacosConsoleError;
 pub use peer::{DialFuture, Dialer, PeerCertificates};
 pub use platform::raise_open_files_limit;
+pub use purge::set_purge_thread;
 pub use server::{RunningServer, SettingsSource, StartError, new_password, start};
 pub use settings::{
     Auth, Flags, Listen, LogFormat, LogLevel, Settings, SettingsError,

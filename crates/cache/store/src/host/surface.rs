@@ -266,6 +266,8 @@ pub struct StoreStatus {
     pub cache: CacheStatus,
     /// Whether clients wait for a script or for the disk.
     pub is_busy: bool,
+    /// Whether values are being moved, which frees pages of the allocator.
+    pub is_defragmenting: bool,
     /// Largest [`Input::TurnTook`] since the start, or since `CONFIG RESETSTAT`.
     pub longest_turn: Duration,
 }

@@ -20,6 +20,7 @@ use crate::{
     accept::{ConnectionPermits, FailureLog},
     clock::Clock,
     metrics::process,
+    purge,
     tls::acceptor::ClientTls,
 };
 use aof::{Directory, RealDirectory};
@@ -326,6 +327,9 @@ impl Loop {
         let (took, status) = (self.context.clock.instant().since(begin), self.store.status());
         if let Some(cpu) = self.meter.end_turn(took, status.longest_turn) {
             self.step(Input::TurnTook(cpu));
+        }
+        if status.is_defragmenting {
+            purge::request();
         }
         self.context.metrics.end_turn(took, status.cache, status.is_busy);
         ControlFlow::Continue(())

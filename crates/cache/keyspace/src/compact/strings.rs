@@ -30,11 +30,29 @@ fn offset(lengths: &[u8], size: usize, index: usize) -> usize {
     if before.len() <= after.len() { sum(before) } else { size - sum(after) }
 }
 
+/// Returns the bytes of a column in the form `TEXTS`.
+fn encode_texts<'a>(texts: impl Iterator<Item = Item<'a>>) -> Vec<u8> {
+    let (mut lengths, mut bytes) = (Vec::new(), Vec::new());
+    for text in texts {
+        lengths.push(u8::try_from(text.len()).expect("the caller has checked the length"));
+        bytes.extend_from_slice(&text);
+    }
+    [&[TEXTS][..], &(lengths.len() as u16).to_le_bytes(), &lengths, &bytes].concat()
+}
+
 impl<'a> Strings<'a> {
     /// Maximum length of a string, in bytes.
     pub const LENGTH_MAX: usize = u8::MAX as usize;
     /// The bytes of a column without strings.
     pub const EMPTY: [u8; LENGTHS_AT] = [TEXTS, 0, 0];
+
+    /// Returns the bytes of a new column. No string may exceed [`Self::LENGTH_MAX`].
+    pub fn encode(texts: impl Iterator<Item = &'a [u8]> + Clone) -> Vec<u8> {
+        match texts.clone().map(parse_integer).collect::<Option<Vec<_>>>() {
+            Some(integers) => [&[INTEGERS][..], &Integers::encode(&integers)].concat(),
+            None => encode_texts(texts.map(Item::Borrowed)),
+        }
+    }
 
     pub fn new(column: &'a [u8]) -> Self {
         if column[0] == INTEGERS {
@@ -98,14 +116,6 @@ impl<'a> Strings<'a> {
         }
     }
 
-    fn encode_as_texts(self) -> Vec<u8> {
-        let mut column = vec![TEXTS];
-        column.extend((self.len() as u16).to_le_bytes());
-        column.extend(self.range(0..self.len()).map(|text| text.len() as u8));
-        self.range(0..self.len()).for_each(|text| column.extend_from_slice(&text));
-        column
-    }
-
     /// Inserts a string of at most [`Self::LENGTH_MAX`] bytes into the column at offset `at`.
     pub fn insert(block: &mut Block, at: usize, index: usize, text: &[u8]) {
         let end = block.len();
@@ -114,7 +124,7 @@ impl<'a> Strings<'a> {
                 Integers::insert(block, at + MARK, index, integer)
             }
             (column @ Strings::Integers(_), None) => {
-                let texts = column.encode_as_texts();
+                let texts = encode_texts(column.range(0..column.len()));
                 block.splice(at..end, &texts);
                 Self::insert(block, at, index, text);
             }

@@ -27,6 +27,14 @@ impl Default for SortedSet {
 }
 
 impl SortedSet {
+    /// Creates a set from different members in the order of their ranks.
+    pub fn from_sorted(hasher: KeyHasher, members: &[(Item<'_>, f64)]) -> Self {
+        match Columns::from_sorted(members) {
+            Some(columns) => Self::Compact(columns),
+            None => Self::Tree(Arc::new(Tree::from_sorted(hasher, members.iter().copied()))),
+        }
+    }
+
     pub fn len(&self) -> usize {
         match self {
             Self::Compact(columns) => columns.len(),

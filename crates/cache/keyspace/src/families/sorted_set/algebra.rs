@@ -17,6 +17,9 @@ enum Members {
     Sorted(SortedSet),
 }
 
+/// Different members with their scores, in the order of a sorted set.
+type Ranking<'a> = Vec<(Item<'a>, f64)>;
+
 struct Source {
     members: Members,
     weight: f64,
@@ -176,7 +179,7 @@ impl Request {
     }
 
     /// Members that are in any source.
-    fn union(&mut self, hasher: KeyHasher) -> SortedSet {
+    fn union(&mut self) -> Ranking<'_> {
         // Starts with the smallest source, as Redis does, because the order of additions affects
         // the rounding of the sum.
         self.sources.sort_by_key(Source::len);
@@ -185,7 +188,7 @@ impl Request {
             let combine = |sum: &mut f64| *sum = self.aggregate.combine(*sum, score);
             scores.entry(member).and_modify(combine).or_insert(score);
         }
-        collect(hasher, scores)
+        rank(scores)
     }
 
     /// Members that are in all sources. Iterates over the smallest source, and looks up each member
@@ -203,7 +206,7 @@ impl Request {
     }
 
     /// Members of the first source that are in no other.
-    fn difference(&self, hasher: KeyHasher) -> SortedSet {
+    fn difference(&self, hasher: KeyHasher) -> Ranking<'_> {
         let (first, others) = self.sources.split_at(1);
         let members = first.iter().flat_map(Source::iter);
         // Chooses the way with fewer lookups. Either of them can be slower than the other by any
@@ -213,65 +216,73 @@ impl Request {
         {
             let taken: BTreeSet<Item<'_>> =
                 others.iter().flat_map(Source::iter).map(|it| it.0).collect();
-            return collect(hasher, members.filter(|(member, _)| !taken.contains(member)));
+            return rank(members.filter(|(member, _)| !taken.contains(member)));
         }
         let is_alone =
             |member: &[u8]| others.iter().all(|other| other.score(hasher, member).is_none());
-        collect(hasher, members.filter(|(member, _)| is_alone(member)))
+        rank(members.filter(|(member, _)| is_alone(member)))
     }
 }
 
-fn collect<'a>(hasher: KeyHasher, members: impl IntoIterator<Item = (Item<'a>, f64)>) -> SortedSet {
-    let mut set = SortedSet::default();
-    for (member, score) in members {
-        set.set(hasher, &member, score);
-    }
-    set
+/// Sorts different members by score, and then by their bytes.
+fn rank<'a>(members: impl IntoIterator<Item = (Item<'a>, f64)>) -> Ranking<'a> {
+    // Adding zero turns `-0` into `0`.
+    let mut ranking =
+        Vec::from_iter(members.into_iter().map(|(member, score)| (member, score + 0.0)));
+    ranking.sort_unstable_by(|a, b| a.1.total_cmp(&b.1).then_with(|| a.0.cmp(&b.0)));
+    ranking
 }
 
 pub(super) fn zunion(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let mut request = Request::parse(call, 1, Accepted::WeightsAndScores)?;
-    let set = request.union(call.keyspace.keys.hasher());
-    reply(call, &request, &set)
+    reply(call, request.with_scores, request.union())
 }
 
 pub(super) fn zinter(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let mut request = Request::parse(call, 1, Accepted::WeightsAndScores)?;
     let hasher = call.keyspace.keys.hasher();
-    let set = collect(hasher, request.intersection(hasher));
-    reply(call, &request, &set)
+    reply(call, request.with_scores, rank(request.intersection(hasher)))
 }
 
 pub(super) fn zdiff(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let request = Request::parse(call, 1, Accepted::Scores)?;
-    let set = request.difference(call.keyspace.keys.hasher());
-    reply(call, &request, &set)
+    let hasher = call.keyspace.keys.hasher();
+    reply(call, request.with_scores, request.difference(hasher))
 }
 
-fn reply(call: &mut Call<'_, '_>, request: &Request, set: &SortedSet) -> Result<(), CommandError> {
-    reply_members(&mut call.reply, set.iter(), request.with_scores);
+fn reply(
+    call: &mut Call<'_, '_>,
+    with_scores: bool,
+    ranking: Ranking<'_>,
+) -> Result<(), CommandError> {
+    reply_members(&mut call.reply, ranking.into_iter(), with_scores);
     Ok(())
 }
 
 pub(super) fn zunionstore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let set = Request::parse(call, 2, Accepted::Weights)?.union(call.keyspace.keys.hasher());
-    store(call, set, "zunionstore")
+    let mut request = Request::parse(call, 2, Accepted::Weights)?;
+    store(call, &request.union(), "zunionstore")
 }
 
 pub(super) fn zinterstore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let mut request = Request::parse(call, 2, Accepted::Weights)?;
     let hasher = call.keyspace.keys.hasher();
-    let set = collect(hasher, request.intersection(hasher));
-    store(call, set, "zinterstore")
+    store(call, &rank(request.intersection(hasher)), "zinterstore")
 }
 
 pub(super) fn zdiffstore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let set = Request::parse(call, 2, Accepted::Nothing)?.difference(call.keyspace.keys.hasher());
-    store(call, set, "zdiffstore")
+    let request = Request::parse(call, 2, Accepted::Nothing)?;
+    let hasher = call.keyspace.keys.hasher();
+    store(call, &request.difference(hasher), "zdiffstore")
 }
 
-/// Stores `set` at the destination key (argument 1), and replies with the number of members.
-fn store(call: &mut Call<'_, '_>, set: SortedSet, event: &'static str) -> Result<(), CommandError> {
+/// Stores a result at the destination key (argument 1), and replies with the number of members.
+fn store(
+    call: &mut Call<'_, '_>,
+    ranking: &Ranking<'_>,
+    event: &'static str,
+) -> Result<(), CommandError> {
+    let set = SortedSet::from_sorted(call.keyspace.keys.hasher(), ranking);
     call.reply.integer(set.len() as i64);
     call.keyspace.set_collection(call.at, &call.args[1], set, Class::SortedSet, event);
     Ok(())

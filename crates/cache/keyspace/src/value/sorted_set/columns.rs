@@ -32,7 +32,29 @@ fn to_bits(score: f64) -> i64 {
     (score + 0.0).to_bits().cast_signed()
 }
 
+fn is_whole(score: f64) -> bool {
+    score as i64 as f64 == score
+}
+
+/// The integer that stands for a score in a column of this form.
+fn to_stored(form: u8, score: f64) -> i64 {
+    if form == WHOLE { score as i64 } else { to_bits(score) }
+}
+
 impl Columns {
+    /// Encodes different members in the order of their ranks. Returns `None` if they do not fit.
+    pub fn from_sorted(members: &[(Item<'_>, f64)]) -> Option<Self> {
+        let texts = members.iter().map(|(member, _)| &**member);
+        if members.len() > MEMBERS_MAX || texts.clone().any(|text| text.len() > Strings::LENGTH_MAX)
+        {
+            return None;
+        }
+        let form = if members.iter().all(|(_, score)| is_whole(*score)) { WHOLE } else { BITS };
+        let scores = Vec::from_iter(members.iter().map(|(_, score)| to_stored(form, *score)));
+        let block = Block::new(&[&[form], &Integers::encode(&scores), &Strings::encode(texts)]);
+        (block.len() <= BYTES_MAX).then_some(Self(block))
+    }
+
     fn stored_scores(&self) -> Integers<'_> {
         Integers::new(&self.0[SCORES_AT..])
     }
@@ -107,12 +129,11 @@ impl Columns {
     pub fn insert(&mut self, member: &[u8], score: f64) {
         let (rank, members_at) = (self.rank(member, score), self.members_at());
         Strings::insert(&mut self.0, members_at, rank, member);
-        let whole = score as i64;
-        if self.0[0] == WHOLE && whole as f64 != score {
+        if self.0[0] == WHOLE && !is_whole(score) {
             let bits: Vec<_> = (0..self.len()).map(self.scores()).map(to_bits).collect();
             self.0 = Block::new(&[&[BITS], &Integers::encode(&bits), &self.0[members_at..]]);
         }
-        let stored = if self.0[0] == WHOLE { whole } else { to_bits(score) };
+        let stored = to_stored(self.0[0], score);
         Integers::insert(&mut self.0, SCORES_AT, rank, stored);
     }
 

@@ -57,6 +57,13 @@ proptest! {
         set.remove_range(hasher, range.clone());
         expected.drain(range);
         snapshots.push((set, expected));
-        snapshots.iter().for_each(|(set, expected)| assert_equal(set, expected));
+        for (set, expected) in &snapshots {
+            assert_equal(set, expected);
+            let built = SortedSet::from_sorted(hasher, expected);
+            assert_equal(&built, expected);
+            for (member, score) in expected {
+                prop_assert_eq!(built.score(hasher, member), Some(*score));
+            }
+        }
     }
 }

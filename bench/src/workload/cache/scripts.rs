@@ -17,6 +17,8 @@ use std::time::Duration;
 
 const KEYS: u64 = 10_000;
 
+const EMPTY: &str = "return 1";
+
 const RATE_LIMITER: &str = "
     local count = redis.call('INCR', KEYS[1])
     redis.call('PEXPIRE', KEYS[1], ARGV[1])
@@ -52,7 +54,10 @@ const PATTERN: &str = "
     for word in string.gmatch(ARGV[1], '[^:]+') do last = word end
     return string.sub(last, 2)";
 
-const OPERATIONS: [Operation; 7] = [
+const OPERATIONS: [Operation; 8] = [
+    Operation::pipelined("script: return a constant", |out, _| {
+        out.push(&call(EMPTY, "0"), Expected::integer(1));
+    }),
     Operation::pipelined("script: rate limiter with INCR and PEXPIRE", limit_rate),
     Operation::pipelined("script: token bucket in a hash", |out, key| {
         let arguments = format!("1 bucket:{key} {TIME_MS} 1000000");
@@ -92,7 +97,7 @@ pub(super) async fn run(store: &Store, length: Duration) -> Result<Vec<Row>, Pro
 /// Puts all scripts into the script cache.
 pub(crate) async fn load(store: &Store) -> Result<(), WrongReply> {
     let mut pipeline = Pipeline::default();
-    for script in [RATE_LIMITER, TOKEN_BUCKET, UNLOCK, JSON, MESSAGE_PACK, LOOP, PATTERN] {
+    for script in [EMPTY, RATE_LIMITER, TOKEN_BUCKET, UNLOCK, JSON, MESSAGE_PACK, LOOP, PATTERN] {
         pipeline.push_words(["SCRIPT", "LOAD", script], Expected::string(digest(script)));
     }
     store.connect().await?.send(&pipeline).await

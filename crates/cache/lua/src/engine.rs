@@ -7,7 +7,6 @@ use crate::{
     libraries,
     random::Random48,
     registration::Registration,
-    registry::Registry,
     sandbox::{self, LIBRARY, SCRIPT, Sandbox},
     surface::{Globals, Input, Invocation, Output, ScriptId},
     tables::create_list,
@@ -98,14 +97,14 @@ impl Engine<'_> {
         Ok(output)
     }
 
-    /// Frees what a run has left behind, so that it does not add to the memory of the next one.
+    /// Frees what runs have left behind, once that exceeds the tolerated growth.
     fn clean(&mut self) -> mlua::Result<()> {
-        self.lua.set_memory_limit(self.lua.used_memory() + MEMORY_BYTES_MAX)?;
-        let names = &Registry::of(self.lua).names;
-        self.sandbox.globals.raw_set(&names.keys, false)?;
-        self.sandbox.globals.raw_set(&names.argv, false)?;
         let live_bytes = &self.host.budget.live_bytes;
         if self.lua.used_memory() > live_bytes.get() / 4 * 5 + GARBAGE_BYTES_MAX {
+            self.lua.set_memory_limit(self.lua.used_memory() + MEMORY_BYTES_MAX)?;
+            // Every run replaces these first, so only the collector needs them cleared.
+            self.sandbox.globals.raw_set("KEYS", false)?;
+            self.sandbox.globals.raw_set("ARGV", false)?;
             // Each collection halves Lua's buffer for concatenations and its table of strings.
             loop {
                 let before = self.lua.used_memory();
@@ -163,7 +162,7 @@ impl Engine<'_> {
         }
         let callbacks = self.lua.create_table()?;
         self.lua.set_app_data(Registration { callbacks, declarations: Vec::new(), bytes: 0 });
-        let outcome = self.sandbox.run.call(library);
+        let outcome = self.sandbox.run_library.call(library);
         let registration: Registration = self.lua.remove_app_data().expect("it was just stored");
         match outcome? {
             (true, _) => {}
@@ -215,7 +214,7 @@ impl Engine<'_> {
         let arguments = self.list(invocation.arguments.borrow())?;
         let outcome = if let Some(name) = function {
             let function: Function = self.lua.registry_value::<Table>(script)?.raw_get(name)?;
-            self.sandbox.run.call((function, keys, arguments))?
+            self.sandbox.run_function.call((function, keys, arguments))?
         } else {
             self.sandbox.run_script.call((script, keys, arguments))?
         };
@@ -237,14 +236,19 @@ impl Engine<'_> {
         }
     }
 
-    fn list(&self, arguments: Arguments<'_>) -> mlua::Result<Table> {
-        create_list(self.lua, arguments.len(), |offset| {
+    /// Returns `None` for an empty list, which the sandbox creates without a further call into Lua.
+    fn list(&self, arguments: Arguments<'_>) -> mlua::Result<Option<Table>> {
+        if arguments.is_empty() {
+            return Ok(None);
+        }
+        let list = create_list(self.lua, arguments.len(), |offset| {
             let argument = &arguments[offset];
             // Strings can be chosen to collide in Lua's table of strings, which makes each one
             // slow.
             self.host.budget.spend_bytes(self.lua, argument.len())?;
             self.lua.create_string(argument).map(Value::String)
-        })
+        })?;
+        Ok(Some(list))
     }
 }
 

@@ -37,10 +37,8 @@ impl Registered {
     }
 }
 
-/// Names of globals, and of the fields that select the type of a reply.
+/// Names of the fields that select the type of a reply.
 pub(crate) struct Names {
-    pub keys: RegistryKey,
-    pub argv: RegistryKey,
     pub err: RegistryKey,
     pub ok: RegistryKey,
     pub double: RegistryKey,
@@ -61,8 +59,6 @@ impl Registry {
     /// Stores a registry without functions in `lua`.
     pub fn install(lua: &Lua) -> mlua::Result<()> {
         let names = Names {
-            keys: lua.create_registry_value("KEYS")?,
-            argv: lua.create_registry_value("ARGV")?,
             err: lua.create_registry_value("err")?,
             ok: lua.create_registry_value("ok")?,
             double: lua.create_registry_value("double")?,

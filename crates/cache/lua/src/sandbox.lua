@@ -170,12 +170,15 @@ return {
   locked = locked, iterator = iterator, load = load, next = next, pcall = pcall,
   index = function(table, key) return table[key] end,
   run_script = function(script, keys, arguments)
-    depth, globals.KEYS, globals.ARGV = 0, keys, arguments
+    depth, globals.KEYS, globals.ARGV = 0, keys or {}, arguments or {}
     return xpcall(script, explain)
   end,
-  run = function(script, keys, arguments)
-    depth = 0
-    if keys then return xpcall(function() return script(keys, arguments) end, explain) end
-    return xpcall(script, explain)
+  run_function = function(callback, keys, arguments)
+    depth, globals.KEYS, globals.ARGV = 0, false, false
+    return xpcall(function() return callback(keys or {}, arguments or {}) end, explain)
+  end,
+  run_library = function(library)
+    depth, globals.KEYS, globals.ARGV = 0, false, false
+    return xpcall(library, explain)
   end,
 }

@@ -26,10 +26,11 @@ pub(crate) struct Sandbox {
     pub globals: Table,
     /// Global variables for [`Globals::Restricted`](crate::Globals::Restricted).
     pub loading_globals: Table,
-    /// Runs a library, or a function with its keys and arguments. Returns true and the result, or
-    /// false and an error from [`explain`].
-    pub run: Function,
-    /// Like `run`, but passes keys and arguments in `KEYS` and `ARGV`.
+    /// Runs a library. Returns true and the result, or false and an error from [`explain`].
+    pub run_library: Function,
+    /// Like `run_library`, for a function with its keys and arguments. Nil means an empty list.
+    pub run_function: Function,
+    /// Like `run_function`, but passes keys and arguments in `KEYS` and `ARGV`.
     pub run_script: Function,
     pub json: JsonSettings,
 }
@@ -62,7 +63,8 @@ impl Sandbox {
         Ok(Self {
             globals,
             loading_globals: parts.raw_get("loading_globals")?,
-            run: parts.raw_get("run")?,
+            run_library: parts.raw_get("run_library")?,
+            run_function: parts.raw_get("run_function")?,
             run_script: parts.raw_get("run_script")?,
             json,
         })

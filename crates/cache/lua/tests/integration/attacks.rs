@@ -3,7 +3,7 @@
 
 use base::{Duration, Instant};
 use keyspace::{OwnedArguments, Protocol};
-use lua::{Input, Interpreter, Invocation, Output, ScriptId};
+use lua::{Globals, Input, Interpreter, Invocation, Output, ScriptId};
 use std::{cell::Cell, rc::Rc};
 
 /// Number of pauses after which a script is killed.
@@ -306,4 +306,33 @@ fn conversion_of_arguments_and_replies_can_be_killed() {
         };
         assert!(String::from_utf8_lossy(&reply).contains("killed"), "{elements}");
     }
+}
+
+#[test]
+fn keys_and_arguments_do_not_reach_the_next_run() {
+    let mut interpreter = interpreter();
+    let plant = "local found = #KEYS + #ARGV KEYS[1], ARGV[1] = 'k', 'a' return found";
+    for _ in 0..2 {
+        assert_eq!(run(&mut interpreter, plant), ":0\r\n");
+    }
+
+    let library = b"assert(not (KEYS or ARGV)) redis.register_function('peek', \
+        function(keys, arguments) return KEYS or ARGV or #keys + #arguments end)";
+    let script = ScriptId::of(library);
+    let loaded = interpreter.resume(Input::Load(script, library.into(), Globals::All));
+    assert!(matches!(loaded, Output::Loaded(..)), "{loaded:?}");
+
+    run(&mut interpreter, plant);
+    let (keys, arguments) = (OwnedArguments::default(), OwnedArguments::default());
+    let invocation = Invocation { script, keys, arguments, protocol: Protocol::V2 };
+    let output = interpreter.resume(Input::RunFunction("peek".to_owned(), invocation));
+    assert!(matches!(&output, Output::Result(reply) if reply == b":0\r\n"), "{output:?}");
+}
+
+#[test]
+fn keys_and_arguments_keep_no_large_value_alive() {
+    let mut interpreter = interpreter();
+    let hoard = "KEYS[1] = string.rep('k', 5e6) ARGV[1] = KEYS[1] return 1";
+    assert_eq!(run_for(&mut interpreter, hoard, usize::MAX), ":1\r\n");
+    assert!((1..4 << 20).contains(&interpreter.live_bytes()), "{}", interpreter.live_bytes());
 }

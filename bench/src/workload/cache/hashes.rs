@@ -1,4 +1,4 @@
-//! Hashes: user profiles, web sessions and inventories.
+//! Hashes: user profiles, web sessions, counters by ID and inventories.
 
 use super::{
     data_set::{DataSet, Operation},
@@ -42,6 +42,19 @@ pub(super) const SESSIONS: DataSet = DataSet {
     ],
 };
 
+pub(super) const VIEWS: DataSet = DataSet {
+    name: "hashes of 300 counters by ID",
+    keys: 8_000,
+    create: |out, key| {
+        let pairs = words((0..300).map(|index| format!("{} {index}", article(key, index))));
+        out.push(&format!("HSET views:{key} {pairs}"), Expected::integer(300));
+    },
+    operations: &[Operation::pipelined("HINCRBY in 300 counters by ID", |out, key| {
+        let id = article(key, scramble(key) % 300);
+        out.push(&format!("HINCRBY views:{key} {id} 1"), Expected::positive());
+    })],
+};
+
 pub(super) const INVENTORIES: DataSet = DataSet {
     name: "hashes of 2000 numbers",
     keys: 500,
@@ -69,4 +82,9 @@ fn profile(key: u64) -> impl Iterator<Item = String> {
 
 fn session(key: u64) -> impl Iterator<Item = String> {
     (0..5).flat_map(move |field| [format!("attribute:{field}"), text(key + field, 100)])
+}
+
+/// An ID of seven digits.
+fn article(key: u64, index: u64) -> u64 {
+    1_000_000 + index * 7_919 + key
 }

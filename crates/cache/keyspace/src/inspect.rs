@@ -78,7 +78,7 @@ fn page(value: &Value, cursor: u64, hasher: KeyHasher, now: u64) -> (Vec<Element
         }
         Value::Hash(hash) => {
             Fields { hash: Some(hash), hasher, now }
-                .scan(cursor, PAGE_LEN, |field| add(field.key, Some(field.value)))
+                .scan(cursor, PAGE_LEN, |field| add(&field.key, Some(&field.value)))
         }
         Value::Set(set) => set.scan(cursor, PAGE_LEN, &hasher, |member| add(&member, None)),
         Value::List(list) => {

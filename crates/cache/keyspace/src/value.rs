@@ -104,6 +104,7 @@ impl Value {
             Self::Set(Set::Compact(block)) | Self::List(List::Compact(block)) => {
                 Strings::new(block).expansion()
             }
+            Self::Hash(Hash::Packed(fields)) => fields.expansion(),
             Self::SortedSet(SortedSet::Compact(columns)) => columns.expansion(),
             _ => 0,
         }

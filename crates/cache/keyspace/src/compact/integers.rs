@@ -125,6 +125,16 @@ impl<'a> Integers<'a> {
         (0..self.len).map(move |index| self.get(index))
     }
 
+    /// Index of the first integer that equals `wanted`.
+    pub fn position(self, wanted: i64) -> Option<usize> {
+        let distance = self.frame.distance(wanted);
+        // The lowest byte of a distance rules out most integers without decoding them.
+        let stored = self.bytes[HEAD..self.size()].chunks_exact(self.frame.width);
+        stored
+            .enumerate()
+            .position(|(index, bytes)| bytes[0] == distance as u8 && self.get(index) == wanted)
+    }
+
     /// Searches a sorted column, like [`slice::binary_search`].
     pub fn binary_search(self, integer: i64) -> Result<usize, usize> {
         let index = super::partition_point(self.len, |index| self.get(index) < integer);
@@ -133,7 +143,7 @@ impl<'a> Integers<'a> {
 
     /// Inserts into the column at offset `at`. An integer outside of the frame has the column
     /// encoded again.
-    pub fn insert(block: &mut Block, at: usize, index: usize, integer: i64) {
+    pub fn insert<H: Clone>(block: &mut Block<H>, at: usize, index: usize, integer: i64) {
         let column @ Integers { len, frame, .. } = Integers::new(&block[at..]);
         let distance = frame.distance(integer);
         if distance <= frame.distance_max() {
@@ -147,7 +157,7 @@ impl<'a> Integers<'a> {
     }
 
     /// Removes from the column at offset `at`.
-    pub fn remove(block: &mut Block, at: usize, range: Range<usize>) {
+    pub fn remove<H: Clone>(block: &mut Block<H>, at: usize, range: Range<usize>) {
         let Integers { len, frame, .. } = Integers::new(&block[at..]);
         block.remove(at + frame.offset(range.start)..at + frame.offset(range.end));
         block.overwrite(at, &((len - range.len()) as u16).to_le_bytes());

@@ -106,10 +106,7 @@ impl<'a> Strings<'a> {
     /// Index of the first string that equals `wanted`.
     pub fn position(self, wanted: &[u8]) -> Option<usize> {
         match self {
-            Self::Integers(integers) => {
-                let wanted = parse_integer(wanted)?;
-                integers.iter().position(|integer| integer == wanted)
-            }
+            Self::Integers(integers) => integers.position(parse_integer(wanted)?),
             // Names tend to differ at their ends, so the last byte saves most comparisons.
             Self::Texts { lengths, bytes } => Texts { lengths, bytes }
                 .position(|text| text.last() == wanted.last() && text == wanted),
@@ -117,7 +114,7 @@ impl<'a> Strings<'a> {
     }
 
     /// Inserts a string of at most [`Self::LENGTH_MAX`] bytes into the column at offset `at`.
-    pub fn insert(block: &mut Block, at: usize, index: usize, text: &[u8]) {
+    pub fn insert<H: Clone>(block: &mut Block<H>, at: usize, index: usize, text: &[u8]) {
         let end = block.len();
         match (Strings::new(&block[at..]), parse_integer(text)) {
             (Strings::Integers(_), Some(integer)) => {
@@ -129,7 +126,8 @@ impl<'a> Strings<'a> {
                 Self::insert(block, at, index, text);
             }
             (Strings::Texts { lengths: [], .. }, Some(integer)) => {
-                *block = Block::new(&[&block[..at], &[INTEGERS], &Integers::encode(&[integer])]);
+                let parts = [&block[..at], &[INTEGERS], &Integers::encode(&[integer])];
+                *block = Block::with_header(block.header().clone(), &parts);
             }
             (Strings::Texts { lengths, bytes }, _) => {
                 let length = u8::try_from(text.len()).expect("the caller has checked the length");
@@ -143,7 +141,7 @@ impl<'a> Strings<'a> {
     }
 
     /// Removes from the column at offset `at`.
-    pub fn remove(block: &mut Block, at: usize, range: Range<usize>) {
+    pub fn remove<H: Clone>(block: &mut Block<H>, at: usize, range: Range<usize>) {
         let Strings::Texts { lengths, bytes } = Strings::new(&block[at..]) else {
             return Integers::remove(block, at + MARK, range);
         };

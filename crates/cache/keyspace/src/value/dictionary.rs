@@ -3,6 +3,7 @@
 use super::packed::Packed;
 use crate::{
     access::Access,
+    compact::Item,
     location::KeyHasher,
     object::{Object, shared_size},
     sampling::draw,
@@ -56,16 +57,20 @@ impl<V> Expiring<V> {
 /// An element of a hash or set. Members of sets have an empty value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Element<'a> {
-    pub key: &'a [u8],
-    pub value: &'a [u8],
+    pub key: Item<'a>,
+    pub value: Item<'a>,
     /// Unix time in milliseconds, or `NEVER`.
     pub expires_at: u64,
 }
 
 impl<'a> Element<'a> {
+    pub fn new(key: &'a [u8], value: &'a [u8], expires_at: u64) -> Self {
+        Self { key: Item::Borrowed(key), value: Item::Borrowed(value), expires_at }
+    }
+
     /// A member of a set.
     pub fn member(key: &'a [u8]) -> Self {
-        Self { key, value: &[], expires_at: NEVER }
+        Self::new(key, &[], NEVER)
     }
 }
 
@@ -75,7 +80,7 @@ impl<'a, V: Object> From<Entry<'a, V>> for Element<'a> {
             Stored::Bytes(value) => value,
             Stored::Object(value) => value.as_bytes().unwrap_or_default(),
         };
-        Self { key: entry.key, value, expires_at: entry.expires_at }
+        Self::new(entry.key, value, entry.expires_at)
     }
 }
 
@@ -121,7 +126,7 @@ impl<V: Object> Dictionary<V> {
 
     /// Stores an element. Returns whether its key is new.
     pub fn set(&mut self, hasher: &KeyHasher, element: Element<'_>) -> bool {
-        let Element { key, value, expires_at } = element;
+        let (key, value, expires_at) = (&*element.key, &*element.value, element.expires_at);
         if let Self::Packed(packed) = self
             && expires_at == NEVER
             && let Some(is_new) = packed.set(key, value)
@@ -158,8 +163,8 @@ impl<V: Object> Dictionary<V> {
         if let Self::Packed(packed) = self {
             let mut table = Table::default();
             for Element { key, value, expires_at } in packed.iter() {
-                let content = Content::Bytes(value);
-                table.set(hasher.locate(key), key, content, expires_at, Access::default(), hasher);
+                let (at, content) = (hasher.locate(&key), Content::Bytes(&value));
+                table.set(at, &key, content, expires_at, Access::default(), hasher);
             }
             *self = Self::Table(Arc::new(Expiring {
                 table,
@@ -224,7 +229,7 @@ impl<V: Object> Dictionary<V> {
     fn pick(&self, rng: &mut Rng) -> Option<Element<'_>> {
         match self {
             Self::Packed(packed) if packed.len() == 0 => None,
-            Self::Packed(packed) => packed.iter().nth(rng.below(packed.len() as u64) as usize),
+            Self::Packed(packed) => packed.at(rng.below(packed.len() as u64) as usize),
             Self::Table(elements) => elements.table.random(rng).map(Element::from),
         }
     }

@@ -112,7 +112,7 @@ impl Stored<'_, Value> {
             }
             Self::Object(Value::Hash(hash)) => hash.read_from(cursor, |field| {
                 let expires_at = (field.expires_at != NEVER).then_some(field.expires_at);
-                write(rdb::Element::Field { name: field.key, value: field.value, expires_at })
+                write(rdb::Element::Field { name: &field.key, value: &field.value, expires_at })
             }),
         }
     }
@@ -149,7 +149,7 @@ impl Value {
             }
             (Self::Hash(hash), rdb::Element::Field { name, value, expires_at }) => {
                 let expires_at = expires_at.unwrap_or(NEVER);
-                hash.set(hasher, Element { key: name, value, expires_at })
+                hash.set(hasher, Element::new(name, value, expires_at))
             }
             (Self::Stream(stream), rdb::Element::Stream(part)) => {
                 return Arc::make_mut(stream).load(*part);

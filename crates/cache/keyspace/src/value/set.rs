@@ -74,7 +74,7 @@ fn has_room_for(block: &Block, member: &[u8]) -> bool {
 }
 
 fn item(member: Element<'_>) -> Item<'_> {
-    Item::Borrowed(member.key)
+    member.key
 }
 
 /// Keeps those of the sorted `integers` that are also in a sorted column.
@@ -208,7 +208,7 @@ impl Set {
         mut accept: impl FnMut(&[u8]) -> bool,
     ) -> bool {
         if let Self::Dictionary(members) = self {
-            return members.read_from(cursor, |member| accept(member.key));
+            return members.read_from(cursor, |member| accept(&member.key));
         }
         for member in self.iter() {
             accept(&member);

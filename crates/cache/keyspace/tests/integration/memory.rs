@@ -37,6 +37,7 @@ fn ids_and_timestamps_are_stored_as_integers() {
     assert_size("rpush", (0..100).map(id), 450);
     let scored = |number| format!("{} {}", 1_800_000_000_000 + number * 3_600_000, id(number));
     assert_size("zadd", (0..50).map(scored), 520);
+    assert_size("hset", (0..300).map(|number| format!("{} {number}", id(number))), 1900);
 }
 
 #[test]
@@ -66,11 +67,13 @@ fn hash_that_stops_sharing_its_names_does_not_grow() {
 
 #[test]
 fn estimate_of_a_snapshot_covers_compact_numbers() {
-    for (command, score) in [("sadd", ""), ("rpush", ""), ("zadd", "7 ")] {
+    for (command, element) in [("sadd", "ID"), ("rpush", "ID"), ("zadd", "7 ID"), ("hset", "ID ID")]
+    {
+        let element = |id: &str| element.replace("ID", id);
         for first in [0, 1_800_000_000_000, i64::MIN, i64::MAX - 100] {
             let mut keyspace = empty();
             let unused = keyspace.snapshot_size();
-            let elements = Vec::from_iter((first..first + 100).map(|id| format!("{score}{id}")));
+            let elements = Vec::from_iter((first..first + 100).map(|id| element(&id.to_string())));
             for key in 0..20 {
                 ask(&mut keyspace, &format!("{command} {{slot}}{key} {}", elements.join(" ")));
             }
@@ -81,7 +84,7 @@ fn estimate_of_a_snapshot_covers_compact_numbers() {
 
             ask(&mut keyspace, "rename {slot}0 {slot}1");
             ask(&mut keyspace, "set {slot}2 text");
-            ask(&mut keyspace, &format!("{command} {{slot}}3 {score}text"));
+            ask(&mut keyspace, &format!("{command} {{slot}}3 {}", element("text")));
             for key in 0..20 {
                 ask(&mut keyspace, &format!("del {{slot}}{key}"));
             }

@@ -18,7 +18,7 @@ const LONG_AGO: u64 = 0;
 pub(super) fn hgetdel(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let names = arguments::fields(call, 2, INVALID_NUMBER)?;
     expiry::change(call, names, LONG_AGO, |reply, field| {
-        reply.optional(field.map(|field| field.value));
+        reply.optional(field.map(|field| field.value).as_deref());
         field.is_some()
     })
 }
@@ -37,7 +37,7 @@ pub(super) fn hgetex(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let values = names.clone().filter_map(|name| fields.get(&call.args[name]));
     call.reply.check_repeated(values.map(|field| field.value.len()).sum())?;
     expiry::change(call, names, new.unwrap_or(NEVER), |reply, field| {
-        reply.optional(field.map(|field| field.value));
+        reply.optional(field.map(|field| field.value).as_deref());
         field.zip(new).is_some_and(|(field, new)| new != field.expires_at)
     })
 }
@@ -131,7 +131,7 @@ pub(super) fn hsetex(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
             }
             let before = hash.get(&hasher, key).filter(|_| keeps);
             let expires_at = before.map_or(expires_at, |field| field.expires_at);
-            hash.set(&hasher, Element { key, value, expires_at });
+            hash.set(&hasher, Element::new(key, value, expires_at));
         }
     })?;
     call.keyspace.changed(key, Class::Hash, "hset");

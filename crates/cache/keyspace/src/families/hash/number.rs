@@ -16,7 +16,7 @@ pub(super) fn hincrby(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     call.keyspace.expire_named_fields(call.at, key, [name].into_iter())?;
     let field = call.keyspace.fields(call.at, key)?.get(name);
     let value = match field {
-        Some(field) => parse_integer(field.value).ok_or("ERR hash value is not an integer")?,
+        Some(field) => parse_integer(&field.value).ok_or("ERR hash value is not an integer")?,
         None => 0,
     };
     let expires_at = field.map_or(NEVER, |field| field.expires_at);
@@ -37,7 +37,7 @@ pub(super) fn hincrbyfloat(call: &mut Call<'_, '_>) -> Result<(), CommandError> 
     call.keyspace.expire_named_fields(call.at, key, [name].into_iter())?;
     let field = call.keyspace.fields(call.at, key)?.get(name);
     let value = match field {
-        Some(field) => LongDouble::parse(field.value).ok_or("ERR hash value is not a float")?,
+        Some(field) => LongDouble::parse(&field.value).ok_or("ERR hash value is not a float")?,
         None => LongDouble::ZERO,
     };
     let expires_at = field.map_or(NEVER, |field| field.expires_at);
@@ -64,7 +64,7 @@ pub(super) fn hincrbyfloat(call: &mut Call<'_, '_>) -> Result<(), CommandError> 
 fn set(call: &mut Call<'_, '_>, value: &[u8], expires_at: u64) -> Result<(), CommandError> {
     let (hasher, name) = (call.keyspace.keys.hasher(), &call.args[2]);
     call.keyspace.update::<Hash, _>(call.at, &call.args[1], |hash| {
-        hash.set(&hasher, Element { key: name, value, expires_at })
+        hash.set(&hasher, Element::new(name, value, expires_at))
     })?;
     Ok(())
 }

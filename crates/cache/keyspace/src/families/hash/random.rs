@@ -14,7 +14,7 @@ pub(super) fn hrandfield(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     }
     let mut rng = call.keyspace.rng.fork();
     let field = call.keyspace.fields(call.at, &call.args[1])?.random(&mut rng);
-    call.reply.optional(field.map(|field| field.key));
+    call.reply.optional(field.map(|field| field.key).as_deref());
     Ok(())
 }
 
@@ -60,8 +60,8 @@ fn write(reply: &mut ReplyWriter<'_>, field: Element<'_>, with_values: bool) {
     if with_values && reply.protocol() == Protocol::V3 {
         reply.array(2);
     }
-    reply.bulk(field.key);
+    reply.bulk(&field.key);
     if with_values {
-        reply.bulk(field.value);
+        reply.bulk(&field.value);
     }
 }

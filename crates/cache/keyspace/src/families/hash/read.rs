@@ -1,10 +1,10 @@
 //! Commands that read fields.
 
-use crate::{call::Call, error::CommandError, families::scan, value::Element};
+use crate::{call::Call, compact::Item, error::CommandError, families::scan, value::Element};
 
 pub(super) fn hget(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let field = call.keyspace.fields(call.at, &call.args[1])?.get(&call.args[2]);
-    call.reply.optional(field.map(|field| field.value));
+    call.reply.optional(field.map(|field| field.value).as_deref());
     Ok(())
 }
 
@@ -12,7 +12,7 @@ pub(super) fn hmget(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let fields = call.keyspace.fields(call.at, &call.args[1])?;
     call.reply.array(call.args.len() - 2);
     for name in call.args.iter_from(2) {
-        call.reply.optional(fields.get(name).map(|field| field.value));
+        call.reply.optional(fields.get(name).map(|field| field.value).as_deref());
         call.reply.check_size()?;
     }
     Ok(())
@@ -41,7 +41,7 @@ pub(super) fn hlen(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 pub(super) fn hgetall(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let fields: Vec<_> = call.keyspace.fields(call.at, &call.args[1])?.iter().collect();
     call.reply.map(fields.len());
-    for Element { key, value, .. } in fields {
+    for Element { key, value, .. } in &fields {
         call.reply.bulk(key);
         call.reply.bulk(value);
     }
@@ -56,10 +56,10 @@ pub(super) fn hvals(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     list(call, |field| field.value)
 }
 
-fn list(call: &mut Call<'_, '_>, part: fn(Element<'_>) -> &[u8]) -> Result<(), CommandError> {
+fn list(call: &mut Call<'_, '_>, part: fn(Element<'_>) -> Item<'_>) -> Result<(), CommandError> {
     let fields: Vec<_> = call.keyspace.fields(call.at, &call.args[1])?.iter().collect();
     call.reply.array(fields.len());
-    fields.into_iter().for_each(|field| call.reply.bulk(part(field)));
+    fields.into_iter().for_each(|field| call.reply.bulk(&part(field)));
     Ok(())
 }
 
@@ -73,12 +73,13 @@ pub(super) fn hscan(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let fields = call.keyspace.fields(call.at, &call.args[1])?;
     let mut found = Vec::new();
     let cursor = fields.scan(cursor, options.count, |field| {
-        if options.matches(field.key) {
+        if options.matches(&field.key) {
             found.push(field.key);
             found.extend((!options.without_values).then_some(field.value));
         }
     });
     options.finish()?;
+    let found: Vec<&[u8]> = found.iter().map(|text| &**text).collect();
     scan::reply(&mut call.reply, cursor, &found);
     Ok(())
 }

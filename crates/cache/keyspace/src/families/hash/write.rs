@@ -33,7 +33,7 @@ fn set(call: &mut Call<'_, '_>) -> Result<usize, CommandError> {
         names
             .filter(|name| {
                 let (key, value) = (&args[*name], &args[name + 1]);
-                hash.set(&hasher, Element { key, value, expires_at: NEVER })
+                hash.set(&hasher, Element::new(key, value, NEVER))
             })
             .count()
     })?;
@@ -48,7 +48,7 @@ pub(super) fn hsetnx(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     if is_new {
         let hasher = call.keyspace.keys.hasher();
         call.keyspace.update::<Hash, _>(call.at, key, |hash| {
-            hash.set(&hasher, Element { key: name, value, expires_at: NEVER })
+            hash.set(&hasher, Element::new(name, value, NEVER))
         })?;
         call.keyspace.changed(key, Class::Hash, "hset");
     }

@@ -1,5 +1,8 @@
 use super::{Dictionary, Element, KeyHasher, NEVER};
-use crate::value::{Shapes, Text};
+use crate::{
+    compact::testing::elements,
+    value::{Shapes, Text},
+};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 
@@ -33,7 +36,7 @@ fn any_step() -> impl Strategy<Value = Step> {
 fn run(dictionary: &mut Dictionary<Text>, model: &mut Model, hasher: &KeyHasher, step: Step) {
     match step {
         Step::Set(key, value, expires_at) => {
-            let element = Element { key: &key, value: &value, expires_at };
+            let element = Element::new(&key, &value, expires_at);
             let is_new = dictionary.set(hasher, element);
             assert_eq!(is_new, model.insert(key, (value, expires_at)).is_none());
         }
@@ -89,6 +92,38 @@ proptest! {
             prop_assert_eq!(dictionary.len(), model.len());
             prop_assert_eq!(found.collect::<Model>(), model);
         }
+    }
+
+    #[test]
+    fn integer_keys_keep_their_values_and_their_order(keys in elements(), values in elements()) {
+        let mut rng = base::Rng::from_seed([4; 32]);
+        let hasher = KeyHasher::new(&mut rng);
+        let (mut dictionary, mut shapes) = (Dictionary::<Text>::default(), Shapes::default());
+        let mut model: Vec<Element<'_>> = Vec::new();
+        for (key, value) in keys.iter().zip(values.iter().cycle()) {
+            let element = Element::new(key, value, NEVER);
+            let old = model.iter_mut().find(|old| old.key == element.key);
+            prop_assert_eq!(dictionary.set(&hasher, element), old.is_none());
+            match old {
+                Some(old) => *old = element,
+                None => model.push(element),
+            }
+            if rng.below(4) == 0 {
+                let removed = model.remove(rng.below(model.len() as u64) as usize);
+                prop_assert_eq!(dictionary.get(&hasher, &removed.key), Some(removed));
+                prop_assert!(dictionary.remove(&hasher, &removed.key));
+                prop_assert!(!dictionary.remove(&hasher, &removed.key));
+            }
+            let Dictionary::Packed(packed) = &mut dictionary else { break };
+            (0..rng.below(3)).for_each(|_| packed.share_keys(&mut shapes));
+        }
+        prop_assert_eq!(dictionary.len(), model.len());
+        let mut found: Vec<_> = dictionary.iter().collect();
+        if let Dictionary::Table(_) = dictionary {
+            found.sort_by_key(|element| element.key);
+            model.sort_by_key(|element| element.key);
+        }
+        prop_assert_eq!(found, model);
     }
 
     #[test]

@@ -22,7 +22,7 @@ use crate::{
     auditing::AuditedRequest,
     command::{Entry, Origin},
     proposals,
-    report::{Report, Topic},
+    report::{EVENT_PARTS_PROTOCOL, Report, Topic},
     requests::Waiter,
 };
 use ::config::ChangedConfig;
@@ -303,9 +303,10 @@ impl Node {
         let record = request
             .map(|request| report.record(request.committed(origin.node, report.reply), access));
         if self.planes.webhook.has_subscriptions() {
+            let may_have_parts = self.planes.membership.may_write(EVENT_PARTS_PROTOCOL);
             let events = match &record {
                 Some(record) => report.events(record, access),
-                None => Vec::from_iter(report.rollout_end(&self.planes.config)),
+                None => report.rollout_end(&self.planes.config, may_have_parts),
             };
             for event in events {
                 let rows = self.planes.webhook.announce(event);

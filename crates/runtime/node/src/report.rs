@@ -9,6 +9,9 @@ use edge::{Reply, config_event, with_identity};
 use std::{collections::BTreeSet, sync::Arc};
 use webhook::{EVENT_TYPES, Event};
 
+/// Protocol version from which one entry can have several events.
+pub(crate) const EVENT_PARTS_PROTOCOL: u16 = 5;
+
 /// What a report needs to know of a command, which `apply` consumes.
 pub(crate) enum Topic {
     /// A write that changes configs at once. `bypass` is its reason for skipping the review.
@@ -68,13 +71,17 @@ impl Report<'_> {
         Record { event, ..attempt }
     }
 
-    /// The webhook events of a requested change.
+    /// The webhook events of a requested change. An approval or a bypass precedes its effects.
     pub(crate) fn events(&self, record: &Record, access: &access::View) -> Vec<Event> {
         if record.outcome != Outcome::Ok || !EVENT_TYPES.contains(&&*record.event.action) {
             return Vec::new();
         }
+        let effects = by_type(&self.changes).map(|changes| {
+            let event = describe(&changes, None, record, access);
+            self.event(record.at_ms, event, namespaces_of(&changes))
+        });
         let namespaces = match &self.topic {
-            Topic::Write { bypass: None } => return self.events_by_type(record, access),
+            Topic::Write { bypass: None } => return numbered(effects),
             Topic::Write { bypass: Some(_) } => namespaces_of(&self.changes),
             Topic::ChangeRequest => {
                 let Some(Reply::Config(config::Reply::Outcome(config::Outcome::ChangeRequest(it)))) =
@@ -88,27 +95,28 @@ impl Report<'_> {
             Topic::Namespace(id) => [Box::from(&**id)].into(),
             Topic::Rollout | Topic::Other => return Vec::new(),
         };
-        vec![self.event(record.at_ms, record.event.clone(), namespaces)]
+        let cause = self.event(record.at_ms, record.event.clone(), namespaces);
+        if matches!(self.topic, Topic::AsRequested) {
+            return vec![cause];
+        }
+        // A purge keeps its own type in a bypass, and must not be announced twice.
+        let effects = effects.filter(|effect| effect.kind != record.event.action);
+        numbered(std::iter::once(cause).chain(effects))
     }
 
-    /// The event of a rollout that has ended by itself. It names the user who started the rollout.
-    pub(crate) fn rollout_end(&self, config: &Config) -> Option<Event> {
-        let (Topic::Rollout, [change]) = (&self.topic, &self.changes[..]) else { return None };
-        let rollout = config.latest_rollout(&change.key)?;
-        let actor = (*rollout.started_by.user).into();
-        let event = audit::Event { actor, ..config_event(&self.changes, None) };
-        Some(self.event(rollout.changed_ms, event, namespaces_of(&self.changes)))
-    }
-
-    /// The removals of a batch get their own event, because webhooks subscribe to types.
-    fn events_by_type(&self, record: &Record, access: &access::View) -> Vec<Event> {
-        let (removals, others): (Vec<_>, Vec<_>) =
-            self.changes.iter().cloned().partition(|change| change.kind == ChangeKind::Removed);
-        let groups = [others, removals].into_iter().filter(|changes| !changes.is_empty());
-        let mut events = Vec::new();
-        for (part, changes) in (0..).zip(groups) {
-            let event = describe(&changes, None, record, access);
-            events.push(Event { part, ..self.event(record.at_ms, event, namespaces_of(&changes)) });
+    /// The events of a rollout that has ended by itself. They name the user who started it.
+    pub(crate) fn rollout_end(&self, config: &Config, may_have_parts: bool) -> Vec<Event> {
+        let (Topic::Rollout, [change]) = (&self.topic, &self.changes[..]) else {
+            return Vec::new();
+        };
+        let Some(rollout) = config.latest_rollout(&change.key) else { return Vec::new() };
+        let mut events = numbered(by_type(&self.changes).map(|changes| {
+            let actor = (*rollout.started_by.user).into();
+            let event = audit::Event { actor, ..config_event(&changes, None) };
+            self.event(rollout.changed_ms, event, namespaces_of(&changes))
+        }));
+        if !may_have_parts {
+            events.truncate(1);
         }
         events
     }
@@ -117,6 +125,23 @@ impl Report<'_> {
         let audit::Event { action: kind, actor, resource, detail, .. } = event;
         Event { index: self.index, part: 0, at_ms, kind, actor, namespaces, resource, detail }
     }
+}
+
+/// One group for each event, because webhooks subscribe to types. A gray version that becomes the
+/// formal one also counts as a publish.
+fn by_type(changes: &[ChangedConfig]) -> impl Iterator<Item = Vec<ChangedConfig>> {
+    let (removals, others): (Vec<_>, Vec<_>) =
+        changes.iter().cloned().partition(|change| change.kind == ChangeKind::Removed);
+    let promoted: Vec<_> = changes
+        .iter()
+        .filter(|it| matches!(it.kind, ChangeKind::GrayPromoted(_) | ChangeKind::RolloutCompleted))
+        .map(|it| ChangedConfig { key: it.key.clone(), kind: ChangeKind::Published })
+        .collect();
+    [others, promoted, removals].into_iter().filter(|group| !group.is_empty())
+}
+
+fn numbered(events: impl Iterator<Item = Event>) -> Vec<Event> {
+    (0..).zip(events).map(|(part, event)| Event { part, ..event }).collect()
 }
 
 /// Describes changes that the actor of `record` has made.

@@ -111,6 +111,7 @@ fn changes_and_automatic_rollbacks_are_announced() {
         "nacos config.publish prod/G/a",
         "nacos config.rollout.start prod/G/a",
         "nacos config.rollout.complete prod/G/a",
+        "nacos config.publish prod/G/a",
         "nacos config.rollout.start prod/G/a",
         "nacos config.rollout.rollback prod/G/a unhealthy instances: 1",
         "nacos config.remove prod/G/a",
@@ -157,10 +158,36 @@ fn reviews_and_bypasses_are_announced_with_reasons() {
     ] {
         let reply = user.send(&mut world, request).expect("a reply");
         let received = lines(&receive(&mut world, 1));
-        let [line] = &received[..] else { panic!("{request}: {received:?} after {}", reply.text) };
+        let [line, effects @ ..] = &received[..] else {
+            panic!("{request}: {received:?} after {}", reply.text)
+        };
         assert!(line.contains(&format!(" {kind} prod")) && line.contains(detail), "{line}");
         assert!(!line.contains("secret"), "{line}");
+        let publishes = usize::from(matches!(kind, "config.request.approve" | "config.bypass"));
+        assert_eq!(effects, vec!["nacos config.publish prod/G/a"; publishes], "{request}");
     }
+}
+
+#[test]
+fn protected_removals_and_reverts_are_announced_by_type() {
+    let (mut world, _) = start(9, Engine::Raft);
+    let (admin, eve) = users(&mut world, "ROLE_ADMIN");
+    admin.succeed(&mut world, r#"PUT /v1/namespaces/prod {"name":"prod"}"#);
+    publish(&mut world, &admin, "a");
+    admin.succeed(&mut world, "PUT /v1/namespaces/prod/protection");
+    let remove = "DELETE /v1/configs/a?namespace=prod&group=G";
+    eve.send(&mut world, &format!("{remove}&request=why")).expect("a reply");
+    receive(&mut world, 2);
+    let mut announce = |request: &str, effect: &str| {
+        admin.succeed(&mut world, request);
+        let events = receive(&mut world, 2);
+        assert_eq!(lines(&events[1..]), [format!("nacos {effect} prod/G/a")]);
+        assert_ne!(events[0].id(), events[1].id());
+        events[1].index.0
+    };
+    let revision = announce("POST /v1/change-requests/1/approve", "config.remove");
+    announce(&format!("POST /v1/config-changes/{revision}/revert?bypass=why"), "config.publish");
+    announce(&format!("{remove}&bypass=why"), "config.remove");
 }
 
 #[test]

@@ -25,8 +25,8 @@ pub(crate) struct Publication {
     pub(crate) review: Option<Reviewed>,
     /// The commands of the leader have only the oldest format.
     pub(crate) format: Format,
-    /// Number of configs that the command changes.
-    pub(crate) batch_size: u16,
+    /// Number of configs that the command changes, if the history records it.
+    pub(crate) batch_size: Option<u16>,
 }
 
 impl Publication {
@@ -38,7 +38,7 @@ impl Publication {
             note: Arc::default(),
             review: None,
             format: Format::V4,
-            batch_size: 1,
+            batch_size: None,
         }
     }
 
@@ -49,7 +49,7 @@ impl Publication {
         gray: Option<GrayRule>,
     ) -> HistoryRow {
         let entry = Entry { author: self.author.clone(), modified_ms: self.at_ms, ..entry };
-        let is_counted = gray.is_none() && self.format.records_batch_size();
+        let batch_size = self.batch_size.filter(|_| gray.is_none());
         HistoryRow {
             revision: self.revision,
             operation,
@@ -57,7 +57,7 @@ impl Publication {
             gray,
             note: Arc::clone(&self.note),
             review: self.review.clone(),
-            batch_size: is_counted.then_some(self.batch_size),
+            batch_size,
         }
     }
 
@@ -120,8 +120,9 @@ impl Config {
             return without_effect(outcome);
         }
         let Write { action, author, note, review, reverts: _ } = write;
+        let batch_size = format.batch_size(1);
         let mut by =
-            Publication { revision, at_ms, author, note, review: None, format, batch_size: 1 };
+            Publication { revision, at_ms, author, note, review: None, format, batch_size };
         match review {
             Review::Direct => {}
             Review::Request(person) => {

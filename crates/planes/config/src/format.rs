@@ -13,7 +13,7 @@ pub(crate) mod rows;
 
 pub use layout::LoggedCommand;
 
-use crate::{Action, Command, DetailsPatch, Reviewed, apply::Publication};
+use crate::{Action, Command, Config, DetailsPatch, Reviewed, apply::Publication};
 use std::collections::BTreeSet;
 
 /// Protocol version that introduced tagged fields.
@@ -43,9 +43,9 @@ impl Format {
         self.has_fields
     }
 
-    /// Whether history rows say how many configs have changed together.
-    pub(crate) fn records_batch_size(self) -> bool {
-        self.has_fields
+    /// What history rows say about the number of configs that have changed together.
+    pub(crate) fn batch_size(self, configs: u16) -> Option<u16> {
+        self.has_fields.then_some(configs)
     }
 
     /// Whether one person may hold only a share of the pending change requests.
@@ -57,6 +57,15 @@ impl Format {
     #[must_use]
     pub fn ends_plain_rollout(self) -> bool {
         self.has_fields
+    }
+}
+
+impl Config {
+    /// Lets `apply` write rows that older releases cannot read, whatever the format of the command.
+    /// All nodes must begin at the same entry.
+    pub fn use_newest_rows(&mut self) {
+        self.row_format = Format::NEWEST;
+        self.store_deleted_names();
     }
 }
 

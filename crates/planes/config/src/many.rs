@@ -227,7 +227,8 @@ impl Config {
         changes.retain(|(_, change)| !self.is_published(change));
         let effective =
             changes.iter().filter(|(_, it)| it.to.is_some() || self.entry(&it.key).is_some());
-        let by = &Publication { batch_size: effective.count() as u16, ..by.clone() };
+        let batch_size = by.format.batch_size(effective.count() as u16);
+        let by = &Publication { batch_size, ..by.clone() };
         let revision = by.revision;
         let first_output = self.outputs.len();
         let mut rows = Vec::new();

@@ -48,8 +48,6 @@ pub fn plan_revert(
         [] => return Err(RevertRefusal::Incomplete),
         [RecordedChange { gray: Some(_), .. }, ..] => return Err(RevertRefusal::Gray),
         [RecordedChange { batch_size: Some(size), .. }, ..] => usize::from(*size),
-        // The leader completes one rollout with each command.
-        [RecordedChange { operation: Operation::PublishRollout, .. }] => 1,
         _ => return Err(RevertRefusal::Uncounted),
     };
     if changes.len() != batch_size {

@@ -72,7 +72,7 @@ impl Deletions {
 impl Config {
     /// Lets `apply` store the names of deleted configs, which older releases cannot read. All nodes
     /// must begin at the same entry.
-    pub fn store_deleted_names(&mut self) {
+    pub(crate) fn store_deleted_names(&mut self) {
         self.deletions.may_store = true;
     }
 

@@ -265,8 +265,8 @@ impl Node {
         let rows_before = self.applied.rows_len();
         let rows = self.planes.membership.use_protocol(entry.protocol);
         self.applied.add_rows::<::membership::Cluster>(rows);
-        if self.planes.membership.may_write(config::DELETED_NAMES_PROTOCOL) {
-            self.planes.config.store_deleted_names();
+        if self.planes.membership.may_write(config::NEWEST_ROWS_PROTOCOL) {
+            self.planes.config.use_newest_rows();
         }
         let topic = Topic::of(&entry.command);
         let (reply, changes) = match self.denial_of(&entry) {

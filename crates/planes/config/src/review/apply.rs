@@ -79,7 +79,7 @@ impl Config {
                 note: Arc::clone(&request.note),
                 review: Some(Reviewed::Approved { request: id, approver }),
                 format,
-                batch_size: 1,
+                batch_size: format.batch_size(1),
             };
             applied = self.apply_action(request.action(), &by.into_recorded());
             if !matches!(applied.outcome, Outcome::Published(_) | Outcome::Unchanged) {

@@ -7,8 +7,8 @@ use super::{
     writes::batch,
 };
 use crate::{
-    Action, Author, CHANGES_MAX, ChangePage, ChangeQuery, Command, DetailsPatch, Outcome, Reply,
-    Request, RevertRefusal, Undo, Write, plan_revert,
+    Action, Author, Baseline, CHANGES_MAX, ChangePage, ChangeQuery, Command, DetailsPatch, Outcome,
+    Reply, Request, RevertRefusal, RolloutCommand, Undo, Write, plan_revert,
 };
 use base::{Now, Revision};
 
@@ -86,6 +86,44 @@ fn revert_needs_proof_that_the_history_is_complete() {
         let mut node = released(5);
         node.run(Request::write(Action::Purge { key: key(purged) }, Author::default()));
         assert_eq!(revert(&mut node), Err(RevertRefusal::Incomplete));
+    }
+}
+
+#[test]
+fn rollout_row_of_an_old_batch_is_not_reverted_alone() {
+    let mut node = Node::new();
+    node.run(batch(&[("a", Some("1")), ("b", Some("1"))]));
+    node.run(start_rollout("a", "2", &[100], None));
+    let release = proposed(&mut node.config, Now::START, batch(&[("a", Some("2")), ("b", None)]));
+    node.apply(release.for_protocol(4));
+    node.run(Request::write(Action::Purge { key: key("b") }, Author::default()));
+    let changes = page(&node, ChangeQuery::of(Revision(3))).changes;
+    assert_eq!(changes.len(), 1);
+    assert_eq!(plan_revert(&changes, |_| false), Err(RevertRefusal::Uncounted));
+}
+
+#[test]
+fn completed_rollout_can_be_reverted_once_finalized() {
+    for is_finalized in [false, true] {
+        let mut node = Node::new();
+        if is_finalized {
+            node.config.use_newest_rows();
+        }
+        node.run(publish("a", "1", None));
+        node.run(start_rollout("a", "2", &[100], None));
+        for step in 0..2 {
+            node.apply(Command::Rollout(RolloutCommand::Continue {
+                key: key("a"),
+                started: Revision(2),
+                step,
+                below: 0,
+                baseline: Baseline::default(),
+                at_ms: 7,
+            }));
+        }
+        let changes = page(&node, ChangeQuery::of(Revision(4))).changes;
+        let refusal = plan_revert(&changes, |_| false).err();
+        assert_eq!(refusal, (!is_finalized).then_some(RevertRefusal::Uncounted));
     }
 }
 

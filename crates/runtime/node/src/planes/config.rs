@@ -6,8 +6,8 @@ use base::{LogIndex, Now};
 use config::{Command, Config, Effect, Input, Reply};
 use edge::Notification;
 
-/// Protocol version that introduced the rows of [`config::DeletedNames`].
-pub(super) const DELETED_NAMES_PROTOCOL: u16 = 5;
+/// Protocol version that introduced the rows of [`Config::use_newest_rows`].
+pub(super) const NEWEST_ROWS_PROTOCOL: u16 = 5;
 
 impl Plane for Config {
     type Effect = Effect;

@@ -66,6 +66,13 @@ fn own_key_is_not_overridden_from_another_document() {
 }
 
 #[test]
+fn choice_without_its_document_is_told_the_full_key() {
+    let text = |vat: u8| format!("a: 1\n---\nspring:\n  profiles: eu\nvat: {vat}\n");
+    let mut team = environments(&text(20), &text(19));
+    team.fails("ann", &choosing(SHOP, &[("postpone", "vat")]), "you may mean `[eu] vat`");
+}
+
+#[test]
 fn mark_after_the_preview_stops_the_promotion() {
     let mut team = environments("a: 2\nurl: dev\n", "a: 1\nurl: prod\n");
     let previews = [choosing(SHOP, &[]), choosing(SHOP, &[("keep", "a")])];

@@ -4,6 +4,7 @@ use crate::problem::Problem;
 use api_types::{Choice, KeyChoice};
 use config::ConfigKey;
 use std::collections::{BTreeMap, BTreeSet};
+use syntax::without_document;
 
 /// Maximum number of choices in one promotion.
 const CHOICES_MAX: usize = 10_000;
@@ -14,6 +15,8 @@ pub(super) struct Choices {
     all: Vec<KeyChoice>,
     /// Positions of the choices that have matched no key yet.
     unused: BTreeSet<usize>,
+    /// For a position, a key that differs from the choice only by its document.
+    similar: BTreeMap<usize, String>,
 }
 
 impl Choices {
@@ -36,21 +39,28 @@ impl Choices {
             }
         }
         all.sort_by_key(|choice| choice.config.is_some());
-        Ok(Self { unused: (0..all.len()).collect(), all })
+        Ok(Self { unused: (0..all.len()).collect(), similar: BTreeMap::new(), all })
     }
 
     /// Returns the choices for the keys that a config has, and records them as used.
     pub(super) fn use_for(
         &mut self,
         config: &ConfigKey,
-        has_key: impl Fn(&str) -> bool,
+        keys: &BTreeSet<&str>,
     ) -> BTreeMap<&str, Choice> {
         let name = format!("{}/{}", config.group, config.data_id);
+        let by_path: BTreeMap<&str, &str> =
+            keys.iter().rev().map(|&key| (without_document(key), key)).collect();
         let mut found = BTreeMap::new();
         for (position, KeyChoice { config, key, choice }) in self.all.iter().enumerate() {
-            if config.as_ref().is_none_or(|it| *it == name) && has_key(key) {
+            if config.as_ref().is_some_and(|it| *it != name) {
+                continue;
+            }
+            if keys.contains(key.as_str()) {
                 self.unused.remove(&position);
                 found.insert(key.as_str(), *choice);
+            } else if let Some(similar) = by_path.get(without_document(key)) {
+                self.similar.entry(position).or_insert_with(|| format!("{similar:.200}"));
             }
         }
         found
@@ -59,9 +69,13 @@ impl Choices {
     /// Ignoring a misspelt key would overwrite the very value that the user wants to keep.
     pub(super) fn require_all_used(&self) -> Result<(), Problem> {
         let Some(&position) = self.unused.first() else { return Ok(()) };
+        let why = match self.similar.get(&position) {
+            Some(key) => format!("the name of a key depends on its document: you may mean `{key}`"),
+            None => "it is misspelt or was removed, or its config is copied as a whole".to_owned(),
+        };
         Err(Problem::conflict(
             format!("there is no key `{:.200}` to choose", self.all[position].key),
-            "it is misspelt or was removed, or its config is copied as a whole",
+            why,
             "preview the promotion again, and choose among its keys",
         ))
     }

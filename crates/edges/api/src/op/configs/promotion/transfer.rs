@@ -99,8 +99,9 @@ impl Transfer<'_> {
         // The order of a list is a key that only appears among the changes.
         let entries = target.entries().iter().chain(changes.iter().filter_map(|it| it.before));
         let existing: BTreeSet<&str> = entries.map(|entry| &*entry.key).collect();
-        let choices =
-            choices.use_for(self.key, |key| existing.contains(key) || source.get(key).is_some());
+        let mut known = existing.clone();
+        known.extend(source.entries().iter().map(|entry| &*entry.key));
+        let choices = choices.use_for(self.key, &known);
         let marks = self.new_marks(&choices, &existing);
         let own = pair.marks();
         let describe = |change: Change<'_>| PromotedKey {

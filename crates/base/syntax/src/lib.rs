@@ -113,7 +113,7 @@ impl Format {
             Self::Properties => properties::read(text)?,
             _ if text.trim_ascii().is_empty() => Vec::new(),
             Self::Json => vec![placeholders::tolerate(text, str::len, |it| json::read(it, text))?],
-            Self::Toml => vec![placeholders::tolerate(text, str::len, |it| toml::read(it, text))?],
+            Self::Toml => vec![toml::read(text)?],
             Self::Xml => vec![xml::read(text)?],
         };
         keys::flatten(self, text, &documents, memory_max)

@@ -81,17 +81,18 @@ impl Compared {
         self.diff.compared_by = ComparedBy::Keys;
         let limit = if detail == Detail::Full { FULL_CHANGES_MAX } else { CHANGES_MAX };
         let changes = before.changes(after);
-        // In the lines, a mask covers a whole value if escapes obscure its secret part. So the list
-        // must show all of that value.
+        // In the lines, a mask covers a whole value if escapes obscure its secret part, and an
+        // alias can give a masked value to any key. So the list must cut no value.
         let masks = detail == Detail::Full
+            && !(before.secrets().is_empty() && after.secrets().is_empty())
             && changes.len() <= limit
-            && budget.take_uncut_bytes(bytes_with_secrets(&changes)).is_some();
+            && budget.take_uncut_bytes(bytes_of_long_values(&changes)).is_some();
         let own = pair.marks();
         for change in changes {
             // A key that the target lacks never folds: somebody may have to give it a value.
             if detail == Detail::Folded && change.before.is_some() && own.is_environmental(change) {
                 self.folded_keys += 1;
-            } else if masks && change.is_secret() {
+            } else if masks {
                 self.add(limit, || describe_key_up_to(&own, change, usize::MAX));
             } else {
                 self.add(limit, || describe_key(&own, change));
@@ -122,10 +123,10 @@ impl Compared {
     }
 }
 
-/// Size of the old and new values of the keys that have secrets.
-fn bytes_with_secrets(changes: &[Change<'_>]) -> usize {
-    let entries = changes.iter().filter(|it| it.is_secret()).flat_map(|it| [it.before, it.after]);
-    entries.flatten().map(|entry| entry.value.len()).sum()
+/// Size of the old and new values that may be too long for an ordinary list.
+fn bytes_of_long_values(changes: &[Change<'_>]) -> usize {
+    let entries = changes.iter().flat_map(|it| [it.before, it.after]).flatten();
+    entries.map(|entry| entry.value.len()).filter(|bytes| *bytes > VALUE_CHARS_MAX).sum()
 }
 
 pub(crate) fn describe_key(own: &Marks<'_>, change: Change<'_>) -> KeyChange {

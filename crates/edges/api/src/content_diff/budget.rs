@@ -9,7 +9,7 @@ const CONTENT_BYTES_MAX: usize = 8 << 20;
 /// Memory for the keys of all contents, in bytes. Once it is spent, further contents are compared
 /// by line.
 const KEY_BYTES_MAX: usize = 32 << 20;
-/// Maximum size of the values with secrets that are listed uncut, in bytes. Contents that exceed
+/// Maximum size of the long values that are listed uncut, in bytes. Contents that exceed
 /// the limit are not masked.
 const UNCUT_BYTES_MAX: usize = 4 << 20;
 /// A scan keeps no results, so it may read this many times more.

@@ -180,6 +180,7 @@ fn request_review(server: &mut Server, shape: Shape) -> Call {
 }
 
 fn revert(server: &mut Server, shape: Shape) -> Call {
+    server.drops_rows = false;
     let publish = change_configs(server, shape, "POST /v1/configs");
     let written: Value = serde_json::from_str(&server.succeed([publish])[0]).expect("JSON");
     Call::http(format!("POST /v1/config-changes/{}/revert", written["revision"]), "")

@@ -83,6 +83,7 @@ fn shape(mut other: Shape, dimensions: &[Dimension]) -> Shape {
 
 fn cost(route: Route, dimensions: &[Dimension]) -> Cost {
     let mut server = Server::start();
+    server.drops_rows = true;
     let call = route(&mut server, shape(LARGE, dimensions));
     let (cost, response) = server.measure(call);
     response.expect("the large shape is within all limits");
@@ -105,6 +106,7 @@ fn growth([neither, first, second, both]: [Cost; 4]) -> Option<String> {
 /// Whether the route rejects the extreme of a pair at a named limit, before it has copied the data.
 fn is_limited(route: Route, pair: &[Dimension]) -> bool {
     let mut server = Server::start();
+    server.drops_rows = true;
     let call = route(&mut server, shape(EXTREME, pair));
     let (cost, response) = server.measure(call);
     response.is_err()

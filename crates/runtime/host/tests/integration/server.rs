@@ -71,6 +71,8 @@ pub struct Server {
     token: Option<String>,
     /// Disk writes since the last measurement began.
     pub written: Cost,
+    /// Whether rows are only counted. That saves time, but the history cannot be read.
+    pub drops_rows: bool,
 }
 
 impl Server {
@@ -105,6 +107,7 @@ impl Server {
             connections: Vec::new(),
             token: None,
             written: Cost::default(),
+            drops_rows: false,
         };
         server.settle();
         assert!(server.host.lifecycle.is_ready());
@@ -289,8 +292,7 @@ impl Server {
         true
     }
 
-    /// Counts the bytes of disk jobs. Rows are then dropped to save time, because no test reads
-    /// them.
+    /// Counts the bytes of disk jobs.
     fn count(&mut self, jobs: &mut [QueuedJob]) {
         let mut row_bytes = 0;
         for job in jobs {
@@ -300,8 +302,11 @@ impl Server {
                     self.written.log += entries.map(|(_, entry)| entry.len()).sum::<usize>();
                 }
                 QueuedJob::Node(DiskJob::Tables { rows, .. }) => {
-                    for row in rows.drain(..).map(base::Deferred::into_value) {
-                        row_bytes += row.key.len() + row.value.map_or(0, |value| value.len());
+                    for row in rows.iter_mut().map(base::Deferred::force) {
+                        row_bytes += row.key.len() + row.value.as_ref().map_or(0, Vec::len);
+                    }
+                    if self.drops_rows {
+                        rows.clear();
                     }
                 }
                 _ => {}

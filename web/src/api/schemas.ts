@@ -214,8 +214,6 @@ export interface components {
         };
         Cause: components["schemas"]["ListedCause"] | components["schemas"]["MissingCause"] | components["schemas"]["CallerCause"] | components["schemas"]["ConfigCause"] | components["schemas"]["LockCause"] | components["schemas"]["SlotCause"] | components["schemas"]["EventGap"];
         ChangeEffect: {
-            line_ends?: components["schemas"]["LineEndChange"];
-            syntax?: components["schemas"]["InvalidSyntax"];
             after_md5?: string;
             before_md5?: string;
             compared_by: components["schemas"]["ComparedBy"];
@@ -224,47 +222,14 @@ export interface components {
             gray: components["schemas"]["GrayListeners"][];
             group: string;
             keys: components["schemas"]["KeyChange"][];
+            line_ends?: components["schemas"]["LineEndChange"];
             listeners: number;
             more_keys: number;
             namespace: string;
-        };
-        ChangeSet: {
-            approved_by?: string;
-            bypass_reason?: string;
-            change_request?: number;
-            configs: components["schemas"]["ChangeSetConfig"][];
-            modified_at: string;
-            modified_by: string;
-            note?: string;
-            revision: number;
-        };
-        ChangeSetConfig: {
-            data_id: string;
-            gray?: string;
-            group: string;
-            namespace: string;
-            operation: "insert" | "update" | "delete";
-            previous_revision?: number;
-            superseded: boolean;
-        };
-        ChangeSetDetails: {
-            approved_by?: string;
-            bypass_reason?: string;
-            change_request?: number;
-            configs: components["schemas"]["ChangeSetConfig"][];
-            modified_at: string;
-            modified_by: string;
-            note?: string;
-            revision: number;
-            revert_refusal?: components["schemas"]["Problem"];
-        };
-        ChangeSets: {
-            before?: number;
-            items: components["schemas"]["ChangeSet"][];
+            syntax?: components["schemas"]["InvalidSyntax"];
         };
         ChangeRequest: {
             approvers?: string[];
-            silent?: string[];
             author: string;
             changes: components["schemas"]["RequestedChange"][];
             configs: string[];
@@ -277,11 +242,13 @@ export interface components {
             note: string;
             outdated: boolean;
             rollout?: components["schemas"]["RequestedRollout"];
+            silent?: string[];
             state: components["schemas"]["ChangeRequestState"];
             token?: string;
         };
         ChangeRequestState: "pending" | "approved" | "rejected" | "withdrawn" | "purged";
         ChangeRequestSummary: {
+            approvers?: string[];
             author: string;
             configs: string[];
             created_at: string;
@@ -298,13 +265,39 @@ export interface components {
             items: components["schemas"]["ChangeRequestSummary"][];
             offset: number;
         };
-        ChangedBlock: {
-            added: number;
-            id: string;
-            removed: number;
-            skipped: boolean;
-            source_line: number;
-            target_line: number;
+        ChangeSet: {
+            approved_by?: string;
+            bypass_reason?: string;
+            change_request?: number;
+            configs: components["schemas"]["ChangeSetConfig"][];
+            modified_at: string;
+            modified_by: string;
+            note?: string;
+            revision: number;
+        };
+        ChangeSetConfig: {
+            data_id: string;
+            gray?: string;
+            group: string;
+            namespace: string;
+            operation: components["schemas"]["PastOperation"];
+            previous_revision?: number;
+            superseded: boolean;
+        };
+        ChangeSetDetails: {
+            approved_by?: string;
+            bypass_reason?: string;
+            change_request?: number;
+            configs: components["schemas"]["ChangeSetConfig"][];
+            modified_at: string;
+            modified_by: string;
+            note?: string;
+            revert_refusal?: components["schemas"]["Problem"];
+            revision: number;
+        };
+        ChangeSets: {
+            before?: number;
+            items: components["schemas"]["ChangeSet"][];
         };
         CheckLine: {
             detail: string;
@@ -319,51 +312,8 @@ export interface components {
             protocol: number | null;
             tokens: components["schemas"]["JoinToken"][];
         };
-        SecretRange: {
-            start: number;
-            end: number;
-        };
-        LineEnds: "lf" | "crlf" | "cr" | "mixed";
-        LineEndChange: {
-            before: components["schemas"]["LineEnds"];
-            after: components["schemas"]["LineEnds"];
-        };
-        ContentSecrets: {
-            before: components["schemas"]["SecretRange"][];
-            after: components["schemas"]["SecretRange"][];
-        };
-        ContentComparison: {
-            compared_by: components["schemas"]["ComparedBy"];
-            keys: components["schemas"]["KeyChange"][];
-            more_keys: number;
-            secrets: components["schemas"]["ContentSecrets"];
-            syntax?: components["schemas"]["InvalidSyntax"];
-            line_ends?: components["schemas"]["LineEndChange"];
-        };
-        Delivery: {
-            listeners: number;
-            behind: number;
-            superseded: boolean;
-        };
-        Obstacle: {
-            code: "no_keys" | "encrypted" | "unreadable" | "not_editable";
-            why: string;
-        };
-        PromotedKey: {
-            before_secrets?: components["schemas"]["SecretRange"][];
-            after_secrets?: components["schemas"]["SecretRange"][];
-            secret?: boolean;
-            own?: boolean;
-            key: string;
-            before?: string;
-            after?: string;
-            kind: "added" | "changed" | "removed";
-            selected: boolean;
-            marks: boolean;
-        };
         ComparedBy: "keys" | "lines" | "nothing";
         Config: {
-            own_keys?: string[];
             app: string;
             behind?: number;
             bytes: number;
@@ -378,6 +328,7 @@ export interface components {
             modified_at: string;
             modified_by: string;
             namespace: string;
+            own_keys?: string[];
             revision: number;
             tags: string;
             type: string;
@@ -405,10 +356,11 @@ export interface components {
             };
         };
         ConfigChange: {
-            type?: string;
-            own_keys?: string[];
             address: string;
+            approved_by?: string;
+            bypass_reason?: string;
             bytes: number;
+            change_request?: number;
             content?: string;
             encrypted_data_key?: string;
             gray?: string;
@@ -417,17 +369,19 @@ export interface components {
             modified_by: string;
             note?: string;
             operation: "insert" | "update" | "delete";
+            own_keys?: string[];
             revision: number;
             rollout?: components["schemas"]["RolloutChange"];
+            type: string;
         };
         ConfigDifference: {
-            line_ends?: components["schemas"]["LineEndChange"];
-            folded_keys: number;
             compared_by: components["schemas"]["ComparedBy"];
             data_id: string;
             exists_in: components["schemas"]["ExistsIn"];
+            folded_keys: number;
             group: string;
             keys: components["schemas"]["KeyChange"][];
+            line_ends?: components["schemas"]["LineEndChange"];
             more_keys: number;
         };
         ConfigHistory: {
@@ -526,6 +480,18 @@ export interface components {
             omitted: number;
             silent: string[];
         };
+        ContentComparison: {
+            compared_by: components["schemas"]["ComparedBy"];
+            keys: components["schemas"]["KeyChange"][];
+            line_ends?: components["schemas"]["LineEndChange"];
+            more_keys: number;
+            secrets: components["schemas"]["ContentSecrets"];
+            syntax?: components["schemas"]["InvalidSyntax"];
+        };
+        ContentSecrets: {
+            after: components["schemas"]["SecretRange"][];
+            before: components["schemas"]["SecretRange"][];
+        };
         Counts: {
             configs: number;
             connections: number;
@@ -547,6 +513,11 @@ export interface components {
             count: number;
             items: components["schemas"]["DeletedConfig"][];
             offset: number;
+        };
+        Delivery: {
+            behind: number;
+            listeners: number;
+            superseded: boolean;
         };
         DeviceLogin: {
             device_code: string;
@@ -670,6 +641,7 @@ export interface components {
             modified_by: string;
             name: string;
             namespace: string;
+            own_keys?: string[];
             revision: number;
             tags: string;
             type: string;
@@ -722,7 +694,6 @@ export interface components {
             weight: number;
         };
         InstanceMatch: {
-            secrets?: Record<string, components["schemas"]["SecretRange"][]>;
             cluster: string;
             enabled: boolean;
             ephemeral: boolean;
@@ -736,6 +707,9 @@ export interface components {
             };
             namespace: string;
             port: number;
+            secrets?: {
+                [key: string]: components["schemas"]["SecretRange"][];
+            };
             service: string;
             weight: number;
         };
@@ -764,18 +738,23 @@ export interface components {
             keys: number;
         };
         KeyChange: {
-            before_secrets?: components["schemas"]["SecretRange"][];
-            after_secrets?: components["schemas"]["SecretRange"][];
-            secret?: boolean;
-            own?: boolean;
             after?: string;
+            after_secrets?: components["schemas"]["SecretRange"][];
             before?: string;
+            before_secrets?: components["schemas"]["SecretRange"][];
             key: string;
             kind: "added" | "changed" | "removed";
+            own?: boolean;
+            secret?: boolean;
         };
         Leadership: {
             node: string;
         };
+        LineEndChange: {
+            after: components["schemas"]["LineEnds"];
+            before: components["schemas"]["LineEnds"];
+        };
+        LineEnds: "lf" | "crlf" | "cr" | "mixed";
         ListedCause: {
             id: "listed";
             values: {
@@ -927,10 +906,10 @@ export interface components {
             since: string;
         };
         MatchedLine: {
-            secrets?: components["schemas"]["SecretRange"][];
             clipped: boolean;
             line: number;
             parents: string[];
+            secrets?: components["schemas"]["SecretRange"][];
             text: string;
         };
         Me: {
@@ -1086,9 +1065,9 @@ export interface components {
             services: components["schemas"]["AccessLevel"];
         };
         NamespaceComparison: {
-            folded: number;
             count: number;
             equal: number;
+            folded: number;
             forbidden: number;
             items: components["schemas"]["ConfigDifference"][];
             offset: number;
@@ -1137,6 +1116,11 @@ export interface components {
             lists: boolean;
             node: string;
         };
+        Obstacle: {
+            code: components["schemas"]["ObstacleCode"];
+            why: string;
+        };
+        ObstacleCode: "no_keys" | "encrypted" | "unreadable" | "not_editable";
         OidcLogin: {
             secret: string;
             url: string;
@@ -1153,6 +1137,7 @@ export interface components {
                 string
             ];
         };
+        PastOperation: "insert" | "update" | "delete";
         Permission: {
             action: string;
             resource: string;
@@ -1172,12 +1157,14 @@ export interface components {
         PlannedChange: {
             app?: string;
             cas_md5?: string;
+            cas_own_keys?: string[];
             content?: string;
             data_id: string;
             description?: string;
             encrypted_data_key?: string;
             group?: string;
             namespace?: string;
+            own_keys?: string[];
             remove?: boolean;
             tags?: string;
             type?: string;
@@ -1200,16 +1187,28 @@ export interface components {
             why: string;
         };
         PromotedConfig: {
-            whole: boolean;
-            keys: components["schemas"]["PromotedKey"][];
-            obstacle?: components["schemas"]["Obstacle"];
-            blocks: components["schemas"]["ChangedBlock"][];
             data_id: string;
             encrypted: boolean;
             group: string;
+            keys: components["schemas"]["PromotedKey"][];
+            obstacle?: components["schemas"]["Obstacle"];
             source: string;
             syntax?: components["schemas"]["InvalidSyntax"];
             target?: string;
+            target_md5?: string;
+            whole: boolean;
+        };
+        PromotedKey: {
+            after?: string;
+            after_secrets?: components["schemas"]["SecretRange"][];
+            before?: string;
+            before_secrets?: components["schemas"]["SecretRange"][];
+            key: string;
+            kind: "added" | "changed" | "removed";
+            marks: boolean;
+            own?: boolean;
+            secret?: boolean;
+            selected: boolean;
         };
         PromotionCause: "first" | "failover" | "handover" | "loss";
         PromotionPlan: {
@@ -1283,15 +1282,15 @@ export interface components {
             node: string;
         };
         RequestedChange: {
-            effect?: components["schemas"]["ChangeEffect"];
-            secrets: components["schemas"]["ContentSecrets"];
-            delivery?: components["schemas"]["Delivery"];
             after?: components["schemas"]["RequestedVersion"];
             base_revision?: number;
             before?: components["schemas"]["RequestedVersion"];
             data_id: string;
+            delivery?: components["schemas"]["Delivery"];
+            effect?: components["schemas"]["ChangeEffect"];
             group: string;
             outdated: boolean;
+            secrets: components["schemas"]["ContentSecrets"];
         };
         RequestedRollout: {
             guard?: components["schemas"]["RolloutGuard"];
@@ -1299,12 +1298,12 @@ export interface components {
             steps: number[];
         };
         RequestedVersion: {
-            own_keys?: string[];
             attributes: {
                 [key: string]: string;
             };
             content: string;
             md5: string;
+            own_keys?: string[];
         };
         ReviewDecision: {
             at: string;
@@ -1349,6 +1348,10 @@ export interface components {
             service: string;
         };
         RolloutState: "pending" | "running" | "published" | "guard-failed" | "stopped" | "replaced";
+        SecretRange: {
+            end: number;
+            start: number;
+        };
         Service: {
             changed_at: string;
             group: string;
@@ -1734,24 +1737,15 @@ export type CallerCause = components['schemas']['CallerCause'];
 export type Cause = components['schemas']['Cause'];
 export type ChangeEffect = components['schemas']['ChangeEffect'];
 export type ChangeRequest = components['schemas']['ChangeRequest'];
+export type ChangeRequestState = components['schemas']['ChangeRequestState'];
+export type ChangeRequestSummary = components['schemas']['ChangeRequestSummary'];
+export type ChangeRequestSummaryList = components['schemas']['ChangeRequestSummaryList'];
 export type ChangeSet = components['schemas']['ChangeSet'];
 export type ChangeSetConfig = components['schemas']['ChangeSetConfig'];
 export type ChangeSetDetails = components['schemas']['ChangeSetDetails'];
 export type ChangeSets = components['schemas']['ChangeSets'];
-export type ChangeRequestState = components['schemas']['ChangeRequestState'];
-export type ChangeRequestSummary = components['schemas']['ChangeRequestSummary'];
-export type ChangeRequestSummaryList = components['schemas']['ChangeRequestSummaryList'];
-export type ChangedBlock = components['schemas']['ChangedBlock'];
 export type CheckLine = components['schemas']['CheckLine'];
 export type Cluster = components['schemas']['Cluster'];
-export type SecretRange = components['schemas']['SecretRange'];
-export type LineEnds = components['schemas']['LineEnds'];
-export type LineEndChange = components['schemas']['LineEndChange'];
-export type ContentSecrets = components['schemas']['ContentSecrets'];
-export type ContentComparison = components['schemas']['ContentComparison'];
-export type Delivery = components['schemas']['Delivery'];
-export type Obstacle = components['schemas']['Obstacle'];
-export type PromotedKey = components['schemas']['PromotedKey'];
 export type ComparedBy = components['schemas']['ComparedBy'];
 export type Config = components['schemas']['Config'];
 export type ConfigCause = components['schemas']['ConfigCause'];
@@ -1769,10 +1763,13 @@ export type ConfigSummary = components['schemas']['ConfigSummary'];
 export type ConfigSummaryList = components['schemas']['ConfigSummaryList'];
 export type Connection = components['schemas']['Connection'];
 export type Connections = components['schemas']['Connections'];
+export type ContentComparison = components['schemas']['ContentComparison'];
+export type ContentSecrets = components['schemas']['ContentSecrets'];
 export type Counts = components['schemas']['Counts'];
 export type DeadNode = components['schemas']['DeadNode'];
 export type DeletedConfig = components['schemas']['DeletedConfig'];
 export type DeletedConfigList = components['schemas']['DeletedConfigList'];
+export type Delivery = components['schemas']['Delivery'];
 export type DeviceLogin = components['schemas']['DeviceLogin'];
 export type DeviceResult = components['schemas']['DeviceResult'];
 export type Disk = components['schemas']['Disk'];
@@ -1805,6 +1802,8 @@ export type JoinToken = components['schemas']['JoinToken'];
 export type KeyAmount = components['schemas']['KeyAmount'];
 export type KeyChange = components['schemas']['KeyChange'];
 export type Leadership = components['schemas']['Leadership'];
+export type LineEndChange = components['schemas']['LineEndChange'];
+export type LineEnds = components['schemas']['LineEnds'];
 export type ListedCause = components['schemas']['ListedCause'];
 export type ListenerCount = components['schemas']['ListenerCount'];
 export type ListenerCounts = components['schemas']['ListenerCounts'];
@@ -1830,9 +1829,12 @@ export type NodeClients = components['schemas']['NodeClients'];
 export type NodeList = components['schemas']['NodeList'];
 export type NodeRedundancy = components['schemas']['NodeRedundancy'];
 export type NodeState = components['schemas']['NodeState'];
+export type Obstacle = components['schemas']['Obstacle'];
+export type ObstacleCode = components['schemas']['ObstacleCode'];
 export type OidcLogin = components['schemas']['OidcLogin'];
 export type OkToStop = components['schemas']['OkToStop'];
 export type PairAgreement = components['schemas']['PairAgreement'];
+export type PastOperation = components['schemas']['PastOperation'];
 export type Permission = components['schemas']['Permission'];
 export type Perspective = components['schemas']['Perspective'];
 export type Perspectives = components['schemas']['Perspectives'];
@@ -1840,6 +1842,7 @@ export type PlannedChange = components['schemas']['PlannedChange'];
 export type PlannedMove = components['schemas']['PlannedMove'];
 export type Problem = components['schemas']['Problem'];
 export type PromotedConfig = components['schemas']['PromotedConfig'];
+export type PromotedKey = components['schemas']['PromotedKey'];
 export type PromotionCause = components['schemas']['PromotionCause'];
 export type PromotionPlan = components['schemas']['PromotionPlan'];
 export type ProvidedInstance = components['schemas']['ProvidedInstance'];
@@ -1864,6 +1867,7 @@ export type Rollout = components['schemas']['Rollout'];
 export type RolloutChange = components['schemas']['RolloutChange'];
 export type RolloutGuard = components['schemas']['RolloutGuard'];
 export type RolloutState = components['schemas']['RolloutState'];
+export type SecretRange = components['schemas']['SecretRange'];
 export type Service = components['schemas']['Service'];
 export type ServiceCursor = components['schemas']['ServiceCursor'];
 export type ServiceDifference = components['schemas']['ServiceDifference'];

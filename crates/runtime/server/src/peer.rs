@@ -213,6 +213,8 @@ pub(crate) enum PeerError {
     /// One of the nodes was refused after its introduction.
     #[error("{}", .0.reason)]
     Refused(Refusal),
+    #[error("this node is starting or has halted")]
+    NotRunning,
     #[error("invalid frame size: {bytes} bytes, allowed are 1 to {bytes_max}")]
     FrameSize { bytes: u64, bytes_max: usize },
     #[error("invalid frame: {0}")]
@@ -262,7 +264,7 @@ impl PeerError {
             Self::Displaced => "crowded",
             Self::Timeout(_) => "timeout",
             Self::InvalidHello | Self::VersionMismatch { .. } | Self::HelloMismatch => "hello",
-            Self::InvalidIntroduction(_) | Self::Refused(_) => "introduction",
+            Self::InvalidIntroduction(_) | Self::Refused(_) | Self::NotRunning => "introduction",
             Self::FrameSize { .. } | Self::InvalidFrame(_) => "frame",
             Self::Stalled(_) => "stalled",
             Self::ClosedHere => "hung_up",

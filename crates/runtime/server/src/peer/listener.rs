@@ -275,6 +275,8 @@ async fn authenticate(
         };
         let inbound = match accepted {
             Ok(id) => InboundGuard { peers: peers.clone(), id },
+            // Without a reply, the dialer takes this for the restart that it is.
+            Err(AcceptError::NotRunning) => return Err(PeerError::NotRunning),
             Err(not_accepted) => {
                 let refusal = refusal(&not_accepted);
                 let reply = Reply { result: Err(refusal.clone()), introduction: own };

@@ -54,7 +54,7 @@ impl Failure {
 fn is_network_failure(error: &PeerError) -> bool {
     use std::io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
     match error {
-        PeerError::Io { .. } | PeerError::ClosedByPeer => true,
+        PeerError::Io { .. } | PeerError::ClosedByPeer | PeerError::NotRunning => true,
         PeerError::Tls(error) => {
             matches!(error.kind(), BrokenPipe | ConnectionReset | UnexpectedEof)
         }

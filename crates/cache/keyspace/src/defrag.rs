@@ -155,7 +155,8 @@ impl Keyspace {
             };
             if pass.move_values(segment) {
                 pass.spend(VISIT_WORK + segment.reallocate());
-                (pass.cursor, pass.entry) = (next, 0);
+                pass.cursor = next;
+                pass.entry = 0;
             }
         }
         self.keys.defrag.pass = Some(pass);

@@ -326,7 +326,8 @@ fn delayed_rejection_keeps_next_index_above_match() {
 #[test]
 fn full_follower_does_not_invite_entries() {
     let mut settings = Settings::new(NodeId(1), [1, 2, 3].map(NodeId).to_vec(), 1);
-    (settings.log_bytes_max, settings.entry_bytes_max) = (4000, 1000);
+    settings.log_bytes_max = 4000;
+    settings.entry_bytes_max = 1000;
     let mut node = Raft::recover(settings, Now::START, RecoveredLog::default()).unwrap();
     let entry = |index| LogEntry { term: 2, index, content: Content::Data(vec![7; 1000].into()) };
     let entries = (2..=11).map(entry).collect();

@@ -21,6 +21,9 @@ pub struct NodeRedundancy {
     pub serving: bool,
     /// The cache shards of which it has a complete copy: in sync, and on a working disk.
     pub shards: Vec<u16>,
+    /// The members to which it has no link.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unlinked: Vec<String>,
 }
 
 /// Whether some nodes can be stopped now.

@@ -29,7 +29,7 @@ pub(crate) fn unreachable_fact(unreachable: &[NodeId]) -> Option<Fact> {
     (!unreachable.is_empty()).then_some(Fact { key: UNREACHABLE_FACT, value })
 }
 
-fn unreachable_by(description: &Description) -> impl Iterator<Item = NodeId> {
+pub(crate) fn unreachable_by(description: &Description) -> impl Iterator<Item = NodeId> {
     let fact = description.facts.iter().find(|fact| fact.key == UNREACHABLE_FACT);
     let (ids, _) = fact.map_or(&[][..], |fact| &fact.value).as_chunks::<8>();
     ids.iter().map(|id| NodeId(u64::from_le_bytes(*id)))

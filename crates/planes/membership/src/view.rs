@@ -4,6 +4,7 @@ use crate::{
     Address, Cluster, Finding, Formation, Founding, Introduction, LinkRefusal, Names, Output,
     Secret, State, Stranger, TokenId,
     liveness::{announcement, started_ms},
+    reach::unreachable_by,
     version::version_of,
 };
 use base::{HybridTime, NodeId};
@@ -77,6 +78,8 @@ pub struct Member {
     pub is_leader: bool,
     /// Whether the local node has a link to the member. Always true for the local node itself.
     pub is_linked: bool,
+    /// Live voters from which the member receives nothing, according to its gossip record.
+    pub unreachable: Vec<NodeId>,
     /// Its last [`crate::Input::Announce`].
     pub announcement: Vec<u8>,
 }
@@ -286,6 +289,9 @@ impl Cluster {
             is_self,
             is_leader: self.membership.leader == Some(node),
             is_linked: is_self || self.links.up.contains_key(&node),
+            unreachable: known.map_or_else(Vec::new, |member| {
+                unreachable_by(&member.record.description).collect()
+            }),
             announcement: if is_self {
                 self.announcement.clone()
             } else {

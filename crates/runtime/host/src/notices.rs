@@ -119,6 +119,7 @@ mod tests {
             is_self: node == 1,
             is_leader: false,
             is_linked: true,
+            unreachable: Vec::new(),
             announcement: Vec::new(),
         }
     }

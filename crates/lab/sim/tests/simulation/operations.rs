@@ -269,6 +269,36 @@ fn ok_to_stop_guards_the_quorum_and_the_last_copy() -> ProcedureResult {
     Ok(())
 }
 
+/// Five nodes would keep a quorum, but the cut could separate the remaining copies of a shard.
+#[test]
+fn ok_to_stop_needs_the_links_between_remaining_nodes() -> ProcedureResult {
+    for (machines, is_one_way) in [(3, false), (3, true), (5, false)] {
+        let auto = Some(Policy { replicas: 2, ..Policy::default() });
+        let layout = CacheLayout { machines, auto, clients: 1, ..layout(Acks::Primary) };
+        let mut world = Operator::install(15, layout, machines)?.world;
+        let leader = world.leader().expect("a leader");
+        let path = format!("/v1/cluster/ok-to-stop?nodes=n{}", leader + 1);
+        let verdict = |world: &mut sim::World| {
+            world.request(leader, http::Method::GET, &path, seconds(5)).expect("a reply").text
+        };
+        let [one, other] = [1, 2].map(|offset| (leader + offset) % machines);
+        world.cut(one, other);
+        if !is_one_way {
+            world.cut(other, one);
+        }
+        for pause in [seconds(4), seconds(15)] {
+            world.run(pause);
+            let text = verdict(&mut world);
+            assert!(text.contains("has no working link"), "{machines} nodes: {text}");
+        }
+        world.heal_network();
+        world.run(seconds(20));
+        let text = verdict(&mut world);
+        assert!(text.contains(r#""ok":true"#), "{machines} nodes: {text}");
+    }
+    Ok(())
+}
+
 #[test]
 fn all_keys_are_served_after_ok_to_stop() -> ProcedureResult {
     for (acks, replicas, is_ok) in [

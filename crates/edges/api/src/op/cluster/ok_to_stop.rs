@@ -1,7 +1,8 @@
 //! GET /v1/cluster/ok-to-stop: whether the other nodes can serve all that is served now.
 //!
 //! Gossip and the map are seconds behind a failure. So a node counts only if it answers GET
-//! /v1/cluster/redundancy now.
+//! /v1/cluster/redundancy now. Nodes may serve only because a stopping node connects them, so they
+//! must also reach each other.
 
 use crate::{
     all_nodes::{self, Merge, Responses},
@@ -44,10 +45,13 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
 pub(crate) fn parse_redundancy(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let right = Right::To(Action::Read, Resource::Server);
     Ok(all_nodes::plan::<Redundancy>(request, right, |cx| {
+        let cluster = cx.views.cluster();
+        let unlinked = cluster.iter().flat_map(|view| &view.members).filter(|it| !it.is_linked);
         let own = NodeRedundancy {
             node: cx.node_name(),
             serving: cx.views.health().state == HealthState::Serving,
             shards: cx.views.shards().copies.iter().copied().collect(),
+            unlinked: cx.names().of_all(unlinked.map(|member| &member.node)),
         };
         json(&Redundancy { nodes: vec![own], silent: Vec::new() })
     }))
@@ -79,6 +83,7 @@ impl Check {
             Some(cluster) => {
                 let shards = cx.views.shards();
                 self.check_voters(&cluster, &shards.map);
+                self.check_links(&cluster);
                 for (id, shard) in &shards.map.shards {
                     self.check_shard(*id, shard, &shards);
                 }
@@ -128,6 +133,25 @@ impl Check {
         };
         if self.reasons.is_empty() && !map.voters.lists().all(keeps_leases) {
             self.reasons.push("the cache's leases still depend on a former voter".to_owned());
+        }
+    }
+
+    /// Every link between remaining nodes counts, even if a quorum could do without it: it is not
+    /// known which of them will lead, or which replica will take over.
+    fn check_links(&mut self, cluster: &membership::View) {
+        for member in &cluster.members {
+            let Some(own) = self.remaining(member.node) else { continue };
+            let lost = cluster.members.iter().filter_map(|other| {
+                let name = &self.remaining(other.node)?.node;
+                // A link that drops messages stays open for a while, or even for good.
+                let is_silent = member.unreachable.contains(&other.node);
+                (is_silent || own.unlinked.contains(name)).then_some(name.as_str())
+            });
+            let lost = lost.collect::<Vec<_>>().join(", ");
+            if !lost.is_empty() {
+                let reason = format!("{} has no working link to {lost}", own.node);
+                self.reasons.push(reason);
+            }
         }
     }
 

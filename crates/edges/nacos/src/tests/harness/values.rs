@@ -114,6 +114,7 @@ pub(in crate::tests) fn members(text: &str) -> membership::View {
         is_self: at == 0,
         is_leader: word.contains('*'),
         is_linked: at < 2,
+        unreachable: Vec::new(),
         announcement: Vec::new(),
     };
     view.members = text.split(' ').enumerate().map(member).collect();

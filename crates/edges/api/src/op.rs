@@ -280,6 +280,15 @@ fn cluster_refusal(why: &membership::Refusal, names: &membership::Names) -> Prob
             ),
             "start them first, or use `--force` (`force=true`) if the other voters are a majority",
         ),
+        Refusal::BrokenLink(one, other) => Problem::conflict(
+            "the member was not removed",
+            format!(
+                "the remaining voters {} and {} have no working link, so writes could stop",
+                names.of(*one),
+                names.of(*other)
+            ),
+            "repair the link, or use `--force` (`force=true`) if a majority is connected without it",
+        ),
         Refusal::Outdated(nodes) => cluster::finalize_upgrade::outdated(&names.of_all(nodes)),
         Refusal::Absent(nodes) => cluster::finalize_upgrade::absent(&names.of_all(nodes)),
         Refusal::CannotLead(node) => Problem::conflict(

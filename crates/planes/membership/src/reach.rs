@@ -75,7 +75,8 @@ impl Cluster {
             .count()
     }
 
-    fn cannot_reach(&self, node: NodeId, other: NodeId) -> bool {
+    /// Whether `node` reports that it receives nothing from `other`.
+    pub(crate) fn cannot_reach(&self, node: NodeId, other: NodeId) -> bool {
         if node == self.me.node {
             return self.unreachable.contains(&other);
         }

@@ -21,7 +21,7 @@ pub enum Request {
     /// Remove a node for good. Its id can never join again.
     Remove {
         node: NodeId,
-        /// Do not wait until every remaining voter has sent a message.
+        /// Do not check that the remaining voters run and reach each other.
         forced: bool,
     },
     /// Transfer the leadership to this voter.
@@ -60,6 +60,8 @@ pub enum Refusal {
     /// These remaining voters have sent nothing since the request. They may have crashed a moment
     /// ago.
     Silent(Vec<NodeId>),
+    /// The link between these remaining voters is broken.
+    BrokenLink(NodeId, NodeId),
     /// These nodes run an older release, so the upgrade cannot be finalized.
     Outdated(Vec<NodeId>),
     /// These members have not shown which release they run, so the upgrade cannot be finalized.

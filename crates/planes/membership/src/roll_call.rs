@@ -4,7 +4,8 @@
 //! Gossip needs some seconds to detect that a node has stopped.
 //!
 //! * Removing another voter during that time could leave the cluster without a majority for good.
-//!   So a removal waits for every remaining voter. An operator can force it.
+//!   So a removal waits for every remaining voter, and needs the links between them. An operator
+//!   can force it.
 //! * The node may have been stopped for a rollback, and finalizing the upgrade would lock it out.
 //!   So a finalization waits for every member, whichever release it ran before.
 
@@ -82,8 +83,17 @@ impl Cluster {
 
     fn judge_removal(&self, removed: NodeId, since: Instant) -> Result<Command, Refusal> {
         let remaining = self.membership.voters.iter().copied().filter(|node| *node != removed);
-        let silent: Vec<NodeId> = remaining.filter(|node| !self.has_sent(*node, since)).collect();
-        if silent.is_empty() { Ok(Command::Remove(removed)) } else { Err(Refusal::Silent(silent)) }
+        let silent: Vec<NodeId> =
+            remaining.clone().filter(|node| !self.has_sent(*node, since)).collect();
+        if !silent.is_empty() {
+            return Err(Refusal::Silent(silent));
+        }
+        for node in remaining.clone() {
+            if let Some(other) = remaining.clone().find(|other| self.cannot_reach(node, *other)) {
+                return Err(Refusal::BrokenLink(node, other));
+            }
+        }
+        Ok(Command::Remove(removed))
     }
 
     fn judge_finalization(&self, since: Instant) -> Result<Command, Refusal> {

@@ -100,3 +100,16 @@ fn only_dead_node_is_gone_within_six_seconds() {
     }
     assert!(latest >= 3000, "a pause of 3 s must not count as a failure: {latest} ms");
 }
+
+#[test]
+fn removal_needs_the_links_between_remaining_voters() {
+    for (removed, expected) in [("a", "Refused(BrokenLink("), ("c", "propose q1 Remove(")] {
+        let mut world = World::new();
+        testkit::run(&mut world, "cluster a,b,c");
+        testkit::run(&mut world, "cut b c");
+        world.wait(Duration::from_secs(4));
+        command(&mut world, &["remove", "a", removed]);
+        world.wait(Duration::from_secs(4));
+        assert!(world.transcript.contains(expected), "{}", world.transcript);
+    }
+}

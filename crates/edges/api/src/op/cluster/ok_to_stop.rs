@@ -7,11 +7,12 @@
 use crate::{
     all_nodes::{self, Merge, Responses},
     names,
+    op::cache,
     operation::{Context, HttpRequest, Plan, json},
     problem::Problem,
 };
 use access::{Action, Resource};
-use api_types::{NodeRedundancy, OkToStop, Redundancy};
+use api_types::{CacheStore, NodeRedundancy, OkToStop, Redundancy, StoreHealth};
 use base::NodeId;
 use edge::{HealthState, Right};
 use membership::Role;
@@ -31,13 +32,22 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         let stopping = nodes.split(',').map(|name| names::current_member(name, cx.views));
         let stopping = stopping.collect::<Result<BTreeSet<NodeId>, Problem>>()?;
         all_nodes::read(cx, "/v1/cluster/redundancy".into(), move |cx, responses| {
-            let check = Check {
+            let mut check = Check {
                 stopping,
                 answers: by_node(responses),
                 reasons: Vec::new(),
                 pauses: Vec::new(),
             };
-            json(&check.run(cx, accepts_pause))
+            if !check.stopping.iter().any(|node| runs_manual_stores(cx, *node)) {
+                return json(&check.run(cx, accepts_pause));
+            }
+            all_nodes::read(cx, cache::status::PATH.into(), move |cx, responses| {
+                match cache::status::of_responses(cx, responses) {
+                    Ok(Some(status)) => check.check_manual_stores(cx, &status.stores),
+                    Ok(None) | Err(_) => check.reasons.push("the cache does not answer".to_owned()),
+                }
+                json(&check.run(cx, accepts_pause))
+            })
         })
     }))
 }
@@ -55,6 +65,11 @@ pub(crate) fn parse_redundancy(request: &mut HttpRequest) -> Result<Plan, Proble
         };
         json(&Redundancy { nodes: vec![own], silent: Vec::new() })
     }))
+}
+
+fn runs_manual_stores(cx: &Context<'_>, node: NodeId) -> bool {
+    cx.views.cluster().is_some_and(|view| view.with_stores.contains(&node))
+        && !cx.views.shards().nodes.contains_key(&node)
 }
 
 /// The answer of each node. Its name cannot identify it: a replacement has the name of a lost voter
@@ -87,7 +102,7 @@ impl Check {
                 for (id, shard) in &shards.map.shards {
                     self.check_shard(*id, shard, &shards);
                 }
-                self.check_other_modes(&cluster, &shards);
+                self.check_single_store(&cluster, &shards);
             }
             None => self.reasons.push("this node belongs to no cluster yet".to_owned()),
         }
@@ -197,15 +212,31 @@ impl Check {
         }
     }
 
-    fn check_other_modes(&mut self, cluster: &membership::View, shards: &shards::View) {
-        for node in self.stopping.iter().filter(|node| !shards.nodes.contains_key(node)) {
-            let name = cluster.names.of(*node);
-            if cluster.cache == Some(*node) {
-                self.pauses.push(format!("{name} has the only copy of the cache"));
-            } else if cluster.with_stores.contains(node) {
-                self.reasons.push(format!(
-                    "{name} runs stores in `manual` mode, whose replicas this check cannot verify"
-                ));
+    fn check_single_store(&mut self, cluster: &membership::View, shards: &shards::View) {
+        if let Some(node) = cluster.cache
+            && self.stopping.contains(&node)
+            && !shards.nodes.contains_key(&node)
+        {
+            self.pauses.push(format!("{} has the only copy of the cache", cluster.names.of(node)));
+        }
+    }
+
+    /// In `manual` mode, a primary does not hand over when it stops. So all slots must already
+    /// belong to healthy stores elsewhere.
+    fn check_manual_stores(&mut self, cx: &Context<'_>, stores: &[CacheStore]) {
+        let stopping = cx.names().of_all(&self.stopping);
+        for owner in stores.iter().filter(|store| !store.slots.is_empty()) {
+            let name = &owner.name;
+            let is_stopping = owner.node.as_ref().is_some_and(|node| stopping.contains(node));
+            let has_replica = owner.id.is_some() && stores.iter().any(|it| it.primary == owner.id);
+            if is_stopping && has_replica {
+                self.reasons
+                    .push(format!("{name} owns slots: send `CLUSTER FAILOVER` to its replica"));
+            } else if is_stopping {
+                self.pauses
+                    .push(format!("{name} has no replica, so its keys would be unavailable"));
+            } else if owner.health != StoreHealth::Ok {
+                self.reasons.push(format!("{name} owns slots, but does not answer"));
             }
         }
     }

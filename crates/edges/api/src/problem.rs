@@ -70,6 +70,17 @@ impl Problem {
         Self::new(409, "conflict", what, why, next)
     }
 
+    /// Status 503, with the check that holds up the start. Waiting does not help with all of them.
+    pub(crate) fn starting(health: &edge::Health) -> Self {
+        let general = Self::unavailable(Unavailable::Starting);
+        let next =
+            "remove this cause, unless it passes by itself; /readyz?verbose shows all checks";
+        match health.reason() {
+            Some(why) => Self { why: why.into(), next: next.into(), ..general },
+            None => general,
+        }
+    }
+
     /// Status 410: the state at the requested time is no longer stored.
     pub(crate) fn too_old(what: impl Into<Box<str>>, oldest_ms: u64) -> Self {
         let why = format!("the oldest known state is of {}", rfc3339(oldest_ms));

@@ -238,7 +238,7 @@ impl Session {
         let (head, body) = request.into_parts();
         let (route, segments) = route::find(&head.method, head.uri.path())?;
         if !route.probe {
-            self.check_capacity(views).map_err(Problem::unavailable)?;
+            self.check_capacity(views)?;
         }
         let (Identity { principal, token, authorization }, seen) = match &of_node {
             Some((principal, seen)) => (Identity::without_token(principal.clone()), *seen),
@@ -291,12 +291,12 @@ impl Session {
         Ok((call, plan.start))
     }
 
-    fn check_capacity(&self, views: &dyn Views) -> Result<(), Unavailable> {
+    fn check_capacity(&self, views: &dyn Views) -> Result<(), Problem> {
         if views.state() == NodePhase::Starting {
-            return Err(Unavailable::Starting);
+            return Err(Problem::starting(&views.health()));
         }
         if self.pending.len() >= CALLS_MAX {
-            return Err(Unavailable::Overloaded);
+            return Err(Problem::unavailable(Unavailable::Overloaded));
         }
         Ok(())
     }

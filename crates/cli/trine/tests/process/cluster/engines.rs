@@ -56,6 +56,8 @@ fn founders_with_different_engines_form_no_cluster() {
         let answer = exchange(node, "GET", "/readyz?verbose", "").expect("it runs");
         assert_eq!(answer.status, 503);
         assert!(answer.body.contains("another consensus engine"), "{}", answer.body);
+        let status = exchange(node, "GET", "/v1/status", "").expect("it runs").body;
+        assert!(status.contains("another consensus engine"), "{status}");
     }
     cluster.kill(1);
     cluster.nodes[1].engine = Some(Engine::Zab);

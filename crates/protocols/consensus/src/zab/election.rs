@@ -178,10 +178,21 @@ impl Zab {
     }
 
     pub(super) fn on_invitation(&mut self, from: NodeId, round: u64) {
+        // After a pause, the check of the quorum would take up to two more election timeouts.
+        if self.is_abandoned() {
+            self.look();
+        }
         if matches!(self.state, State::Looking(_)) {
             self.round = round;
             self.follow(from);
         }
+    }
+
+    /// Whether this node is an established leader that no longer has sessions with a majority.
+    fn is_abandoned(&self) -> bool {
+        let State::Leading(leader) = &self.state else { return false };
+        let follows = |voter| voter == self.replica.id() || leader.peers.contains_key(&voter);
+        leader.phase == LeaderPhase::Broadcast && !self.electorate().is_majority(follows)
     }
 
     fn lead(&mut self) {

@@ -83,7 +83,22 @@ fn chain_keeps_its_leader(engine: Engine) {
     }
 }
 
+fn resumed_leader_follows_its_successor_at_once(engine: Engine) {
+    for seed in SEEDS {
+        let (mut world, ids) = group(engine, seed, 3);
+        let paused = world.nodes.get_mut(&ids[0]).unwrap().running.take();
+        world.run(8000);
+        let successor = world.leader().expect("the others elect a leader");
+        world.nodes.get_mut(&ids[0]).unwrap().running = paused;
+        world.step(ids[0], Input::Wake);
+        world.run(500);
+        let followed = world.nodes[&ids[0]].running.as_ref().unwrap().leader();
+        assert_eq!(followed.map(|node| node.0), Some(successor), "seed {seed}");
+    }
+}
+
 for_each_engine! {
+    resumed_leader_follows_its_successor_at_once
     star_with_the_leader
     star_without_the_leader
     star_whose_hub_has_an_old_log

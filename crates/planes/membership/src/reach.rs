@@ -59,8 +59,7 @@ impl Cluster {
         unreachable.take(VOTERS_MAX - 1).collect()
     }
 
-    /// Whether a node is alive and not even suspected. Gossip suspects a crashed node within 1 s,
-    /// so a crash does not look like a broken link.
+    /// Whether a node is alive and not even suspected.
     fn is_surely_alive(&self, node: NodeId) -> bool {
         let member = self.gossip.as_ref().and_then(|gossip| gossip.member(node));
         node == self.me.node || member.is_some_and(|member| member.state == State::Alive)
@@ -85,8 +84,17 @@ impl Cluster {
             .is_some_and(|member| unreachable_by(&member.record.description).any(|id| id == other))
     }
 
+    /// Whether an unreachable node may have crashed too recently for gossip to suspect it. An idle
+    /// bulk lane can be overdue half a second after a crash.
+    fn may_have_crashed(&self, node: NodeId) -> bool {
+        let Some(seen) = self.last_seen.get(&node) else { return false };
+        let has_sent_since = seen.bulk_at.is_none_or(|at| at.after(UNREACHABLE_AFTER) <= seen.at);
+        let is_running = has_sent_since || self.cannot_reach(node, self.me.node);
+        !is_running && self.now.instant < seen.at.after(UNREACHABLE_AFTER)
+    }
+
     fn hand_over_if_unreachable(&mut self) {
-        if !self.membership.leads {
+        if !self.membership.leads || self.unreachable.iter().any(|it| self.may_have_crashed(*it)) {
             return;
         }
         let here = self.broken_links(self.me.node);

@@ -2,7 +2,7 @@
 
 use super::world::World;
 use crate::{Command, Input, LinkRefusal, Request, TokenId};
-use base::{Duration, LogIndex, NodeId};
+use base::{Duration, Lane, LogIndex, NodeId};
 
 /// Runs the script steps that concern membership. These steps stand in for the Raft engine.
 pub(super) fn command(world: &mut World, words: &[&str]) {
@@ -111,5 +111,24 @@ fn removal_needs_the_links_between_remaining_voters() {
         command(&mut world, &["remove", "a", removed]);
         world.wait(Duration::from_secs(4));
         assert!(world.transcript.contains(expected), "{}", world.transcript);
+    }
+}
+
+#[test]
+fn crash_after_an_idle_bulk_lane_moves_no_leadership() {
+    for phase in 0..20 {
+        let mut world = World::new();
+        testkit::run(&mut world, "cluster a,b,c");
+        world.wait(Duration::from_millis(phase * 137));
+        let [a, c] = ["a", "c"].map(|name| world.node(name));
+        // In this world, only a cut keeps the bulk lane idle.
+        testkit::run(&mut world, "cut a c");
+        world.step("a", Input::Activity { node: c, lane: Lane::Bulk });
+        world.step("c", Input::Activity { node: a, lane: Lane::Bulk });
+        world.wait(Duration::from_secs(2));
+        world.step("a", Input::Activity { node: c, lane: Lane::Urgent });
+        testkit::run(&mut world, "kill c");
+        world.wait(Duration::from_secs(6));
+        assert!(!world.transcript.contains("transfers"), "phase {phase}: {}", world.transcript);
     }
 }

@@ -11,6 +11,9 @@ use std::collections::{BTreeMap, VecDeque};
 const UNANSWERED_MAX: Quota = Quota { total: 256, per_address: 64 };
 /// Requests to one provider within [`RATE_WINDOW`].
 const RECENT_MAX: Quota = Quota { total: 500, per_address: 100 };
+/// The second half of each total is reserved for addresses that have used fewer requests than this,
+/// so that a flood from a few addresses leaves room for the others. It is enough for one login.
+const RESERVED_PER_ADDRESS: usize = 4;
 const RATE_WINDOW: Duration = Duration::from_secs(10);
 /// Maximum number of calls that share one request.
 const SHARED_CALLS_MAX: usize = 1024;
@@ -25,7 +28,8 @@ struct Quota {
 impl Quota {
     fn has_room(&self, route: Route, used: impl Iterator<Item = Route> + Clone) -> bool {
         let total = used.clone().filter(|(_, provider)| *provider == route.1).count();
-        total < self.total && used.filter(|other| *other == route).count() < self.per_address
+        let share = if total < self.total / 2 { self.per_address } else { RESERVED_PER_ADDRESS };
+        total < self.total && used.filter(|other| *other == route).count() < share
     }
 }
 
@@ -116,21 +120,29 @@ mod tests {
     }
 
     #[test]
-    fn provider_calls_are_limited_per_address_and_in_total() {
+    fn flood_leaves_provider_calls_for_other_addresses() {
         let accepted =
             flood(&mut Queue::default(), Instant::START, &IdentityRequest::BeginCode, false);
-        assert_eq!(accepted, [64, 64, 64, 64, 0, 0]);
+        assert_eq!(accepted, [64, 64, 4, 4, 4, 4]);
     }
 
     #[test]
-    fn provider_rate_is_limited_per_address_and_in_total() {
+    fn flood_leaves_provider_rate_for_other_addresses() {
         let mut queue = Queue::default();
         for now in [Instant::START, Instant::START.after(RATE_WINDOW)] {
             assert_eq!(
                 flood(&mut queue, now, &IdentityRequest::BeginCode, true),
-                [100, 100, 100, 100, 100, 0]
+                [100, 100, 50, 4, 4, 4]
             );
         }
+    }
+
+    #[test]
+    fn reserve_ends_at_the_total() {
+        let route = |address| (ClientNetwork::of(address), Provider::Oidc);
+        let used = |count| std::iter::repeat_n(route("10.0.0.1"), count);
+        assert!(RECENT_MAX.has_room(route("10.0.0.2"), used(RECENT_MAX.total - 1)));
+        assert!(!RECENT_MAX.has_room(route("10.0.0.2"), used(RECENT_MAX.total)));
     }
 
     #[test]

@@ -158,6 +158,12 @@ fn play(format: Format, args: &RunArgs) -> Result<(), Failure> {
         Format::Json => output::json_line(&trace),
         Format::Table => print_trace(&trace, args.view.lang),
     }
+    if args.consensus.is_some() && trace.text.contains("\nnot within ") {
+        output::message(
+            "note: `not within` is not a failure. The steps were written for one run of one engine, \
+             and another engine may send other messages or elect another leader.",
+        );
+    }
     if let Some(path) = &args.view.html {
         write_page(path, std::slice::from_ref(&trace), None)?;
     }

@@ -42,6 +42,8 @@ fn story_is_replayed_with_another_engine() {
     let (code, printed, _) = home.run("lab run bob-and-tom --consensus zab");
     assert!(code == 0 && printed.contains("n1 leader epoch="), "{printed}");
     assert!(!printed.contains("term"), "{printed}");
+    let (code, _, notes) = home.run("lab run star --consensus zab");
+    assert!(code == 0 && notes.contains("`not within` is not a failure"), "{notes}");
     let (code, _, errors) = home.run("lab run rumour --consensus zab");
     assert!(code == 2 && errors.contains("is not about consensus"), "{errors}");
 }

@@ -259,7 +259,9 @@ impl StoreHost {
         if self.files.is_stalled() || self.phase == Phase::Failed {
             return None;
         }
+        let importer = self.store.state.cluster.pending_importer();
         let has_work = self.phase != Phase::Idle
+            || importer.is_some_and(|client| !self.replies.has_backlog(client))
             || self.resumable().next().is_some()
             || self.store.awaits_quiet() && !self.replies.holds_any();
         let at_once = has_work.then_some(Instant::START);
@@ -380,10 +382,11 @@ impl StoreHost {
             self.files.flush(stage, &mut self.outputs);
         }
         self.full_syncs.begin(&mut self.store, &mut self.outputs);
-        if let Some((target, effects)) =
-            self.store.state.open_move().and_then(|mut it| it.take_effects())
-        {
-            self.store.output.send_to_replica(target, effects);
+        if let Some(mut open) = self.store.state.open_move() {
+            if let Some((target, effects)) = open.take_effects(|it| self.replies.has_backlog(it)) {
+                self.store.output.send_to_replica(target, effects);
+            }
+            open.throttle_writes();
         }
     }
 

@@ -87,6 +87,9 @@ impl Pauses {
     }
 
     pub fn deadline(&self) -> Option<Instant> {
+        if self.must_wake {
+            return Some(Instant::START);
+        }
         self.by_source.values().map(|pause| pause.until).min()
     }
 

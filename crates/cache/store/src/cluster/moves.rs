@@ -12,6 +12,8 @@
 //!    reports its position to its node, which proposes the new owner
 //! ```
 //!
+//! Writes to the slots are slowed down if the target cannot keep up with them (`flow.rs`).
+//!
 //! # Invariants
 //!
 //! * **Only a map without the move ends the pause of its slots.** A timeout would not do: the
@@ -22,6 +24,7 @@
 //!   files aside (`last_copy.rs`).
 
 mod export;
+mod flow;
 mod import;
 mod libraries;
 
@@ -95,6 +98,23 @@ impl Moves {
     pub fn exports_to(&self, client: ClientId) -> bool {
         let side = self.transfer.as_ref().map(|transfer| &transfer.side);
         matches!(side, Some(Side::Source(export)) if export.client() == Some(client))
+    }
+
+    /// The export and its slots, unless this store has given up.
+    fn export(&self) -> Option<(&Export, &SlotSet)> {
+        let transfer = self.transfer.as_ref().filter(|it| it.failure.is_none())?;
+        match &transfer.side {
+            Side::Source(export) => Some((export, &transfer.slots)),
+            Side::Target(_) => None,
+        }
+    }
+
+    /// The slots whose commands wait: all of them during the pause, and otherwise only writes.
+    fn held_slots(&self) -> Option<&SlotSet> {
+        match &self.pause {
+            Some(pause) => pause.holds_until.map(|_| &pause.slots),
+            None => self.export().filter(|(it, _)| it.holds_writes()).map(|(_, slots)| slots),
+        }
     }
 
     /// The result of the move for the node, once there is one.
@@ -254,6 +274,9 @@ impl MoveHandler<'_> {
         match self.transfer().map(|transfer| &transfer.side) {
             Some(Side::Source(export)) => {
                 let client = export.client();
+                if export.holds_writes() {
+                    self.pauses.wake_clients();
+                }
                 self.keyspace.end_export();
                 if let Some(client) = client {
                     self.replication.abort(client);
@@ -300,21 +323,27 @@ impl MoveHandler<'_> {
 }
 
 impl Cluster {
-    /// Whether a command must wait for the new owner of a slot. A write or script without keys may
+    /// The connection of a move's target, if an earlier turn has left effects for it.
+    pub fn pending_importer(&self) -> Option<ClientId> {
+        let (export, _) = self.shard()?.moves.export()?;
+        export.pending_client()
+    }
+
+    /// Whether a command must wait for the target of a move. A write or script without keys may
     /// touch any slot.
     pub fn holds_for_move(&self, session: &Session, args: Arguments<'_>) -> bool {
         let Some(member) = self.shard() else { return false };
-        let pause = member.moves.pause.as_ref();
-        let Some(pause) = pause.filter(|pause| pause.holds_until.is_some()) else { return false };
+        let Some(held) = member.moves.held_slots() else { return false };
+        let holds_reads = member.moves.pause.is_some();
+        let may_write = |command: &Command| command.is_write || command.runs_script();
         let is_held = |command: &Command, args: Arguments<'_>| match command.keys_in(args).first() {
+            _ if !holds_reads && !may_write(command) => false,
             None if self.is_linearizable() && reads_keyspace(command) => true,
-            Some((key, _)) => {
-                args.get(*key).is_some_and(|key| pause.slots.contains(slots::slot(key)))
-            }
+            Some((key, _)) => args.get(*key).is_some_and(|key| held.contains(slots::slot(key))),
             // It fails at once. After the pause it would succeed, although its sender cannot have
             // reached the new shard.
             None if changes_libraries(command) && member.has_copied_libraries() => false,
-            None => command.is_write || command.runs_script(),
+            None => may_write(command),
         };
         crate::commands::resolve(args).is_ok_and(|command| {
             is_held(command, args)

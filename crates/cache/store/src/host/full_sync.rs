@@ -123,7 +123,7 @@ impl FullSyncs {
             let has_more = encoding.snapshot.is_some();
             if has_more {
                 let delay =
-                    store.state.open_move().map(|mut it| it.export_delay(*client, piece.len()));
+                    store.state.open_move().map(|mut it| it.pace_snapshot(*client, piece.len()));
                 transfer.due = now.after(delay.unwrap_or_default());
                 store.continue_full_sync(*client);
                 outputs.push_back(Output::Encode(encoding));

@@ -1,6 +1,6 @@
 //! The source of a move.
 
-use super::{MoveHandler, Side};
+use super::{MoveHandler, Side, flow::Flow};
 use base::Duration;
 use keyspace::{ClientId, SlotWriter};
 use shards::{MoveId, Obstacle, StoreName};
@@ -12,16 +12,14 @@ pub(crate) const CHECK: &str = "#check\n";
 pub(super) const END: &str = "#end\n";
 /// The pause begins when the target has no more than this left to confirm.
 const UNCONFIRMED_BYTES_MAX: usize = 256 << 10;
-/// After this many checks it begins anyway, so that a move ends even if clients write as fast as
-/// the target applies.
-const CHECKS_MAX: u8 = 8;
-/// Maximum size of the effects that wait behind the snapshot.
+/// Maximum size of the unsent effects. The window of the [`Flow`] is much smaller, but it stops
+/// neither the writes of the present turn, nor expiry, nor scripts that declare other keys.
 const WAITING_BYTES_MAX: usize = 256 << 20;
 /// Rate of a snapshot. At full speed, it delays the clients of the source, of the target and beside
 /// its replicas.
 const SNAPSHOT_BYTES_PER_SECOND: u64 = 16 << 20;
-/// With more waiting effects, the snapshot is sent at full speed. So its rate does not make a busy
-/// move fail.
+/// With more waiting effects, the snapshot is sent at full speed. So its rate does not delay the
+/// writes to busy slots.
 const PACED_WAITING_BYTES_MAX: usize = WAITING_BYTES_MAX / 32;
 
 #[derive(Default)]
@@ -31,7 +29,9 @@ pub(super) struct Export {
     phase: Phase,
     /// Size of the effects that were sent after the last check.
     unconfirmed: usize,
-    checks: u8,
+    flow: Flow,
+    /// Whether writes to the slots wait for the target.
+    holds_writes: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -57,25 +57,31 @@ impl Export {
         self.phase == Phase::Ended
     }
 
+    pub(super) fn holds_writes(&self) -> bool {
+        self.holds_writes
+    }
+
+    /// The connection of the target, if an earlier turn has left effects for it.
+    pub(super) fn pending_client(&self) -> Option<ClientId> {
+        self.client.filter(|_| self.flow.queued() > 0)
+    }
+
     /// The marker that is due after the effects so far.
     fn next_marker(&mut self, may_pause: bool) -> &'static str {
-        let is_close = self.unconfirmed <= UNCONFIRMED_BYTES_MAX || self.checks >= CHECKS_MAX;
-        match self.phase {
-            Phase::Confirmed if !is_close => {
-                self.phase = Phase::Checking;
-                self.unconfirmed = 0;
-                self.checks += 1;
-                CHECK
-            }
-            Phase::Confirmed if may_pause => {
-                self.phase = Phase::Ended;
-                END
-            }
-            Phase::Waiting
-            | Phase::Snapshot
-            | Phase::Checking
-            | Phase::Confirmed
-            | Phase::Ended => "",
+        if self.phase != Phase::Confirmed || self.flow.queued() > 0 {
+            return "";
+        }
+        if self.unconfirmed > UNCONFIRMED_BYTES_MAX && self.flow.has_checks_left() {
+            self.phase = Phase::Checking;
+            self.unconfirmed = 0;
+            self.flow.begin_check();
+            CHECK
+        } else if may_pause {
+            self.phase = Phase::Ended;
+            END
+        } else {
+            self.flow.reopen();
+            ""
         }
     }
 }
@@ -105,10 +111,12 @@ impl MoveHandler<'_> {
         let open = self.role.leading().and(self.map.moves.open.get(&id));
         let is_target = open.is_some_and(|open| self.map.shards[&open.to].is_primary(store));
         let is_known = is_target && self.transfer().is_some_and(|transfer| transfer.id == id);
-        let export = self.export().filter(|export| is_known && export.client.is_none());
-        export?.client = Some(client);
-        let slots = self.transfer().map(|transfer| transfer.slots.clone()).unwrap_or_default();
-        Some(slots.iter().map(|slot| self.keyspace.slot_bytes(slot)).sum())
+        let slots = self.transfer()?.slots.clone();
+        let bytes = slots.iter().map(|slot| self.keyspace.slot_bytes(slot)).sum();
+        let export = self.export().filter(|export| is_known && export.client.is_none())?;
+        export.client = Some(client);
+        export.flow = Flow::new(bytes);
+        Some(bytes)
     }
 
     /// `REPLCONF IMPORTED`, which answers a check.
@@ -125,11 +133,12 @@ impl MoveHandler<'_> {
         }
     }
 
-    /// Time between a piece of this size and the next one. Zero for a replica, because its shard
-    /// lacks a copy meanwhile.
-    pub fn export_delay(&mut self, client: ClientId, bytes: usize) -> Duration {
-        let waiting = self.keyspace.exported().map_or(0, |effects| effects.len());
-        if !self.moves.exports_to(client) || waiting > PACED_WAITING_BYTES_MAX {
+    /// Counts a piece of a snapshot, and returns the time until the next one. That is zero for a
+    /// replica, because its shard lacks a copy meanwhile.
+    pub fn pace_snapshot(&mut self, client: ClientId, bytes: usize) -> Duration {
+        let Some(export) = self.active_export(client) else { return Duration::ZERO };
+        export.flow.count_snapshot(bytes);
+        if self.waiting_bytes() > PACED_WAITING_BYTES_MAX {
             return Duration::ZERO;
         }
         Duration::from_micros(bytes as u64 * 1_000_000 / SNAPSHOT_BYTES_PER_SECOND)
@@ -163,13 +172,36 @@ impl MoveHandler<'_> {
         Some((client, self.keyspace.begin_export(&slots)))
     }
 
-    /// Returns the effects of this turn for the target, and begins the pause when the target has
-    /// almost caught up.
-    pub fn take_effects(&mut self) -> Option<(ClientId, Vec<u8>)> {
-        let waiting = self.keyspace.exported()?.len();
+    /// Size of the effects that are not sent yet.
+    fn waiting_bytes(&mut self) -> usize {
+        let queued = self.export().map_or(0, |export| export.flow.queued());
+        queued + self.keyspace.exported().map_or(0, |effects| effects.len())
+    }
+
+    /// Decides whether writes to the slots wait. The decision holds for a whole turn, so that the
+    /// first clients cannot take the window from the others.
+    pub fn throttle_writes(&mut self) {
+        let waiting = self.waiting_bytes();
+        let Some(export) = self.export() else { return };
+        let is_copying = !matches!(export.phase, Phase::Waiting | Phase::Ended);
+        let holds = is_copying && waiting >= export.flow.window();
+        let has_held = mem::replace(&mut export.holds_writes, holds);
+        if has_held && !holds {
+            self.pauses.wake_clients();
+        }
+    }
+
+    /// Returns the next effects for the target, and begins the pause when the target has almost
+    /// caught up. `has_backlog` says whether a connection has unsent output.
+    pub fn take_effects(
+        &mut self,
+        has_backlog: impl FnOnce(ClientId) -> bool,
+    ) -> Option<(ClientId, Vec<u8>)> {
+        let waiting = self.waiting_bytes();
         let flushes = self.keyspace.flushes();
         let may_pause = self.may_pause();
-        let transfer = self.transfer()?;
+        let effects = self.keyspace.exported()?;
+        let transfer = self.moves.transfer.as_mut()?;
         let Side::Source(export) = &mut transfer.side else { return None };
         let client = export.client?;
         if flushes != transfer.flushes {
@@ -183,10 +215,15 @@ impl MoveHandler<'_> {
         if export.phase == Phase::Snapshot {
             return None;
         }
-        export.unconfirmed += waiting;
+        export.flow.push(mem::take(effects));
+        let mut bytes = export.flow.take_piece(has_backlog(client));
+        export.unconfirmed += bytes.len();
+        // No check can show the progress until the queue is empty.
+        if !bytes.is_empty() && export.flow.queued() > 0 {
+            transfer.active_at = self.now;
+        }
         let marker = export.next_marker(may_pause);
         let paused = (marker == END).then(|| transfer.slots.clone());
-        let mut bytes = mem::take(self.keyspace.exported().expect("the export is still open"));
         if marker == END {
             // No library changes during the pause, so these stay current until the target owns the
             // slots.

@@ -1,6 +1,7 @@
 //! The stores of one shard, with orders that the test gives in place of their nodes.
 
 mod linearizable;
+mod moves;
 mod relayed;
 
 use super::Machine;

@@ -246,31 +246,17 @@ impl Layout<'_> {
         if shard.stores.iter().any(|store| self.zone(store.node) != Some(zone)) {
             return None;
         }
-        // The planner considers zones only when it fills a place, so a new node alone is often not
-        // enough. If a drain without a spare is cancelled, the same stores form a shard again.
-        let node = self.cluster.names.of(shard.replicas().last()?.node);
-        let drain = format!("trine cache drain {node}");
         let is_elsewhere = |store: StoreName| {
-            self.is_idle(store, &shard.cache) && self.zone(store.node) != Some(zone)
+            self.is_idle(store, &shard.cache) && self.zone(store.node).is_some_and(|it| it != zone)
         };
         let (remedy, command) = if spares(self.view).any(is_elsewhere) {
-            (
-                format!(
-                    "drain {node}, so that a spare in another zone takes its place, and then cancel the drain"
-                ),
-                &*drain,
-            )
+            ("once all stores are up and in sync, if it has 80% of the shard's memory", SHARDS)
         } else {
-            (
-                format!(
-                    "add a node in another zone, and then run `{drain}`. Keep {node} drained, or remove it"
-                ),
-                ADD_NODE,
-            )
+            ("as soon as there is one: add a node there", ADD_NODE)
         };
         let text = format!(
             "the loss of the zone {zone} takes shard {id} down, because all its stores ({}) are there. \
-             Stores that work are not moved for their zone: {remedy}",
+             A spare in another zone replaces a replica {remedy}",
             self.store_names(&shard.stores)
         );
         let warning = self.of_stores("shard-in-one-zone", &shard.stores, text, command);

@@ -6,13 +6,15 @@
 //! 1. Create the cache, or follow a change of its settings.
 //! 2. Give each shard its number of replicas, and replace stores that are gone or drained
 //!    (`replicas.rs`).
-//! 3. Have as many shards as the stores allow (`size.rs`).
+//! 3. Have as many shards as the stores allow (`size.rs`). Before spares form a new shard, they
+//!    spread the present ones over the zones (`zones.rs`).
 //! 4. Even out the primaries by one handover, and move slots of the other shards (`balance.rs`).
 
 mod balance;
 mod replicas;
 mod size;
 mod step;
+mod zones;
 
 pub use step::{Action, Reason, Step};
 

@@ -84,12 +84,9 @@ fn hot_key_is_named_only_to_readers_of_all_keys() {
 }
 
 #[test]
-fn spare_in_another_zone_is_used_by_a_drain() {
+fn spare_in_another_zone_needs_no_new_node() {
     let found = warnings("1/1,2/1 1/2,3/1 2/2,4/1 east=1,2 west=3,4");
-    assert!(
-        found.contains(&"shard-in-one-zone n1,n2: trine cache drain n2".to_owned()),
-        "{found:?}"
-    );
+    assert!(found.contains(&"shard-in-one-zone n1,n2: trine cache shards".to_owned()), "{found:?}");
 }
 
 #[test]

@@ -74,8 +74,21 @@ impl Cluster<'_> {
                     .flat_map(|(_, shard)| &shard.stores)
                     .all(|it| self.is_up_for(*it, QUIET_TIME));
         let has_room = kept.len() < size.shards && self.map.shards.len() < SHARDS_MAX.into();
-        (is_calm && has_room && size.policy.balance > Balance::Off)
-            .then(|| self.grow(cache, size, &kept, spares))?
+        let will_grow = has_room && size.policy.balance > Balance::Off;
+        if is_calm
+            && retiring.is_empty()
+            && self.incomplete(cache).is_none()
+            && let Some(step) = self.spread(&kept, &spares, will_grow)
+        {
+            return Some(step);
+        }
+        (is_calm && will_grow).then(|| self.grow(cache, size, &kept, spares))?
+    }
+
+    /// Whether all stores of a shard stay, and its replicas are in sync.
+    pub(super) fn is_whole(&self, shard: &Shard) -> bool {
+        self.working(shard).count() == shard.stores.len()
+            && shard.in_sync.len() == usize::from(self.map.policy(shard).replicas)
     }
 
     /// Empties a shard, if the others have the memory for its keys.
@@ -130,14 +143,13 @@ impl Cluster<'_> {
         taken: &BTreeSet<NodeId>,
     ) -> Option<Step> {
         let add = |spare: StoreName, (id, shard): &(ShardId, &Shard)| {
-            let is_whole = self.working(shard).count() == shard.stores.len()
-                && shard.in_sync.len() == usize::from(self.map.policy(shard).replicas);
             let stores = [&shard.stores[..], &[spare]].concat();
             let freed = self.surplus(shard, &stores, spares)?;
             let fits =
                 shard.stores.iter().all(|it| it.node != spare.node) && !taken.contains(&freed.node);
             let action = Action::Place { shard: *id, stores };
-            (is_whole && fits).then_some(Step { action, reason: Reason::MisplacedSpares })
+            (self.is_whole(shard) && fits)
+                .then_some(Step { action, reason: Reason::MisplacedSpares })
         };
         offered.find_map(|spare| kept.iter().find_map(|shard| add(spare, shard)))
     }

@@ -92,6 +92,10 @@ pub enum Reason {
     /// The spares are on nodes where they are of no use. One of them replaces a store of another
     /// node.
     MisplacedSpares,
+    /// All stores of the shard are in one zone.
+    OneZone,
+    /// Another shard needs a store outside of the zone that has all spares.
+    SparesInOneZone,
     /// The stores suffice for more shards.
     EnoughStores,
     /// The stores do not suffice for all shards and their replicas.
@@ -220,6 +224,8 @@ impl Step {
             Reason::UnevenPrimaries => "the nodes have different numbers of primaries",
             Reason::Draining(store) => &format!("{} is being drained", name(store.node)),
             Reason::MisplacedSpares => "that frees a store on a node where one is needed",
+            Reason::OneZone => "all its stores are in one zone",
+            Reason::SparesInOneZone => "that frees a store in a zone where one is needed",
             Reason::EnoughStores => "there are enough stores",
             Reason::TooFewStores => "the stores do not suffice for all shards",
             Reason::Done => "nothing is left to do",

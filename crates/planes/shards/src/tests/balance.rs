@@ -53,25 +53,6 @@ fn fourth_node_gets_its_share_with_the_fewest_moves() {
     assert_complete(&cluster, 1, &[1, 3, 4].map(NodeId));
 }
 
-/// Follows the advice of the warning `shard-in-one-zone`.
-#[test]
-fn drain_moves_a_shard_out_of_its_only_zone() {
-    let exposed = |cluster: &mut Cluster| {
-        cluster.settle();
-        let is_old = |store: &crate::StoreName| &*cluster.nodes[&store.node].zone == "0";
-        let groups = cluster.groups("main").into_iter().filter(|it| it.iter().all(is_old));
-        groups.map(|group| group[1].node).collect::<Vec<_>>()
-    };
-    for (stores, nodes) in (1..=3).flat_map(|stores| (2..=5).map(move |nodes| (stores, nodes))) {
-        let mut cluster = Cluster::placed(&vec![(0, stores); nodes], 1);
-        let before = exposed(&mut cluster);
-        cluster.add("main", &vec![(1, stores)], 1);
-        cluster.settle();
-        drain(&mut cluster, before[0]);
-        assert!(exposed(&mut cluster).len() < before.len(), "{nodes} nodes of {stores} stores");
-    }
-}
-
 #[test]
 fn larger_stores_get_more_slots() {
     let mut cluster = Cluster::placed(&vec![(0, 1)], 0);
@@ -213,6 +194,79 @@ fn planner_rests_for_a_day_with_a_restarting_node() {
     let [copied, all] = [moved_slots(&steps) as u64, SLOTS.into()].map(|slots| slots * SLOT_BYTES);
     println!("{} moves have copied {copied} of {all} B in 24 h", steps.len());
     assert!(steps.len() <= 24 && copied <= all / 10);
+}
+
+/// Settles, and expects this many shards with two stores in different zones.
+#[track_caller]
+fn assert_spread(cluster: &mut Cluster, shards: usize) {
+    for step in cluster.settle() {
+        let drops_copy = matches!(&step.action, Action::Place { stores, .. } if stores.len() < 2);
+        assert!(!drops_copy, "{step:?}");
+    }
+    let groups = cluster.groups("main");
+    let zone = |store: crate::StoreName| cluster.nodes[&store.node].zone.clone();
+    assert!(groups.iter().all(|it| it.len() == 2 && zone(it[0]) != zone(it[1])), "{groups:?}");
+    assert_eq!(groups.len(), shards);
+}
+
+#[test]
+fn second_zone_gets_a_store_of_every_shard() {
+    for (old, new, stores, shards) in [(2, 1, 1, 1), (2, 2, 1, 2), (3, 3, 2, 6)] {
+        let mut cluster = Cluster::placed(&vec![(0, stores); old], 1);
+        cluster.add("main", &vec![(1, stores); new], 1);
+        assert_spread(&mut cluster, shards);
+    }
+}
+
+#[test]
+fn growth_in_one_of_three_zones_exposes_no_shard() {
+    for zone in 0..3 {
+        for added in [vec![(zone, 2)], vec![(zone, 1); 2]] {
+            let mut cluster = Cluster::placed(&vec![(0, 2), (1, 2), (2, 2)], 1);
+            cluster.add("main", &added, 1);
+            assert_spread(&mut cluster, 4);
+        }
+    }
+}
+
+#[test]
+fn cancelled_drain_spreads_a_cache_without_spares() {
+    let mut cluster = Cluster::placed(&vec![(0, 1); 4], 1);
+    let group = cluster.groups("main").remove(0);
+    for store in &group {
+        cluster.nodes.get_mut(&store.node).unwrap().zone = "1".into();
+    }
+    assert!(cluster.settle().is_empty());
+    drain(&mut cluster, group[1].node);
+    cluster.settle();
+    cluster.carry_out(Step { action: Action::EndDrain(group[1].node), reason: Reason::Done });
+    assert_spread(&mut cluster, 2);
+}
+
+#[test]
+fn small_spare_in_another_zone_replaces_no_replica() {
+    let mut cluster = Cluster::placed(&vec![(0, 1); 2], 1);
+    cluster.add("main", &vec![(1, 1)], 1);
+    cluster.nodes.get_mut(&NodeId(3)).unwrap().memory_mib -= 1;
+    assert!(cluster.settle().is_empty());
+    cluster.nodes.get_mut(&NodeId(3)).unwrap().memory_mib += 1;
+    assert_spread(&mut cluster, 1);
+}
+
+#[test]
+fn small_stores_are_not_traded_for_large_shards() {
+    let mut cluster = Cluster::placed(&vec![(0, 1); 6], 1);
+    let mut nodes: Vec<NodeId> = cluster.groups("main").concat().iter().map(|it| it.node).collect();
+    cluster.add("main", &vec![(0, 1)], 1);
+    nodes.push(NodeId(7));
+    // Two large shards with one zone each, a small one with two zones, and a small spare.
+    for (number, zone) in ["a", "a", "b", "b", "c", "b", "a"].into_iter().enumerate() {
+        let node = cluster.nodes.get_mut(&nodes[number]).unwrap();
+        node.zone = zone.into();
+        node.memory_mib = if number < 4 { 1024 } else { 1023 };
+    }
+    let steps = cluster.settle();
+    assert!(!steps.iter().any(|step| matches!(step.action, Action::Place { .. })), "{steps:?}");
 }
 
 #[test]

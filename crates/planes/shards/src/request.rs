@@ -194,24 +194,12 @@ impl Shards {
         self.leader.ok_or(Refusal::NoLeader)?;
         let mut ranges =
             map.shards_of(&target.cache).filter(|(id, _)| *id != to).flat_map(|(id, shard)| {
-                shard
-                    .slots
-                    .iter()
-                    .map(move |range| (id, shard, range.0.max(first), range.1.min(last)))
+                shard.slots.iter().map(move |range| (id, range.0.max(first), range.1.min(last)))
             });
-        let Some((from, source, first, last)) = ranges.find(|(.., first, last)| first <= last)
-        else {
+        let Some((from, first, last)) = ranges.find(|(.., first, last)| first <= last) else {
             return Ok((map.version, None));
         };
-        if let Some(failed) = [from, to].into_iter().find(|id| self.view.has_failed(*id)) {
-            return Err(Refusal::Failed(failed));
-        }
-        if map.goals.retiring.contains(&to) {
-            return Err(Refusal::Retiring(to));
-        }
-        if !target.may_receive_from(source) {
-            return Err(Refusal::Unreplicated(to));
-        }
+        self.view.check_move(from, to)?;
         let slots = vec![(first, last.min(first + MOVE_SLOTS_MAX as u16 - 1))];
         let action = Action::Move(Move { from, to, slots, purpose: Purpose::Operator });
         let is_free = map.moves.of(from).or(map.moves.of(to)).is_none();

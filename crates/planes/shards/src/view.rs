@@ -1,6 +1,8 @@
 //! Published state of the plane.
 
-use crate::{HotSlot, Map, NodeStores, Shard, ShardId, StoreName, StoreSet, map::is_majority};
+use crate::{
+    HotSlot, Map, NodeStores, Refusal, Shard, ShardId, StoreName, StoreSet, map::is_majority,
+};
 use base::NodeId;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -53,6 +55,25 @@ impl View {
         };
         self.map.shards.get(&shard).is_some_and(|shard| shard.primary.is_none())
             || self.reports.get(&shard).is_some_and(is_reported)
+    }
+
+    /// Checks that an operator may move slots between two shards.
+    ///
+    /// # Errors
+    /// If either has no working primary, or the target is no safe place for the slots.
+    pub fn check_move(&self, from: ShardId, to: ShardId) -> Result<(), Refusal> {
+        let source = self.map.shards.get(&from).ok_or(Refusal::UnknownShard(from))?;
+        let target = self.map.shards.get(&to).ok_or(Refusal::UnknownShard(to))?;
+        if let Some(failed) = [from, to].into_iter().find(|id| self.has_failed(*id)) {
+            return Err(Refusal::Failed(failed));
+        }
+        if self.map.goals.retiring.contains(&to) {
+            return Err(Refusal::Retiring(to));
+        }
+        if !target.may_receive_from(source) {
+            return Err(Refusal::Unreplicated(to));
+        }
+        Ok(())
     }
 
     /// Whether a store belongs to a shard that has never had a primary.

@@ -8,8 +8,7 @@ use keyspace::CommandError;
 use shards::{Move, Obstacle, Purpose, Request, ShardId};
 use slots::{SlotSet, StoreId};
 
-/// The node does not tell a store why it refuses a move. So the store gives up if none begins for
-/// this long.
+/// The store gives up if no move begins for this long.
 const WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// The last `CLUSTER MIGRATESLOTS`, until all its slots have left.
@@ -65,6 +64,9 @@ impl ShardMember {
         if !leading.has_leader {
             return Err("TRYAGAIN the cluster has no leader".into());
         }
+        if let Err(refusal) = self.topology.view.check_move(from, to) {
+            return Err(CommandError::Other(format!("ERR {refusal}").into()));
+        }
         let version = self.map_version();
         let active_at = now;
         self.move_request =
@@ -95,8 +97,10 @@ impl ShardMember {
         } else if map.moves.of(from).or(map.moves.of(to)).is_some() {
             request.active_at = now;
         } else if now.since(request.active_at) >= WAIT_MAX {
-            request.failure =
-                Some("no move has begun; `trine cache move` names the reason".to_owned());
+            request.failure = Some(match self.topology.view.check_move(from, to) {
+                Err(refusal) => refusal.to_string(),
+                Ok(()) => "no leader has committed the move: see `trine cluster warnings`".into(),
+            });
         } else {
             self.outbox.ask(Request::Move { slots, to });
         }

@@ -125,3 +125,12 @@ fn slow_target_delays_only_writes_to_its_slots() {
     machine.idle(10);
     assert_eq!([machine.take(writer), machine.take(script)], ["+OK", ":1"]);
 }
+
+#[test]
+fn migrateslots_to_a_retiring_shard_fails_at_once() {
+    let mut machine = Machine::member(Mode::Auto, FIRST);
+    lead(&mut machine, |map| map.goals.retiring = [1].into());
+    let target = slots::StoreId::from_bytes(THIRD.id());
+    let reply = machine.query(&format!("cluster migrateslots slotsrange 0 9 node {target}"));
+    assert_eq!(reply, "-ERR shard 1 is about to be removed");
+}

@@ -259,7 +259,8 @@ impl Keyspace {
         output: &mut Vec<u8>,
     ) -> Option<Waiter> {
         let (changes, lookups) = (self.changes, self.usage.lookups);
-        if !self.is_loading {
+        let is_replayed = self.is_loading || self.is_replica && command.is_write;
+        if !is_replayed {
             self.usage.record(command, args, &self.keys.foreign, &mut self.rng);
         }
         self.is_writing = command.is_write;

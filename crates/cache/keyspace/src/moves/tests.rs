@@ -115,6 +115,16 @@ fn replica_drops_the_same_slots() {
 }
 
 #[test]
+fn replica_counts_only_reads_for_hot_keys() {
+    let mut replica = keyspace();
+    replica.is_replica = true;
+    apply(&mut replica, b"*2\r\n$4\r\nINCR\r\n$1\r\na\r\n");
+    assert_eq!(replica.hot_keys(1).0, 0);
+    run(&mut replica, "get a");
+    assert_eq!(replica.hot_keys(1).0, 1);
+}
+
+#[test]
 fn snapshot_omits_foreign_slots_on_request() {
     let (mut source, mut target) = (keyspace(), keyspace());
     run(&mut source, "mset a 1 b 2");

@@ -75,6 +75,20 @@ fn snapshot_and_effects_recreate_the_slot() {
 }
 
 #[test]
+fn moved_string_reserves_at_most_an_eighth_more() {
+    for len in [600_000, 1 << 20, 3_000_000] {
+        let mut source = keyspace();
+        let mut target = keyspace();
+        run(&mut source, &format!("setrange a {len} x"));
+        for part in source.begin_export(&tagged()) {
+            apply(&mut target, &part);
+        }
+        let [before, after] = [source, target].map(|it| it.slot_bytes(slots::slot(b"a")));
+        assert!(after <= before + before / 8, "{before} B have become {after} B");
+    }
+}
+
+#[test]
 fn foreign_keys_are_hidden_and_left_alone() {
     let mut keyspace = keyspace();
     (0..1000).for_each(|number| drop(run(&mut keyspace, &format!("set {{a}}{number} 1 px 10"))));

@@ -132,10 +132,7 @@ impl Archive {
     /// UTF-8.
     #[must_use]
     pub fn content(&self, index: usize) -> Option<String> {
-        let file = self.files.get(index)?;
-        let mut content = Vec::with_capacity(file.expected.uncompressed_size as usize);
-        inflate(file, &self.bytes, &mut |chunk| content.extend_from_slice(chunk));
-        String::from_utf8(content).ok()
+        inflate_text(self.files.get(index)?, &self.bytes)
     }
 
     /// Creates an archive of the same files with other names, without decompressing them. A file is
@@ -366,17 +363,21 @@ fn check(file: &File, bytes: &[u8], room: usize) -> Result<usize, ArchiveError> 
     if !is_valid || actual != file.expected {
         return Err(invalid_file(&file.name, "its content does not match its size and checksum"));
     }
-    if first == *b"PK\x03\x04" {
+    // A config may be any text, even one that begins with the signature of a zip file.
+    if first == *b"PK\x03\x04" && inflate_text(file, bytes).is_none() {
         return Err(invalid_file(&file.name, "it is an archive itself"));
     }
     Ok(counted)
 }
 
-fn inflate(file: &File, bytes: &[u8], take: &mut dyn FnMut(&[u8])) {
+/// Decompresses a file whose size was checked. `None` if it is not UTF-8.
+fn inflate_text(file: &File, bytes: &[u8]) -> Option<String> {
+    let mut content = Vec::with_capacity(file.expected.uncompressed_size as usize);
     inflate_while(file, bytes, &mut |chunk| {
-        take(chunk);
+        content.extend_from_slice(chunk);
         true
     });
+    String::from_utf8(content).ok()
 }
 
 /// Decompresses a file in chunks until `take` returns false. Returns whether the compressed data

@@ -19,6 +19,8 @@ pub struct ConsoleFacts {
     pub password_chars_min: usize,
     /// Time for which a login token is valid.
     pub session_lifetime: base::Duration,
+    /// Maximum size of a request body with configs, which also limits exports.
+    pub config_body_bytes_max: usize,
 }
 
 /// Input of a session.

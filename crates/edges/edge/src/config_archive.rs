@@ -12,18 +12,21 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum size of all contents in one archive. A larger export is refused, because an incomplete
+/// Maximum size of all files in one archive. A larger export is refused, because an incomplete
 /// archive could be mistaken for a complete one.
 pub const EXPORT_BYTES_MAX: usize = 64 << 20;
 /// Maximum number of configs in one archive. One more file is the metadata file.
 pub const EXPORT_CONFIGS_MAX: usize = ARCHIVE_FILES_MAX - 1;
+/// Room for the multipart form around an archive that is imported through the Nacos API.
+const FORM_BYTES: usize = 1 << 10;
 
 /// Format of the metadata file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ArchiveFormat {
     /// `.metadata.yml` with all details.
     Current,
-    /// `.meta.yml`, which has only the names of applications.
+    /// `.meta.yml`, which has only the names of applications. An export uses the current format
+    /// instead if a name cannot be read back from this one.
     Old,
 }
 
@@ -39,6 +42,16 @@ pub enum ExportError {
     TooLarge {
         /// Number of selected configs.
         count: usize,
+    },
+    /// An import would not accept the archive.
+    #[error(
+        "the archive has {bytes} bytes, but an import takes only {bytes_max}: export fewer configs at once, or raise --limits-config-body"
+    )]
+    NotImportable {
+        /// Size of the archive.
+        bytes: usize,
+        /// Size of the largest archive that every import route accepts.
+        bytes_max: usize,
     },
     /// The selected configs of two namespaces have the same name.
     #[error("{0} cannot be exported with the others: two namespaces have a config with this name")]
@@ -80,8 +93,7 @@ pub fn config_files(
     found: &Page<Arc<Entry>>,
     format: ArchiveFormat,
 ) -> Result<Vec<ArchiveFile>, ExportError> {
-    let bytes: usize = found.items.iter().map(|entry| entry.content.len()).sum();
-    if found.count > found.items.len() || bytes > EXPORT_BYTES_MAX {
+    if found.count > found.items.len() {
         return Err(ExportError::TooLarge { count: found.count });
     }
     let mut names = BTreeSet::new();
@@ -97,13 +109,44 @@ pub fn config_files(
         files.push((name, entry.content.clone()));
     }
     let (name, metadata) = match format {
-        ArchiveFormat::Old => (metadata::OLD_METADATA, metadata::write_old(&found.items)),
-        ArchiveFormat::Current => (metadata::METADATA, metadata::write(&found.items)),
+        ArchiveFormat::Old if found.items.iter().all(|entry| fits_old_format(entry)) => {
+            (metadata::OLD_METADATA, metadata::write_old(&found.items))
+        }
+        ArchiveFormat::Old | ArchiveFormat::Current => {
+            (metadata::METADATA, metadata::write(&found.items))
+        }
     };
     if !metadata.is_empty() {
         files.push((name.into(), metadata.into()));
     }
+    let bytes: usize = files.iter().map(|(_, content)| content.len()).sum();
+    if bytes > EXPORT_BYTES_MAX {
+        return Err(ExportError::TooLarge { count: found.count });
+    }
     Ok(files)
+}
+
+/// The old format has no escapes, and no list that tells configs from other files.
+fn fits_old_format(entry: &Entry) -> bool {
+    let ConfigKey { group, data_id, .. } = &entry.key;
+    let application = &*entry.details.app_name;
+    application.trim() == application
+        && !application.contains(['=', '\r', '\n'])
+        && !is_metadata(data_id)
+        && !is_tool_file(&file_name(group, data_id))
+}
+
+/// Checks that an exported archive fits into the body of an import. Its owner must learn this while
+/// the configs still exist.
+///
+/// # Errors
+/// The archive is too large.
+pub fn check_importable(archive: &[u8], body_bytes_max: usize) -> Result<(), ExportError> {
+    let bytes_max = body_bytes_max.saturating_sub(FORM_BYTES);
+    if archive.len() > bytes_max {
+        return Err(ExportError::NotImportable { bytes: archive.len(), bytes_max });
+    }
+    Ok(())
 }
 
 /// Lists the configs in an archive, with keys in `namespace`.
@@ -157,7 +200,6 @@ fn file_names(archive: &Archive) -> Vec<&str> {
 /// folder that contains all configs is such an outer folder if it also contains the metadata file,
 /// or if all configs are in its subfolders. Otherwise the folder is a group.
 fn outer_folder<'a>(names: &[&'a str]) -> Option<&'a str> {
-    let is_metadata = |below: &str| [metadata::METADATA, metadata::OLD_METADATA].contains(&below);
     // A file outside of all folders, such as a README, cannot be a config.
     let is_stray = |name: &str| !name.contains('/') && !is_metadata(name);
     let mut configs = names.iter().filter(|name| !is_tool_file(name) && !is_stray(name));
@@ -168,6 +210,10 @@ fn outer_folder<'a>(names: &[&'a str]) -> Option<&'a str> {
             name.strip_prefix(folder).is_some_and(|below| has_metadata || below.contains('/'))
         });
     is_outer.then_some(folder)
+}
+
+fn is_metadata(name: &str) -> bool {
+    [metadata::METADATA, metadata::OLD_METADATA].contains(&name)
 }
 
 /// Whether a file was left by an operating system, an editor or a version control system.

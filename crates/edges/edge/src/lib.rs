@@ -74,7 +74,7 @@ pub use client::{
 };
 pub use config_archive::{
     ArchiveFile, ArchiveFormat, ArchivedConfigs, EXPORT_BYTES_MAX, EXPORT_CONFIGS_MAX, ExportError,
-    InvalidMetadata, Unrecognized, archived_configs, config_files,
+    InvalidMetadata, Unrecognized, archived_configs, check_importable, config_files,
 };
 pub use config_transfer::{
     ConfigTransfer, TransferContent, TransferItem, TransferPolicy, UnpublishedConfig,

@@ -229,3 +229,23 @@ fn history_shows_the_note_of_every_kind_of_publish() {
     assert!(server.run("config history app").contains("why-0"));
     server.fails(INVALID, &format!("config put app --content a --note {}", "x".repeat(513)));
 }
+
+#[test]
+fn export_succeeds_only_if_it_can_be_imported() {
+    let limits = "--limits-config-body 8KiB --limits-config-content 8KiB";
+    let line = format!("server --memory --auth off --listen-api 127.0.0.1:0 {limits}");
+    let server = Server::start(&Home::new(), &line);
+    for group in 0..6_u64 {
+        let numbers = group * 300..(group + 1) * 300;
+        let noise: Vec<_> = numbers.map(|n| (2 * n + 1).wrapping_pow(41).to_string()).collect();
+        put(&server, &format!("app -g G{group}"), &noise.join("\n"));
+    }
+    assert!(server.fails(INVALID, "config export all.zip").contains("--limits-config-body"));
+    assert_eq!(server.request("GET", "/nacos/v1/cs/configs?exportV2=true", "").status, 400);
+
+    server.run("ns put copy");
+    for (group, count) in [("G1", 1), ("empty", 0)] {
+        server.run(&format!("config export part.zip -g {group}"));
+        assert_eq!(server.json("config import part.zip -n copy")["published"], count);
+    }
+}

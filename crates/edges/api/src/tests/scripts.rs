@@ -28,6 +28,7 @@ impl Conversation {
             login,
             password_chars_min: 8,
             session_lifetime: access::TOKEN_TTL,
+            config_body_bytes_max: 10 << 20,
         };
         let now = Now { unix_ms: 1_795_232_695_824, ..Now::START };
         Self {

@@ -87,14 +87,13 @@ pub(crate) fn read(text: &str) -> Option<Vec<ConfigDescription>> {
 }
 
 /// Parses the older format: lines such as `group.dataId.app=name`. Returns the values by the part
-/// before the `=`.
+/// before the first `=`.
 pub(crate) fn read_old(text: &str) -> Option<BTreeMap<String, String>> {
     let lines = text.split(['\r', '\n']).map(str::trim).filter(|line| !line.is_empty());
     lines
         .map(|line| {
             let (name, value) = line.split_once('=')?;
-            (!name.is_empty() && !value.is_empty() && !value.contains('='))
-                .then(|| (name.to_owned(), value.to_owned()))
+            (!name.is_empty() && !value.is_empty()).then(|| (name.to_owned(), value.to_owned()))
         })
         .collect()
 }
@@ -338,9 +337,10 @@ mod tests {
         assert_eq!(read[&old_name("G", "fx.yaml")], "shop");
         assert_eq!(read[&old_name("G", "plain")], "other");
         assert_eq!(old_name("G", "a.b.yaml"), "G.a.b~yaml.app");
-        for text in ["x", "x=", "=x", "a=b=c"] {
+        for text in ["x", "x=", "=x"] {
             assert_eq!(read_old(text), None, "{text}");
         }
+        assert_eq!(read_old("a=b=c").unwrap()["a"], "b=c");
         assert_eq!(read_old("").unwrap().len(), 0);
     }
 

@@ -14,7 +14,7 @@ use crate::{
 use access::{Action, Resource};
 use base::Consistency;
 use config::Entry;
-use edge::{ArchiveFormat, EXPORT_CONFIGS_MAX, ask, config_files};
+use edge::{ArchiveFormat, EXPORT_CONFIGS_MAX, ask, check_importable, config_files};
 use http::StatusCode;
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -84,7 +84,9 @@ impl ExportConfigs {
         let files =
             config_files(&found, format).map_err(|error| ApiError::caused(error.to_string()))?;
         let time = dates::digits(context.now.unix_ms);
-        Step::ask(ask::host::Pack { files }, move |_, archive| {
+        Step::ask(ask::host::Pack { files }, move |context, archive| {
+            check_importable(&archive, context.facts.limits.config_body_bytes_max)
+                .map_err(|error| ApiError::caused(error.to_string()))?;
             let kind = Some("application/octet-stream");
             let mut response = response::http(StatusCode::OK, kind, archive);
             let name = format!("attachment;filename=nacos_config_export_{time}.zip");

@@ -229,6 +229,32 @@ fn import_restores_exported_configs() {
     assert_eq!(driver.published, ["public/G/fx.yaml = a: 值 [yaml,shop,,,] by "]);
 }
 
+#[test]
+fn unusual_configs_survive_export_in_both_formats() {
+    for (name, content, application) in [
+        ("public/G/a", "PK\u{3}\u{4}text", ""),
+        ("public/G/a", "x", "team=shop"),
+        ("public/G/a", "x", "two\nlines"),
+        ("public/G/a", "x", " "),
+        ("public/G/a.bak", "x", ""),
+        ("public/.G/a", "x", ""),
+        ("public/G/.metadata.yml", "x", ""),
+    ] {
+        for format in ["export", "exportV2"] {
+            let mut driver = open();
+            driver.test.command(&format!("config {name} 1 text x"));
+            let entry = driver.test.views.configs.get_mut(&config_key(name)).unwrap();
+            Arc::make_mut(entry).content = content.into();
+            Arc::make_mut(entry).details.app_name = application.into();
+            let exported = driver.get(&format!("/nacos/v1/cs/configs?{format}=true"));
+            let told = driver.import("", exported.body());
+            let [published] = &driver.published[..] else { panic!("{name}, {format}: {told}") };
+            assert!(published.starts_with(&format!("{name} = {content} [")), "{published}");
+            assert!(published.contains(application.trim()), "{published}");
+        }
+    }
+}
+
 /// Only configs that were written count as published. The others count as skipped or failed.
 #[test]
 fn import_counts_match_policy() {

@@ -23,6 +23,7 @@ impl HostedSession for Session {
             login: facts.login,
             password_chars_min: limits.nacos.password_chars_min,
             session_lifetime: limits.nacos.session_lifetime,
+            config_body_bytes_max: limits.nacos.config_body_bytes_max,
         })
     }
 

@@ -15,8 +15,8 @@ use base::{Consistency, Demand};
 use bytes::Bytes;
 use config::Entry;
 use edge::{
-    ArchiveFormat, ConfigTransfer, EXPORT_CONFIGS_MAX, Right, TransferPolicy, Unrecognized,
-    archived_configs, ask, config_files,
+    ArchiveFormat, ConfigTransfer, EXPORT_CONFIGS_MAX, ExportError, Right, TransferPolicy,
+    Unrecognized, archived_configs, ask, check_importable, config_files,
 };
 use std::sync::Arc;
 
@@ -34,11 +34,18 @@ fn pack(cx: &Context<'_>, namespace: &Arc<str>, filter: &Filter) -> Next {
         filter.matches(&key.group, &key.data_id) && visibility.shows_config(key)
     };
     let found = cx.views.configs(Some(namespace), &matches, 0, EXPORT_CONFIGS_MAX);
-    let files = config_files(&found, ArchiveFormat::Current).map_err(|error| {
-        let next = "export them in several parts, with `group` or `contains`";
-        Problem::invalid("nothing was exported", error.to_string(), next)
-    })?;
-    Step::ask(ask::host::Pack { files }, |_, archive| respond(HttpResponse::ok(ARCHIVE, archive)))
+    let files =
+        config_files(&found, ArchiveFormat::Current).map_err(|error| not_exported(&error))?;
+    Step::ask(ask::host::Pack { files }, |cx, archive| {
+        check_importable(&archive, cx.facts.config_body_bytes_max)
+            .map_err(|error| not_exported(&error))?;
+        respond(HttpResponse::ok(ARCHIVE, archive))
+    })
+}
+
+fn not_exported(error: &ExportError) -> Problem {
+    let next = "export them in several parts, with `group` or `contains`";
+    Problem::invalid("nothing was exported", error.to_string(), next)
 }
 
 pub(crate) fn import(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -76,7 +83,8 @@ fn unpack(
         let archive = archive.map_err(|error| invalid_archive(error.to_string()))?;
         let found = archived_configs(&archive, &namespace);
         let (items, unrecognized) = found.map_err(|error| invalid_archive(error.to_string()))?;
-        if items.is_empty() {
+        // The export of an empty namespace has neither configs nor other files.
+        if items.is_empty() && !unrecognized.is_empty() {
             return Err(invalid_archive("it has no files GROUP/DATA_ID".to_owned()));
         }
         let transfer = ConfigTransfer::new(policy, cx.author(), items, Some(archive));

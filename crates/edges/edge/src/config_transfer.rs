@@ -166,10 +166,14 @@ impl ConfigTransfer {
         cx: &mut E::Context<'_>,
         then: impl Then<E, (Self, Option<Failure>)>,
     ) -> Next<E> {
-        let Some(patches) = self.changes() else { return self.publish_next(cx, then) };
+        let Some((patches, unsuitable)) = self.batch() else { return self.publish_next(cx, then) };
         Step::try_ask(PatchMany { patches, author: self.author.clone() }, |cx, published| {
             match published {
-                Ok(Ok(_)) => self.published = std::mem::take(&mut self.remaining).len(),
+                Ok(Ok(_)) => {
+                    self.published = self.remaining.len() - unsuitable.len();
+                    self.failed = unsuitable;
+                    self.remaining.clear();
+                }
                 Err(failure @ Failure::Config(Refusal::Review(_))) => {
                     return then(cx, (self, Some(failure)));
                 }
@@ -221,25 +225,25 @@ impl ConfigTransfer {
         (self.policy != TransferPolicy::Overwrite).then(|| Arc::from(""))
     }
 
-    /// Changes that publish all configs together, if this is possible. Records configs without
-    /// suitable content as failed.
-    fn changes(&mut self) -> Option<Vec<Patch>> {
+    /// Changes that publish all configs together, if this is possible, and the configs that are
+    /// left out for their content.
+    fn batch(&self) -> Option<(Vec<Patch>, Vec<UnpublishedConfig>)> {
         if !(2..=CHANGES_MAX).contains(&self.remaining.len()) {
             return None;
         }
         let mut changes = Vec::with_capacity(self.remaining.len());
-        for item in std::mem::take(&mut self.remaining) {
+        let mut unsuitable = Vec::new();
+        for item in &self.remaining {
             match item.content.read(self.archive.as_ref()) {
                 Ok(text) => {
                     let key = item.key.clone();
                     let to = Some((text.into(), item.details.clone().without_empty_key()));
                     changes.push(Patch { key, cas_md5: self.cas_condition(), to });
-                    self.remaining.push_back(item);
                 }
-                Err(reason) => self.failed.push(unpublished(&item.key, reason.to_owned())),
+                Err(reason) => unsuitable.push(unpublished(&item.key, reason.to_owned())),
             }
         }
-        (changes.len() > 1).then_some(changes)
+        (changes.len() > 1).then_some((changes, unsuitable))
     }
 
     fn leave_out(&mut self, key: &ConfigKey, reason: NotPublished) {

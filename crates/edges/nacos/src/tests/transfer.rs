@@ -323,6 +323,14 @@ fn interrupted_import_counts_published_configs() {
 }
 
 #[test]
+fn aborted_import_counts_later_empty_file_as_skipped() {
+    let mut driver = open();
+    driver.exist.push("a");
+    let told = driver.import("", &archive(&[("G/a", "1"), ("G/b", ""), ("G/c", "3")]));
+    assert!(told.contains(r#""skipCount":2,"failData":[{"dataId":"a","group":"G"}]"#), "{told}");
+}
+
+#[test]
 fn import_skips_empty_files() {
     let files = [("g/.gitkeep", ""), ("g/a.yml", ""), ("g/b.yml", " \n"), ("g/c.yml", "1")];
     for (more, published) in [(&[][..], 1), (&[("g/d.yml", "2"), ("g/e.yml", "3")], 3)] {

@@ -32,6 +32,8 @@ class Live {
   /** The subject of the page, by its topic. */
   #followers = $state.raw(new Map<string, Follower<unknown>>())
   #isVisible = $state(true)
+  /** Topics for which the page shows a state or a refusal. */
+  #answered = new Set<string>()
 
   /** Starts to read. Must be called while a component starts. */
   start() {
@@ -59,6 +61,7 @@ class Live {
         edit(followers)
         this.#followers = followers
       })
+    this.#answered.delete(topic)
     change((followers) => followers.set(topic, follower as Follower<unknown>))
     return () =>
       change((followers) => {
@@ -71,7 +74,10 @@ class Live {
     for (let retry_s = 1; ; retry_s = Math.min(RETRY_MAX_S, retry_s * 2)) {
       try {
         const query = { topics: [...TOPICS, ...subjects].join(' ') }
-        const response = await send('GET', 'v1/events', { query, signal, isLong: true })
+        // With any id, a node that may be behind sends no older state. A new page needs one even from such a node.
+        const isResumed = ['namespaces', ...subjects].every((topic) => this.#answered.has(topic))
+        const headers = isResumed ? { 'last-event-id': '0' } : undefined
+        const response = await send('GET', 'v1/events', { query, headers, signal, isLong: true })
         this.lostAt = undefined
         this.problem = undefined
         retry_s = 1
@@ -99,6 +105,7 @@ class Live {
   #receive = ({ name, data }: ServerEvent) => {
     const state = JSON.parse(data)
     if (name === 'status' || name === 'services') this.changes++
+    this.#answered.add(name === 'refused' ? state.topic : name)
     if (name === 'status') this.status = state
     else if (name === 'agreement') this.agreement = state
     else if (name === 'perspectives') this.perspectives = state
@@ -114,6 +121,7 @@ class Live {
   }
 
   #pass(topic: string, state?: unknown) {
+    this.#answered.add(topic)
     const follower = this.#followers.get(topic)
     follower?.receive(state)
     follower?.report()

@@ -3,10 +3,14 @@
 //!
 //! A stream stores the newest unsent state of its subject, and sends one chunk at a time. A slow
 //! client misses intermediate states, but never the last one.
+//!
+//! A client that resumes a watch may know a newer state than this node. So it gets no config and no
+//! namespaces until a quorum has confirmed the node's state after the start of the stream.
+//! Comparing revisions would not do: a missing config has none, and a new cluster starts them anew.
 
 use crate::{op::namespaces::list, operation::EVENTS, task::RunningTask};
 use api_types::ConfigName;
-use base::{Duration, Instant, Now};
+use base::{Consistency, Duration, Instant, LogIndex, Now};
 use bytes::Bytes;
 use config::ConfigKey;
 use edge::{Right, Views};
@@ -17,6 +21,9 @@ use std::sync::Arc;
 /// Interval of keep-alive comments on an idle stream. They let both sides detect a broken
 /// connection.
 pub(crate) const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Interval between two reads of a state whose changes cause no notification.
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A download is aborted if its client reads nothing for this long.
 pub(crate) const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(60);
@@ -49,6 +56,7 @@ pub(crate) enum Watch {
         /// Md5 of the list that was sent last. The list itself can be too long to keep for each
         /// watch.
         sent: Option<String>,
+        is_resumed: bool,
     },
     /// Progress of a task.
     Task(RunningTask),
@@ -72,6 +80,9 @@ pub(crate) struct Stream {
     /// Time of the next keep-alive comment. A download has no such comments: it is aborted at this
     /// time if its current chunk is still waiting to be sent.
     pub(crate) keep_alive_at: Instant,
+    /// Start of a resumed watch that still waits for the confirmation of a quorum.
+    pub(crate) unconfirmed_since: Option<Instant>,
+    pub(crate) polled_at: Instant,
 }
 
 /// One server-sent event.
@@ -102,8 +113,8 @@ impl ServerEvent {
     }
 }
 
-/// Whether events have ids of their own. In a stream of several topics, ids are positions in the
-/// journal instead.
+/// Whether events have ids of their own. In a stream with the topic `journal`, ids are positions in
+/// the journal instead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum EventIds {
     Own,
@@ -122,6 +133,15 @@ impl Watch {
         match self {
             Self::Task(running) => running.media_type,
             Self::Service { .. } | Self::Config { .. } | Self::Namespaces { .. } => EVENTS,
+        }
+    }
+
+    /// Whether the client may have a newer state of the log from an earlier stream. Service lists
+    /// are not in the log, and must stay available without a quorum.
+    pub(crate) fn needs_confirmation(&self) -> bool {
+        match self {
+            Self::Config { is_resumed, .. } | Self::Namespaces { is_resumed, .. } => *is_resumed,
+            Self::Service { .. } | Self::Task(_) => false,
         }
     }
 
@@ -148,7 +168,12 @@ impl Watch {
     ///
     /// The event counts against the output budget. Without room for it, the result is `None`, and
     /// the caller must try again.
-    pub(crate) fn next_event(&mut self, views: &dyn Views, ids: EventIds) -> Option<Bytes> {
+    pub(crate) fn next_event(
+        &mut self,
+        now: Now,
+        views: &dyn Views,
+        ids: EventIds,
+    ) -> Option<Bytes> {
         let output = views.output();
         match self {
             Self::Service { .. } | Self::Namespaces { .. } if output.budget().is_full() => None,
@@ -169,8 +194,10 @@ impl Watch {
                     return None;
                 }
                 let is_caught_up = views.is_caught_up();
+                let freshness = views.freshness(now, Consistency::Stale, LogIndex(0));
+                let applied = freshness.map(|it| it.applied.0);
                 let entry = views.config(key);
-                let may_be_outdated = !is_caught_up && (*is_resumed || entry.is_none());
+                let may_be_outdated = !is_caught_up && entry.is_none();
                 if may_be_outdated || *is_resumed && views.is_config_unknown(key) {
                     *changed = true;
                     return None;
@@ -181,7 +208,7 @@ impl Watch {
                 }
                 let event = match entry {
                     Some(entry) => config_event(views, &entry, ids),
-                    None => Some(ServerEvent::new("absent", &ConfigName::from(&*key)).encode()),
+                    None => Some(absent_event(views, key, ids, applied.max(sent.flatten()))),
                 };
                 match event {
                     Some(_) => *sent = Some(revision),
@@ -189,7 +216,7 @@ impl Watch {
                 }
                 event
             }
-            Self::Namespaces { changed, sent } => {
+            Self::Namespaces { changed, sent, is_resumed: _ } => {
                 if !std::mem::take(changed) {
                     return None;
                 }
@@ -214,12 +241,32 @@ fn config_event(views: &dyn Views, entry: &config::Entry, ids: EventIds) -> Opti
     views.output().share(entry, format, || ids.encode(event(), entry.revision.0))
 }
 
+/// A deletion has an id, so that a client that has seen nothing else still resumes its watch. A
+/// config that never existed has no earlier state to go back to.
+fn absent_event(views: &dyn Views, key: &ConfigKey, ids: EventIds, index: Option<u64>) -> Bytes {
+    let event = ServerEvent::new("absent", &ConfigName::from(key));
+    match index {
+        Some(index) if views.was_config_deleted(key) => ids.encode(event, index),
+        Some(_) | None => event.encode(),
+    }
+}
+
+/// Whether the views provably contain everything that was committed before `start`.
+pub(crate) fn is_confirmed_since(now: Now, views: &dyn Views, start: Instant) -> bool {
+    let bound = Consistency::Bounded(now.instant.since(start));
+    views.freshness(now, bound, LogIndex(0)).is_some()
+}
+
 impl Stream {
     /// Next events, if there are any to send.
-    pub(crate) fn next_chunk(&mut self, views: &dyn Views) -> Option<Bytes> {
+    pub(crate) fn next_chunk(&mut self, now: Now, views: &dyn Views) -> Option<Bytes> {
+        if self.unconfirmed_since.is_some_and(|start| !is_confirmed_since(now, views, start)) {
+            return None;
+        }
+        self.unconfirmed_since = None;
         match &mut self.watch {
             Watch::Task(running) => running.take_events(views),
-            watch => watch.next_event(views, EventIds::Own),
+            watch => watch.next_event(now, views, EventIds::Own),
         }
     }
 
@@ -248,9 +295,18 @@ impl Stream {
         matches!(&self.watch, Watch::Task(running) if running.awaits_reply())
     }
 
-    /// Time of the next keep-alive comment, or of the next step of a task.
+    /// Time of the next poll. No notification reports a confirmation, or that a namespace got its
+    /// first content or lost its last.
+    pub(crate) fn poll_due(&self) -> Option<Instant> {
+        let polls =
+            self.unconfirmed_since.is_some() || matches!(self.watch, Watch::Namespaces { .. });
+        polls.then(|| self.polled_at.after(POLL_INTERVAL))
+    }
+
+    /// Time of the next keep-alive comment, poll, or step of a task.
     pub(crate) fn deadline(&self) -> Instant {
-        self.task_due().map_or(self.keep_alive_at, |due| due.min(self.keep_alive_at))
+        let due = self.task_due().or_else(|| self.poll_due());
+        due.map_or(self.keep_alive_at, |due| due.min(self.keep_alive_at))
     }
 
     pub(crate) fn postpone_keep_alive(&mut self, now: Now) {

@@ -15,11 +15,11 @@ mod topic;
 use crate::{
     operation::{HttpRequest, Plan, stream},
     problem::Problem,
-    stream::Watch,
+    stream::{EventIds, POLL_INTERVAL, Watch, is_confirmed_since},
     task::{Await, RunningTask, Task},
 };
 use access::{Action, Principal, Resource};
-use base::{Duration, NodeId, Now};
+use base::{Instant, NodeId, Now};
 use bytes::BytesMut;
 use edge::{QuotaOwner, Right, Views};
 use std::collections::BTreeSet;
@@ -28,8 +28,6 @@ use topic::Topic;
 /// Maximum number of topics in a stream.
 const TOPICS_MAX: usize = 20;
 const TOPICS_FORM: &str = "up to 20 topics, separated by spaces";
-/// Interval between two reads of all topics.
-const INTERVAL: Duration = Duration::from_millis(500);
 /// Size of the unsent events at which no further topic is read, in bytes. The last event can exceed
 /// it.
 const EVENTS_BYTES_MAX: usize = 1 << 20;
@@ -52,11 +50,13 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
             "open several streams",
         ));
     }
+    let ids = if known.contains("journal") { EventIds::None } else { EventIds::Own };
     // Permissions are checked per topic. If one topic is denied, the other topics continue.
-    Ok(Plan::new(Right::Everyone, |cx| {
+    Ok(Plan::new(Right::Everyone, move |cx| {
         let (node, principal, quota_owner) =
             (cx.facts.connection.node, cx.principal.clone(), cx.quota_owner());
-        let task = TopicsTask { node, principal, quota_owner, topics, current: 0 };
+        let started = cx.now.instant;
+        let task = TopicsTask { node, principal, quota_owner, started, ids, topics, current: 0 };
         stream(Watch::Task(RunningTask::new(task)))
     }))
 }
@@ -67,6 +67,8 @@ struct TopicsTask {
     node: NodeId,
     principal: Principal,
     quota_owner: QuotaOwner,
+    started: Instant,
+    ids: EventIds,
     topics: Vec<Topic>,
     /// Index of the next topic to read, or of the one that waits for a reply.
     current: usize,
@@ -79,6 +81,9 @@ struct Reader<'a> {
     principal: &'a Principal,
     quota_owner: &'a QuotaOwner,
     views: &'a dyn Views,
+    /// Whether a quorum has confirmed the views since the start of the stream.
+    is_confirmed: bool,
+    ids: EventIds,
 }
 
 impl Reader<'_> {
@@ -95,7 +100,7 @@ impl Task for TopicsTask {
         mut reply: Option<edge::Reply>,
         events: &mut BytesMut,
     ) -> Await {
-        let next = Await::Time(now.instant.after(INTERVAL));
+        let next = Await::Time(now.instant.after(POLL_INTERVAL));
         if reply.is_none() && views.output().budget().is_full() {
             return next;
         }
@@ -103,7 +108,16 @@ impl Task for TopicsTask {
             self.current = 0;
         }
         let (principal, quota_owner) = (&self.principal, &self.quota_owner);
-        let reader = Reader { now, node: self.node, principal, quota_owner, views };
+        let is_confirmed = is_confirmed_since(now, views, self.started);
+        let reader = Reader {
+            now,
+            node: self.node,
+            principal,
+            quota_owner,
+            views,
+            is_confirmed,
+            ids: self.ids,
+        };
         while let Some(topic) = self.topics.get_mut(self.current) {
             if reply.is_none() && !events.is_empty() && topic.needs_request() {
                 return Await::Sent;

@@ -6,7 +6,7 @@ use crate::{
     session::{Call, PendingReply, STREAMS_MAX, Session},
     stream::{self, ServerEvent, Stream, Watch},
 };
-use base::Now;
+use base::{Consistency, Now};
 use edge::{CallId, Unavailable, Views};
 use naming::{ServiceKey, ServiceView};
 use std::sync::Arc;
@@ -38,6 +38,8 @@ impl Session {
         let head = self.head(views, self.freshness_of(views, &call), 200, watch.media_type());
         let head = head.body(()).expect("our own headers are well-formed");
         self.outputs.push_back(Output::StreamStart { call: call.id, head });
+        let is_confirmed = call.freshness.is_some_and(|it| it.level == Consistency::Linearizable);
+        let must_wait = watch.needs_confirmation() && !is_confirmed;
         let mut stream = Stream {
             watch,
             token: call.token,
@@ -48,6 +50,8 @@ impl Session {
             location: call.location,
             sending: false,
             keep_alive_at: now.instant,
+            unconfirmed_since: must_wait.then_some(now.instant),
+            polled_at: now.instant,
         };
         stream.postpone_keep_alive(now);
         if matches!(stream.watch, Watch::Namespaces { .. }) {
@@ -150,8 +154,7 @@ impl Session {
     /// Sends the keep-alive comments that are due, continues the tasks whose waiting time is over,
     /// and aborts the downloads whose client has stopped reading.
     pub(crate) fn wake(&mut self, now: Now, views: &dyn Views) {
-        // No notification reports that a namespace got its first content or lost its last.
-        self.access_changed(now, views);
+        self.poll_due_watches(now, views);
         self.resume_due_tasks(now, views);
         let due: Vec<CallId> = self
             .streams
@@ -177,6 +180,20 @@ impl Session {
         }
     }
 
+    fn poll_due_watches(&mut self, now: Now, views: &dyn Views) {
+        let mut due_calls = Vec::new();
+        for (call, stream) in &mut self.streams {
+            if stream.poll_due().is_some_and(|due| due <= now.instant) {
+                stream.polled_at = now.instant;
+                stream.watch.refresh(views);
+                due_calls.push(*call);
+            }
+        }
+        for call in due_calls {
+            self.flush(now, views, call);
+        }
+    }
+
     /// Sends the next event, unless a chunk is in flight. An event that finds no room in the output
     /// budget follows the next keep-alive comment.
     pub(super) fn flush(&mut self, now: Now, views: &dyn Views, call: CallId) {
@@ -186,7 +203,7 @@ impl Session {
             return;
         }
         let stream = self.streams.get_mut(&call).expect("it was found during the check");
-        if let Some(chunk) = stream.next_chunk(views) {
+        if let Some(chunk) = stream.next_chunk(now, views) {
             stream.sending = true;
             stream.postpone_keep_alive(now);
             self.outputs.push_back(Output::StreamChunk { call, chunk });

@@ -211,6 +211,66 @@ fn resumed_watch_waits_for_catch_up() {
     assert_eq!(receive(&mut outage.world), ["new", "new", "new", "absent"]);
 }
 
+/// Reads the watches for some seconds.
+fn follow(world: &mut World, watches: &[sim::OpenWatch], seconds: u64) -> Vec<String> {
+    let mut texts = vec![String::new(); watches.len()];
+    for _ in 0..seconds {
+        world.run(secs(1));
+        for (text, watch) in texts.iter_mut().zip(watches) {
+            text.push_str(&world.read_watch(*watch));
+        }
+    }
+    texts
+}
+
+#[test]
+fn partitioned_node_takes_no_resumed_watch_back() {
+    let mut world = cluster(2, WorldSettings::default());
+    let [leader, follower, behind] = leader_first(&world);
+    publish(&mut world, leader, "old");
+    call(&mut world, leader, Method::PUT, "/v1/configs/gone", "old");
+    world.run(secs(1));
+    world.split(&[&[behind], &[leader, follower]]);
+    publish(&mut world, leader, "new");
+    call(&mut world, leader, Method::DELETE, "/v1/configs/gone", "");
+    call(&mut world, leader, Method::PUT, "/v1/configs/app?namespace=team", "x");
+
+    let watched = [
+        ("/v1/configs/app?watch=true", "\"new\""),
+        ("/v1/configs/app?watch=true&consistency=stale", "\"new\""),
+        ("/v1/configs/gone?watch=true", "absent"),
+        ("/v1/namespaces?watch=true", "team"),
+        ("/v1/events?topics=config:public/DEFAULT_GROUP/app", "\"new\""),
+        ("/v1/events?topics=namespaces", "team"),
+    ];
+    let first = watched.map(|(path, _)| world.open_watch(leader, Request::get(path)));
+    let mut resumed = Vec::new();
+    for (text, (path, _)) in follow(&mut world, &first, 1).iter().zip(watched) {
+        let mut request = Request::get(path);
+        if let Some(id) = text.lines().find_map(|line| line.strip_prefix("id: ")) {
+            request = request.header("last-event-id", id);
+        }
+        resumed.push(world.open_watch(behind, request));
+    }
+    for text in follow(&mut world, &resumed, 8) {
+        assert!(!text.contains("event:"), "{text}");
+    }
+    world.heal_network();
+    for (text, (path, state)) in follow(&mut world, &resumed, 20).iter().zip(watched) {
+        assert_eq!(text.matches("event:").count(), 1, "{path}: {text}");
+        assert!(text.contains(state), "{path}: {text}");
+    }
+}
+
+#[test]
+fn namespace_watch_shows_first_content_within_a_second() {
+    let mut world = cluster(2, WorldSettings::default());
+    let watches = [world.open_watch(0, Request::get("/v1/namespaces?watch=true"))];
+    assert!(follow(&mut world, &watches, 1)[0].contains("public"));
+    call(&mut world, 0, Method::PUT, "/v1/configs/app?namespace=team", "x");
+    assert!(follow(&mut world, &watches, 1)[0].contains("team"));
+}
+
 /// The states of a config that these events report.
 fn states_in(events: &str) -> String {
     let words = events.split(|letter: char| !letter.is_alphabetic());

@@ -6,7 +6,7 @@ use crate::{
     all_nodes, auth, names,
     op::{config_resource, service_resource},
     problem::Problem,
-    stream::{EventIds, ServerEvent, Watch},
+    stream::{ServerEvent, Watch},
 };
 use access::{Action, Resource};
 use api_types::{Agreement, Perspectives, RefusedTopic, ServicesVersion, Status};
@@ -50,9 +50,10 @@ enum State {
 }
 
 impl Topic {
-    /// Parses the name of a topic. `after` is the position in the journal that the client has
-    /// reached.
+    /// Parses the name of a topic. `after` is the id of the client's last event, or a position in
+    /// the journal.
     pub(super) fn parse(name: &str, after: Option<&str>) -> Result<Self, Problem> {
+        let is_resumed = after.is_some();
         let (resource, state) = match name.split_once(':') {
             None => match name {
                 "status" => (Some(Resource::Server), State::Status(None)),
@@ -61,7 +62,7 @@ impl Topic {
                 "agreement" => (None, State::Agreement(None)),
                 "perspectives" => (Some(Resource::Server), State::Perspectives(None)),
                 "namespaces" => {
-                    let watch = Watch::Namespaces { changed: true, sent: None };
+                    let watch = Watch::Namespaces { changed: true, sent: None, is_resumed };
                     (Some(Resource::Namespaces), State::Published(watch))
                 }
                 "services" => (None, State::Services(None)),
@@ -84,8 +85,7 @@ impl Topic {
                 let (namespace, group) = (names::namespace(namespace)?, names::group(group)?);
                 let key = ConfigKey { namespace, group, data_id: names::data_id(data_id)? };
                 let resource = config_resource(&key);
-                let watch =
-                    Watch::Config { key, changed: true, sent: None, is_resumed: after.is_some() };
+                let watch = Watch::Config { key, changed: true, sent: None, is_resumed };
                 (Some(resource), State::Published(watch))
             }
             Some(_) => return Err(unknown_topic(name)),
@@ -152,9 +152,10 @@ impl Topic {
     ) -> Option<Bytes> {
         // A failed read is skipped, because the next one may succeed.
         match &mut self.state {
+            State::Published(watch) if watch.needs_confirmation() && !reader.is_confirmed => {}
             State::Published(watch) => {
                 watch.refresh(reader.views);
-                let event = watch.next_event(reader.views, EventIds::None)?;
+                let event = watch.next_event(reader.now, reader.views, reader.ids)?;
                 if event.len() > edge::SMALL_OUTPUT_BYTES_MAX {
                     return Some(event);
                 }

@@ -17,9 +17,10 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let watch = request.params.take_as("watch", "`true` or `false`")?.unwrap_or(false);
     let consistency = request.params.consistency(Consistency::Linearizable)?;
     let right = Right::To(Action::Read, Resource::Namespaces);
+    let is_resumed = request.headers.contains_key("last-event-id");
     let plan = Plan::new(right, move |cx| {
         if watch {
-            return stream(Watch::Namespaces { changed: true, sent: None });
+            return stream(Watch::Namespaces { changed: true, sent: None, is_resumed });
         }
         let all = all(cx.views);
         json(&List {

@@ -20,6 +20,7 @@ use md5::{Digest, Md5};
 use plane::{Outbox, Usage, Watchers, WorkBudget};
 use std::{
     collections::{BTreeMap, VecDeque},
+    ops::Bound,
     sync::Arc,
 };
 
@@ -88,6 +89,8 @@ pub struct Config {
     pub(crate) restoring: bool,
     /// False between `Input::CatchingUp` and `Input::CaughtUp`.
     pub(crate) is_caught_up: bool,
+    /// Start of the configs whose listeners still have to be checked after `Input::CaughtUp`.
+    pub(crate) unchecked_from: Option<Bound<Arc<ConfigKey>>>,
     pub(crate) withheld: crate::notify::Withheld,
     pub(crate) listeners: Listeners,
     pub(crate) outbox: Outbox<ConfigKey, Listener>,
@@ -145,6 +148,7 @@ impl Config {
             change_requests: RequestStore::default(),
             restoring: false,
             is_caught_up: true,
+            unchecked_from: None,
             withheld: crate::notify::Withheld::default(),
             listeners: Listeners::default(),
             outbox: Outbox::default(),
@@ -197,6 +201,7 @@ impl Config {
             }
             Input::Wake => {
                 self.budget.refill();
+                self.check_after_catch_up();
                 self.deliver();
                 self.observe_rollouts(now);
             }
@@ -211,7 +216,9 @@ impl Config {
     /// Time at which `Input::Wake` is due.
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
-        let is_idle = self.outbox.is_empty() && !self.watchers.is_announcing();
+        let is_idle = self.outbox.is_empty()
+            && !self.watchers.is_announcing()
+            && self.unchecked_from.is_none();
         if is_idle { self.driver.deadline() } else { Some(self.now) }
     }
 

@@ -5,6 +5,7 @@ use crate::{Audience, ConfigKey, KeyListener, Refusal, Reply};
 use base::ConnectionId;
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Bound,
     sync::Arc,
 };
 
@@ -182,9 +183,10 @@ impl Listeners {
         BTreeSet::from_iter(changed)
     }
 
-    /// All keys that have a listener.
-    pub fn keys(&self) -> Vec<Arc<ConfigKey>> {
-        self.by_key.keys().cloned().collect()
+    /// The first key from `start` on that has listeners, and their number.
+    pub fn next_key(&self, start: Bound<&Arc<ConfigKey>>) -> Option<(Arc<ConfigKey>, usize)> {
+        let mut rest = self.by_key.range::<Arc<ConfigKey>, _>((start, Bound::Unbounded));
+        rest.next().map(|(key, listeners)| (Arc::clone(key), listeners.len()))
     }
 
     /// The listeners of a key that hold another md5 than they should have.

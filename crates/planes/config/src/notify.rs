@@ -4,11 +4,13 @@
 //! uses the work budget, and `Input::Wake` continues it.
 
 use crate::{Audience, Config, ConfigKey, Effect, Output, config::subject};
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, ops::Bound, sync::Arc};
 
 /// Maximum number of configs whose differences wait for a quorum. Further ones are reported at
 /// once, marked as stale.
 const WITHHELD_MAX: usize = 65_536;
+/// Number of checked listeners at which a node that has caught up turns to other work.
+const CHECKS_PER_WAKE: usize = 4_096;
 
 /// The configs for which a listener has brought another md5 since `Input::Unconfirmed`. `None`
 /// while the state is confirmed.
@@ -18,6 +20,10 @@ pub(crate) struct Withheld(Option<BTreeSet<ConfigKey>>);
 impl Withheld {
     pub(crate) fn begin(&mut self) {
         self.0.get_or_insert_default();
+    }
+
+    fn contains(&self, key: &ConfigKey) -> bool {
+        self.0.as_ref().is_some_and(|keys| keys.contains(key))
     }
 
     /// Returns false if the difference must be reported now.
@@ -72,12 +78,26 @@ impl Config {
     /// Sends the notifications that were withheld while the node was catching up.
     pub(crate) fn finish_catch_up(&mut self) {
         self.is_caught_up = true;
-        for key in self.listeners.keys() {
+        self.unchecked_from = Some(Bound::Unbounded);
+        self.check_after_catch_up();
+    }
+
+    /// Checks the listeners of the next configs. `Input::Wake` continues with the others.
+    pub(crate) fn check_after_catch_up(&mut self) {
+        let mut checked = 0;
+        while checked < CHECKS_PER_WAKE {
+            let Some(start) = self.unchecked_from.take() else { return };
+            let Some((key, listeners)) = self.listeners.next_key(start.as_ref()) else { return };
             // These listeners may have fetched any of the versions that the node has passed
             // through.
             let uncertain = self.listeners.holding_other_md5(&key);
             self.outbox.push(&key, uncertain);
-            self.notify(&key);
+            // The node may have lost its quorum again since it caught up.
+            if !self.withheld.contains(&key) {
+                self.notify(&key);
+            }
+            checked += listeners;
+            self.unchecked_from = Some(Bound::Excluded(key));
         }
     }
 

@@ -47,6 +47,23 @@ fn overlapping_changes_spare_listeners_that_see_none_of_them() {
     assert_eq!(config.deadline(), None);
 }
 
+#[test]
+fn listeners_are_checked_in_portions_after_catching_up() {
+    let config = &mut Config::new(Settings::default());
+    config.step(Now::START, Input::CatchingUp);
+    let mut items: Vec<_> = (0..5_000).map(|n| (key(&format!("a{n}")), "".into())).collect();
+    items.push((key("k"), "".into()));
+    ask(config, Request::Listen { listener: 1, items, audience: crate::Audience::default() });
+    change(config, 1);
+
+    config.step(Now::START, Input::CaughtUp);
+    assert!(notified(config).is_empty());
+    assert!(config.deadline().is_some());
+    config.step(Now::START, Input::Wake);
+    assert_eq!(notified(config), [1]);
+    assert_eq!(config.deadline(), None);
+}
+
 proptest! {
     #[test]
     fn each_listener_is_notified_once_after_the_last_change(count in 0..70_u64, wakes in vec(0..4_usize, 1..12)) {

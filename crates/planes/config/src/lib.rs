@@ -123,6 +123,7 @@
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]
 
+mod address_list;
 mod applied;
 mod apply;
 mod check;
@@ -154,6 +155,7 @@ mod tests;
 mod unknown;
 mod write;
 
+pub use address_list::AddressList;
 pub use applied::{Applied, ChangeKind, ChangedConfig};
 pub use check::{
     BETA_ADDRESSES_CHARS_MAX, CONTENT_BYTES_MAX, CONTENT_TYPES, GRAY_TAG_CHARS_MAX, type_by_ending,

@@ -1,15 +1,9 @@
 //! Data types of the config center.
 
-use crate::{LabelRule, Labels, OwnKeys, Reviewed, rollout::bucket_of};
+use crate::{AddressList, LabelRule, Labels, OwnKeys, Reviewed, rollout::bucket_of};
 use base::{Revision, matches_pattern};
 use serde::{Deserialize, Serialize};
-use std::{
-    borrow::Cow,
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
-    fmt,
-    sync::Arc,
-};
+use std::{borrow::Cow, cmp::Reverse, collections::BTreeMap, fmt, sync::Arc};
 
 /// Full name of a config. The namespace is normalized: for example, an empty namespace is stored as
 /// `public`. In replies, the edges use the spelling that the client sent.
@@ -205,8 +199,8 @@ impl HistoryRow {
 /// Rule that selects the clients that see a gray version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum GrayRule {
-    /// Clients at these addresses, as a comma-separated list.
-    Beta(Arc<str>),
+    /// Clients at these addresses.
+    Beta(AddressList),
     /// Clients that send this tag.
     Tag(Arc<str>),
     /// Clients that a rollout has reached. These are the clients whose bucket
@@ -283,7 +277,8 @@ impl GrayRule {
     #[must_use]
     pub fn text(&self) -> Cow<'_, str> {
         match self {
-            Self::Beta(text) | Self::Tag(text) => Cow::Borrowed(text),
+            Self::Beta(listed) => Cow::Borrowed(listed),
+            Self::Tag(text) => Cow::Borrowed(text),
             Self::Labels(rule) => Cow::Borrowed(&rule.expression),
             Self::Rollout { percent, .. } => Cow::Owned(format!("{percent}%")),
         }
@@ -293,9 +288,7 @@ impl GrayRule {
     #[must_use]
     pub fn takes(&self, key: &ConfigKey, audience: &Audience) -> bool {
         match self {
-            Self::Beta(addresses) => addresses
-                .split(',')
-                .any(|listed| audience.addresses.iter().any(|own| **own == *listed.trim())),
+            Self::Beta(listed) => audience.addresses.iter().any(|own| listed.has(own)),
             Self::Tag(tag) => audience.tag.as_ref() == Some(tag),
             Self::Labels(rule) => rule.matcher()(audience),
             Self::Rollout { below, .. } => {
@@ -304,17 +297,13 @@ impl GrayRule {
         }
     }
 
-    /// Like [`Self::takes`], for many clients: a rule with a long list is parsed only once.
+    /// Like [`Self::takes`], for many clients: a label expression is parsed only once.
     pub(crate) fn matcher<'a>(&'a self, key: &'a ConfigKey) -> Box<dyn Fn(&Audience) -> bool + 'a> {
         match self {
-            Self::Beta(addresses) => {
-                let listed: BTreeSet<&str> = addresses.split(',').map(str::trim).collect();
-                Box::new(move |audience| {
-                    audience.addresses.iter().any(|own| listed.contains(&**own))
-                })
-            }
             Self::Labels(rule) => Box::new(rule.matcher()),
-            Self::Tag(_) | Self::Rollout { .. } => Box::new(|audience| self.takes(key, audience)),
+            Self::Beta(_) | Self::Tag(_) | Self::Rollout { .. } => {
+                Box::new(|audience| self.takes(key, audience))
+            }
         }
     }
 }

@@ -98,7 +98,7 @@ impl Tables {
                 }
             }
             "config_info_beta" => {
-                self.add_gray(row, Some(GrayRule::Beta(required(row, "beta_ips")?)))?;
+                self.add_gray(row, Some(GrayRule::Beta(required(row, "beta_ips")?.into())))?;
             }
             "config_info_tag" => {
                 self.add_gray(row, Some(GrayRule::Tag(required(row, "tag_id")?)))?;

@@ -116,7 +116,7 @@ impl Source {
         response.require_success()?;
         let Some(answer) = response.data::<Option<BetaJson>>()? else { return Ok(Ok(None)) };
         let rule = match (answer.beta_ips, answer.gray_rule) {
-            (Some(ips), _) => Some(GrayRule::Beta(ips)),
+            (Some(ips), _) => Some(GrayRule::Beta(ips.into())),
             (None, Some(rule)) => gray_rule("beta", &rule),
             (None, None) => return Ok(Ok(None)),
         };
@@ -154,7 +154,7 @@ pub(crate) fn gray_rule(name: &str, rule: &str) -> Option<GrayRule> {
     let GrayRuleJson { expr } = serde_json::from_str(rule).ok()?;
     match name.strip_prefix("tag_") {
         Some(_) => Some(GrayRule::Tag(expr)),
-        None => (name == "beta").then_some(GrayRule::Beta(expr)),
+        None => (name == "beta").then(|| GrayRule::Beta(expr.into())),
     }
 }
 

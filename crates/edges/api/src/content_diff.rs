@@ -129,11 +129,11 @@ fn bytes_of_long_values(changes: &[Change<'_>]) -> usize {
     entries.map(|entry| entry.value.len()).filter(|bytes| *bytes > VALUE_CHARS_MAX).sum()
 }
 
-pub(crate) fn describe_key(own: &Marks<'_>, change: Change<'_>) -> KeyChange {
+pub(crate) fn describe_key(own: &Marks, change: Change<'_>) -> KeyChange {
     describe_key_up_to(own, change, VALUE_CHARS_MAX)
 }
 
-fn describe_key_up_to(own: &Marks<'_>, change: Change<'_>, chars: usize) -> KeyChange {
+fn describe_key_up_to(own: &Marks, change: Change<'_>, chars: usize) -> KeyChange {
     let secrets = |entry: &Entry| secret_ranges(prefix(&entry.value, chars), 0, &entry.secrets);
     let before = change.before.map(|entry| entry.value.as_str());
     let after = change.after.map(|entry| entry.value.as_str());

@@ -52,9 +52,9 @@ impl<'a> Pair<'a> {
         Ok([read("target", before)?, read("source", after)?])
     }
 
-    pub(crate) fn marks(self) -> Marks<'a> {
+    pub(crate) fn marks(self) -> Marks {
         let keys = self.versions().flat_map(|it| it.details.own_keys.iter());
-        Marks(keys.map(|key| without_document(key)).collect())
+        Marks(keys.map(|key| relaxed(key)).collect())
     }
 
     pub(crate) fn is_encrypted(self) -> bool {
@@ -111,15 +111,20 @@ impl<'a> Pair<'a> {
 
 /// The own keys of both versions. A mark holds in all documents, because a later document overrides
 /// an earlier one, and a new one renumbers those after it.
-pub(crate) struct Marks<'a>(BTreeSet<&'a str>);
+pub(crate) struct Marks(BTreeSet<String>);
 
-impl Marks<'_> {
+impl Marks {
     /// Whether a key's value belongs to its environment, and is therefore expected to differ.
     pub(crate) fn is_environmental(&self, change: Change<'_>) -> bool {
         change.is_secret() || self.is_own(change.key)
     }
 
     pub(super) fn is_own(&self, key: &str) -> bool {
-        self.0.contains(without_document(key))
+        self.0.contains(&relaxed(key))
     }
+}
+
+/// Spring binds `pool-size`, `pool_size` and `poolSize` to the same property.
+fn relaxed(key: &str) -> String {
+    without_document(key).replace(['-', '_'], "").to_ascii_lowercase()
 }

@@ -172,3 +172,12 @@ fn choice_that_cannot_be_followed_is_an_error() {
     let blocks = json!({"configs": [{"data_id": SHOP}], "skip": ["91e1fcc3"]});
     team.fails("ann", &promotion(blocks), "`skip` is no longer supported");
 }
+
+#[test]
+fn mark_covers_relaxed_spellings_of_its_key() {
+    let mut team = environments("a: 2\npoolSize: 1\n", "a: 1\npool-size: 50\n");
+    let mark = r#"PUT /v1/configs/shop.yaml/own-keys?bypass=why {"own_keys":["pool-size"]}"#;
+    team.ok(ADMIN, mark);
+    team.promote(&choosing(SHOP, &[]));
+    assert_eq!(team.content(SHOP), "a: 2\npool-size: 50\n");
+}

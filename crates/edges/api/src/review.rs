@@ -70,7 +70,13 @@ impl ReviewChoice {
                 write.note = Arc::clone(note);
                 write.review = Review::Request(person);
             }
-            Self::Bypass { reason } => write.review = Review::Bypass { reason: Arc::clone(reason) },
+            Self::Bypass { reason } => {
+                // If the view lacks a new protection, the plane rejects the direct write.
+                let access = views.access();
+                if write.keys().any(|key| access.is_protected(&key.namespace)) {
+                    write.review = Review::Bypass { reason: Arc::clone(reason) };
+                }
+            }
         }
         Ok(step)
     }

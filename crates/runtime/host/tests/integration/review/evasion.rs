@@ -266,6 +266,15 @@ fn bypass_needs_an_administrator_and_a_reason() {
 }
 
 #[test]
+fn write_to_unprotected_namespace_is_no_bypass() {
+    let mut team = Team::new();
+    team.ok(ADMIN, "PUT /v1/configs/app?namespace=dev&bypass=habit new");
+    assert!(team.audited("config.publish").contains("dev/DEFAULT_GROUP/app"));
+    let history = team.ok(ADMIN, "GET /v1/configs/app/history?namespace=dev");
+    assert!(history["changes"][0]["bypass_reason"].is_null(), "{history}");
+}
+
+#[test]
 fn node_without_auth_takes_no_part_in_reviews() {
     let mut team = Team::new();
     team.ok("ann", "PUT /v1/configs/app?request=why new");

@@ -395,6 +395,15 @@ async fn print_history(
 ) -> Result<(), Failure> {
     let history: ConfigHistory =
         client.call(call.with("limit", Some(limit)).with("before", before)).await?;
+    if history.changes.is_empty() && before.is_none() {
+        return Err(Failure::new(
+            Exit::NotFound,
+            "not-found",
+            "this config has no history",
+            "it never existed, or it was deleted and its history has expired or was purged",
+            "check the data id, the group and the namespace with `trine config list`",
+        ));
+    }
     output::write(format, &history, || change_rows(&history));
     Ok(())
 }

@@ -3,6 +3,14 @@
 use crate::harness::{Home, Server, wait_until};
 
 #[test]
+fn history_of_unknown_config_is_not_found() {
+    let server = Server::logged_in();
+    assert!(server.fails(3, "config history app").contains("no history"));
+    let revision = server.json("config put app --content one")["revision"].clone();
+    server.run(&format!("config history app --before {revision}"));
+}
+
+#[test]
 fn rollback_skips_gray_versions_and_equal_contents() {
     let server = Server::logged_in();
     server.fails(3, "config rollback app");

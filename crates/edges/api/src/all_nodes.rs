@@ -10,14 +10,20 @@ use crate::{
 use access::Principal;
 use base::{LogIndex, NodeId};
 use edge::{
-    NodeRead, NodeResponse, QuotaOwner, Right, Then, Views,
+    Compute, NodeRead, NodeResponse, QuotaOwner, Right, Then, Views,
     ask::{self, Gathered},
 };
 use serde::{Serialize, de::DeserializeOwned};
 use std::sync::Arc;
 
+/// Responses with a greater total size are merged on a worker thread, so that other connections do
+/// not wait.
+const INLINE_BYTES_MAX: usize = 1 << 20;
+
 /// Response that can be merged from the responses of all nodes.
-pub(crate) trait Merge: Serialize + DeserializeOwned + Send {
+pub(crate) trait Merge:
+    Serialize + DeserializeOwned + Clone + Send + Sync + 'static
+{
     /// Whether the response is complete without the nodes that have stopped in order. These have no
     /// clients, for example.
     const SKIPS_STOPPED_NODES: bool = false;
@@ -55,8 +61,13 @@ pub(crate) fn read_merged<T: Merge>(
     then: impl Then<Api, T>,
 ) -> Next {
     read(cx, uri, |cx, responses| {
-        merge(cx.views, cx.facts.connection.node, responses)
-            .map_or_else(relay, |merged| then(cx, merged))
+        let own = cx.facts.connection.node;
+        let bytes: usize = responses.found.iter().map(|(_, response)| response.body.len()).sum();
+        if bytes <= INLINE_BYTES_MAX {
+            return merge(cx.views, own, responses).map_or_else(relay, |merged| then(cx, merged));
+        }
+        let job = Compute::new(move |views| merge::<T>(views, own, responses.clone()));
+        Step::ask(job, |cx, merged| merged.map_or_else(relay, |merged| then(cx, merged)))
     })
 }
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 /// Maximum length of the response to a [`NodeRead`], in bytes. Such a response is one message
 /// between nodes. If the response is longer, the client must send the request to the answering node
 /// directly.
-pub const NODE_RESPONSE_BYTES_MAX: usize = 1 << 20;
+pub const NODE_RESPONSE_BYTES_MAX: usize = 16 << 20;
 
 /// A `GET` request that another node is to answer: to `/v1`, or to the Nacos API.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,7 +42,7 @@ pub struct NodeWrite {
 
 impl NodeWrite {
     /// Maximum size of the body. Like a response, it travels in one message.
-    pub const BODY_BYTES_MAX: usize = NODE_RESPONSE_BYTES_MAX;
+    pub const BODY_BYTES_MAX: usize = 1 << 20;
 }
 
 /// Response of a node to a [`NodeRead`] or a [`NodeWrite`].

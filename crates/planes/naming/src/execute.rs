@@ -176,7 +176,7 @@ impl Naming {
             Request::SubscribingClients { service } => self.subscribing_clients(&service).into(),
             Request::ResponsibleFor { client } => self.responsible_for(&client).into(),
             Request::CountSubscribers { services } => self.count_subscribers(&services).into(),
-            Request::Providers { service } => self.providers(&service).into(),
+            Request::Providers { service, after } => self.providers(&service, after).into(),
             Request::Subscribers { service } => self.subscribers(&service).into(),
             Request::Digests { after } => self.digests(after.as_ref()).into(),
             Request::Digest { service } => self.digest(&service).into(),

@@ -2,10 +2,10 @@
 
 use crate::{
     ClientId, ClientName, InstanceAddress, Naming, Reply, ServiceKey, ephemeral::KeyedEntry,
-    limits::CLIENTS_OF_SERVICE_MAX,
+    limits::CLIENTS_PER_PAGE,
 };
 use base::NodeId;
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 /// Client that provides an instance.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,12 +24,14 @@ pub struct Provider {
 }
 
 impl Naming {
-    /// Returns the client of each listed ephemeral instance. If several clients registered the same
-    /// instance, returns the client whose registration is shown.
-    pub(crate) fn providers(&self, service: &ServiceKey) -> Reply {
+    /// Returns the clients of a page of listed ephemeral instances. If several clients registered
+    /// the same instance, returns the client whose registration is shown.
+    pub(crate) fn providers(&self, service: &ServiceKey, after: Option<InstanceAddress>) -> Reply {
         let service = self.views.shared_key(service);
-        let addresses = self.ephemeral.shown_from(&service, InstanceAddress::first());
-        let shown = addresses.filter_map(|(_, shown)| shown).take(CLIENTS_OF_SERVICE_MAX);
+        let after = after.map_or_else(InstanceAddress::first, Arc::new);
+        let addresses =
+            self.ephemeral.shown_from(&service, after.clone()).skip_while(|(at, _)| *at == after);
+        let shown = addresses.filter_map(|(_, shown)| shown).take(CLIENTS_PER_PAGE);
         Reply::Providers(shown.map(|it| self.provider(it)).collect())
     }
 

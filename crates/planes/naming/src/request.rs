@@ -201,10 +201,13 @@ pub enum Request {
         /// The services.
         services: Vec<ServiceKey>,
     },
-    /// Returns the clients that provide the ephemeral instances of a service.
+    /// Returns a page of the clients that provide the ephemeral instances of a service. The last
+    /// page has fewer than [`CLIENTS_PER_PAGE`](crate::limits::CLIENTS_PER_PAGE).
     Providers {
         /// Service of the instances.
         service: ServiceKey,
+        /// Last instance of the previous page.
+        after: Option<InstanceAddress>,
     },
     /// Notifies this connection when a service that matches the pattern is added to the lists or
     /// removed from them.

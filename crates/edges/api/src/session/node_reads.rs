@@ -29,7 +29,7 @@ pub(super) fn refuse(response: &HttpResponse) -> Option<Problem> {
             "too-large",
             "the response is too long to be passed on by another node",
             format!("its limit is {} MiB", NODE_RESPONSE_BYTES_MAX >> 20),
-            "ask for a smaller page, or ask the node at its own address",
+            "ask for a smaller page, or ask the node at its own address, with its name in `node`",
         )
     })
 }

@@ -29,7 +29,8 @@ requests! {
     SubscribingClients { service: ServiceKey } -> naming::SubscribingClients
         { Reply::SubscribingClients(clients) => clients }
     CountSubscribers { services: Vec<ServiceKey> } -> Vec<usize> { Reply::SubscriberCounts(counts) => counts }
-    Providers { service: ServiceKey } -> Vec<Provider> { Reply::Providers(providers) => providers }
+    Providers { service: ServiceKey, after: Option<InstanceAddress> } -> Vec<Provider>
+        { Reply::Providers(providers) => providers }
     Verify { after: Option<ServiceKey> } -> Box<VerifyReport> { Reply::VerifyReport(report) => report }
     Preserved { service: ServiceKey, address: InstanceAddress } -> Option<naming::Preserved> { Reply::Preserved(it) => it }
     DeclareDead { node: NodeId } -> () { Reply::Done => () }

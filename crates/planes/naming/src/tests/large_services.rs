@@ -101,7 +101,7 @@ fn finish(net: &mut Net, request: u64) -> (Reply, usize) {
 
 fn queries() -> [Request; 5] {
     [
-        Request::Providers { service: service() },
+        Request::Providers { service: service(), after: None },
         Request::PublishersOf { service: service() },
         Request::Subscribers { service: service() },
         Request::SubscribingClients { service: service() },

@@ -293,7 +293,7 @@ impl Conversation {
             ["subscribed", _, client] => Request::SubscribedBy { client: self.client_name(client) },
             ["publishers", ..] => Request::PublishersOf { service: named() },
             ["subscribing", ..] => Request::SubscribingClients { service: named() },
-            ["providers", ..] => Request::Providers { service: named() },
+            ["providers", ..] => Request::Providers { service: named(), after: None },
             [verb @ ("watch" | "unwatch"), _, pattern] => {
                 let (group, name) = pattern.split_once('@').expect("group@name");
                 let pattern =

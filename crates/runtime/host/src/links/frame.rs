@@ -19,6 +19,7 @@ use node::{HealthReport, PeerMessage, PeerPayload};
 /// Maximum length of a frame, in bytes. The longest log entry fits, and so does a piece with the
 /// longest row.
 pub const FRAME_BYTES_MAX: usize = 17 << 20;
+const _: () = assert!(edge::NODE_RESPONSE_BYTES_MAX < FRAME_BYTES_MAX);
 /// Minimum length of a message that is compressed. Compressing shorter messages saves too little.
 pub(crate) const COMPRESS_BYTES_MIN: usize = 1 << 10;
 /// Maximum length of a message that is compressed. Compressing longer messages would block the

@@ -160,6 +160,18 @@ fn agreement_shows_when_a_node_was_cut_off() {
     assert_eq!(differed, 3, "one of n3, and one of each pair with it: {after}");
 }
 
+#[test]
+fn answer_of_megabytes_reaches_another_node() {
+    let mut net = Net::new(2, crate::LOG_BYTES_MAX);
+    net.run_until_ready();
+    // JSON needs two bytes for each of these.
+    net.publish(0, "long", &"\"".repeat(900_000));
+    net.run(Duration::from_secs(1));
+    let (status, body) = net.ask(0, "GET", "/v1/configs/long?group=g&consistency=stale&node=n2");
+    assert_eq!(status, 200, "{body}");
+    assert!(body.len() > 1_800_000);
+}
+
 /// Each response has almost 1 MB. A client that requests many of them must not break the link
 /// between the nodes.
 #[test]

@@ -4,6 +4,7 @@
 mod audit_log;
 mod encrypted_configs;
 mod expensive_entries;
+mod large_lists;
 mod review;
 mod routes;
 mod scaling;

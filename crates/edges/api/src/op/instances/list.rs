@@ -13,7 +13,7 @@ use access::{Action, Resource};
 use api_types::{Instance, ProvidedInstance, ProvidedInstances, Provider, rfc3339};
 use base::ConnectionId;
 use edge::{ConnectedClient, ask};
-use naming::{ClientName, InstanceAddress, ServiceKey};
+use naming::{ClientName, InstanceAddress, ServiceKey, limits::CLIENTS_PER_PAGE};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -42,17 +42,25 @@ impl OwnInstances {
         if self.at_ms.is_some() {
             return self.respond(cx, &[]);
         }
-        Step::ask(ask::naming::Providers { service: self.service.clone() }, move |cx, providers| {
-            let connections = providers.iter().filter_map(connection_of);
-            let ids: BTreeSet<_> =
-                connections.filter(|id| id.node == cx.facts.connection.node).collect();
-            self.providers = providers;
-            if ids.is_empty() {
-                return self.respond(cx, &[]);
-            }
-            Step::ask(ask::host::FindClients { ids }, move |cx, clients| self.respond(cx, &clients))
+        let after = self.providers.last().map(|provider| provider.address.clone());
+        let request = ask::naming::Providers { service: self.service.clone(), after };
+        Step::ask(request, move |cx, page| {
+            let is_last = page.len() < CLIENTS_PER_PAGE;
+            self.providers.extend(page);
+            if is_last { self.find_clients(cx) } else { self.run(cx) }
         })
     }
+
+    fn find_clients(self, cx: &Context<'_>) -> Next {
+        let connections = self.providers.iter().filter_map(connection_of);
+        let ids: BTreeSet<_> =
+            connections.filter(|id| id.node == cx.facts.connection.node).collect();
+        if ids.is_empty() {
+            return self.respond(cx, &[]);
+        }
+        Step::ask(ask::host::FindClients { ids }, move |cx, clients| self.respond(cx, &clients))
+    }
+
     fn respond(&self, cx: &Context<'_>, clients: &[ConnectedClient]) -> Next {
         let view = past::service(cx, &self.service, self.at_ms)?;
         // For a past time, an unknown service yields an empty list instead of an error, because

@@ -138,8 +138,8 @@ pub use status::state_name;
 pub use status::{Counts, Disk, Raft, Status};
 pub use subscribers::WATCH;
 pub use subscribers::{
-    Drain, DrainEvent, DrainResult, DrainState, DrainingSubscriber, NodeList, Settling, Subscriber,
-    Subscribers,
+    Drain, DrainEvent, DrainResult, DrainState, DrainedInstance, DrainingSubscriber, NodeList,
+    Settling, Subscriber, Subscribers,
 };
 pub use verify::{Repair, ServiceCursor, ServiceDifference, Verification};
 pub use warnings::{ServiceName, Warning, Warnings};

@@ -9,6 +9,28 @@ use std::sync::Arc;
 /// Value of `Subscriber::by` for a watch over HTTP.
 pub const WATCH: &str = "watch";
 
+/// Instance that an operator has drained or disabled.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct DrainedInstance {
+    /// Namespace of the service.
+    pub namespace: Arc<str>,
+    /// Group of the service.
+    pub group: Arc<str>,
+    /// Name of the service.
+    pub service: Arc<str>,
+    /// IP address or host name of the instance.
+    pub ip: Arc<str>,
+    /// Port of the instance.
+    pub port: u16,
+    /// Cluster name of the instance.
+    pub cluster: Arc<str>,
+    /// Whether the answering node lists an instance at this address.
+    pub present: bool,
+    /// Whether the drain lasts until the instance is enabled. If not, it also ends a minute after
+    /// the instance has gone.
+    pub keep: bool,
+}
+
 /// Clients that receive the changes of a service.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Subscribers {

@@ -288,6 +288,9 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Count the subscribers of services")
         .query("services=web")
         .returns::<SubscriberCounts>(),
+    route(Method::GET, "/v1/drains", op::instances::drains::parse)
+        .summary("List the drained and disabled instances, including those that are gone")
+        .returns::<List<api_types::DrainedInstance>>(),
     route(Method::GET, "/v1/instance-search", op::instances::search::parse)
         .summary("Search the instances that the user may read, by address and metadata")
         .query("text=10.0.0.1")

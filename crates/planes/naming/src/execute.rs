@@ -1,8 +1,8 @@
 //! Execution of requests on this node.
 
 use crate::{
-    ClientId, ClusterNames, Command, Instance, InstanceAddress, Naming, Output, Pattern, Refusal,
-    Reply, Request, ServiceKey, ServiceKind, Subscriber,
+    ClientId, ClusterNames, Command, Edit, Instance, InstanceAddress, Naming, Output, Pattern,
+    Refusal, Reply, Request, ServiceKey, ServiceKind, Subscriber,
     ephemeral::{beat_interval, default_beat_interval, key::RegistrationKey},
     replicated::propose,
 };
@@ -158,8 +158,7 @@ impl Naming {
                 propose::deregister(service, ip, port)?.into()
             }
             Request::EditInstances { service, addresses, edit } => {
-                propose::edit_instances((state, views, &self.ephemeral), service, addresses, edit)?
-                    .into()
+                self.edit_instances(service, addresses, edit)?.into()
             }
             Request::UpdateCluster { service, cluster_name, settings } => {
                 propose::update_cluster(service, cluster_name, settings)?.into()
@@ -177,6 +176,7 @@ impl Naming {
             Request::ResponsibleFor { client } => self.responsible_for(&client).into(),
             Request::CountSubscribers { services } => self.count_subscribers(&services).into(),
             Request::Providers { service, after } => self.providers(&service, after).into(),
+            Request::Drains { cursor } => self.drains(cursor.as_ref()).into(),
             Request::Subscribers { service } => self.subscribers(&service).into(),
             Request::Digests { after } => self.digests(after.as_ref()).into(),
             Request::Digest { service } => self.digest(&service).into(),
@@ -203,6 +203,16 @@ impl Naming {
             address: Arc::new(InstanceAddress { ip, port, cluster_name }),
             client: self.ephemeral.shared_client(client),
         }
+    }
+
+    fn edit_instances(
+        &self,
+        service: ServiceKey,
+        addresses: Vec<InstanceAddress>,
+        edit: Edit,
+    ) -> Result<Command, Refusal> {
+        let registry = (self.replicated.state(), &self.views, &self.ephemeral);
+        propose::edit_instances(registry, service, addresses, edit)
     }
 
     fn replace_registrations(

@@ -88,6 +88,8 @@ pub const WARM_START_BYTES_MAX: usize = 64 << 20;
 pub const DIGESTS_PER_PAGE: usize = 1_000;
 /// Maximum number of clients, or of services, in one page. One step reads a page.
 pub const CLIENTS_PER_PAGE: usize = 1_000;
+/// Maximum number of overrides and services that one step searches for drains.
+pub const OVERRIDES_PER_PAGE: usize = 1_000;
 /// Maximum number of publishers or subscribers that are listed for one service.
 pub const CLIENTS_OF_SERVICE_MAX: usize = 10_000;
 /// Maximum number of differing services that one peer reports.

@@ -1,8 +1,9 @@
 //! Replies of the registry.
 
 use crate::{
-    ClientName, ClusterSettings, InstanceAddress, InstanceDigest, Outcome, Preserved, Provider,
-    Refusal, ServiceDigest, ServiceKey, Subscriber, SubscribingClients, VerifyReport,
+    ClientName, ClusterSettings, Drain, DrainCursor, InstanceAddress, InstanceDigest, Outcome,
+    Preserved, Provider, Refusal, ServiceDigest, ServiceKey, Subscriber, SubscribingClients,
+    VerifyReport,
 };
 use base::{Limit, NodeId};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -55,6 +56,13 @@ pub enum Reply {
     SubscriberCounts(Vec<usize>),
     /// Reply to `Providers`.
     Providers(Vec<Provider>),
+    /// Reply to `Drains`.
+    Drains {
+        /// The drains of this page, in order. Even if there are none, more may follow.
+        drains: Vec<Drain>,
+        /// Start of the next page, if there is one.
+        next: Option<DrainCursor>,
+    },
     /// Reply to `Digests`.
     Digests {
         /// The services of this page, in order.
@@ -82,6 +90,7 @@ impl Reply {
             Self::Publishers(rows) => rows.len(),
             Self::SubscriberCounts(rows) => rows.len(),
             Self::Providers(rows) => rows.len(),
+            Self::Drains { drains, .. } => drains.len(),
             Self::Digests { services, .. } => services.len(),
             Self::Digest(rows) => rows.len(),
             Self::SubscribingClients(found) => found.clients.len(),
@@ -116,6 +125,7 @@ impl Reply {
             | Self::Responsible(_)
             | Self::SubscriberCounts(_)
             | Self::Providers(_)
+            | Self::Drains { .. }
             | Self::Digests { .. }
             | Self::Digest(_)
             | Self::VerifyReport(_) => None,

@@ -1,8 +1,8 @@
 //! Requests from the edges to the registry.
 
 use crate::{
-    ClientId, ClientName, ClusterNames, ClusterSettings, Edit, Instance, InstanceAddress,
-    LimitedText, Pattern, Refusal, ServiceKey, ServiceMetadata, Switch,
+    ClientId, ClientName, ClusterNames, ClusterSettings, DrainCursor, Edit, Instance,
+    InstanceAddress, LimitedText, Pattern, Refusal, ServiceKey, ServiceMetadata, Switch,
     limits::INSTANCE_ID_CHARS_MAX,
 };
 use base::NodeId;
@@ -209,6 +209,11 @@ pub enum Request {
         /// Last instance of the previous page.
         after: Option<InstanceAddress>,
     },
+    /// Returns a page of the addresses that operators have disabled, in all services.
+    Drains {
+        /// `next` of the previous page.
+        cursor: Option<DrainCursor>,
+    },
     /// Notifies this connection when a service that matches the pattern is added to the lists or
     /// removed from them.
     Watch {
@@ -337,6 +342,7 @@ impl Request {
             | Self::ResponsibleFor { .. }
             | Self::CountSubscribers { .. }
             | Self::Providers { .. }
+            | Self::Drains { .. }
             | Self::Watch { .. }
             | Self::Unwatch { .. }
             | Self::Digests { .. }

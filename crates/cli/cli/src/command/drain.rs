@@ -1,15 +1,18 @@
 //! `trine drain`: takes an instance out of traffic, and waits until every subscriber has confirmed
-//! a list without it.
+//! a list without it. `trine instance drains` lists such instances.
 
-use super::{instance::InstanceArgs, watch::data};
+use super::{instance::InstanceArgs, service::print_remaining, watch::data};
 use crate::{
-    client::Client,
-    options::duration,
-    output::{self, Format},
+    client::{Call, Client},
+    options::{ListOptions, NamespaceOption, duration},
+    output::{self, Format, Rows},
     problem::{Exit, Failure},
     progress::Bar,
 };
-use api_types::{Drain, DrainEvent, DrainResult, DrainState, DrainingSubscriber, Problem};
+use api_types::{
+    Drain, DrainEvent, DrainResult, DrainState, DrainedInstance, DrainingSubscriber, List, Problem,
+};
+use edge::HostPort;
 use http::Method;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -39,6 +42,45 @@ pub(crate) struct Args {
     /// after the instance has gone
     #[arg(long)]
     keep: bool,
+}
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct ListArgs {
+    #[command(flatten)]
+    namespace: NamespaceOption,
+    /// Show the drains of all namespaces
+    #[arg(short = 'A', long)]
+    all_namespaces: bool,
+    #[command(flatten)]
+    page: ListOptions,
+}
+
+pub(super) async fn list(client: &Client, format: Format, args: &ListArgs) -> Result<(), Failure> {
+    let ListArgs { namespace, all_namespaces, page } = args;
+    let query =
+        if *all_namespaces { page.query_of_all_namespaces() } else { page.query(namespace) };
+    let found: List<DrainedInstance> =
+        client.call(Call::get(&["v1", "drains"]).query(query)).await?;
+    output::write(format, &found, || rows(&found.items));
+    print_remaining(&found);
+    Ok(())
+}
+
+fn rows(drains: &[DrainedInstance]) -> Rows {
+    let mut rows =
+        Rows::new(&["NAMESPACE", "GROUP", "SERVICE", "INSTANCE", "CLUSTER", "STATE", "UNTIL"]);
+    for drain in drains {
+        rows.push([
+            drain.namespace.to_string(),
+            drain.group.to_string(),
+            drain.service.to_string(),
+            HostPort { host: drain.ip.to_string(), port: drain.port }.to_string(),
+            drain.cluster.to_string(),
+            if drain.present { "present" } else { "gone" }.to_owned(),
+            if drain.keep { "enabled" } else { "enabled, or gone for 60s" }.to_owned(),
+        ]);
+    }
+    rows
 }
 
 pub(crate) async fn run(client: &Client, format: Format, args: &Args) -> Result<(), Failure> {

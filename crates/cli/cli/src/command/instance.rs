@@ -1,7 +1,7 @@
-//! `trine instance list|search|providers|get|put|delete|enable|disable|weight|metadata|watch|history`.
+//! `trine instance`: shows, registers and changes the instances of services.
 
 use super::{
-    events, search,
+    drain, events, search,
     service::{self, ServiceArgs, print_write_result},
     watch,
 };
@@ -44,6 +44,8 @@ pub(crate) enum Verb {
         #[command(flatten)]
         past: PastOption,
     },
+    /// Show the drained and disabled instances, including those that are gone
+    Drains(drain::ListArgs),
     /// Show one instance
     Get {
         #[command(flatten)]
@@ -196,6 +198,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             output::write(format, &found, || provider_rows(&found));
             output::require_answers(&found.silent)?;
         }
+        Verb::Drains(args) => drain::list(client, format, &args).await?,
         Verb::Get { instance, past, consistency } => {
             let call = instance
                 .call(Method::GET, &[])

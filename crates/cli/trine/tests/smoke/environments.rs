@@ -71,6 +71,29 @@ fn search_finds_only_what_the_user_may_read() {
 }
 
 #[test]
+fn drain_of_an_absent_instance_is_listed_until_it_ends() {
+    let server = Server::logged_in();
+    for instance in ["127.0.0.1:81 -n dev", "127.0.0.1:82 -n prod", "127.0.0.1:83 -n prod"] {
+        server.run(&format!("instance put web {instance} --once"));
+    }
+    server.run("drain web 127.0.0.1:81 -n dev --keep --last");
+    server.run("instance delete web 127.0.0.1:81 -n dev");
+    server.run("instance disable web 127.0.0.1:82 -n prod");
+    server.run("instance weight web 127.0.0.1:83 2 -n prod");
+    let drains = |options: &str, field: &str| {
+        column(&server.json(&format!("instance drains {options}"))["items"], field)
+    };
+    assert_eq!(drains("-A", "present"), json!([false, true]));
+    assert_eq!(drains("-A", "keep"), json!([true, false]));
+    assert_eq!(drains("-A --offset 1", "port"), json!([82]));
+    assert_eq!(drains("-n dev", "port"), json!([81]));
+    server.run("instance enable web 127.0.0.1:81 -n dev");
+    assert_eq!(drains("-A", "port"), json!([82]));
+    log_in_as_reader(&server, &["dev:*:*"]);
+    assert_eq!(drains("-A", "port"), json!([]));
+}
+
+#[test]
 fn invalid_content_needs_an_override_in_every_command() {
     let server = Server::logged_in();
     server.home.write("app.yaml", "web:\n  include: *\n");

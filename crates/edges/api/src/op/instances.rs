@@ -3,6 +3,7 @@
 pub(crate) mod beat;
 pub(crate) mod delete;
 pub(crate) mod drain;
+pub(crate) mod drains;
 pub(crate) mod explain;
 pub(crate) mod get;
 pub(crate) mod list;

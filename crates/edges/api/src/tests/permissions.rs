@@ -23,6 +23,7 @@ fn success(request: &Request) -> &'static str {
         Request::Naming(naming::Request::SubscribingClients { .. }) => "own subscribers",
         Request::Naming(naming::Request::CountSubscribers { .. }) => "own counts",
         Request::Naming(naming::Request::Providers { .. }) => "providers",
+        Request::Naming(naming::Request::Drains { .. }) => "no drains",
         Request::Naming(naming::Request::Preserved { .. }) => "unpreserved",
         Request::Naming(naming::Request::EditInstances { .. }) => "edited",
         Request::Naming(_) => "done",

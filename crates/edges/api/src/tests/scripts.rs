@@ -251,6 +251,9 @@ impl Conversation {
                 responses(&[(1, &part(2)), (2, &part(3))], &[])
             }
             "unpreserved" => edge::Reply::Naming(naming::Reply::Preserved(None)),
+            "no drains" => {
+                edge::Reply::Naming(naming::Reply::Drains { drains: Vec::new(), next: None })
+            }
             "own counts" => edge::Reply::Naming(naming::Reply::SubscriberCounts(vec![2])),
             "provided" => {
                 let (one, two) = (fake::provided(1, "n2"), fake::provided(2, "n2"));

@@ -31,6 +31,9 @@ requests! {
     CountSubscribers { services: Vec<ServiceKey> } -> Vec<usize> { Reply::SubscriberCounts(counts) => counts }
     Providers { service: ServiceKey, after: Option<InstanceAddress> } -> Vec<Provider>
         { Reply::Providers(providers) => providers }
+    /// Finds a page of drains, and the cursor of the next page, if there is one.
+    Drains { cursor: Option<naming::DrainCursor> } -> (Vec<naming::Drain>, Option<naming::DrainCursor>)
+        { Reply::Drains { drains, next } => (drains, next) }
     Verify { after: Option<ServiceKey> } -> Box<VerifyReport> { Reply::VerifyReport(report) => report }
     Preserved { service: ServiceKey, address: InstanceAddress } -> Option<naming::Preserved> { Reply::Preserved(it) => it }
     DeclareDead { node: NodeId } -> () { Reply::Done => () }

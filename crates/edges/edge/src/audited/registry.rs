@@ -64,6 +64,7 @@ pub(super) fn of_registry(request: &naming::Request) -> Option<Event> {
         | R::ResponsibleFor { .. }
         | R::CountSubscribers { .. }
         | R::Providers { .. }
+        | R::Drains { .. }
         | R::Watch { .. }
         | R::Unwatch { .. }
         | R::Digests { .. }

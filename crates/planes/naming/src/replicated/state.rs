@@ -130,6 +130,15 @@ impl ReplicatedState {
         self.services.range::<ServiceKey, _>((after, Bound::Unbounded))
     }
 
+    /// Replicated state of the services from the given one on, in order.
+    pub(crate) fn services_from(
+        &self,
+        first: Option<&ServiceKey>,
+    ) -> impl Iterator<Item = (&ServiceKey, &ReplicatedService)> {
+        let first = first.map_or(Bound::Unbounded, Bound::Included);
+        self.services.range::<ServiceKey, _>((first, Bound::Unbounded))
+    }
+
     pub(super) fn change(&mut self, change: StateChange) {
         if let StateChange::PutSwitches(switches) = change {
             self.switches = switches;

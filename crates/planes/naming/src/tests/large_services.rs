@@ -278,3 +278,27 @@ fn many_watchers_are_notified_in_pieces() {
     }
     assert_eq!(notified, Vec::from_iter((1..=LARGE).map(connection)));
 }
+
+#[test]
+fn pages_have_each_drain_once() {
+    let mut net = Net::new(1, &Settings::default());
+    // The first page ends with a service, and the second within one.
+    let page = u16::try_from(OVERRIDES_PER_PAGE).expect("a small number");
+    let mut expected = Vec::new();
+    for (name, count) in [("a", page - 1), ("b", page + 1), ("c", 1)] {
+        let service = super::scripts::service(name);
+        let addresses = (1..=count).map(|port| InstanceAddress::of(&at(port))).collect();
+        net.apply(&Command::EditInstances { service, addresses, edit: Edit::DisableUntilEnabled });
+        expected.extend(1..=count);
+    }
+    let mut ports = Vec::new();
+    let mut cursor = None;
+    for is_last in [false, false, true] {
+        let reply = net.request(0, Request::Drains { cursor: cursor.take() });
+        let Reply::Drains { drains, next } = reply else { panic!("{reply:?}") };
+        ports.extend(drains.iter().map(|drain| drain.address.port));
+        assert_eq!(next.is_none(), is_last);
+        cursor = next;
+    }
+    assert_eq!(ports, expected);
+}

@@ -556,6 +556,7 @@ fn show_reply(reply: Reply) -> String {
         Reply::Beat { known: true, interval } => format!("beat again in {interval:?}"),
         Reply::Beat { known: false, .. } => "unknown: register again".into(),
         Reply::Preserved(preserved) => format!("{preserved:?}"),
+        Reply::Drains { drains, .. } => format!("{drains:?}"),
         Reply::Counts(counts) => format!("{counts:?}"),
         Reply::Subscribers(subscribers) => {
             format!("subscribers {:?}", subscribers.iter().map(|s| &*s.address).collect::<Vec<_>>())

@@ -33,6 +33,8 @@ pub(super) struct Net {
     pub(super) left: Vec<bool>,
     /// Warm-start snapshot of each node.
     pub(super) snapshots: Vec<Vec<Vec<u8>>>,
+    /// Number of pieces with which each snapshot has replaced the former one.
+    pub(super) completed_pieces: Vec<usize>,
     log: u64,
 }
 
@@ -89,6 +91,7 @@ impl Net {
             checked: vec![0; count],
             left: vec![false; count],
             snapshots: vec![Vec::new(); count],
+            completed_pieces: vec![0; count],
             log: 0,
         };
         for index in 0..count {
@@ -174,6 +177,9 @@ impl Net {
                         self.snapshots[index].clear();
                     }
                     self.snapshots[index].push(piece.bytes);
+                    if piece.completes {
+                        self.completed_pieces[index] = self.snapshots[index].len();
+                    }
                 }
                 Output::Effect(Effect::Push { .. })
                 | Output::Publish(ViewUpdate::Switches(_))
@@ -282,6 +288,18 @@ impl Net {
         let from = ConnectionId { node: id(index), boot: HybridTime(1), counter: number };
         self.step(index, Input::Request { from, id: RequestId(number), request });
         number
+    }
+
+    /// Opens a connection to the first node, and registers the client with this number on it.
+    pub(super) fn connect(&mut self, service: ServiceKey, number: usize) -> ConnectionId {
+        let connection = ConnectionId { node: id(0), boot: HybridTime(2), counter: number as u64 };
+        self.step(0, Input::Opened(connection));
+        let instance = client(number);
+        self.send(
+            0,
+            Request::Register { client: ClientId::Connection(connection), service, instance },
+        );
+        connection
     }
 
     pub(super) fn forget_replies(&mut self) {

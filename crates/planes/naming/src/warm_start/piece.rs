@@ -140,7 +140,11 @@ impl PieceBuilder {
             stored.write(&mut annex);
             annex
         });
-        Self { piece: Encoder::new(MAGIC, high_water), annex, len: 0, len_max }
+        let mut piece = Encoder::new(MAGIC, high_water);
+        if annex.is_some() {
+            piece.put_section(&annex_marker().into(), false, &[]);
+        }
+        Self { piece, annex, len: 0, len_max }
     }
 
     pub(super) fn size(&self) -> usize {
@@ -250,6 +254,16 @@ pub(super) fn open_annex(bytes: &[u8]) -> Option<(StoredAbsences, usize)> {
     }
     let (_, mut at) = open(bytes)?;
     Some((StoredAbsences::read(bytes, &mut at)?, at))
+}
+
+/// Whether a piece is incomplete without the annex that follows it.
+pub(super) fn needs_annex(bytes: &[u8]) -> bool {
+    sections(0, bytes).next().is_some_and(|(service, ..)| service == annex_marker())
+}
+
+/// The service whose section announces an annex.
+fn annex_marker() -> ServiceKey {
+    ServiceKey { namespace: "".into(), group: "".into(), name: "".into() }
 }
 
 fn is_annex(bytes: &[u8]) -> bool {

@@ -3,7 +3,7 @@
 
 use super::{
     WarmStart,
-    piece::{Section, StoredAbsences, open_annex, sections},
+    piece::{Section, StoredAbsences, needs_annex, open_annex, sections},
 };
 use crate::{
     InstanceAddress, ServiceKey,
@@ -74,9 +74,12 @@ impl WarmStart {
     pub(crate) fn begin_restore(
         &mut self,
         context: &mut Context,
-        pieces: Vec<Vec<u8>>,
+        mut pieces: Vec<Vec<u8>>,
         high_water: HybridTime,
     ) {
+        if pieces.last().is_some_and(|piece| needs_annex(piece)) {
+            pieces.pop();
+        }
         let stored = match pieces.last().and_then(|piece| open_annex(piece)) {
             Some((stored, _)) => stored,
             None => StoredAbsences { at_ms: high_water.unix_ms(), ..StoredAbsences::default() },

@@ -183,13 +183,10 @@ impl SnapshotWriter {
 fn emit(context: &mut Context, piece: PieceBuilder, begins: bool, completes: bool) -> usize {
     let size = piece.size();
     let (bytes, annex) = piece.finish(&mut context.budget);
-    context.effect(Effect::WarmStart(WarmStartPiece { begins, bytes, completes }));
+    let piece = WarmStartPiece { begins, bytes, completes: completes && annex.is_none() };
+    context.effect(Effect::WarmStart(piece));
     if let Some(bytes) = annex {
-        context.effect(Effect::WarmStart(WarmStartPiece {
-            begins: false,
-            bytes,
-            completes: false,
-        }));
+        context.effect(Effect::WarmStart(WarmStartPiece { begins: false, bytes, completes }));
     }
     size
 }

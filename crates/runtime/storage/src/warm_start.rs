@@ -1,5 +1,5 @@
 //! The warm-start snapshot in the file `hint`. It speeds up a restart, and the node can do without
-//! it. It consists of pieces, written without fsync.
+//! it. It consists of pieces, appended without fsync.
 
 use crate::{
     Error,
@@ -64,7 +64,13 @@ impl WarmStart {
     }
 
     pub(crate) fn complete(&mut self) -> Result<(), Error> {
-        let Some(Written { len, .. }) = self.written.take() else { return Ok(()) };
+        let Some(Written { file, len }) = self.written.take() else { return Ok(()) };
+        if self.area.exists(FILE) {
+            // Otherwise a power loss could leave neither snapshot. After an error, the new one is
+            // still the better choice: it gets the later pieces, and checksums reveal any damage.
+            let _ = file.sync();
+        }
+        drop(file);
         self.area.rename(FRESH, FILE)?;
         self.written = Some(Written { file: self.area.file(FILE)?, len });
         Ok(())

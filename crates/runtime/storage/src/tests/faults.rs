@@ -140,6 +140,30 @@ fn warm_start_snapshot_is_read_up_to_first_damage() {
 }
 
 #[test]
+fn power_loss_leaves_the_old_or_new_warm_start_snapshot() {
+    let write = |disk: &mut Disk, piece: &[u8]| {
+        disk.tables.begin_warm_start()?;
+        disk.tables.append_warm_start(piece)?;
+        disk.tables.append_warm_start(piece)?;
+        disk.tables.finish_warm_start()
+    };
+    for operations in 0..10 {
+        let sim = SimDisk::new(rng(1));
+        let open = || Disk::open(Location::Simulated(sim.clone())).unwrap().0;
+        write(&mut open(), b"old").unwrap();
+        sim.crash(Survivors::All);
+        let mut disk = open();
+        sim.crash_after(operations);
+        let is_written = write(&mut disk, b"new").is_ok();
+        assert!(is_written || operations < 9, "the test must reach the last operation");
+        sim.crash(Survivors::None);
+        drop(disk);
+        let pieces = open().tables.read_warm_start();
+        assert!(pieces == [b"old"; 2] || pieces == [b"new"; 2], "{operations}: {pieces:?}");
+    }
+}
+
+#[test]
 fn file_with_unknown_format_version_is_rejected() {
     let sim = SimDisk::new(rng(1));
     drop(Disk::open(Location::Simulated(sim.clone())).unwrap());

@@ -58,9 +58,10 @@ impl Naming {
     /// The listed fallbacks of a mass loss.
     #[must_use]
     pub fn lost_instances(&self) -> LostInstances {
-        let fallbacks = self.ephemeral.fallbacks();
-        let left = fallbacks.mass_loss_left(self.context.time.instant());
-        LostInstances { count: fallbacks.groups().listed_lost(), left }
+        let groups = self.ephemeral.fallbacks().groups();
+        let now = self.context.time.instant();
+        let left = groups.listed_lost_until().map_or(Duration::ZERO, |end| end.since(now));
+        LostInstances { count: groups.listed_lost(), left }
     }
 
     /// The peers because of which this node preserves instances.

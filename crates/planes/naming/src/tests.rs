@@ -7,6 +7,7 @@ mod handoff;
 mod health_checks;
 mod large_services;
 mod limits;
+mod mass_loss;
 mod model;
 mod net;
 mod quotas;

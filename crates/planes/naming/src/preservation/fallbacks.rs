@@ -10,12 +10,14 @@ use crate::{
 };
 use base::{Duration, Instant};
 use distro::{Entry, Incarnation};
+use ends::MassLossEnds;
 use groups::Groups;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
 
+mod ends;
 mod groups;
 
 /// Time after healing by which the lists have settled, and most clients are back.
@@ -50,8 +52,7 @@ pub(crate) struct Fallbacks {
     /// The end of each record's listing.
     ends: BTreeSet<(Instant, RegistrationKey)>,
     groups: Groups,
-    /// The ends of the listings that are due to a mass loss, with the number of each.
-    mass_loss_ends: BTreeMap<Instant, usize>,
+    mass_loss_ends: MassLossEnds,
     /// The next key to decide anew after the circumstances have changed.
     review_from: Option<RegistrationKey>,
     /// Time of the review that counts the providers which a silence no longer explains.
@@ -85,23 +86,14 @@ impl Fallbacks {
         let former = self.records.remove(key);
         let [before, after] = [&former, &new].map(|it| it.as_ref().map(|it| it.listing));
         self.groups.count(key, before, after);
+        self.mass_loss_ends.count(before, after);
         if let Some(Fallback { entry, listing, .. }) = former {
             self.bytes -= quota_bytes(&key.service, &entry.value.instance);
             self.ends.remove(&(listing.until, key.clone()));
-            if listing.doubt == Doubt::ClientsLost {
-                let count = self.mass_loss_ends.get_mut(&listing.until).expect("it was counted");
-                *count -= 1;
-                if *count == 0 {
-                    self.mass_loss_ends.remove(&listing.until);
-                }
-            }
         }
         if let Some(new) = new {
             self.bytes += quota_bytes(&key.service, &new.entry.value.instance);
             self.ends.insert((new.listing.until, key.clone()));
-            if new.listing.doubt == Doubt::ClientsLost {
-                *self.mass_loss_ends.entry(new.listing.until).or_default() += 1;
-            }
             self.records.insert(key.clone(), new);
         }
         for listing in before.into_iter().chain(after).filter(|it| it.scope != Scope::Unlisted) {
@@ -214,7 +206,7 @@ impl Fallbacks {
 
     /// Remaining time of the last record that is due to a mass loss; zero without one.
     pub(crate) fn mass_loss_left(&self, now: Instant) -> Duration {
-        self.mass_loss_ends.last_key_value().map_or(Duration::ZERO, |(end, _)| end.since(now))
+        self.mass_loss_ends.last().map_or(Duration::ZERO, |end| end.since(now))
     }
 
     pub(crate) fn get(&self, key: &RegistrationKey) -> Option<Keyed<'_>> {

@@ -1,5 +1,6 @@
 //! The fallbacks of one service and cluster name form a group. They are listed or hidden together.
 
+use super::ends::MassLossEnds;
 use crate::{
     RegistrationKey,
     context::Context,
@@ -17,6 +18,7 @@ pub(crate) struct Group {
     fallbacks: usize,
     /// Number of the fallbacks that are due to a mass loss.
     lost: usize,
+    lost_ends: MassLossEnds,
     /// Number of copies that are in all lists.
     held: usize,
     is_listed: bool,
@@ -69,6 +71,7 @@ impl Groups {
         recount(&mut group.fallbacks, |it| it.scope == Scope::Fallback);
         recount(&mut group.held, |it| it.scope == Scope::Held);
         recount(&mut group.lost, |it| it.doubt == Doubt::ClientsLost);
+        group.lost_ends.count(before, after);
         self.listed_lost += group.listed_lost();
         if group.fallbacks + group.held == 0 {
             groups.remove(&key.address.cluster_name);
@@ -130,6 +133,16 @@ impl Groups {
     /// Number of listed fallbacks that are due to a mass loss.
     pub(crate) fn listed_lost(&self) -> usize {
         self.listed_lost
+    }
+
+    /// End of the last listed fallback that is due to a mass loss. If there is one, this visits
+    /// every group.
+    pub(crate) fn listed_lost_until(&self) -> Option<Instant> {
+        if self.listed_lost == 0 {
+            return None;
+        }
+        let groups = self.services.values().flat_map(BTreeMap::values);
+        groups.filter(|group| group.is_listed).filter_map(|group| group.lost_ends.last()).max()
     }
 
     pub(crate) fn services(&self) -> impl Iterator<Item = &ServiceRef> {

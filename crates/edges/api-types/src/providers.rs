@@ -33,7 +33,8 @@ pub struct ProvidedInstance {
 pub struct Provider {
     /// Owner of the registration: the node responsible for the client.
     pub owner: String,
-    /// Time since which the owner has held this registration.
+    /// Time since which the owner has held this registration. Like `changed_at` of a service, it
+    /// is on the hybrid clock, but never in the future.
     pub since: String,
     /// Id of the connection. Absent for an HTTP client.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -24,7 +24,8 @@ pub struct ServiceSummary {
     pub healthy: usize,
     /// Version of the view, in milliseconds of the hybrid clock.
     pub version: u64,
-    /// Time of the last change.
+    /// Time of the last change, on the hybrid clock. That clock can be up to a minute ahead after
+    /// restarts, but this time is never in the future.
     pub changed_at: String,
     /// Number of clients that subscribe to the service, on all nodes that answered. With `node`, on
     /// that node only.
@@ -94,7 +95,8 @@ pub struct Service {
     pub metadata: BTreeMap<Arc<str>, Arc<str>>,
     /// Version of the view, in milliseconds of the hybrid clock. 0 if the service is unknown.
     pub version: u64,
-    /// Time of the last change.
+    /// Time of the last change, on the hybrid clock. That clock can be up to a minute ahead after
+    /// restarts, but this time is never in the future.
     pub changed_at: String,
     /// Instances by IP, port and cluster name.
     pub instances: Vec<Instance>,
@@ -203,8 +205,9 @@ pub struct BeatResult {
     pub interval_ms: u64,
 }
 
-impl From<&ServiceView> for ServiceSummary {
-    fn from(view: &ServiceView) -> Self {
+impl ServiceSummary {
+    /// Summary of a service, without its callers.
+    pub fn of(view: &ServiceView, now_ms: u64) -> Self {
         Self {
             namespace: Arc::clone(&view.key.namespace),
             group: Arc::clone(&view.key.group),
@@ -212,7 +215,7 @@ impl From<&ServiceView> for ServiceSummary {
             instances: view.instances.len(),
             healthy: view.instances.healthy_len(),
             version: view.version,
-            changed_at: rfc3339(view.version),
+            changed_at: rfc3339(view.version.min(now_ms)),
             callers: 0,
             differs_on: Vec::new(),
         }
@@ -222,7 +225,7 @@ impl From<&ServiceView> for ServiceSummary {
 impl Service {
     /// Service with the instances of the given cluster names, or with all instances if `clusters`
     /// is empty.
-    pub fn of(view: &ServiceView, clusters: &[Arc<str>]) -> Self {
+    pub fn of(view: &ServiceView, clusters: &[Arc<str>], now_ms: u64) -> Self {
         let instances = view.instances.iter();
         Self {
             namespace: Arc::clone(&view.key.namespace),
@@ -232,7 +235,7 @@ impl Service {
             protected: view.select(clusters).is_protected(),
             metadata: view.metadata.as_ref().map(|all| all.metadata.clone()).unwrap_or_default(),
             version: view.version,
-            changed_at: rfc3339(view.version),
+            changed_at: rfc3339(view.version.min(now_ms)),
             instances: instances
                 .filter(|one| clusters.is_empty() || clusters.contains(&one.cluster_name))
                 .map(|it| Instance {
@@ -256,6 +259,28 @@ impl From<&naming::Instance> for Instance {
             enabled: instance.enabled,
             ephemeral: instance.ephemeral,
             metadata: (*instance.metadata).clone(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use naming::{InstanceList, ServiceKey};
+
+    #[test]
+    fn version_ahead_of_the_wall_clock_is_no_future_change() {
+        let key = ServiceKey { namespace: "public".into(), group: "g".into(), name: "web".into() };
+        let view = ServiceView {
+            key,
+            version: 9_000,
+            instances: InstanceList::default(),
+            protect_threshold: 0.0,
+            metadata: None,
+        };
+        for (now_ms, changed_ms) in [(1_000, 1_000), (20_000, 9_000)] {
+            assert_eq!(Service::of(&view, &[], now_ms).changed_at, rfc3339(changed_ms));
+            assert_eq!(ServiceSummary::of(&view, now_ms).changed_at, rfc3339(changed_ms));
         }
     }
 }

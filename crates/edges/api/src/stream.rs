@@ -186,7 +186,7 @@ impl Watch {
                     return None;
                 }
                 *sent = Some(view.version);
-                let service = api_types::Service::of(&view, clusters);
+                let service = api_types::Service::of(&view, clusters, now.unix_ms);
                 Some(output.count(ids.encode(ServerEvent::new("service", &service), view.version)))
             }
             Self::Config { key, changed, sent, is_resumed } => {

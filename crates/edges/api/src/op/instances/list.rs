@@ -117,7 +117,7 @@ fn describe(
         provider.silent.map(|silent| cx.now.unix_ms.saturating_sub(silent.as_millis() as u64));
     Provider {
         owner: cx.names().of(provider.owner),
-        since: rfc3339(provider.since_ms),
+        since: rfc3339(provider.since_ms.min(cx.now.unix_ms)),
         connection: connection.map(|id| id.to_string()),
         sdk: client.map(|client| Arc::clone(&client.agent)),
         application: client.map(|client| Arc::clone(&client.application)),

@@ -29,7 +29,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     if !watch {
         let plan = Plan::new(right, move |cx| {
             let view = past::service(cx, &key, at_ms)?.ok_or_else(|| no_service(&key))?;
-            tagged(&Service::of(&view, &clusters), &view.version.to_string())
+            tagged(&Service::of(&view, &clusters, cx.now.unix_ms), &view.version.to_string())
         });
         return Ok(plan.with_consistency(consistency));
     }

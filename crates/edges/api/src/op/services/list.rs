@@ -51,7 +51,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let selection = Selection { namespace, filter, state, order, page };
     let plan = Plan::new(Right::List(resource.clone()), move |cx| {
         let list = move |cx: &Context<'_>, differing: Option<&DifferingServices>| {
-            let list = selection.list(cx.views, &Visibility::new(cx, &resource), differing);
+            let list = selection.list(cx, &Visibility::new(cx, &resource), differing);
             CountedList { list, counted: 0, on_all_nodes }.count(cx)
         };
         match differing {
@@ -135,10 +135,11 @@ impl Selection {
     /// Builds the requested page. For `State::Differs`, `differing` contains the services to list.
     fn list(
         &self,
-        views: &dyn Views,
+        cx: &Context<'_>,
         visibility: &Visibility<'_>,
         differing: Option<&DifferingServices>,
     ) -> ServiceList {
+        let views = cx.views;
         let states = Cell::new(ServiceStates::default());
         let matches = |view: &ServiceView| {
             if !self.filter.matches(&view.key.group, &view.key.name)
@@ -173,7 +174,7 @@ impl Selection {
         let items = items.map(|view| ServiceSummary {
             differs_on: differing
                 .map_or_else(Vec::new, |differing| differing.nodes(&view.key, &node_names)),
-            ..ServiceSummary::from(&**view)
+            ..ServiceSummary::of(view, cx.now.unix_ms)
         });
         let page = List { count: found.count, offset, items: items.collect() };
         let silent = differing.iter().flat_map(|differing| &differing.silent);

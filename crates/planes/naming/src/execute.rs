@@ -212,7 +212,8 @@ impl Naming {
         edit: Edit,
     ) -> Result<Command, Refusal> {
         let registry = (self.replicated.state(), &self.views, &self.ephemeral);
-        propose::edit_instances(registry, service, addresses, edit)
+        let chars_max = self.context.settings.metadata_chars_max;
+        propose::edit_instances(registry, service, addresses, edit, chars_max)
     }
 
     fn replace_registrations(

@@ -306,7 +306,7 @@ impl ReplicatedState {
                 continue;
             }
             let instance_override = former.cloned().unwrap_or_default().edited(edit, revision);
-            if !instance_override.fits() {
+            if instance_override.metadata_chars() > METADATA_CHARS_MAX {
                 return Err(Refusal::TooLong {
                     what: LimitedText::Metadata,
                     limit: METADATA_CHARS_MAX,

@@ -8,7 +8,7 @@
 //! An override holds only values that differ from the registered ones. Consoles send the whole
 //! instance with each change, and would otherwise freeze all of it.
 
-use crate::{Edit, FieldEdit, Instance, Size, limits::METADATA_CHARS_MAX};
+use crate::{Edit, FieldEdit, Instance, Size};
 use base::Revision;
 use journal::Kind;
 use serde::{Deserialize, Serialize};
@@ -149,9 +149,23 @@ impl InstanceOverride {
             && *metadata == other.metadata
     }
 
-    pub(crate) fn fits(&self) -> bool {
-        let chars = |text: &Arc<str>| text.chars().count();
-        let metadata = self.metadata.iter();
-        metadata.map(|(key, value)| chars(key) + chars(value)).sum::<usize>() <= METADATA_CHARS_MAX
+    /// Number of characters in the keys and values of the metadata.
+    pub(crate) fn metadata_chars(&self) -> usize {
+        self.metadata.iter().map(entry_chars).sum()
     }
+
+    /// Whether adding metadata would make the override longer than it is, and than `chars_max`.
+    pub(crate) fn would_outgrow(
+        &self,
+        added: &BTreeMap<Arc<str>, Arc<str>>,
+        chars_max: usize,
+    ) -> bool {
+        let kept = self.metadata.iter().filter(|(key, _)| !added.contains_key(*key));
+        let chars: usize = kept.chain(added).map(entry_chars).sum();
+        chars > chars_max && chars > self.metadata_chars()
+    }
+}
+
+fn entry_chars((key, value): (&Arc<str>, &Arc<str>)) -> usize {
+    key.chars().count() + value.chars().count()
 }

@@ -3,8 +3,8 @@
 
 use super::{cluster_settings, state::ReplicatedState, switches, validate};
 use crate::{
-    ClusterSettings, Command, Edit, Instance, InstanceAddress, Refusal, ServiceKey, ServiceKind,
-    ServiceMetadata, Switch,
+    ClusterSettings, Command, Edit, Instance, InstanceAddress, LimitedText, Refusal, ServiceKey,
+    ServiceKind, ServiceMetadata, Switch,
     ephemeral::Ephemeral,
     view::{Service, Views},
 };
@@ -79,6 +79,7 @@ pub(crate) fn edit_instances(
     service: ServiceKey,
     addresses: Vec<InstanceAddress>,
     edit: Edit,
+    metadata_chars_max: usize,
 ) -> Result<Command, Refusal> {
     validate::edit(&addresses, &edit)?;
     let replicated = state.get(&service);
@@ -97,6 +98,16 @@ pub(crate) fn edit_instances(
     };
     let list = views.get(&service).map(|known| &known.view.instances);
     state.measure_edit(&service, &addresses, &edit, list)?;
+    // `apply` cannot check this limit, because it is a setting of each node.
+    if let Edit::AddMetadata(added) = &edit {
+        let mut overrides = addresses.iter().filter_map(|it| replicated?.overrides.get(it));
+        if overrides.any(|it| it.would_outgrow(added, metadata_chars_max)) {
+            return Err(Refusal::TooLong {
+                what: LimitedText::Metadata,
+                limit: metadata_chars_max,
+            });
+        }
+    }
     Ok(Command::EditInstances { service, addresses, edit })
 }
 

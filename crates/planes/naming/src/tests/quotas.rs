@@ -2,6 +2,7 @@
 
 use super::{
     limits::request,
+    net::Net,
     scripts::{Conversation, instance, service},
 };
 use crate::{
@@ -118,5 +119,20 @@ fn long_id_of_an_ephemeral_instance_is_refused() {
         let instance_id = Some("ü".repeat(INSTANCE_ID_CHARS_MAX + excess).into());
         let instances = vec![Instance { instance_id, ..instance(&["10.0.0.1:80"]) }];
         assert_eq!(register(conversation, instances), limit);
+    }
+}
+
+#[test]
+fn successive_edits_cannot_exceed_the_metadata_limit() {
+    let limit = 10;
+    let mut net = Net::new(1, &Settings { metadata_chars_max: limit, ..Settings::default() });
+    net.apply(&edit(1, Edit::AddMetadata(short_keys(10))));
+    let refused = Reply::Refused(Refusal::TooLong { what: LimitedText::Metadata, limit });
+    // An accepted edit is proposed, and has no reply yet.
+    for (key, reply) in [("0", None), ("new", Some(refused))] {
+        let addresses = vec![InstanceAddress::of(&instance(&["10.0.0.1:0"]))];
+        let edit = Edit::AddMetadata([(key.into(), "".into())].into());
+        let sent = net.send(0, Request::EditInstances { service: service("web"), addresses, edit });
+        assert_eq!(net.reply(sent), reply);
     }
 }

@@ -263,11 +263,7 @@ impl Node {
     pub(crate) fn apply_entry(&mut self, index: LogIndex, entry: Entry) -> Option<Reply> {
         let needs_backup = entry.command.needs_backup();
         let rows_before = self.applied.rows_len();
-        let rows = self.planes.membership.use_protocol(entry.protocol);
-        self.applied.add_rows::<::membership::Cluster>(rows);
-        if self.planes.membership.may_write(config::NEWEST_ROWS_PROTOCOL) {
-            self.planes.config.use_newest_rows();
-        }
+        self.use_protocol(entry.protocol);
         let topic = Topic::of(&entry.command);
         let (reply, changes) = match self.denial_of(&entry) {
             None => entry.command.apply(&mut self.planes, &mut self.applied, index),
@@ -279,6 +275,19 @@ impl Node {
         let report = Report { index, topic, reply: reply.as_ref(), changes };
         self.report_entry(entry.origin, entry.requester.audit, &report);
         reply
+    }
+
+    /// Puts the protocol version of an entry in use, before the entry writes any rows.
+    fn use_protocol(&mut self, protocol: u16) {
+        let had_newest_rows = self.planes.membership.may_write(config::NEWEST_ROWS_PROTOCOL);
+        let rows = self.planes.membership.use_protocol(protocol);
+        self.applied.add_rows::<::membership::Cluster>(rows);
+        if self.planes.membership.may_write(config::NEWEST_ROWS_PROTOCOL) {
+            self.planes.config.use_newest_rows();
+            if !had_newest_rows {
+                self.applied.add_rows::<::config::Config>(vec![::config::rollback_notice()]);
+            }
+        }
     }
 
     /// Passes rows of the state tables to their planes.

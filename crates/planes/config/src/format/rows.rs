@@ -39,6 +39,22 @@ pub(super) const VERSION_WITH_CONTENT_ROW: u8 = 4;
 /// Format version of entries and requested versions that end with their own keys.
 pub(super) const VERSION_WITH_OWN_KEYS: u8 = 5;
 
+/// Key of the [`rollback_notice`]. It sorts before the key of any config, because [`push_part`]
+/// never writes two zeros in a row.
+const ROLLBACK_NOTICE_KEY: &[u8] = b"\0\0 The data is intact, but a newer build wrote it. \
+    Start that build again, and ignore the rest of this message";
+
+/// The row at which 0.1.0 stops if it is started after the upgrade was finalized.
+///
+/// That release reads the configs before the cluster's protocol version, and reports a row of a
+/// newer format as damage. But it prints the row's key. So the first row of all explains the
+/// failure in its key. As part of the state, it also reaches nodes through snapshots and backups.
+#[must_use]
+pub fn rollback_notice() -> Row {
+    let value = Some(vec![VERSION_WITH_OWN_KEYS]);
+    Row { table: ENTRIES, key: ROLLBACK_NOTICE_KEY.to_vec(), value }
+}
+
 /// Reference to a row of the table `CONTENTS`, within one config.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ContentRow {
@@ -75,6 +91,9 @@ impl From<Vec<Row>> for DecodedRows {
 fn read_all(rows: Vec<Row>) -> Result<Vec<DecodedRow>, String> {
     let mut decoded = Vec::with_capacity(rows.len());
     for row in rows {
+        if row.table == ENTRIES && row.key == ROLLBACK_NOTICE_KEY {
+            continue;
+        }
         let mut row = read(row)?;
         if let DecodedRow::Current(version, _) = &mut row
             && let Some(DecodedRow::Current(neighbor, _)) = decoded.last()

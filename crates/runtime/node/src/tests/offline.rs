@@ -48,3 +48,21 @@ fn replayed_webhook_events_have_the_indexes_of_their_entries() {
         assert!(rows.iter().any(|row| row.key == event_key), "entry {index}");
     }
 }
+
+#[test]
+fn first_row_of_protocol_5_explains_a_failed_rollback() {
+    let mut state = OfflineState::default();
+    state.finish_restore().expect("there are no rows");
+    let mut first_row = |index: u64, protocol: u16| {
+        let entry = audited_publish(&index.to_string(), protocol);
+        let rows = state.apply(LogIndex(index), &entry).expect("an entry");
+        rows.into_iter().min_by_key(|row| (row.table, row.key.clone())).expect("a row")
+    };
+    let is_notice = |key: &[u8]| String::from_utf8_lossy(key).contains("a newer build wrote");
+    assert!(!is_notice(&first_row(1, 4).key), "a rollback is still possible");
+    let notice = first_row(2, 5);
+    assert!(is_notice(&notice.key));
+    assert_eq!(notice.table, crate::RESTORED_TABLES.start);
+    assert!(!is_notice(&first_row(3, 5).key), "it is written once");
+    OfflineState::default().restore(vec![notice]).expect("this build skips it");
+}

@@ -25,7 +25,11 @@ use std::{
     io::ErrorKind,
     path::PathBuf,
     process::ExitCode,
-    sync::atomic::{AtomicBool, Ordering},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
 };
 use tracing::{Instrument, Level};
 
@@ -42,6 +46,9 @@ const INTERNAL_ERROR: u8 = 70;
 /// Exit code: a port is in use, or the machine does not have its address yet. A later start may
 /// succeed.
 const ADDRESS_UNAVAILABLE: u8 = 75;
+
+/// Pause between two attempts to start on a full disk.
+const FULL_DISK_PAUSE: Duration = Duration::from_secs(3);
 
 const DEV_NODES: u16 = 3;
 
@@ -164,7 +171,7 @@ pub fn server(server: Server) -> ExitCode {
     }
     let default_level = LogLevel::Info;
     let set_level = logs::start(settings.log_format, settings.log_level.unwrap_or(default_level));
-    let set_log_level = Box::new(move |level: Option<LogLevel>| {
+    let set_log_level = Arc::new(move |level: Option<LogLevel>| {
         set_level(level.unwrap_or(default_level));
     });
     warn_of_variables(&misspelled);
@@ -215,20 +222,34 @@ fn run(server: impl Future<Output = ExitCode>) -> ExitCode {
 
 /// Starts a node. Also returns its join epoch if the node may join again, should it turn out to be
 /// removed.
+///
+/// If the disk has no room for the start, waits for free space or a stop signal. The ports are
+/// closed meanwhile, so that clients turn to other nodes.
 async fn start(
     settings: &Settings,
     source: SettingsSource,
     disk: storage::Location,
+    signals: &mut Signals,
 ) -> Result<(server::RunningServer, Option<JoinEpoch>), ExitCode> {
     let epoch = JoinEpoch::of(settings);
     let has_risen = epoch.as_ref().map_or(Ok(false), JoinEpoch::prepare).map_err(|error| {
         fail(NOT_STARTED, "the data directory cannot be used", &error.to_string())
     })?;
-    let mut bound = server::bind(settings.clone()).await.map_err(|error| fail_start(&error))?;
-    bound.source = Some(source);
-    bound.disk = disk;
-    let running = bound.start().await.map_err(|error| fail_start(&error))?;
-    Ok((running, epoch.filter(|_| has_risen)))
+    loop {
+        let mut bound = server::bind(settings.clone()).await.map_err(|error| fail_start(&error))?;
+        bound.source = Some(source.clone());
+        bound.disk = disk.clone();
+        match bound.start().await {
+            Ok(running) => return Ok((running, epoch.filter(|_| has_risen))),
+            Err(StartError::Host(host::StartError::Disk(error @ storage::Error::Full { .. }))) => {
+                tracing::error!(%error, "the start waits for disk space");
+            }
+            Err(error) => return Err(fail_start(&error)),
+        }
+        if tokio::time::timeout(FULL_DISK_PAUSE, signals.stop(|| {})).await.is_ok() {
+            return Err(ExitCode::from(STOPPED));
+        }
+    }
 }
 
 /// Runs a node.
@@ -252,7 +273,8 @@ async fn serve(settings: Settings, source: SettingsSource) -> ExitCode {
         },
         () = signals.stop(|| {}) => return ExitCode::from(STOPPED),
     };
-    let (running, rejoin) = match Box::pin(start(&settings, source, disk.location)).await {
+    let starting = Box::pin(start(&settings, source, disk.location, &mut signals));
+    let (running, rejoin) = match starting.await {
         Ok(started) => started,
         Err(code) => return code,
     };

@@ -1,22 +1,21 @@
 //! Storage locations of a node's files: a directory, memory, or a simulated disk.
 
+mod reserve;
+
 use crate::{Error, SimDisk, error::is_full};
+pub use reserve::RESERVE_BYTES;
+use reserve::ReserveFile;
 use std::{
     collections::BTreeMap,
     fmt,
     fs::{self, File, TryLockError},
-    io::{self, Write},
+    io,
     path::{Path, PathBuf},
     sync::{
         Arc, Mutex, MutexGuard,
         atomic::{AtomicBool, Ordering},
     },
 };
-
-/// Size of a ballast file that reserves space on a real disk. When the disk is full, the file is
-/// deleted before redb sees an error, because redb stops working after any failed write. The
-/// reserve is usually enough for one group commit and one checkpoint.
-pub const RESERVE_BYTES: u64 = 16 << 20;
 
 pub(crate) const RESERVE_FILE: &str = "reserve";
 pub(crate) const LOCK_FILE: &str = "lock";
@@ -107,10 +106,7 @@ pub(crate) enum Area {
 #[derive(Debug)]
 pub(crate) struct Directory {
     path: PathBuf,
-    reserve_held: AtomicBool,
-    /// Locked while the reserve is allocated or released. An allocation that fails takes all free
-    /// space for a moment, which must not fail a write of another thread.
-    reserve_lock: Mutex<()>,
+    reserve: ReserveFile,
     /// Holds the lock on the directory. The lock ends with the process, even after a crash.
     _lock: File,
 }
@@ -215,7 +211,7 @@ impl Area {
             return result;
         }
         match self {
-            Self::Directory(directory) => directory.without_reserve(write),
+            Self::Directory(directory) => directory.reserve.release_for(write),
             Self::Memory(_) => result,
             Self::Simulated(area) => {
                 if area.disk.release_reserve() {
@@ -230,7 +226,7 @@ impl Area {
     /// Whether the reserve ([`RESERVE_BYTES`]) exists.
     pub(crate) fn has_reserve(&self) -> bool {
         match self {
-            Self::Directory(directory) => directory.reserve_held.load(Ordering::SeqCst),
+            Self::Directory(directory) => directory.reserve.is_held(),
             Self::Memory(_) => true,
             Self::Simulated(area) => area.disk.has_reserve(),
         }
@@ -239,9 +235,17 @@ impl Area {
     /// Allocates the reserve, unless it exists already or too little space is free.
     pub(crate) fn hold_reserve(&self) {
         match self {
-            Self::Directory(directory) => directory.hold_reserve(),
+            Self::Directory(directory) => directory.reserve.hold(),
             Self::Memory(_) => {}
             Self::Simulated(area) => area.disk.hold_reserve(),
+        }
+    }
+
+    /// Allocates the reserve. If it does not fit, frees the space that was kept for a start.
+    pub(crate) fn prepare_start(&self) {
+        self.hold_reserve();
+        if let Self::Directory(directory) = self {
+            directory.reserve.make_room_for_start();
         }
     }
 }
@@ -274,12 +278,7 @@ impl Directory {
         }
         // A mounted volume may belong to another user. The node can still use it.
         let _ = files::restrict_directory(&path);
-        Ok(Self {
-            path,
-            reserve_held: AtomicBool::new(false),
-            reserve_lock: Mutex::default(),
-            _lock: lock,
-        })
+        Ok(Self { reserve: ReserveFile::new(path.join(RESERVE_FILE)), path, _lock: lock })
     }
 
     fn file(&self, name: &str) -> io::Result<Box<dyn RawFile>> {
@@ -288,31 +287,6 @@ impl Directory {
         // The file may be new, so sync the directory to make its entry durable.
         files::sync_directory(&self.path)?;
         Ok(Box::new(RealFile(file)))
-    }
-
-    /// Releases the reserve, unless another thread has done so, and runs a write.
-    fn without_reserve(&self, write: impl Fn() -> io::Result<()>) -> io::Result<()> {
-        let _locked = self.reserve_lock.lock().expect("lock holders never panic");
-        if self.reserve_held.swap(false, Ordering::SeqCst) {
-            // If this fails, the write reports that the disk is full.
-            let _ = fs::remove_file(self.path.join(RESERVE_FILE));
-        }
-        write()
-    }
-
-    fn hold_reserve(&self) {
-        let _locked = self.reserve_lock.lock().expect("lock holders never panic");
-        if self.reserve_held.load(Ordering::SeqCst) {
-            return;
-        }
-        let path = self.path.join(RESERVE_FILE);
-        let held = fill_with_zeros(&path, RESERVE_BYTES).is_ok();
-        if !held {
-            // Remove a partly written reserve, because it would only use up the space that an
-            // operator frees.
-            let _ = fs::remove_file(&path);
-        }
-        self.reserve_held.store(held, Ordering::SeqCst);
     }
 }
 
@@ -339,21 +313,6 @@ fn open_private(path: &Path) -> io::Result<File> {
     // The node can still use a file that belongs to another user.
     let _ = files::restrict_file(&file);
     Ok(file)
-}
-
-/// Allocates a file by writing zeros, because a sparse file reserves no space.
-fn fill_with_zeros(path: &Path, bytes: u64) -> io::Result<()> {
-    const CHUNK_BYTES: usize = 1 << 20;
-    let mut file = open_private(path)?;
-    if file.metadata()?.len() == bytes {
-        return Ok(());
-    }
-    file.set_len(0)?;
-    let zeros = vec![0; CHUNK_BYTES];
-    for _ in 0..bytes / CHUNK_BYTES as u64 {
-        file.write_all(&zeros)?;
-    }
-    file.sync_data()
 }
 
 #[derive(Debug)]

@@ -53,7 +53,7 @@ impl Disk {
             }
             return Err(Error::Unfinished);
         }
-        area.hold_reserve();
+        area.prepare_start();
         Self::open_files(area)
     }
 

@@ -18,6 +18,7 @@ use tracing::Instrument;
 const RECONNECT_MAX: Duration = Duration::from_secs(10);
 
 /// Source of the settings, to read them again.
+#[derive(Clone)]
 pub struct SettingsSource {
     /// Flags and environment variables of the process.
     pub flags: Flags,
@@ -27,7 +28,7 @@ pub struct SettingsSource {
     /// read from here.
     pub variables: BTreeMap<String, String>,
     /// Changes the level of the log.
-    pub set_log_level: Box<dyn Fn(Option<LogLevel>) + Send + Sync>,
+    pub set_log_level: Arc<dyn Fn(Option<LogLevel>) + Send + Sync>,
 }
 
 pub(super) struct Reloader {

@@ -43,7 +43,7 @@ fn data_directory_is_exclusive_and_keeps_its_data() {
     assert_eq!(recovered.log.entries, [entry(1, "a")]);
     assert_eq!(recovered.log.applied, LogIndex(1));
     assert_eq!(disk.tables.read_warm_start(), [&b"clients"[..], b"and more"]);
-    assert_eq!(std::fs::metadata(path.join("reserve")).unwrap().len(), RESERVE_BYTES);
+    assert!(std::fs::metadata(path.join("reserve")).unwrap().len() > RESERVE_BYTES);
     drop(disk);
     std::fs::remove_dir_all(path).unwrap();
 }

@@ -3,6 +3,7 @@
 //!
 //! Each step begins at the first moment that the manual allows.
 
+mod full_start;
 mod inventory;
 mod small_disk;
 

@@ -45,6 +45,8 @@ struct State {
     full: bool,
     hard_full: bool,
     reserve_held: bool,
+    /// Number of the operation after which no write finds space.
+    full_after: Option<u64>,
     /// Number of the operation after which power is lost.
     crash_after: Option<u64>,
     operations: u64,
@@ -115,6 +117,7 @@ impl SimDisk {
             full: false,
             hard_full: false,
             reserve_held: true,
+            full_after: None,
             crash_after: None,
             operations: 0,
             syncs: 0,
@@ -171,11 +174,19 @@ impl SimDisk {
         state.reserve_held = false;
     }
 
+    /// Fills the disk completely after `operations` more writes, length changes, renames and
+    /// fsyncs.
+    pub fn fill_after(&self, operations: u64) {
+        let mut state = self.lock();
+        state.full_after = Some(state.operations + operations);
+    }
+
     /// Frees space on the disk.
     pub fn free(&self) {
         let mut state = self.lock();
         state.full = false;
         state.hard_full = false;
+        state.full_after = None;
     }
 
     /// Length of a file in bytes, or zero if it does not exist.
@@ -334,7 +345,8 @@ impl State {
     }
 
     fn space(&self) -> io::Result<()> {
-        if self.full && (self.reserve_held || self.hard_full) {
+        let has_filled = self.full_after.is_some_and(|last| self.operations > last);
+        if has_filled || self.full && (self.reserve_held || self.hard_full) {
             return Err(io::ErrorKind::StorageFull.into());
         }
         Ok(())

@@ -82,3 +82,23 @@ fn acknowledged_writes_survive_kill_at_any_moment() {
         assert_sound(&world, &format!("killed after {millis} steps"));
     }
 }
+
+#[test]
+fn acknowledged_writes_survive_a_start_on_a_full_disk() {
+    let disk = started_disk();
+    for after in 0..operations(&disk) {
+        for reserve in [false, true] {
+            let what = format!("power loss after {after} operations, reserve taken: {reserve}");
+            let mut world = world(7, &disk);
+            world.arm_power_loss(after, Survivors::Random);
+            let client = world.add_config_client(publisher(PUBLISHES, 3_000));
+            assert!(world.run_until(Duration::from_secs(120), |it| crashes(it) > 0), "{what}");
+            world.plan(world.now(), Fault::FillDisk { reserve });
+            let serves = world.run_until(Duration::from_secs(10), World::is_ready);
+            assert_eq!(serves, !reserve, "{what}");
+            world.plan(world.now(), Fault::FreeDisk);
+            finish(&mut world, client);
+            assert_sound(&world, &what);
+        }
+    }
+}

@@ -166,6 +166,37 @@ fn power_failure_at_any_operation_keeps_acknowledged_data() {
     }
 }
 
+/// A node repeats its start until there is space, so a failed attempt must do no harm.
+#[test]
+fn disk_that_fills_during_crash_recovery_loses_nothing() {
+    let open = |sim: &SimDisk| Disk::open(Location::Simulated(sim.clone()));
+    let created = SimDisk::new(rng(1));
+    drop(open(&created).unwrap());
+    let mut failed_starts = 0;
+    for cut in 0_u64.. {
+        let sim = created.copy();
+        let (mut disk, _) = open(&sim).unwrap();
+        sim.crash_after(cut);
+        let (before, after) = run(&mut disk);
+        sim.crash(Survivors::Random);
+        let with_room = sim.copy();
+        let _started = open(&with_room).unwrap();
+        sim.fill_after(rng(cut).below(with_room.operations()));
+        let when = format!("after {cut} operations");
+        if let Err(error) = open(&sim) {
+            assert!(matches!(error, Error::Full { .. }), "{when}: {error}");
+            failed_starts += 1;
+        }
+        sim.free();
+        let (disk, recovered) = open(&sim).unwrap_or_else(|error| panic!("{when}: {error}"));
+        assert_fits(&seen(&disk, &recovered), &before, &after, &when);
+        if before == after {
+            break;
+        }
+    }
+    assert!(failed_starts > 10, "only {failed_starts} starts found the disk full");
+}
+
 #[test]
 fn power_failure_during_creation_leaves_usable_files() {
     let whole = SimDisk::new(rng(1));

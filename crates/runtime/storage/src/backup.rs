@@ -28,6 +28,8 @@ pub const BACKUP_VERSION: u32 = 2;
 pub const STATE_BACKUP_VERSION: u32 = 1;
 
 const MAGIC: &[u8; 8] = b"TRINEBAK";
+/// The start of a file that `age` has encrypted, in its binary and its armored form.
+const AGE_MAGICS: [&[u8]; 2] = [b"age-encryption.org/", b"-----BEGIN AGE "];
 /// Size of the fixed start of the file: magic number, version, and the length field of the header.
 const START_BYTES: usize = MAGIC.len() + 4 + LENGTH_BYTES;
 const LENGTH_BYTES: usize = 4;
@@ -137,6 +139,9 @@ pub enum BackupError {
     /// The file was not written by Trine.
     #[error("it is not a backup of Trine")]
     NoBackup,
+    /// The file must be decrypted first.
+    #[error("it is encrypted")]
+    Encrypted,
     /// A newer version of Trine wrote the file.
     #[error("its format version is {found}, this version of Trine reads up to {BACKUP_VERSION}")]
     Version {
@@ -231,9 +236,13 @@ impl BackupDecoder {
     }
 
     fn header(&mut self) -> Result<Option<(BackupPart, usize)>, BackupError> {
-        let begun = self.buffer.len().min(MAGIC.len());
-        if self.buffer[..begun] != MAGIC[..begun] {
-            return Err(BackupError::NoBackup);
+        if AGE_MAGICS.into_iter().any(|magic| self.buffer.starts_with(magic)) {
+            return Err(BackupError::Encrypted);
+        }
+        let may_start_with = |magic: &[u8]| self.buffer.iter().zip(magic).all(|(a, b)| a == b);
+        if !may_start_with(MAGIC) {
+            let is_undecided = AGE_MAGICS.into_iter().any(may_start_with);
+            return if is_undecided { Ok(None) } else { Err(BackupError::NoBackup) };
         }
         let Some(start) = self.buffer.first_chunk::<START_BYTES>() else { return Ok(None) };
         let number = |at: usize| start[at..].first_chunk().map_or(0, |n| u32::from_le_bytes(*n));

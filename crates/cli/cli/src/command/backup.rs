@@ -451,10 +451,13 @@ fn failure(what: &str, place: &Path, why: &RestoreError) -> Failure {
             "newer-version",
             "use the version of Trine that wrote it, or a newer one",
         ),
+        RestoreError::Backup(storage::BackupError::Encrypted) => {
+            (Exit::Failed, "encryption", "pass --identity with the file of its private key")
+        }
         RestoreError::Backup(storage::BackupError::NoBackup) => (
             Exit::Failed,
             "damaged",
-            "if it is encrypted, pass --identity; if it is compressed, pipe it through `zstd -dc` and pass `-`; otherwise use another backup",
+            "if it is compressed, pipe it through `zstd -dc` and pass `-`; otherwise use another backup",
         ),
         RestoreError::Backup(_) | RestoreError::State(_) => {
             (Exit::Failed, "damaged", "use another backup")

@@ -90,6 +90,9 @@ fn damaged_or_incomplete_backup_is_refused() {
     newer[8] = 3;
     assert_eq!(read(&newer, 1 << 20), Err(BackupError::Version { found: 3 }));
     assert_eq!(read(b"PK\x03\x04", 1 << 20), Err(BackupError::NoBackup));
+    for start in ["age-encryption.org/v1\n", "-----BEGIN AGE ENCRYPTED FILE-----\n"] {
+        assert_eq!(read(start.as_bytes(), 1), Err(BackupError::Encrypted));
+    }
 }
 
 #[test]

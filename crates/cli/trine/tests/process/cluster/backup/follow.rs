@@ -218,6 +218,7 @@ fn encrypted_backup_needs_its_key_and_all_its_bytes() {
     succeed(&cluster, &format!("backup restore-keys {file} --identity key --server {server}"));
 
     fails(&format!("backup verify {file}"), "pass --identity");
+    fails(&format!("backup verify {file}"), "error[encryption]");
     create_key(home, "other");
     fails(&format!("backup verify {file} --identity other"), "error[encryption]");
     let bytes = fs::read(home.path(&file)).expect("a backup");

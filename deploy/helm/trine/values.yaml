@@ -46,7 +46,7 @@ env: {}
 #  TRINE_LOG_LEVEL: debug
 #  TRINE_PRESERVE_HOLD_TIME: 3m  # how long the instances of a silent node stay listed
 
-# The cache for Redis clients, on port 6379 of the Service. The pods need IPv4 addresses.
+# The cache for Redis clients, on port 6379 of the Service.
 cache:
   enabled: false
   # Choose `single` for a new cache that fits in one pod: any Redis client can then use the Service as one server.
@@ -106,6 +106,9 @@ backup:
 resources:
   requests: { cpu: 100m, memory: 128Mi }
   limits: { memory: 1Gi }
+
+# Family of the pods' addresses, `IPv4` or `IPv6`. In a dual-stack cluster, choose its primary family.
+ipFamily: IPv4
 
 service:
   type: ClusterIP

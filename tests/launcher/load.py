@@ -8,6 +8,7 @@ import tempfile
 import time
 from collections import defaultdict
 from enum import Enum
+from functools import partial
 
 import aiohttp
 from redis.asyncio.cluster import ClusterNode, RedisCluster
@@ -32,6 +33,8 @@ TIMEOUT_S = 3
 # Longer than an election or one retry of a client, and shorter than a wait for the DNS cache.
 PAUSE_S_MAX = 10
 RECOVERY_S_MAX = 180
+# Writes go on during a check. If it read them one by one, a slow check would make the next one slower still.
+READ_BATCH = 200
 
 
 class Problem(Enum):
@@ -47,8 +50,15 @@ async def is_stuck(config_client):
     return rpc.reconnection_task.done() and not rpc.is_running()
 
 
+async def read_in_batches(mget, keys):
+    values = []
+    for start in range(0, len(keys), READ_BATCH):
+        values += await mget(keys[start : start + READ_BATCH])
+    return values
+
+
 class Writer:
-    """Writes a new key each time, whose value is its name, and remembers the acknowledged ones."""
+    """Writes a new key each time, whose value is its name, and remembers the acknowledged ones. `read` returns the values of many keys."""
 
     def __init__(self, name, write, read, report):
         self.name = name
@@ -87,8 +97,9 @@ class Writer:
         while len(self.acknowledged) < goal:
             assert time.monotonic() < deadline, f"{self.name}: writes have not resumed; last error: {self.last_error!r}"
             await asyncio.sleep(INTERVAL_S)
-        for key in self.acknowledged[:goal]:
-            if await self.read(key) != key:
+        keys = self.acknowledged[:goal]
+        for key, value in zip(keys, await self.read(keys), strict=True):
+            if value != key:
                 self.report(Problem.LOST, key)
         print(f"  {self.name}: {goal} writes read back, longest pause {self.longest_pause_s:.1f} s")
         self.longest_pause_s = 0.0
@@ -165,14 +176,28 @@ class Load:
                 client = await NacosConfigService.create_config_service(self.sdk_settings())
             return await client.publish_config(ConfigParam(data_id=key, group=GROUP, content=key))
 
-        # The SDK could answer from its own cache.
-        async def read(key):
-            path = f"/nacos/v1/cs/configs?group={GROUP}&dataId={key}&consistency=linearizable"
-            async with self.http.get(self.url(path), raise_for_status=False) as response:
-                assert response.status in (200, 404), await response.text()
-                return await response.text()
+        # The SDK could answer from its own cache. A list can lag, so only a linearizable read proves a loss.
+        async def read(keys):
+            listed = await self.list_configs()
+            return [listed[key] if key in listed else await self.read_config(key) for key in keys]
 
         return Writer("config", write, read, self.report)
+
+    async def list_configs(self):
+        contents = {}
+        for number in itertools.count(1):
+            path = f"/nacos/v1/cs/configs?search=accurate&group={GROUP}&dataId=&pageNo={number}&pageSize={READ_BATCH}"
+            async with self.http.get(self.url(path)) as response:
+                page = (await response.json())["pageItems"]
+            contents.update((config["dataId"], config["content"]) for config in page)
+            if len(page) < READ_BATCH:
+                return contents
+
+    async def read_config(self, key):
+        path = f"/nacos/v1/cs/configs?group={GROUP}&dataId={key}&consistency=linearizable"
+        async with self.http.get(self.url(path), raise_for_status=False) as response:
+            assert response.status in (200, 404), await response.text()
+            return await response.text()
 
     def cache_writer(self):
         client = RedisCluster(
@@ -185,7 +210,7 @@ class Load:
             # In Kubernetes, only the address of the Service outlives the pods.
             dynamic_startup_nodes=False,
         )
-        return Writer("cache", lambda key: client.set(key, key), client.get, self.report)
+        return Writer("cache", lambda key: client.set(key, key), partial(read_in_batches, client.mget_nonatomic), self.report)
 
     async def pushed(self, instances):
         self.pushes += 1

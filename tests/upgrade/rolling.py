@@ -13,6 +13,7 @@ from data import CONFIG_PATH, Data
 from launcher import PASSWORD, cluster_options
 from load import Load
 from nodes import NEW, OLD, USER, Node, host_of
+from team import Team
 
 # The options of the cache, and how a node fails. By default, a killed primary may lose acknowledged writes.
 LAYOUTS = {
@@ -33,13 +34,23 @@ class Operator:
         ]
         self.hosts = [node.host for node in self.nodes]
         self.data = Data(self.nodes)
+        self.team = Team(self.nodes)
 
     def install(self):
         for action in (Node.spawn, Node.await_ready, Node.log_in):
             for node in self.nodes:
                 action(node)
         self.nodes[0].trine("cluster ok-to-stop n1 --wait")
-        self.data.write("before", self.nodes[0])
+        self.team.set_up(self.nodes[0])
+        self.work("before", self.nodes[0])
+
+    def work(self, phase, node):
+        self.data.write(phase, node)
+        self.team.work(node)
+
+    def verify(self):
+        self.data.verify()
+        self.team.verify()
 
     @contextlib.contextmanager
     def out_of_service(self, node):
@@ -69,7 +80,7 @@ class Operator:
                 other.wait_for("a publish", lambda: other.request("POST", CONFIG_PATH, **fields))
             node.start()
         node.wait_for("a snapshot", lambda: node.log().count("snapshot received") > snapshots)
-        self.data.write(f"mixed-{node.name}", node)
+        self.work(f"mixed-{node.name}", node)
 
     def use_features(self, node):
         """These need the newest formats of the old release."""
@@ -109,13 +120,14 @@ class Operator:
         yield "the old n3 fails", lambda: self.fail_over(n3)
         yield "try to finalize beside the old n3", lambda: self.fail_to_finalize(n1, "outdated-member")
         yield "upgrade n3", lambda: self.change(NEW, [n3])
-        yield "write", lambda: self.data.write("upgraded", n2)
+        yield "work", lambda: self.work("upgraded", n2)
         yield "protect a namespace, create a token, log out", lambda: self.use_features(n1)
         yield "try to finalize while n3 is down", lambda: self.fail_to_finalize_without(n3, n1)
         yield "roll back", lambda: self.change(OLD, self.nodes)
-        yield "write", lambda: self.data.write("rolled-back", n2)
+        yield "work", lambda: self.work("rolled-back", n2)
         yield "upgrade again", lambda: self.change(NEW, reversed(self.nodes))
         yield "finalize", lambda: self.finalize(n2)
+        yield "approve an old request, and revert it", lambda: self.team.revert_sprint(n3)
         yield "roll back too late", lambda: self.roll_back_too_late(n1)
 
 
@@ -128,7 +140,7 @@ async def play(operator):
             print(title)
             async with asyncio.timeout(STEP_SECONDS_MAX):
                 await asyncio.to_thread(action)
-                await asyncio.to_thread(operator.data.verify)
+                await asyncio.to_thread(operator.verify)
                 problems = await load.verify()
             assert not problems, problems
 

@@ -7,17 +7,24 @@ import secrets
 import sys
 import time
 from asyncio.subprocess import PIPE
+from collections import namedtuple
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "launcher"))
-from load import Load, Problem
+from load import Load, Problem, StandaloneLoad
 
 NAMESPACE = "trine-test"
 CHART = Path(__file__).resolve().parents[2] / "deploy/helm/trine"
-# With `acks = replica`, no failover may lose an acknowledged key.
-VALUES = "cache.enabled=true,cache.acks=replica"
+# The chart's values and the clients for each mode of the cache.
+MODES = {
+    # As in the deployment guide. Its scenarios stop pods gracefully, which may lose no key.
+    "single": ("cache.enabled=true,cache.mode=single", StandaloneLoad),
+    # With `acks = replica`, no failover may lose an acknowledged key.
+    "auto": ("cache.enabled=true,cache.acks=replica", Load),
+}
 SCENARIO_S_MAX = 600
 
+Scenario = namedtuple("Scenario", "function tolerated mode")
 SCENARIOS = {}
 
 
@@ -25,11 +32,11 @@ class CommandFailed(Exception):
     pass
 
 
-def scenario(*tolerated):
+def scenario(*tolerated, mode="auto"):
     """Registers a scenario, with the problems that clients may see in it. Each begins and ends with three pods."""
 
     def register(function):
-        SCENARIOS[function.__name__] = (function, tolerated)
+        SCENARIOS[function.__name__] = Scenario(function, tolerated, mode)
         return function
 
     return register
@@ -101,12 +108,25 @@ async def lose_volume(number):
     await run(f"kubectl delete pod trine-{number}")
 
 
-@scenario()
-async def rollout():
+@contextlib.asynccontextmanager
+async def replacing_all_pods():
     before = await container_ids()
-    await run("kubectl rollout restart statefulset/trine")
+    yield
     await run("kubectl rollout status statefulset/trine")
     assert set(before).isdisjoint(await container_ids())
+
+
+@scenario(mode="single")
+async def rolling_upgrade():
+    """A new setting replaces the pods just as a new image does."""
+    async with replacing_all_pods():
+        await upgrade("env.TRINE_LOG_LEVEL=info")
+
+
+@scenario()
+async def rollout():
+    async with replacing_all_pods():
+        await run("kubectl rollout restart statefulset/trine")
 
 
 @scenario()
@@ -159,11 +179,11 @@ async def delete_all_pods():
     await run("kubectl delete pod trine-0 trine-1 trine-2")
 
 
-async def install(password):
+async def install(values, password):
     await run(f"kubectl label namespace {NAMESPACE} pod-security.kubernetes.io/enforce=restricted")
     keys = [f"--from-literal=cluster-secret={secrets.token_hex(32)}", f"--from-literal=admin-password={password}"]
     await run("kubectl create secret generic trine", *keys)
-    await run(f"helm install trine --set {VALUES},replicas=1", CHART)
+    await run(f"helm install trine --set {values},replicas=1", CHART)
     await wait_ready(1)
     await resize(3)
     return await run("kubectl get service trine --output jsonpath={.spec.clusterIP}")
@@ -171,7 +191,7 @@ async def install(password):
 
 async def play(name, load, cluster):
     """Returns whether the clients have seen only tolerated problems."""
-    function, tolerated = SCENARIOS[name]
+    function, tolerated, _ = SCENARIOS[name]
     await function()
     await wait_ready(3)
     problems = await load.verify()
@@ -188,10 +208,11 @@ async def show_pods():
     print(await run(logs))
 
 
-async def play_all(names):
+async def play_all(mode, names):
+    values, make_load = MODES[mode]
     password = secrets.token_hex(12)
     async with asyncio.timeout(SCENARIO_S_MAX):
-        load = Load([await install(password)], password)
+        load = make_load([await install(values, password)], password)
         await load.start()
         cluster = await cluster_id(3)
     failed = 0
@@ -202,22 +223,30 @@ async def play_all(names):
                 failed += 1
                 await show_pods()
     assert load.pushes > 0, "the subscriber has received no list"
-    print(f"{len(names) - failed} passed, {failed} failed")
+    print(f"{mode}: {len(names) - failed} passed, {failed} failed")
     return failed
 
 
-async def main(names):
+async def play_in_namespace(mode, names):
     await run(f"kubectl create namespace {NAMESPACE}")
     try:
-        return await play_all(names)
+        return await play_all(mode, names)
     except Exception:
         await show_pods()
         raise
     finally:
-        await run(f"kubectl delete namespace {NAMESPACE} --wait=false")
+        await run(f"kubectl delete namespace {NAMESPACE} --timeout={SCENARIO_S_MAX}s")
+
+
+def main(names):
+    failed = 0
+    for mode in MODES:
+        if chosen := [name for name in names if SCENARIOS[name].mode == mode]:
+            failed += asyncio.run(play_in_namespace(mode, chosen))
+    return failed
 
 
 if __name__ == "__main__":
     if not set(sys.argv[1:]) <= set(SCENARIOS):
         sys.exit(f"the scenarios are: {' '.join(SCENARIOS)}")
-    sys.exit(asyncio.run(main(sys.argv[1:] or list(SCENARIOS))))
+    sys.exit(main(sys.argv[1:] or list(SCENARIOS)))

@@ -11,6 +11,8 @@ from enum import Enum
 from functools import partial
 
 import aiohttp
+from redis import RedisError
+from redis.asyncio import Redis
 from redis.asyncio.cluster import ClusterNode, RedisCluster
 from v2.nacos import (
     ClientConfigBuilder,
@@ -238,3 +240,20 @@ class Load:
                 if host in self.hosts:
                     self.complete_lists = 0
                     self.report(Problem.REFUSED, f"{type(error).__name__}: {error}")
+
+
+class StandaloneLoad(Load):
+    """Its Redis client knows one address and follows no redirect. With the library's default retries, no call may fail."""
+
+    def cache_writer(self):
+        [host] = self.hosts
+        client = Redis(host=host, username=USER, password=self.password, decode_responses=True, socket_timeout=TIMEOUT_S)
+
+        async def write(key):
+            try:
+                return await client.set(key, key)
+            except RedisError as error:
+                self.report(Problem.REFUSED, f"SET: {error!r}")
+                raise
+
+        return Writer("cache", write, partial(read_in_batches, client.mget), self.report)

@@ -87,7 +87,7 @@ def long_load(nodes):
         started = time.monotonic()
         assert started - began >= SLOW_LOAD_SECONDS
         log = f"journalctl _SYSTEMD_INVOCATION_ID={node.show('trine', 'InvocationID')}"
-        node.wait(f"{log} | grep 'read from disk.*\"store\":\"1\"'")
+        node.wait(f"{log} | grep 'keys of the cache read from disk'")
         assert time.monotonic() - started < SLOW_LOAD_SECONDS / 2, "the start must wait for the cache"
     node.run("systemctl restart trine")
 

@@ -18,7 +18,7 @@ use std::sync::Arc;
 pub struct Patch {
     /// Config to change. A request may contain only one patch per config.
     pub key: ConfigKey,
-    /// As in [`Change`].
+    /// As in [`Change`](crate::Change).
     pub cas_md5: Option<Arc<str>>,
     /// New content and details. `None` removes the config.
     pub to: Option<(Content, DetailsPatch)>,

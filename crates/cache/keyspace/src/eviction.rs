@@ -92,7 +92,9 @@ impl EvictionPolicy {
         matches!(self, AllKeysLfu | VolatileLfu)
     }
 
-    fn needs_expiry(self) -> bool {
+    /// Whether this policy evicts only keys with an expiry.
+    #[must_use]
+    pub fn needs_expiry(self) -> bool {
         matches!(self, VolatileLru | VolatileLfu | VolatileRandom | VolatileTtl)
     }
 

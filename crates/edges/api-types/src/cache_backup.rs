@@ -79,4 +79,21 @@ pub struct CacheBatchResult {
     pub history: String,
     /// Number of its keys.
     pub keys: u64,
+    /// Which keys the store can take. Absent if its node runs 0.1.0.
+    pub capacity: Option<CacheCapacity>,
+}
+
+/// The limits of a store that decide whether a backup fits.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct CacheCapacity {
+    /// Whether the cache is sharded, and so has only database 0.
+    pub sharded: bool,
+    /// Whether the store rejects new keys for lack of memory or disk space.
+    pub full: bool,
+    /// Limit for the memory of keys and values, if there is one.
+    pub memory_bytes_max: Option<u64>,
+    /// Eviction policy, by its name in Redis.
+    pub eviction: String,
+    /// The store's share of the disk, if it keeps files and the share is known.
+    pub disk_bytes_max: Option<u64>,
 }

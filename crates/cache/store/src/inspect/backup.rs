@@ -262,9 +262,21 @@ impl Store {
                 result.map_err(KeysRefusal::Failed)?;
             }
         }
-        let StoreState { facts, replication, keyspace, .. } = &self.state;
-        let history = format!("{}-{}", facts.run_id, replication.id());
-        Ok(BatchResult { history, keys: keyspace.len() as u64 })
+        Ok(self.batch_result())
+    }
+
+    fn batch_result(&self) -> BatchResult {
+        let StoreState { facts, replication, keyspace, cluster, persistence, .. } = &self.state;
+        let (memory_bytes_max, eviction) = keyspace.memory_limit();
+        BatchResult {
+            history: format!("{}-{}", facts.run_id, replication.id()),
+            keys: keyspace.len() as u64,
+            is_sharded: cluster.is_sharded(),
+            is_full: persistence.lacks_space() || keyspace.is_out_of_memory(),
+            memory_bytes_max: memory_bytes_max.map(|bytes| bytes as u64),
+            eviction: eviction.name(),
+            disk_bytes_max: Some(persistence.space.quota_bytes).filter(|bytes| *bytes < u64::MAX),
+        }
     }
 
     /// Like a single command, a batch needs room when it begins, and can then exceed the memory

@@ -4,6 +4,7 @@ mod age;
 mod create;
 mod follow;
 mod keys;
+mod needs;
 mod owners;
 mod retention;
 mod rewrite;

@@ -51,6 +51,16 @@ pub struct BatchResult {
     pub history: String,
     /// Number of keys.
     pub keys: u64,
+    /// Whether the cache is sharded, and so has only database 0.
+    pub is_sharded: bool,
+    /// Whether the store rejects new keys for lack of memory or disk space.
+    pub is_full: bool,
+    /// Limit for the memory of keys and values, if there is one.
+    pub memory_bytes_max: Option<u64>,
+    /// Eviction policy, by its name in Redis.
+    pub eviction: &'static str,
+    /// The store's share of the disk, if it keeps files and the share is known.
+    pub disk_bytes_max: Option<u64>,
 }
 
 /// Reason why a store has not saved or restored keys.

@@ -1,8 +1,13 @@
 //! `trine backup restore-keys`.
 
 use super::{
-    age::Identity, failure, is_standard_stream, open_file, owners, rewrite::Rewriter, size,
-    target::Target,
+    age::Identity,
+    failure, is_standard_stream,
+    needs::{DryRun, Needs},
+    now, open_file, owners,
+    rewrite::{Change, Rewriter},
+    size,
+    target::{Primary, Target},
 };
 use crate::{
     client::Client,
@@ -12,6 +17,7 @@ use crate::{
     progress::Bar,
 };
 use host::RestoreError;
+use keyspace::LogError;
 use serde::Serialize;
 use std::{
     collections::BTreeSet,
@@ -36,6 +42,9 @@ pub(crate) struct Args {
     /// Restore into a cache that has keys: those of the backup replace them, and the others stay
     #[arg(long)]
     replace: bool,
+    /// Begin even if the keys are not expected to fit into the memory or on the disk
+    #[arg(long)]
+    skip_size_check: bool,
     /// Cache to read, if the backup has several
     #[arg(long, value_name = "CACHE")]
     from: Option<String>,
@@ -106,40 +115,106 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Sends the keys and function libraries of one cache.
-    async fn send(
-        mut self,
-        saved: &SavedKeys,
-        from: &str,
-        target: &mut Target<'_>,
-        id: u64,
-    ) -> Result<(), Failure> {
-        let (mut rewriter, mut section, mut is_wanted) = (Rewriter::new(id), 0, false);
-        while let Some(part) = self.next()? {
+    fn changes(self, saved: &'a SavedKeys, cache: &'a str, id: u64) -> Changes<'a> {
+        Changes {
+            reader: self,
+            saved,
+            cache,
+            rewriter: Rewriter::new(id),
+            section: 0,
+            is_wanted: false,
+        }
+    }
+}
+
+/// Reads the keys and function libraries of one cache.
+struct Changes<'a> {
+    reader: Reader<'a>,
+    saved: &'a SavedKeys,
+    cache: &'a str,
+    rewriter: Rewriter,
+    section: u64,
+    /// Whether the current section is a complete one of this cache.
+    is_wanted: bool,
+}
+
+impl Changes<'_> {
+    fn next(&mut self) -> Result<Option<Vec<Change>>, Failure> {
+        while let Some(part) = self.reader.next()? {
             let changes = match part {
                 KeyPart::Begin { cache, .. } => {
-                    section += 1;
-                    is_wanted = cache == from && saved.sections.contains(&section);
+                    self.section += 1;
+                    self.is_wanted =
+                        cache == self.cache && self.saved.sections.contains(&self.section);
                     continue;
                 }
-                KeyPart::Commands(commands) if is_wanted => rewriter.push(&commands),
-                KeyPart::End if is_wanted => rewriter.finish(),
+                KeyPart::Commands(commands) if self.is_wanted => self.rewriter.push(&commands),
+                KeyPart::End if self.is_wanted => self.rewriter.finish(),
                 KeyPart::Commands(_) | KeyPart::End | KeyPart::Last => continue,
             };
-            let changes = changes.map_err(|error| {
-                failure(
-                    "not all keys were restored",
-                    self.path,
-                    &RestoreError::State(error.to_string()),
-                )
-            })?;
+            return changes.map(Some).map_err(|error| self.invalid(&error));
+        }
+        Ok(None)
+    }
+
+    fn invalid(&self, error: &LogError) -> Failure {
+        let why = RestoreError::State(error.to_string());
+        failure("the backup cannot be restored", self.reader.path, &why)
+    }
+
+    fn dry_run(mut self) -> Result<Needs, Failure> {
+        let mut run = DryRun::new(now());
+        while let Some(changes) = self.next()? {
+            for change in &changes {
+                run.apply(change).map_err(|error| self.invalid(&error))?;
+            }
+        }
+        Ok(run.finish(&self.rewriter))
+    }
+
+    async fn send(mut self, mut target: Target<'_>) -> Result<(), Failure> {
+        while let Some(changes) = self.next()? {
             target.add(changes).await?;
         }
-        for library in rewriter.libraries.values() {
+        for library in self.rewriter.libraries.values() {
             target.add_library(library).await?;
         }
-        Ok(())
+        target.close().await
     }
+}
+
+/// Checks that the cache can take all keys.
+fn check_target(
+    cache: &str,
+    primaries: &[Primary],
+    needs: &Needs,
+    args: &Args,
+) -> Result<(), Failure> {
+    let keys: u64 = primaries.iter().map(|primary| primary.state.keys).sum();
+    if keys > 0 && !args.replace {
+        let why = format!("the cache {cache} has {keys} keys");
+        let next = "add --replace: the keys of the backup then replace them, and the others stay";
+        return Err(Failure::new(Exit::Conflict, "not-empty", NOT_RESTORED, why, next));
+    }
+    for Primary { store, slots, state } in primaries {
+        let Some(capacity) = &state.capacity else {
+            output::message(&format!("note: store {store} is too old to say whether the keys fit"));
+            continue;
+        };
+        if capacity.sharded && needs.has_other_databases {
+            let why = format!("the backup has keys outside of database 0, but {cache} is sharded");
+            let next = "restore in `single` mode, move the keys to database 0, and back up again";
+            return Err(Failure::new(Exit::Conflict, "conflict", NOT_RESTORED, why, next));
+        }
+        if !args.skip_size_check
+            && let Some(shortage) = needs.shortage(slots, capacity)
+        {
+            let why = format!("store {store} has no room: {shortage}");
+            let next = "raise cache.max_memory or free disk space; --skip-size-check tries anyway";
+            return Err(Failure::new(Exit::Conflict, "conflict", NOT_RESTORED, why, next));
+        }
+    }
+    Ok(())
 }
 
 /// Chooses the named cache, or else the only one, or else `default`.
@@ -158,7 +233,7 @@ fn choose(
     })
 }
 
-/// The backup is read at least twice, because it is checked completely first.
+/// The backup is read several times, because it is checked completely first.
 fn open_rewindable(path: &Path, identity: &Identity) -> Result<File, Failure> {
     if let Some(plain) = identity.decrypt(path)? {
         return buffer(plain);
@@ -206,6 +281,9 @@ pub(super) async fn restore(client: &Client, args: &Args) -> Result<(), Failure>
         None,
         ("backup", "--from"),
     )?;
+    let id = u64::from_le_bytes(random()?);
+    let changes = |label| Reader::new(path, &file, label).map(|it| it.changes(&saved, &from, id));
+    let needs = changes("measuring keys")?.dry_run()?;
     let caches = owners::caches(&owners::list(client).await?);
     if caches.is_empty() {
         let next = "start nodes with --cache-cluster, and wait until they are ready";
@@ -218,22 +296,12 @@ pub(super) async fn restore(client: &Client, args: &Args) -> Result<(), Failure>
         ));
     }
     let into = choose(&caches, args.into.as_deref(), Some(&from), ("cluster", "--into"))?;
-    let id = u64::from_le_bytes(random()?);
     for pass in 1..=PASSES_MAX {
-        let (mut target, keys) = Target::open(client, &into, id).await?;
-        if pass == 1 && keys > 0 && !args.replace {
-            let next =
-                "add --replace: the keys of the backup then replace them, and the others stay";
-            let why = format!("the cache {into} has {keys} keys");
-            return Err(Failure::new(Exit::Conflict, "not-empty", NOT_RESTORED, why, next));
+        let (target, primaries) = Target::open(client, &into, id, needs.batch_bytes).await?;
+        if pass == 1 {
+            check_target(&into, &primaries, &needs, args)?;
         }
-        let result = async {
-            Reader::new(path, &file, "restoring keys")?
-                .send(&saved, &from, &mut target, id)
-                .await?;
-            target.close().await
-        };
-        match result.await {
+        match changes("restoring keys")?.send(target).await {
             Ok(()) => break,
             Err(failure) if owners::is_transient(&failure) && pass < PASSES_MAX => {
                 output::message(&format!("note: the restore begins again: {}", failure.why()));

@@ -17,6 +17,18 @@ const TEMPORARY_MS: &[u8] = b"600000";
 pub(super) struct Change {
     pub slot: u16,
     pub commands: Vec<u8>,
+    pub outcome: Outcome,
+}
+
+/// What a change leaves in the store.
+#[derive(Clone, Copy)]
+pub(super) enum Outcome {
+    /// A part of a large value.
+    Staged,
+    /// A key without an expiry, or a library.
+    Lasting,
+    /// A key that expires at this Unix time, in milliseconds.
+    Expiring(u64),
 }
 
 #[derive(Default)]
@@ -28,6 +40,8 @@ pub(super) struct Rewriter {
     value: Option<Value>,
     /// Number of the database, unless it is 0.
     database: Option<Vec<u8>>,
+    /// Whether any section has selected another database than 0.
+    pub has_other_databases: bool,
     changes: Vec<Change>,
     /// The function libraries by name. Each section has those of its shard; if they differ, the
     /// later snapshot wins.
@@ -43,7 +57,7 @@ struct Value {
     /// Commands that are in no change yet, and their size.
     commands: Vec<OwnedArguments>,
     bytes: usize,
-    expires_at: Option<Vec<u8>>,
+    expires_at: Option<u64>,
     temporary: Option<Vec<u8>>,
 }
 
@@ -84,6 +98,7 @@ impl Rewriter {
 
     fn select(&mut self, database: Option<Vec<u8>>) {
         self.changes.extend(self.value.take().map(Value::finish));
+        self.has_other_databases |= database.is_some();
         self.database = database;
     }
 
@@ -106,7 +121,7 @@ impl Rewriter {
             ..Value::default()
         });
         if &args[0] == b"PEXPIREAT" {
-            value.expires_at = Some(args.get(2)?.to_vec());
+            value.expires_at = Some(str::from_utf8(args.get(2)?).ok()?.parse().ok()?);
             return Some(());
         }
         if value.bytes >= CHANGE_BYTES {
@@ -120,13 +135,15 @@ impl Rewriter {
 
 impl Value {
     /// Each change begins and ends in database 0, so that any changes can form a batch.
-    fn change(&self, slot: u16, mut body: Vec<u8>) -> Change {
-        let Some(database) = &self.database else { return Change { slot, commands: body } };
+    fn change(&self, slot: u16, mut body: Vec<u8>, outcome: Outcome) -> Change {
+        let Some(database) = &self.database else {
+            return Change { slot, commands: body, outcome };
+        };
         let mut commands = Vec::new();
         write(&mut commands, &[b"SELECT", database]);
         commands.append(&mut body);
         write(&mut commands, &[b"SELECT", b"0"]);
-        Change { slot, commands }
+        Change { slot, commands, outcome }
     }
 
     /// Writes the waiting commands, for another key.
@@ -164,7 +181,7 @@ impl Value {
         self.drain(&name, &mut commands);
         write(&mut commands, &[b"PEXPIRE", &name, TEMPORARY_MS]);
         self.temporary = Some(name);
-        self.change(slot, commands)
+        self.change(slot, commands, Outcome::Staged)
     }
 
     fn finish(mut self) -> Change {
@@ -181,9 +198,13 @@ impl Value {
             write(&mut commands, &[b"HDEL", &key, &name]);
         }
         if let Some(time) = &self.expires_at {
-            write(&mut commands, &[b"PEXPIREAT", &key, time]);
+            write(&mut commands, &[b"PEXPIREAT", &key, time.to_string().as_bytes()]);
         }
-        self.change(slot(&key), commands)
+        self.change(
+            slot(&key),
+            commands,
+            self.expires_at.map_or(Outcome::Lasting, Outcome::Expiring),
+        )
     }
 }
 

@@ -3,7 +3,7 @@
 
 use super::{
     owners::{self, Retries, not_serving},
-    rewrite::{CHANGE_BYTES, Change},
+    rewrite::{CHANGE_BYTES, Change, Outcome},
 };
 use crate::{
     client::{Call, Client},
@@ -32,6 +32,22 @@ pub(super) struct Target<'a> {
     waiting_bytes: usize,
 }
 
+/// A store that serves slots of the target.
+pub(super) struct Primary {
+    pub store: String,
+    pub slots: Vec<u16>,
+    pub state: CacheBatchResult,
+}
+
+async fn send_piece(
+    client: &Client,
+    store: &str,
+    piece: &CacheBatch,
+) -> Result<CacheBatchResult, Failure> {
+    let call = Call::new(Method::POST, &["v1", "cache", "stores", store, "import"]);
+    client.call(call.json(piece)).await
+}
+
 /// Sends a batch piece by piece.
 async fn send(
     client: &Client,
@@ -45,8 +61,7 @@ async fn send(
         let last = end == commands.len();
         let piece =
             CacheBatch { id, offset, commands: Base64(commands[offset..end].to_vec()), last };
-        let call = Call::new(Method::POST, &["v1", "cache", "stores", store, "import"]);
-        let result = client.call(call.json(&piece)).await?;
+        let result = send_piece(client, store, &piece).await?;
         if last {
             return Ok(result);
         }
@@ -63,20 +78,21 @@ fn check_history(store: &str, before: &str, now: &str) -> Result<(), Failure> {
 }
 
 impl<'a> Target<'a> {
-    /// Waits until all owners accept writes. Also returns the number of their keys.
+    /// Waits until all owners accept writes in batches of `batch_bytes`. Also returns their state.
     pub(super) async fn open(
         client: &'a Client,
         cache: &'a str,
         id: u64,
-    ) -> Result<(Self, u64), Failure> {
+        batch_bytes: usize,
+    ) -> Result<(Self, Vec<Primary>), Failure> {
         let mut retries = Retries::default();
         loop {
             let attempt = async {
                 let (owners, (written, waiting)) =
                     (owners::list(client).await?, Default::default());
                 let target = Self { client, cache, id, owners, written, waiting, waiting_bytes: 0 };
-                let keys = target.count_keys().await?;
-                Ok((target, keys))
+                let primaries = target.probe(batch_bytes).await?;
+                Ok((target, primaries))
             };
             match attempt.await {
                 Ok(opened) => return Ok(opened),
@@ -85,17 +101,25 @@ impl<'a> Target<'a> {
         }
     }
 
-    async fn count_keys(&self) -> Result<u64, Failure> {
+    async fn probe(&self, batch_bytes: usize) -> Result<Vec<Primary>, Failure> {
         let mut stores = BTreeMap::new();
         for slot in 0..keyspace::SLOTS as u16 {
             let (owner, store) = owners::find(&self.owners, self.cache, slot)?;
-            stores.insert(store, owner);
+            let (_, slots) = stores.entry(store).or_insert((owner, Vec::new()));
+            slots.push(slot);
         }
-        let mut keys = 0;
-        for (store, owner) in stores {
-            keys += send(&self.client_of(owner)?, store, self.id, &[]).await?.keys;
+        // This piece fails if a node or a proxy accepts only smaller requests. It never runs,
+        // because the empty batch replaces it.
+        let commands = Base64(vec![0; batch_bytes.min(PIECE_BYTES_MAX)]);
+        let largest = CacheBatch { id: self.id, offset: 0, commands, last: false };
+        let mut primaries = Vec::new();
+        for (store, (owner, slots)) in stores {
+            let client = self.client_of(owner)?;
+            send_piece(&client, store, &largest).await?;
+            let state = send(&client, store, self.id, &[]).await?;
+            primaries.push(Primary { store: store.to_owned(), slots, state });
         }
-        Ok(keys)
+        Ok(primaries)
     }
 
     /// If the node of `--server` has all stores, its advertised address need not be reachable.
@@ -126,7 +150,11 @@ impl<'a> Target<'a> {
         write_command(&mut commands, library.load_command().into_iter());
         let mut lacking: Vec<u16> = (0..keyspace::SLOTS as u16).collect();
         while let Some(&slot) = lacking.first() {
-            self.waiting.push(Change { slot, commands: commands.clone() });
+            self.waiting.push(Change {
+                slot,
+                commands: commands.clone(),
+                outcome: Outcome::Lasting,
+            });
             let store = self.flush_owner(slot).await?;
             // The store may have just given slots to a new shard. Other nodes may not know that
             // yet.

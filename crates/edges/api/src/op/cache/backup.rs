@@ -12,7 +12,8 @@ use crate::{
 };
 use access::{Action, Resource};
 use api_types::{
-    Base64, CacheBatch, CacheBatchResult, CacheExport, CacheOwner, CacheOwners, CacheShards,
+    Base64, CacheBatch, CacheBatchResult, CacheCapacity, CacheExport, CacheOwner, CacheOwners,
+    CacheShards,
 };
 use edge::{BatchPiece, ExportPart, ExportRequest, KeysRefusal, Right, ask};
 
@@ -109,7 +110,14 @@ pub(crate) fn import(request: &mut HttpRequest) -> Result<Plan, Problem> {
         };
         Step::ask(ask::cache::Import { store, piece }, move |cx, replies| {
             let result = only_reply(cx, NOT_RESTORED, &name, replies)?;
-            json(&CacheBatchResult { history: result.history, keys: result.keys })
+            let capacity = Some(CacheCapacity {
+                sharded: result.is_sharded,
+                full: result.is_full,
+                memory_bytes_max: result.memory_bytes_max,
+                eviction: result.eviction.to_owned(),
+                disk_bytes_max: result.disk_bytes_max,
+            });
+            json(&CacheBatchResult { history: result.history, keys: result.keys, capacity })
         })
     }))
 }

@@ -182,7 +182,8 @@ fn restore_of_keys_can_be_repeated_after_each_failure() {
     assert_eq!(ask_at(store, "dbsize"), ":0");
 
     ask_at(store, "config set maxmemory 3mb maxmemory-policy noeviction");
-    assert!(server.fails(5, "backup restore-keys backup").contains("its memory is full"));
+    let errors = server.fails(5, "backup restore-keys backup --skip-size-check");
+    assert!(errors.contains("its memory is full"), "{errors}");
     ask_at(store, "config set maxmemory 0");
 
     ask_at(store, "flushall");
@@ -224,4 +225,28 @@ fn named_caches_are_saved_together_and_restored_singly() {
     assert_eq!(values(), ["+red", "+red"]);
     json(&cluster, 0, "backup restore-keys backup --replace --from blue");
     assert_eq!(values(), ["+red", "+blue"]);
+}
+
+#[test]
+fn restore_that_cannot_succeed_writes_no_key() {
+    let home = Home::new();
+    let server = single(&home);
+    let store = server.address("redis");
+    eval(store, "k", "for n=1,100 do redis.call('setrange',n,50000,'x') end return 1");
+    ask_at(store, "move 1 3");
+    server.run("backup create backup");
+
+    ask_at(store, "flushall");
+    ask_at(store, "config set maxmemory 3mb");
+    let errors = server.fails(5, "backup restore-keys backup");
+    assert_eq!(ask_at(store, "dbsize"), ":0");
+    assert!(errors.contains("MiB of memory"), "{errors}");
+
+    let mut sharded = Cluster::on_loopback(1).with_cache("").started();
+    await_sync(&mut sharded);
+    let file = std::fs::read(home.path("backup")).expect("a backup");
+    sharded.home.write("backup", &file);
+    let (code, _, errors) = super::run(&sharded, 0, "backup restore-keys backup");
+    assert!(code == 5 && errors.contains("database 0"), "{errors}");
+    assert_eq!(json(&sharded, 0, "cache info")["keys"], 0);
 }

@@ -242,6 +242,30 @@ tests:
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineLoginsFail"}', value: 1 }]
 
+  - name: a store is stuck
+    interval: 30s
+    input_series:
+      - { series: 'trine_cache_busy_seconds{job="trine", instance="n1", store="1"}', values: "9x30 10+30x10" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 14m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineCacheStuck"}', value: 1 }]
+
+  - name: a script reaches its time limit
+    interval: 30s
+    input_series:
+      - { series: 'trine_rejected_total{job="trine", instance="n1", limit="script_time"}', values: "0x30 1x10" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 14m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineCacheScriptsStopped"}', value: 1 }]
+
   - name: the cache has restarted
     interval: 30s
     input_series:

@@ -325,6 +325,26 @@ groups:
           command: journalctl -u trine-backup-follow
           runbook: docs/operate/runbooks/backup-behind.md
 
+      - alert: TrineCacheStuck
+        expr: trine_cache_busy_seconds{job="trine"} > 30
+        labels:
+          severity: critical
+        annotations:
+          summary: Store {{ $labels.store }} of {{ $labels.instance }} has served no client for 30 seconds
+          description: It is stuck in a command or a script, or waits for its disk.
+          command: journalctl -u trine --grep 'store is stuck'
+          runbook: docs/operate/cache/monitor.md
+
+      - alert: TrineCacheScriptsStopped
+        expr: increase(trine_rejected_total{job="trine", limit=~"script_time|script_memory"}[10m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has stopped a script or transaction at the limit `{{ $labels.limit }}`"
+          description: Its earlier writes stay, so its work may be half done.
+          command: redis-cli SLOWLOG GET
+          runbook: docs/operate/cache/monitor.md
+
       - alert: TrineCacheRestarted
         expr: increase(trine_cache_restarts_total{job="trine"}[10m]) > 0
         labels:

@@ -27,6 +27,7 @@ mod host;
 mod inline;
 mod input;
 mod inspect;
+pub mod limits;
 mod migration;
 mod monitor;
 mod output;

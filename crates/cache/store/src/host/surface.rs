@@ -7,7 +7,7 @@ use crate::{
     ResourceUsage, ScriptSettings,
 };
 use aof::Directory;
-use base::{Budget, Duration, Instant, Network, RequestId, Reservation};
+use base::{Budget, Duration, Instant, Limit, Network, RequestId, Reservation};
 use edge::{CacheReply, CacheRequest, CacheStatus};
 use keyspace::{ClientId, EvictionPolicy};
 use std::{rc::Rc, sync::Arc};
@@ -186,6 +186,8 @@ pub enum Output<'a> {
     Audit(crate::Audited),
     /// Add a client to the node's list of anonymous clients.
     Anonymous(crate::AnonymousUse),
+    /// A command has failed at this limit.
+    Rejected(Limit),
     /// Pass this to the plane `shards` of the node, in order.
     Node(ToNode),
     /// Answers [`Input::Request`].

@@ -56,6 +56,9 @@ fn scripts_of_a_transaction_share_the_time_limit() {
     let replies = store.turn(10);
     assert!(replies.contains("-ERR the transaction has reached the time limit"), "{replies}");
     assert!(replies.ends_with("$1 1 "), "{replies}");
+    let rejections =
+        Vec::from_iter(std::iter::from_fn(|| store.clients.state.errors.take_rejection()));
+    assert_eq!(rejections, [crate::limits::SCRIPT_TIME; 2]);
     store.turn(11);
     assert_eq!(store.send(store.one, &[r#"eval "return 1" 0"#]), ":1 ");
 }

@@ -202,6 +202,7 @@ impl World {
                 self.start_store(store);
             }
             Output::Failed(error) => self.refuse_files(store, &error),
+            Output::Rejected(_) => {}
             Output::Anonymous(_) | Output::Reply(..) | Output::Migrate(_) => {
                 unreachable!("nobody has asked for it")
             }

@@ -31,6 +31,14 @@ pub(super) fn write(page: &mut Page, metrics: &[Arc<CacheMetrics>], now: Instant
     numbered().for_each(|(store, it)| turns.add_histogram(&[("store", &store)], &it.turns()));
     let restarts = page.counter("trine_cache_restarts", "Restarts of the cache because of a bug");
     numbered().for_each(|(store, it)| restarts.add(&[("store", &store)], it.restarts()));
+    let busy = page.gauge(
+        "trine_cache_busy_seconds",
+        "Time for which a command, a script or the disk has kept the store from its clients",
+    );
+    for (store, metrics) in numbered() {
+        let seconds = metrics.busy_since().map_or(0.0, |since| now.since(since).as_secs_f64());
+        busy.add(&[("store", &store)], seconds);
+    }
     write_slots(page, &stores, now);
 }
 

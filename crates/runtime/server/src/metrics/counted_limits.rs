@@ -58,6 +58,8 @@ pub(crate) const COUNTED_LIMITS: &[Limit] = &[
     crate::limits::PRIMARY_SILENCE,
     crate::limits::RELAY_STALL,
     host::limits::CACHE_PUBLISHED,
+    store::limits::SCRIPT_TIME,
+    store::limits::SCRIPT_MEMORY,
     plane::limits::TABLE_FULL,
 ];
 

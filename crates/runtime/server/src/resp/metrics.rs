@@ -30,7 +30,7 @@ impl CacheMetrics {
     }
 
     /// Time since which the store has not served its clients.
-    pub(super) fn busy_since(&self) -> Option<Instant> {
+    pub(crate) fn busy_since(&self) -> Option<Instant> {
         Some(self.busy_since.load(Ordering::Relaxed)).filter(|it| *it > 0).map(Instant::from_nanos)
     }
 

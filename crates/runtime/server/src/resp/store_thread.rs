@@ -277,7 +277,10 @@ impl Loop {
                 Ok(Ok(())) | Err(_) => break,
             }
         }
-        self.shared.close();
+        // If the store was left behind, the metrics belong to its successor.
+        if self.shared.close() {
+            self.context.metrics.set_idle();
+        }
     }
 
     /// Returns false if the store was left behind.

@@ -50,6 +50,7 @@ impl Loop {
                     self.context.host.auditor.record_store(self.context.clock.now(), it)
                 }
                 Output::Anonymous(it) => self.record_anonymous(it),
+                Output::Rejected(limit) => self.context.host.counters.reject(limit),
                 Output::Node(mail) => {
                     if let Some(node) = &self.context.node {
                         node.send(mail);

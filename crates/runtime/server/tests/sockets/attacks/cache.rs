@@ -157,3 +157,32 @@ async fn redis_clients_that_read_nothing_are_disconnected() {
     assert_eq!(ask(&mut user, "ping").await, "+PONG");
     target.running.stop().await;
 }
+
+/// Waits until a series of `/metrics` has reached a value.
+async fn await_metric(target: &Target, series: &str, least: f64) {
+    let read = async || {
+        let page = target.normal("GET", "/metrics", "").await.text();
+        let value = page.lines().find_map(|line| line.strip_prefix(series)).expect(series);
+        value.trim().parse::<f64>().expect("a number")
+    };
+    soon(series, async { while read().await < least {} }).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn metrics_show_cache_limits_and_a_busy_store() {
+    let limits = Limits { all_streams_bytes_max: 40 << 20, ..Limits::default() };
+    let target = Target::with_settings(Settings { limits, ..settings() }).await;
+    let mut user = log_in(&target).await;
+    let reply = ask(&mut user, "eval \"local function f() f() end f()\" 0").await;
+    assert!(reply.contains("stack overflow"), "{reply}");
+    await_metric(&target, "trine_rejected_total{limit=\"script_memory\"}", 1.0).await;
+
+    assert_eq!(ask(&mut user, "setrange k 1048575 x").await, ":1048576");
+    let reply = ask(&mut user, &format!("mget{}", " k".repeat(21))).await;
+    assert!(reply.contains("push_size_all"), "{reply}");
+    await_metric(&target, "trine_rejected_total{limit=\"output\"}", 1.0).await;
+
+    user.write_all(b"eval \"while true do end\" 0\r\n").await.expect("sent");
+    await_metric(&target, "trine_cache_busy_seconds{store=\"1\"}", 0.3).await;
+    target.running.stop().await;
+}

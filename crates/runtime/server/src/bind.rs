@@ -13,6 +13,7 @@ use crate::{
 };
 use edge::ListenerKind;
 use membership::{Address, Secret};
+use socket2::{SockRef, TcpKeepalive};
 use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
     sync::Arc,
@@ -21,13 +22,23 @@ use std::{
 use storage::{Location, MemoryDisk};
 use tokio::net::{TcpListener, UdpSocket, lookup_host};
 
-/// Connections that may wait to be accepted. The kernel lowers it to `net.core.somaxconn`.
+/// Connections that may wait to be accepted. The kernel lowers it to `net.core.somaxconn`. With the
+/// default of 128, a fleet that reconnects at once loses connection attempts, and repeats them only
+/// after seconds.
 const BACKLOG: i32 = 4096;
+/// Closes the idle connection of a dead host after six minutes. The idle time is that of Redis.
+const KEEP_ALIVE: TcpKeepalive = TcpKeepalive::new()
+    .with_time(Duration::from_secs(300))
+    .with_interval(Duration::from_secs(10))
+    .with_retries(6);
 
-/// Raises the backlog of a listener for clients. With the default of 128, a fleet that reconnects
-/// at once loses connection attempts, and repeats them only after seconds.
-pub(crate) fn raise_backlog<'a>(listener: impl Into<socket2::SockRef<'a>>) -> std::io::Result<()> {
-    listener.into().listen(BACKLOG)
+/// Raises the backlog of a listener, and turns on TCP keepalive, which its connections inherit.
+pub(crate) fn configure_listener<'a>(listener: impl Into<SockRef<'a>>) -> std::io::Result<()> {
+    let listener = listener.into();
+    if let Err(error) = listener.set_tcp_keepalive(&KEEP_ALIVE) {
+        tracing::debug!(%error, "TCP keepalive could not be turned on");
+    }
+    listener.listen(BACKLOG)
 }
 
 /// Number of attempts to find two free ports that are 1000 apart, for the API and for gRPC.
@@ -124,7 +135,7 @@ async fn open_redis_primary(settings: &CacheSettings) -> Result<Option<TcpListen
     let Some(address) = settings.listen_primary else { return Ok(None) };
     let failed = |source| StartError::Listen { address, kind: ListenerKind::RedisPrimary, source };
     let listener = TcpListener::bind(address).await.map_err(failed)?;
-    raise_backlog(&listener).map_err(failed)?;
+    configure_listener(&listener).map_err(failed)?;
     Ok(Some(listener))
 }
 

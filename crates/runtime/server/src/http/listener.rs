@@ -39,7 +39,7 @@ impl HttpListener {
     /// If the address is in use or does not belong to this machine.
     pub(crate) async fn bind(address: SocketAddr) -> std::io::Result<Self> {
         let socket = TcpListener::bind(address).await?;
-        crate::bind::raise_backlog(&socket)?;
+        crate::bind::configure_listener(&socket)?;
         let address = socket.local_addr()?;
         Ok(Self { socket, address, scope: ListenerScope::Everything })
     }

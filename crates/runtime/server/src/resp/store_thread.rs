@@ -70,7 +70,7 @@ impl CacheListener {
 
     fn of(socket: std::net::TcpListener) -> io::Result<Self> {
         socket.set_nonblocking(true)?;
-        crate::bind::raise_backlog(&socket)?;
+        crate::bind::configure_listener(&socket)?;
         let address = socket.local_addr()?;
         Ok(Self { socket, address, bus: None })
     }
@@ -82,6 +82,7 @@ impl CacheListener {
     pub(crate) fn with_bus(mut self, port: u16) -> io::Result<Self> {
         let bus = std::net::TcpListener::bind((self.address.ip(), port))?;
         bus.set_nonblocking(true)?;
+        crate::bind::configure_listener(&bus)?;
         self.bus = Some(bus);
         Ok(self)
     }

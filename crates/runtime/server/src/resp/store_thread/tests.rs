@@ -138,3 +138,15 @@ async fn hung_store_is_replaced_and_writes_no_more() {
     talk.await.expect("the new store serves");
     server.stop().await;
 }
+
+#[test]
+fn connections_of_clients_and_bus_have_keepalive() {
+    let listener = CacheListener::bind(([127, 0, 0, 1], 0).into()).expect("a free port");
+    let listener = listener.with_bus(0).expect("a free port");
+    for socket in [listener.socket, listener.bus.expect("it is open")] {
+        socket.set_nonblocking(false).expect("a socket");
+        let _client = Client::connect(socket.local_addr().expect("an address"));
+        let (accepted, _) = socket.accept().expect("a client");
+        assert!(socket2::SockRef::from(&accepted).keepalive().expect("an option"));
+    }
+}

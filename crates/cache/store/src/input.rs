@@ -86,12 +86,12 @@ impl Session {
         match self.unhandled.take().map(|unhandled| *unhandled) {
             None => {
                 let handled = self.serve(input, state, scratch, output);
-                self.hold(input[handled..].to_vec(), 0);
+                self.hold(input[handled..].to_vec(), 0, output);
             }
             Some(Unhandled::Held { mut bytes, mut handled }) => {
                 bytes.extend_from_slice(input);
                 handled += self.serve(&bytes[handled..], state, scratch, output);
-                self.hold(bytes, handled);
+                self.hold(bytes, handled, output);
             }
             Some(Unhandled::Partial { mut bytes, spans, progress }) => {
                 // Grows the buffer only by the received bytes. The length that the request
@@ -122,7 +122,7 @@ impl Session {
             }
             Ok(Parsed::Inline(_)) => {
                 let handled = self.serve(&bytes, state, scratch, output);
-                self.hold(bytes, handled);
+                self.hold(bytes, handled, output);
             }
             Ok(Parsed::Request(_)) if self.is_closing() => {}
             Ok(Parsed::Request(end)) => {
@@ -136,7 +136,7 @@ impl Session {
                 let (command, at) = find(args, &state.keyspace);
                 self.run(args, command, at, state, output);
                 let handled = end + self.serve(&bytes[end..], state, scratch, output);
-                self.hold(bytes, handled);
+                self.hold(bytes, handled, output);
             }
             Err(error) => self.fail(&error, output),
         }
@@ -178,7 +178,7 @@ impl Session {
 
     /// Keeps `bytes[handled..]`, so that the requests in it can run later. Closes the connection if
     /// too many bytes are waiting.
-    fn hold(&mut self, mut bytes: Vec<u8>, mut handled: usize) {
+    fn hold(&mut self, mut bytes: Vec<u8>, mut handled: usize, output: &mut Vec<u8>) {
         if handled == bytes.len() {
             return;
         }
@@ -191,9 +191,23 @@ impl Session {
         let is_known = self.user.is_some();
         let max = if is_known { HELD_BYTES_MAX } else { HELD_BYTES_ANONYMOUS_MAX };
         if bytes.len() - handled > max {
-            return self.close();
+            return self.refuse_pipeline(max, output);
         }
         self.unhandled = Some(Box::new(Unhandled::Held { bytes, handled }));
+    }
+
+    /// Closes the connection, with an error in place of the reply to the first held request.
+    fn refuse_pipeline(&mut self, bytes_max: usize, output: &mut Vec<u8>) {
+        if !matches!(self.waits, None | Some(Waits::Output | Waits::Pause)) {
+            // The error would pass for the reply to a command that has begun.
+            return self.close();
+        }
+        let error = format!(
+            "ERR more than {} MiB of commands are waiting, so this and all later ones have not \
+             run: use shorter pipelines",
+            bytes_max >> 20
+        );
+        self.fail(&error, output);
     }
 
     /// Runs the requests in `input` until the connection must wait. An incomplete request at the

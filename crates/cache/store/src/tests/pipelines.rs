@@ -66,3 +66,15 @@ fn reply_with_repeated_value_is_limited() {
     let (_, output) = clients.take_output().expect("a reply");
     assert!(output.starts_with(b"-ERR") && output.len() < 200, "{} bytes", output.len());
 }
+
+#[test]
+fn overlong_pipeline_ends_with_an_error() {
+    let (mut clients, client) = connected();
+    clients.pause(client);
+    clients.receive(client, &b"DEL a\r\n".repeat(10 << 20));
+    let (_, output) = clients.take_output().expect("an error");
+    assert!(output.starts_with(b"-ERR more than 64 MiB"), "{}", output.escape_ascii());
+    assert!(clients.take_output().is_some_and(|(_, end)| end.is_empty()), "it is closed");
+    clients.resume(client);
+    assert_eq!(clients.status().keys, 1);
+}

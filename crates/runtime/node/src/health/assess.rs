@@ -118,8 +118,11 @@ fn is_wait_futile(evidence: &Evidence, startup: &Startup) -> bool {
     match evidence.without_leader {
         Some(time) if time.min(with_peer) >= ELECTION_TIME_MAX => true,
         Some(time) if time >= ISOLATION_TIME => true,
-        // Leaders exist, but they commit nothing, for example because the disks are full.
-        Some(_) | None => !startup.has_log && evidence.without_serving_peer >= ISOLATION_TIME,
+        // Leaders exist, but they commit nothing, or a full disk keeps the stores from starting.
+        Some(_) | None => {
+            let is_stuck = !startup.has_log || evidence.lag == Some(Lag::DiskFull);
+            is_stuck && evidence.without_serving_peer >= ISOLATION_TIME
+        }
     }
 }
 

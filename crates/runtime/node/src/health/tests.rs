@@ -113,6 +113,20 @@ fn lagging_node_fails_open_without_a_serving_peer() {
 }
 
 #[test]
+fn start_on_a_full_disk_fails_open_without_a_serving_peer() {
+    for (peer, expected) in
+        [(HealthState::Starting, ", 60s lagging 200"), (HealthState::Serving, "")]
+    {
+        let found = changes(|_, scene| {
+            scene.node.is_disk_full = true;
+            scene.node.startup.has_stores = false;
+            scene.peer = Some((peer, Some(PEER)));
+        });
+        assert_eq!(found, format!("0s starting 503{expected}"));
+    }
+}
+
+#[test]
 fn silent_leader_is_no_evidence() {
     let found = changes(|second, scene| scene.peer = scene.peer.filter(|_| second <= 20));
     assert_eq!(found, "0s serving 200, 25s no-quorum 200");

@@ -222,6 +222,15 @@ impl LogWriter {
     /// # Errors
     /// If the files cannot be written.
     pub fn begin_base(&mut self, snapshot: SnapshotWriter, salt: u32) -> Result<BaseWriter, Error> {
+        self.begin_log(salt)?;
+        BaseWriter::after(&*self.directory, &self.manifest, snapshot)
+    }
+
+    /// Continues in a new log, so that the current one never changes again.
+    ///
+    /// # Errors
+    /// If the files cannot be written.
+    pub fn begin_log(&mut self, salt: u32) -> Result<(), Error> {
         // Sync the current log before starting another, because recovery accepts an incomplete end
         // only in the last log.
         self.sync()?;
@@ -232,7 +241,7 @@ impl LogWriter {
         }
         self.earlier += self.log.length;
         self.log = log;
-        BaseWriter::after(&*self.directory, &self.manifest, snapshot)
+        Ok(())
     }
 
     /// Completes a rewrite: writes the rest of `base`, lists it in the manifest, and deletes the

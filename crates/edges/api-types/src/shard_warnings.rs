@@ -90,7 +90,7 @@ impl Layout<'_> {
                 self.store_names(&Vec::from_iter(skipped.stores.iter().copied()))
             ),
             LossState::Confirmed(store) => format!(
-                "{} has returned with further writes, and moves them to its `lost+found` before it synchronizes",
+                "{} has returned with further writes, and keeps them in its `lost+found`",
                 self.store_names(&[*store])
             ),
             LossState::Open | LossState::Acknowledged => {
@@ -250,7 +250,7 @@ impl Layout<'_> {
             self.is_idle(store, &shard.cache) && self.zone(store.node).is_some_and(|it| it != zone)
         };
         let (remedy, command) = if spares(self.view).any(is_elsewhere) {
-            ("once all stores are up and in sync, if it has 80% of the shard's memory", SHARDS)
+            ("once all stores are up and in sync, if it has at least the shard's memory", SHARDS)
         } else {
             ("as soon as there is one: add a node there", ADD_NODE)
         };

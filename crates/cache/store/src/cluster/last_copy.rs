@@ -4,13 +4,14 @@
 //! shard has everything that the old files had. But if a shard has elected a primary without this
 //! store, the map records a [`Loss`], and these files may have the missing writes. The store then
 //! first *sets them aside*: it links them into `lost+found`, where an operator can recover them.
+//! A spare may never take other keys, so it does this as soon as the loss is reported.
 //!
 //! A loss is *open* until an operator acknowledges it. A copy is named after its loss, and is
 //! *protected* from deletion while that is open. A store whose allowed copies are all protected
 //! cannot replace its files, and waits for the operator.
 
 use aof::SetAside;
-use shards::{Loss, LossState, Map, Position};
+use shards::{Loss, LossState, Map, Position, StoreName};
 use slots::SlotSet;
 
 /// Maximum number of copies when a primary deletes slots. A crash between the copy and the
@@ -27,6 +28,8 @@ const SKIPPED_COPIES_MAX: usize = 8;
 pub(super) struct LastCopy {
     /// The copy for slots that were deleted from memory, until the disk worker has made it.
     pending: Option<SetAside>,
+    /// The last copy that the store has requested as a spare.
+    requested: Option<SetAside>,
 }
 
 impl LastCopy {
@@ -47,6 +50,24 @@ impl LastCopy {
             Some(copy) => Some(SetAside { protected: protected(map), ..copy.clone() }),
             None => set_aside(map, overwritten?),
         }
+    }
+
+    /// The copy to make now, if the store is a spare whose files have lost writes. Each request is
+    /// returned once. It changes when a loss is acknowledged, which can make room for the copy.
+    pub fn take_spare_copy(
+        &mut self,
+        map: &Map,
+        me: StoreName,
+        files: Position,
+    ) -> Option<SetAside> {
+        let is_verified = |loss: &&Loss| !matches!(loss.state, LossState::Unverified(_));
+        let has_lost_writes = map.open_losses().filter(is_verified).any(|it| it.concerns(files));
+        if !has_lost_writes || map.shard_of(me).is_some() {
+            return None;
+        }
+        let copy = set_aside(map, files).filter(|copy| self.requested.as_ref() != Some(copy))?;
+        self.requested = Some(copy.clone());
+        Some(copy)
     }
 
     pub fn is_pending(&self) -> bool {

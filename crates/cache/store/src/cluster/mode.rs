@@ -535,6 +535,12 @@ impl Cluster {
         shard.last_copy.before_replacement(&shard.topology.view.map, overwritten)
     }
 
+    /// The copy that a spare must make now of its files, which end at this position.
+    pub fn take_spare_copy(&mut self, files: Position) -> Option<SetAside> {
+        let shard = self.shard_mut()?;
+        shard.last_copy.take_spare_copy(&shard.topology.view.map, shard.topology.me, files)
+    }
+
     /// Notes the name of the last copy that the disk worker has made.
     pub fn note_kept_copy(&mut self, name: Option<&str>) {
         if let Some(shard) = self.shard_mut() {

@@ -83,6 +83,7 @@ impl Files {
             Self::Loading(..) => self.load(store, outputs)?,
             Self::Open(log) => {
                 log.append(store, changes, now, outputs);
+                log.copy_lost_writes(store, outputs);
                 log.begin_files(store, now, outputs);
             }
         }
@@ -361,6 +362,16 @@ impl Log {
         let is_old =
             self.unsynced.front().is_some_and(|(_, since)| now.since(*since) > UNSYNCED_MAX);
         !self.has_failed && (is_old || self.end - self.written > PENDING_BYTES_MAX)
+    }
+
+    /// Sets the files of a spare aside, if they have writes that their shard has lost.
+    fn copy_lost_writes(&self, store: &mut Store, outputs: &mut Outputs) {
+        if let Some(files) = self.stored
+            && !store.state.persistence.is_saving(SaveRequest::Base)
+            && let Some(copy) = store.state.cluster.take_spare_copy(files)
+        {
+            outputs.push_back(Output::Disk(DiskJob::beside_log(Job::SetAside(copy))));
+        }
     }
 
     /// Starts the dumps and bases that clients or the worker have requested.

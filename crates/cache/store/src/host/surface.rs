@@ -242,6 +242,8 @@ pub enum Notice {
     /// The files had writes that the cache has lost, and were moved to this path in the store's
     /// directory.
     SetAside(String),
+    /// A spare could not set its files aside. They stay where they are.
+    SetAsideFailed(aof::Error),
     /// `SAVE` or `BGSAVE` has failed.
     DumpFailed(aof::Error),
     /// A new base could not be written. The old files stay in use.

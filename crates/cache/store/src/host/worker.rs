@@ -36,6 +36,11 @@ pub struct DiskJob {
 }
 
 impl DiskJob {
+    /// A job that does not advance the log.
+    pub(super) fn beside_log(job: Job) -> Self {
+        Self { job, end: 0, mark: None, must_sync: false }
+    }
+
     /// Whether the caller should pass it on at once, without collecting further jobs.
     #[must_use]
     pub fn is_urgent(&self) -> bool {
@@ -53,6 +58,8 @@ pub(super) enum Job {
     /// Start over with a base of these keys and a new log. Needed after a disk error or a full
     /// sync.
     Replace(Box<SnapshotWriter>, Option<SetAside>),
+    /// Keep a copy of the files, and go on using them.
+    SetAside(SetAside),
     Saved(Box<Save>),
 }
 
@@ -99,7 +106,7 @@ impl Save {
     /// The job that reports the result to the worker.
     #[must_use]
     pub fn finish(self: Box<Self>) -> DiskJob {
-        DiskJob { job: Job::Saved(self), end: 0, mark: None, must_sync: false }
+        DiskJob::beside_log(Job::Saved(self))
     }
 
     /// The job that reports that the caller could not write the file.
@@ -269,6 +276,7 @@ impl DiskWorker {
                 self.mark_new_log(now, mark)?;
                 self.begin_save(SaveRequest::Base, Ok(file));
             }
+            Job::SetAside(request) => self.copy_open_files(&request)?,
             Job::Saved(save) => match *save {
                 Save { request: SaveRequest::Dump, file, .. } => self.end_dump(now, file),
                 Save { number, file, .. } if number == self.last_base => {
@@ -290,6 +298,19 @@ impl DiskWorker {
         }
         self.last_copy = Some(request.name.into());
         Ok(())
+    }
+
+    /// A failed copy does not stop the store: its files stay, and their replacement tries again.
+    fn copy_open_files(&mut self, request: &SetAside) -> Result<(), Error> {
+        self.sync()?;
+        let notice = match request.run(&*self.setup.directory) {
+            Ok(path) => path.map(Notice::SetAside),
+            Err(error) => Some(Notice::SetAsideFailed(error)),
+        };
+        self.outputs.extend(notice.map(DiskOutput::Notice));
+        // The copy shares the current log.
+        let Some(writer) = &mut self.writer else { return Ok(()) };
+        writer.begin_log(self.setup.rng.next_u64() as u32)
     }
 
     fn append(&mut self, now: Now, log: Vec<u8>, mark: Option<Mark>) -> Result<(), Error> {

@@ -65,6 +65,26 @@ fn longer_copy_survives_a_truncated_successor() {
 }
 
 #[test]
+fn late_store_that_became_a_spare_sets_its_files_aside() {
+    let mut world = start(1, CacheLayout { clients: 1, ..one_shard(Acks::Durable, 1) });
+    world.check_cache_history(false);
+    let [primary, replica, _] = roles(&world);
+    world.run(seconds(15));
+    stop_all(&mut world, POWER_LOSS);
+    world.damage_store(replica, LogDamage::Truncated);
+    start_without(&mut world, primary);
+    world.run(seconds(35));
+    // A restart finds the copy that it has made before.
+    for _ in 0..2 {
+        world.heal_cache();
+        assert_eq!(world.shard_primary(primary), None, "it is a spare");
+        assert_eq!((copies(&world, primary), open_losses(&world)), (1, 1));
+        world.stop_machine(primary, POWER_LOSS);
+    }
+    finish(world);
+}
+
+#[test]
 fn late_store_without_further_writes_causes_no_alarm() {
     let mut world = start(2, one_shard(Acks::Durable, 1));
     let [primary, replica, _] = roles(&world);
@@ -167,8 +187,7 @@ fn truncated_log_never_loses_writes_silently() {
         start_without(&mut world, late);
         world.run(seconds(42));
         world.heal_cache();
-        // If a spare has replaced the late store, its files stay where they are.
-        let is_kept = copies(&world, late) == 1 || world.shard_primary(late).is_none();
+        let is_kept = copies(&world, late) == 1;
         let is_reported = open_losses(&world) == 1;
         assert!(world.lost_cache_writes() == 0 || is_kept && is_reported, "seed {seed}");
         finish(world);

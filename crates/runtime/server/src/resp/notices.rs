@@ -59,6 +59,9 @@ pub(super) fn write(notice: Notice, names: &Names) {
         Notice::SetAside(path) => {
             tracing::warn!(path, "cache files set aside: they have keys that the cache has lost")
         }
+        Notice::SetAsideFailed(error) => {
+            tracing::warn!(%error, "cache files with lost keys not set aside: copy appendonlydir")
+        }
         Notice::DumpFailed(error) => tracing::warn!(%error, "dump of the cache not written"),
         Notice::BaseFailed(error) => tracing::warn!(%error, "log of the cache not shortened"),
         Notice::Overridden(lines) => tracing::warn!(

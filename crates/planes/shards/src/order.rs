@@ -101,7 +101,7 @@ pub enum DiskState {
     Working,
     /// The files still hold the keys from before a full sync.
     Replacing,
-    /// An fsync is long overdue.
+    /// An fsync, or the replacement of the files, is long overdue.
     Hung,
     /// A write has failed, for example because the disk is full.
     Failed,
@@ -126,6 +126,8 @@ pub struct Report {
     pub acknowledged: Option<Position>,
     /// Whether it leads, or receives the stream of its primary.
     pub is_active: bool,
+    /// Whether the keys of a full sync are arriving.
+    pub receives_keys: bool,
     /// Whether it has refused to lead, because it has lost keys since it was chosen.
     pub has_refused: bool,
     /// Whether it holds writes, and has replied to all earlier ones.

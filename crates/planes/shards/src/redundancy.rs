@@ -77,6 +77,12 @@ impl Shards {
 
     fn is_store_ready(&self, number: u8, id: ShardId) -> bool {
         let is_loaded = self.report_of(number).is_some_and(|it| it.key_state != KeyState::Loading);
+        // If the restart has taken its keys, that of the next node may take the last copy.
+        // The files behind an unfinished full sync do not count, because they may be empty too.
+        let is_empty = self.report_of(number).is_some_and(|it| it.key_state == KeyState::Empty);
+        if is_empty && self.is_cut_off(number) {
+            return false;
+        }
         self.has_copy(number, id)
             || self.is_unfit(number)
             || is_loaded && self.view.waiting.contains_key(&id)
@@ -86,7 +92,16 @@ impl Shards {
     /// node.
     fn is_being_restored(&self, id: ShardId) -> bool {
         let shard = &self.map.shards[&id];
-        let is_copying = |store| self.view.is_fit(store) && !shard.in_sync.contains(&store);
+        // If this node has lost its disk, the next one may lose the last copy in the same way. So
+        // it waits even for a replica that is stuck.
+        let has_lost_disk =
+            self.is_new && self.members.successors.values().any(|it| *it == self.me);
+        let is_copying = |store: StoreName| {
+            if has_lost_disk && shard.in_sync.is_empty() {
+                return self.view.is_available(store);
+            }
+            self.view.is_fit(store) && !shard.in_sync.contains(&store)
+        };
         // A node that restarts again meanwhile is no longer new, but its store is still a spare.
         let may_be_own =
             self.is_new || shard.in_sync.is_empty() && self.own_spares().next().is_some();

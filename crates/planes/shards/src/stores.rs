@@ -16,6 +16,10 @@ pub(crate) const REPORT_AGE_MAX: Duration = Duration::from_millis(1500);
 /// A store that has not reported for this long has failed to start, or is stuck.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
 
+/// A replica that is out of sync, and receives nothing from a working primary for this long, is
+/// cut off.
+const DISCONNECTION_MAX: Duration = Duration::from_secs(30);
+
 /// One run of a store.
 #[derive(Debug, Default)]
 pub(crate) struct LocalStore {
@@ -23,6 +27,8 @@ pub(crate) struct LocalStore {
     reported: Instant,
     /// Time since then in which it was asked to report. A pause of the whole node does not count.
     silence: Duration,
+    /// Time since which it has been trying in vain to catch up with a working primary.
+    disconnected_since: Option<Instant>,
     /// Its newest order.
     pub(crate) order: Option<Order>,
     /// Whether the store must report again, even if its order stays the same.
@@ -210,6 +216,9 @@ impl Shards {
         let mode = self.mode();
         for (number, store) in &mut stores {
             let role = self.role(self.name(*number), store);
+            let since = store.disconnected_since.unwrap_or(self.now.instant);
+            store.disconnected_since =
+                self.is_disconnected(*number, &role, &store.report).then_some(since);
             let is_known = |order: &Order| {
                 order.role == role && order.mode == mode && Arc::ptr_eq(&order.view, &self.view)
             };
@@ -226,6 +235,23 @@ impl Shards {
             store.needs_report = false;
         }
         self.stores = stores;
+    }
+
+    fn is_disconnected(&self, number: u8, role: &AssignedRole, report: &Report) -> bool {
+        let must_catch_up = |id: &ShardId| {
+            !self.map.shards[id].is_listed(self.name(number)) && !self.view.has_failed(*id)
+        };
+        matches!(role, AssignedRole::Follow(..))
+            && !report.is_active
+            && !report.receives_keys
+            && report.key_state != KeyState::Loading
+            && self.local_shards.get(&number).is_some_and(must_catch_up)
+    }
+
+    /// Whether a replica cannot get in sync, because it does not reach its primary.
+    pub(crate) fn is_cut_off(&self, number: u8) -> bool {
+        let since = self.stores.get(&number).and_then(|store| store.disconnected_since);
+        since.is_some_and(|since| self.now.instant.since(since) > DISCONNECTION_MAX)
     }
 
     fn role(&mut self, name: StoreName, store: &mut LocalStore) -> AssignedRole {
@@ -279,6 +305,7 @@ impl Shards {
             Some(store) => {
                 store.silence > SILENCE_MAX
                     || matches!(store.report.disk, DiskState::Hung | DiskState::Failed)
+                    || self.is_cut_off(number)
             }
             None => self.now.instant.since(self.started) > SILENCE_MAX,
         }

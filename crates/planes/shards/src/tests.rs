@@ -12,6 +12,7 @@ mod malformed;
 mod moves;
 mod node;
 mod planner;
+mod readiness;
 mod scale;
 mod seeds;
 mod store;

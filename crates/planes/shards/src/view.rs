@@ -41,8 +41,8 @@ pub struct NodeView {
     pub is_up: bool,
     /// Whether it gives up its primaries, because it stops or lags.
     pub is_leaving: bool,
-    /// Its stores that cannot keep keys, because their disks have failed or hang, or because they
-    /// do not run.
+    /// Its stores that cannot keep keys, because their disks have failed or hang, because they do
+    /// not run, or because they cannot reach their primaries to get in sync.
     pub unfit: StoreSet,
 }
 

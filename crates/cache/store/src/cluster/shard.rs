@@ -235,7 +235,7 @@ impl Store {
     }
 
     fn report(&self, is_final: bool, delay: Duration, disk: DiskState) -> Option<Report> {
-        let StoreState { cluster, role, replication, keyspace, .. } = &self.state;
+        let StoreState { cluster, role, replication, keyspace, now, .. } = &self.state;
         let shard = cluster.shard()?;
         let (key_state, last_write) = shard.keys.describe(self.state.position());
         Some(Report {
@@ -246,6 +246,7 @@ impl Store {
             disk,
             acknowledged: role.acknowledged(),
             is_active: role.leading().is_some() || role.link().is_some_and(Link::is_online),
+            receives_keys: role.link().is_some_and(|link| link.is_transfer_moving(now.instant)),
             has_refused: role.has_refused(),
             is_final,
             has_databases: other_database(keyspace).is_some(),

@@ -30,6 +30,10 @@ const PENDING_BYTES_MAX: u64 = 64 << 20;
 const UNSYNCED_MAX: Duration = Duration::from_secs(1);
 /// A disk that makes nothing durable for this long counts as hung.
 const HUNG_AFTER: Duration = Duration::from_secs(10);
+/// So does one that takes longer to replace the files than this, plus the time for their size at
+/// the following rate.
+const REPLACEMENT_GRACE: Duration = Duration::from_secs(30);
+const REPLACEMENT_BYTES_PER_SECOND_MIN: u64 = 1 << 20;
 /// Changes within this time count as old as the first of them.
 const AGE_RESOLUTION: Duration = Duration::from_millis(10);
 
@@ -195,7 +199,7 @@ impl Files {
         if log.has_failed || log.is_disk_full {
             DiskState::Failed
         } else if log.is_replacing || store.state.replication.replaces_files() {
-            DiskState::Replacing
+            if log.is_replacement_overdue(store) { DiskState::Hung } else { DiskState::Replacing }
         } else if log
             .waits_since
             .is_some_and(|since| store.state.now.instant.since(since) > HUNG_AFTER)
@@ -362,6 +366,15 @@ impl Log {
         let is_old =
             self.unsynced.front().is_some_and(|(_, since)| now.since(*since) > UNSYNCED_MAX);
         !self.has_failed && (is_old || self.end - self.written > PENDING_BYTES_MAX)
+    }
+
+    /// Whether all new keys have arrived, and wait for a base that should have ended long ago.
+    fn is_replacement_overdue(&self, store: &Store) -> bool {
+        let StoreState { persistence, keyspace, now, .. } = &store.state;
+        let Some(started) = persistence.started(SaveRequest::Base) else { return false };
+        let seconds = self.base_estimate.unwrap_or(0) / REPLACEMENT_BYTES_PER_SECOND_MIN;
+        !keyspace.is_loading
+            && now.instant.since(started) > REPLACEMENT_GRACE + Duration::from_secs(seconds)
     }
 
     /// Sets the files of a spare aside, if they have writes that their shard has lost.

@@ -25,6 +25,8 @@ const RETRY_INTERVAL_MIN: Duration = Duration::from_millis(10);
 const RETRY_UNSUPPORTED: Duration = Duration::from_secs(60);
 /// If the primary sends nothing for this long, the replica reconnects. As in Redis.
 const TIMEOUT: Duration = Duration::from_secs(60);
+/// A full synchronisation stands still if nothing has arrived for this long.
+const TRANSFER_GAP_MAX: Duration = Duration::from_secs(5);
 /// Interval at which a replica reports its offset to the primary. As in Redis.
 const OFFSET_INTERVAL: Duration = Duration::from_secs(1);
 /// Version that the replica announces in `REPLCONF version`. A Valkey 9 primary sends hashes with
@@ -265,6 +267,11 @@ impl Link {
 
     fn is_receiving_keys(&self) -> bool {
         matches!(self.state, State::Receiving(_))
+    }
+
+    /// Whether a part of the file has arrived recently.
+    pub fn is_transfer_moving(&self, now: Instant) -> bool {
+        self.is_receiving_keys() && now.since(self.active_at) <= TRANSFER_GAP_MAX
     }
 
     fn endpoint(&self) -> String {

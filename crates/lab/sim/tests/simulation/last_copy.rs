@@ -79,6 +79,23 @@ fn primary_with_a_hung_disk_is_replaced() {
 }
 
 #[test]
+fn disk_that_hangs_in_a_full_sync_keeps_no_node_unready() {
+    let mut world = start(3, CacheLayout { clients: 1, ..one_shard(Acks::Primary, 1) });
+    let [_, replica, _] = roles(&world);
+    let is_starting = |world: &World| world.shards_at(replica).expect("it runs").is_starting;
+    world.stop_machine(replica, Fault::Kill);
+    world.wipe_store(replica);
+    world.power_on(replica);
+    world.await_cache("the store runs", |world| world.probe_store(replica).is_some());
+    world.stall_store_disk(replica, seconds(50));
+    world.run(seconds(25));
+    assert!(is_starting(&world));
+    world.run(seconds(20));
+    assert!(!is_starting(&world));
+    assert_eq!(finish(world).lost, 0);
+}
+
+#[test]
 fn stopping_primary_waits_for_a_stalled_replica() {
     for acks in [Acks::Primary, Acks::Replica] {
         let mut world = start(4, one_shard(acks, 1));

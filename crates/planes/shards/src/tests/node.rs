@@ -49,7 +49,7 @@ pub struct Node {
     /// Length of the log at its start, until it has caught up.
     catches_up_at: Option<usize>,
     leader: Option<NodeId>,
-    members: Members,
+    pub members: Members,
     last_seen: BTreeMap<NodeId, Instant>,
     announcement: Vec<u8>,
     /// Real time of its next `Wake`.

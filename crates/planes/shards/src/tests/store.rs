@@ -202,6 +202,7 @@ impl Store {
                 None => KeyState::Empty,
             },
             is_active: self.leading.is_some() || self.is_online,
+            receives_keys: false,
             has_refused: matches!(&self.order.1, AssignedRole::Lead(it) if Some(it.epoch) == self.refused),
             is_final: holds_writes && self.replied == self.end(),
             replicas: self.replicas.clone(),

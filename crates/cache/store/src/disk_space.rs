@@ -9,6 +9,10 @@
 //!  |    base    |    logs    |    slack    |    next base    |
 //! ```
 
+use shards::DiskRoom;
+
+/// A store is short of room if its slack is less than this part of its quota.
+const SLACK_SHARE_MIN: u64 = 16;
 /// An early rewrite must free at least this part of the keys' size, which bounds the cost of
 /// rewrites for each written byte.
 const GARBAGE_SHARE_MIN: u64 = 16;
@@ -48,9 +52,12 @@ pub(crate) struct DiskUse {
 }
 
 impl DiskSpace {
-    /// Whether growing writes must be rejected.
-    pub(crate) fn is_exhausted(self, used: DiskUse) -> bool {
-        self.slack(used) == 0
+    pub(crate) fn room(self, used: DiskUse) -> DiskRoom {
+        match self.slack(used) {
+            0 => DiskRoom::Exhausted,
+            slack if slack < self.quota_bytes / SLACK_SHARE_MIN => DiskRoom::Short,
+            _ => DiskRoom::Ample,
+        }
     }
 
     /// Whether scripts must not write at all. One that begins with a delete cannot be stopped from

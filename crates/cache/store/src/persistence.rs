@@ -9,6 +9,7 @@ use keyspace::{
     ClientId, CommandError, Dialect, Keyspace,
     command::{Command, Flag},
 };
+use shards::DiskRoom;
 use std::{collections::VecDeque, sync::Arc};
 
 /// Type of file that a client can ask the store to write.
@@ -92,8 +93,8 @@ pub(crate) struct Persistence {
     sync: Option<&'static str>,
     status: FilesStatus,
     pub space: DiskSpace,
-    /// Whether growing writes are rejected. It does not change during a script or a transaction.
-    lacks_space: bool,
+    /// It does not change during a script or a transaction.
+    room: DiskRoom,
     /// See [`DiskSpace::is_overdrawn`].
     is_overdrawn: bool,
     /// Progress of loading the keys. `None` if the store is not loading.
@@ -170,12 +171,17 @@ impl Persistence {
 
     /// Decides whether growing writes are rejected from now on.
     pub fn note_disk_use(&mut self, used: DiskUse) {
-        self.lacks_space = self.space.is_exhausted(used);
+        self.room = self.space.room(used);
         self.is_overdrawn = self.space.is_overdrawn(used);
     }
 
+    pub fn room(&self) -> DiskRoom {
+        self.room
+    }
+
+    /// Whether growing writes are rejected.
     pub fn lacks_space(&self) -> bool {
-        self.lacks_space
+        self.room == DiskRoom::Exhausted
     }
 
     /// Start time of the running task of this type. `None` if no such task is running.
@@ -195,12 +201,12 @@ impl Persistence {
 
     /// Whether some commands are refused, because the store is loading or cannot write to disk.
     pub fn refuses_commands(&self) -> bool {
-        self.loading.is_some() || self.status.error.is_some() || self.lacks_space
+        self.loading.is_some() || self.status.error.is_some() || self.lacks_space()
     }
 
     /// Refuses growth that would leave no room to rewrite the files.
     pub fn check_space(&self) -> Result<(), CommandError> {
-        if self.lacks_space {
+        if self.lacks_space() {
             return Err("OOM command not allowed when the disk has no room to rewrite the AOF: delete keys, or enlarge the disk".into());
         }
         Ok(())
@@ -217,7 +223,7 @@ impl Persistence {
             None => CacheDisk::Off,
             Some(_) if self.loading.is_some() => CacheDisk::Loading,
             Some(_) if self.status.error.is_some() => CacheDisk::Failing,
-            Some(_) if self.lacks_space => CacheDisk::Full,
+            Some(_) if self.lacks_space() => CacheDisk::Full,
             Some(_) => CacheDisk::Ok,
         }
     }

@@ -84,6 +84,9 @@ pub struct StoreNumbers {
     /// with `noeviction`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub full_percent: Option<u64>,
+    /// `loading`, `full` or `failing` while the store rejects commands because of its files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk_problem: Option<String>,
     /// Offset up to which a primary has written the replication stream, or a replica has applied
     /// it.
     pub offset: u64,

@@ -50,6 +50,13 @@ impl Warning {
             );
             found.push(Self::of_stores("cache-memory-low", &full, text, INFO));
         }
+        found.extend(Self::of_disks(stores, disk));
+        found
+    }
+
+    /// `worst` is the state of the whole cache. Nodes of release 0.1.0 report only that.
+    fn of_disks(stores: &[CacheStore], worst: &str) -> Vec<Self> {
+        let mut found = Vec::new();
         for (state, kind, text) in [
             (
                 CacheDisk::Failing,
@@ -63,7 +70,14 @@ impl Warning {
             ),
             (CacheDisk::Loading, "cache-loading", "still loads its keys, and refuses commands"),
         ] {
-            if disk == state.name() {
+            let has_it = |it: &StoreNumbers| it.disk_problem.as_deref() == Some(state.name());
+            let affected: Vec<_> =
+                stores.iter().filter(|store| store.numbers.as_ref().is_some_and(has_it)).collect();
+            for &store in &affected {
+                let text = format!("store {} {text}", store.name);
+                found.push(Self::of_stores(kind, &[store], text, INFO));
+            }
+            if affected.is_empty() && worst == state.name() {
                 found.push(Self::new(
                     kind,
                     Vec::new(),

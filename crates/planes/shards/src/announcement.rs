@@ -9,6 +9,8 @@ use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
 pub const ANNOUNCEMENT_BYTES_MAX: usize = 384;
 /// Maximum number of stores of a node.
 pub const STORES_MAX: u8 = 32;
+/// Maximum size of an encoded [`StoreSet`], at seven bits in each byte.
+const SET_BYTES_MAX: usize = STORES_MAX as usize / 7 + 1;
 
 /// The stores of one node. Addresses are only here, so a new address needs no entry in the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -144,6 +146,10 @@ pub(crate) struct Announcement {
     pub(crate) unfit: StoreSet,
     /// See the module `rejoin`.
     pub(crate) withholds_spares: bool,
+    /// The stores without [`crate::DiskRoom::Ample`]. If there are any, they follow the other
+    /// fields, where release 0.1.0 ignores them.
+    #[serde(skip)]
+    pub(crate) short_of_room: StoreSet,
 }
 
 impl Announcement {
@@ -152,12 +158,21 @@ impl Announcement {
         if *self == Self::default() {
             return Vec::new();
         }
-        postcard::to_extend(self, Vec::new()).expect("an announcement is plain data")
+        let bytes = postcard::to_extend(self, Vec::new()).expect("an announcement is plain data");
+        // `NodeStores::fit` reserves no space for this hint, because all releases must agree on it.
+        if self.short_of_room.is_empty() || bytes.len() + SET_BYTES_MAX > ANNOUNCEMENT_BYTES_MAX {
+            return bytes;
+        }
+        postcard::to_extend(&self.short_of_room, bytes).expect("a set is plain data")
     }
 
     /// Later versions may append fields. Bytes that cannot be read count as a node without stores.
     pub(crate) fn decode(bytes: &[u8]) -> Self {
-        let fits = |it: &Self| it.stores.as_ref().is_none_or(NodeStores::fit);
-        postcard::from_bytes(bytes).ok().filter(fits).unwrap_or_default()
+        match postcard::take_from_bytes::<Self>(bytes) {
+            Ok((head, rest)) if head.stores.as_ref().is_none_or(NodeStores::fit) => {
+                Self { short_of_room: postcard::from_bytes(rest).unwrap_or_default(), ..head }
+            }
+            Ok(_) | Err(_) => Self::default(),
+        }
     }
 }

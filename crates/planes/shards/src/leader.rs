@@ -113,8 +113,9 @@ impl Shards {
         let nodes = self.peers.iter().map(|(id, peer)| {
             let stores = peer.announcement.stores.as_ref();
             let is_up = peer.is_up && !peer.announcement.is_leaving;
-            let Announcement { unfit, withholds_spares, .. } = peer.announcement;
-            (*id, Node { stores, is_up, age: now.since(peer.since), unfit, withholds_spares })
+            let Announcement { unfit, withholds_spares, short_of_room, .. } = peer.announcement;
+            let age = now.since(peer.since);
+            (*id, Node { stores, is_up, age, unfit, short_of_room, withholds_spares })
         });
         let nodes: BTreeMap<_, _> = nodes.collect();
         let up = nodes.values().filter(|node| node.is_up).count();

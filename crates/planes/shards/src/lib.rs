@@ -89,7 +89,8 @@ pub use map::{
 pub use message::Message;
 pub use moves::{EndedMove, MOVE_SLOTS_MAX, Move, MoveId, MoveReport, Moves, Obstacle, Purpose};
 pub use order::{
-    AssignedRole, DiskState, KeyState, Leading, Order, PromotionEvent, ReplicaReport, Report,
+    AssignedRole, DiskRoom, DiskState, KeyState, Leading, Order, PromotionEvent, ReplicaReport,
+    Report,
 };
 pub use planner::{Action, Reason, Step};
 pub use publications::{PUBLISHED_BYTES_MAX, Publication};

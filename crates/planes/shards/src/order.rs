@@ -107,6 +107,18 @@ pub enum DiskState {
     Failed,
 }
 
+/// How much of its share of the disk a store has left.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum DiskRoom {
+    /// Enough to lead.
+    #[default]
+    Ample,
+    /// So little that it would soon have to hand a shard back.
+    Short,
+    /// None: it rejects growing writes.
+    Exhausted,
+}
+
 /// State of a store. It reports at its start, after each order, and when a handover or a move makes
 /// progress.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -122,6 +134,8 @@ pub struct Report {
     pub last_write: Option<Position>,
     /// The state of its files.
     pub disk: DiskState,
+    /// The space that is left for them.
+    pub room: DiskRoom,
     /// If it leads: no write beyond this position has been acknowledged.
     pub acknowledged: Option<Position>,
     /// Whether it leads, or receives the stream of its primary.

@@ -61,6 +61,7 @@ pub(crate) struct Node<'a> {
     /// Time since it has come up or gone down.
     pub(crate) age: Duration,
     pub(crate) unfit: StoreSet,
+    pub(crate) short_of_room: StoreSet,
     pub(crate) withholds_spares: bool,
 }
 
@@ -189,7 +190,10 @@ impl Cluster<'_> {
             let primary = shard.primary.filter(|_| !self.failed.contains(&id))?.store;
             let is_free = self.map.moves.of(id).is_none() && !self.map.goals.retiring.contains(&id);
             let may_lead = |it: &StoreName| {
-                is_free && self.is_up_for(*it, SETTLE_TIME) && !self.is_draining(*it)
+                is_free
+                    && self.is_up_for(*it, SETTLE_TIME)
+                    && !self.is_draining(*it)
+                    && !self.nodes[&it.node].short_of_room.contains(it.number)
             };
             ids.push(id);
             groups.push(

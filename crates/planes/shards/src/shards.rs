@@ -431,6 +431,7 @@ impl Shards {
         self.renew_leases();
         self.spread_version();
         self.evacuate();
+        self.relieve_full_primaries();
         self.return_spares();
     }
 
@@ -447,7 +448,9 @@ impl Shards {
             stores.is_some() && (self.is_stopping() || !self.evacuation.targets.is_empty());
         let unfit = self.unfit_stores();
         let withholds_spares = !self.is_manual() && self.withholds_spares();
-        let announcement = Announcement { stores, is_leaving, failures, unfit, withholds_spares };
+        let short_of_room = self.stores_short_of_room();
+        let announcement =
+            Announcement { stores, is_leaving, failures, unfit, withholds_spares, short_of_room };
         if announcement != self.announced {
             self.effect(Effect::Announce(announcement.encode()));
             self.announced = announcement;

@@ -1,8 +1,8 @@
 //! The stores of this node: their reports, and their orders.
 
 use crate::{
-    AssignedRole, DiskState, Effect, Epoch, KeyState, NodeStores, Notice, Order, PromotionEvent,
-    Report, Shard, ShardId, Shards, StoreName, StoreSet, View,
+    AssignedRole, DiskRoom, DiskState, Effect, Epoch, KeyState, NodeStores, Notice, Order,
+    PromotionEvent, Report, Shard, ShardId, Shards, StoreName, StoreSet, View,
     message::{Body, Claim},
     primary::Leadership,
     shards::TICK,
@@ -309,6 +309,11 @@ impl Shards {
             }
             None => self.now.instant.since(self.started) > SILENCE_MAX,
         }
+    }
+
+    pub(crate) fn stores_short_of_room(&self) -> StoreSet {
+        let short = self.stores.iter().filter(|(_, store)| store.report.room != DiskRoom::Ample);
+        short.map(|(number, _)| *number).collect()
     }
 
     pub(crate) fn unfit_stores(&self) -> StoreSet {

@@ -244,6 +244,7 @@ impl Store {
             key_state,
             last_write,
             disk,
+            room: self.state.persistence.room(),
             acknowledged: role.acknowledged(),
             is_active: role.leading().is_some() || role.link().is_some_and(Link::is_online),
             receives_keys: role.link().is_some_and(|link| link.is_transfer_moving(now.instant)),

@@ -69,6 +69,12 @@ impl World {
         self.cache.stores[store].directory.set_full(is_full);
     }
 
+    /// Tells a running store its share of a disk that is not full.
+    pub fn set_store_quota(&mut self, store: usize, quota_bytes: u64) {
+        let space = store::DiskSpace { quota_bytes, limit_bytes: u64::MAX };
+        self.mail(store, store::Input::DiskSpace(space));
+    }
+
     pub(super) fn hang(&mut self, store: usize, thread: Thread, duration: Duration) {
         self.trace
             .line(self.now, format_args!("s{store} thread {thread:?} hangs for {duration:?}"));

@@ -57,6 +57,26 @@ fn successor_with_a_full_disk_overwrites_nothing() {
 }
 
 #[test]
+fn primary_without_room_hands_over_to_a_replica_with_room() {
+    let mut world = start(2, CacheLayout { clients: 1, ..layout(Acks::Primary) });
+    let replica = (0..6).find(|store| world.primary_of(*store).is_some()).expect("a replica");
+    let primary = world.primary_of(replica).expect("just found");
+    let since = world.now();
+    for store in [replica, primary] {
+        world.set_store_quota(store, 0);
+        world.run(seconds(3));
+    }
+    assert!(world.promoted_since(since).is_empty(), "the replica has no room either");
+    world.set_store_quota(replica, u64::MAX);
+    world.run(seconds(4));
+    assert_eq!(world.shard_primary(replica), Some(replica));
+    world.run(seconds(35));
+    assert!(!world.promoted_since(since).contains(&primary), "balancing does not undo it");
+    world.set_store_quota(primary, u64::MAX);
+    assert_eq!(finish(world).lost, 0);
+}
+
+#[test]
 fn primary_with_a_full_disk_hands_over() {
     let mut world = start(2, one_shard(Acks::Primary, 1));
     let [primary, replica, _] = roles(&world);
@@ -83,6 +103,8 @@ fn disk_that_hangs_in_a_full_sync_keeps_no_node_unready() {
     let mut world = start(3, CacheLayout { clients: 1, ..one_shard(Acks::Primary, 1) });
     let [_, replica, _] = roles(&world);
     let is_starting = |world: &World| world.shards_at(replica).expect("it runs").is_starting;
+    // Before its first checkpoint, the node would count as new, and must wait for its copy.
+    world.run(seconds(70));
     world.stop_machine(replica, Fault::Kill);
     world.wipe_store(replica);
     world.power_on(replica);

@@ -41,8 +41,9 @@ fn announcements_keep_their_encoding() {
     };
     let all: Vec<Announcement> = samples();
     for sample in &all {
+        let sample = Announcement { short_of_room: [1].into_iter().collect(), ..sample.clone() };
         let of_later_release = [sample.encode(), vec![1, 2, 3]].concat();
-        assert_eq!(Announcement::decode(&of_later_release), *sample);
+        assert_eq!(Announcement::decode(&of_later_release), sample);
     }
     format.check(DIRECTORY, &all);
 }

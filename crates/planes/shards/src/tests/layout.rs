@@ -68,6 +68,7 @@ impl Cluster {
                     is_up: down.is_none(),
                     age: down.unwrap_or(secs(60)),
                     unfit: Default::default(),
+                    short_of_room: Default::default(),
                     withholds_spares: false,
                 },
             )

@@ -191,6 +191,7 @@ impl Store {
             switch: None,
             last_write: self.position().filter(|_| self.is_loaded),
             disk: crate::DiskState::Working,
+            room: crate::DiskRoom::Ample,
             acknowledged: self.acknowledged,
             has_databases: false,
             run: self.run,

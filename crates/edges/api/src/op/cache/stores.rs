@@ -4,7 +4,7 @@ use crate::operation::Context;
 use api_types::{
     CacheStore, KeyAmount, MovingKeys, StoreHealth, StoreNumbers, StoreRole, store_name,
 };
-use edge::{StoreDescription, StoreOverview};
+use edge::{CacheDisk, StoreDescription, StoreOverview};
 use std::collections::{BTreeMap, btree_map::Entry};
 
 /// Number of hash slots.
@@ -23,6 +23,8 @@ pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreOverview) -> 
             full_percent: (status.memory_bytes * 100)
                 .checked_div(status.memory_bytes_max)
                 .filter(|_| status.eviction == "noeviction"),
+            disk_problem: (!matches!(status.disk, CacheDisk::Ok | CacheDisk::Off))
+                .then(|| status.disk.name().to_owned()),
             offset: status.offset,
             cluster_down: status.is_cluster_down,
             lease_ms: lease.map(|end| end.since(cx.now.instant).as_millis() as u64),

@@ -151,14 +151,15 @@ impl Session {
         if !command.accepts(args.len()) || self.is_replication(command, state) {
             return false;
         }
-        // The successor would miss a change of the key events.
+        // The successor would miss a change of the key events, and even scripts that only read
+        // would keep the primary from reading its confirmation.
         let hands_over = state.role.is_handing_over();
         let writes = |command: &Command, args: Arguments<'_>| {
             let is_script = command.runs_script() && !command.name.ends_with("_ro");
             command.is_write
                 || REPLICATED.contains(&command.name)
                 || may_commit_expiry(&state.keyspace, command, args)
-                || hands_over && command.name == "config|set"
+                || hands_over && (command.name == "config|set" || command.runs_script())
                 || is_script && !state.scripts.only_reads(command, args, state.keyspace.libraries())
         };
         !pause.only_writes

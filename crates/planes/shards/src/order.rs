@@ -146,6 +146,8 @@ pub struct Report {
     pub has_refused: bool,
     /// Whether it holds writes, and has replied to all earlier ones.
     pub is_final: bool,
+    /// Whether a script is running, so that no other client is served.
+    pub runs_script: bool,
     /// Whether it has keys outside of database 0.
     pub has_databases: bool,
     /// The replicas that receive its stream.

@@ -30,7 +30,8 @@ use crate::{
 use base::{Duration, Instant, LogIndex, Now};
 use std::collections::BTreeSet;
 
-/// Longest time for which writes are held before a successor is proposed.
+/// Longest time for which writes are held before a successor is proposed. The rest of a running
+/// script does not count, because writes wait for it anyway.
 const HOLD_MAX: Duration = Duration::from_secs(1);
 /// A proposal without effect is repeated after this time.
 pub(crate) const PROPOSE_AGAIN: Duration = Duration::from_secs(1);
@@ -116,6 +117,9 @@ impl Leadership {
         leading: &Leading,
         it: &Report,
     ) {
+        if let Some(handover) = self.handover.as_mut().filter(|_| it.runs_script) {
+            handover.until = now.after(HOLD_MAX);
+        }
         if let Some(position) = it.key_state.position().filter(|_| it.is_active) {
             self.in_sync.observe(now, view, shard, (it, position.offset), &leading.awaited);
             if self.proposals.is_freezing && !leading.has_replica {

@@ -250,6 +250,7 @@ impl Store {
             receives_keys: role.link().is_some_and(|link| link.is_transfer_moving(now.instant)),
             has_refused: role.has_refused(),
             is_final,
+            runs_script: self.state.scripts.is_running(),
             has_databases: other_database(keyspace).is_some(),
             replicas: replication.confirmations(role).collect(),
             delay,

@@ -12,9 +12,9 @@ use api_types::{
 use http::Method;
 use std::time::Duration;
 
-/// Longest wait for a new primary. A handover gives up after a second, unless its entry is on its
-/// way.
-const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Longest wait for a new primary. A handover waits for a running script, which may take 10 s. It
+/// then gives up after a second, unless its entry is on its way.
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(15);
 const RANGES_SHOWN: usize = 3;
 const MOVES_SHOWN: usize = 5;
 const POLL_INTERVAL: Duration = Duration::from_millis(50);

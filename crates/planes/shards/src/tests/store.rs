@@ -206,6 +206,7 @@ impl Store {
             receives_keys: false,
             has_refused: matches!(&self.order.1, AssignedRole::Lead(it) if Some(it.epoch) == self.refused),
             is_final: holds_writes && self.replied == self.end(),
+            runs_script: false,
             replicas: self.replicas.clone(),
             delay: Duration::ZERO,
             moved: None,

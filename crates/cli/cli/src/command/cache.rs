@@ -218,6 +218,9 @@ fn status_rows(status: &CacheStatus) -> Rows {
     };
     if !is_redis_cluster(&status.stores) {
         row("node", status.node.clone());
+        if let Some(store) = status.stores.iter().find(|store| is_standalone_replica(store)) {
+            row("replica", state(store).to_owned());
+        }
     }
     row("keys", status.keys.to_string());
     row("memory", format!("{}, {limit}", mebibytes(status.memory_bytes)));
@@ -261,6 +264,11 @@ fn key_rows(key: &CacheKey) -> Rows {
 
 fn is_redis_cluster(stores: &[CacheStore]) -> bool {
     stores.iter().any(|store| store.id.is_some())
+}
+
+/// Whether a store follows another server because of `REPLICAOF`.
+fn is_standalone_replica(store: &CacheStore) -> bool {
+    store.id.is_none() && store.numbers.as_ref().is_some_and(|it| it.link_up.is_some())
 }
 
 fn store_rows(stores: &[CacheStore]) -> Rows {
@@ -329,9 +337,10 @@ fn range_rows(slots: &CacheSlots) -> Rows {
             slots.stores.iter().filter(|it| it.primary.is_some() && it.primary == store.id);
         let replicas: Vec<String> = replicas.map(name_with_problem).collect();
         let lease = store.numbers.as_ref().and_then(|numbers| numbers.lease_ms);
+        let role = if is_standalone_replica(store) { " (replica)" } else { "" };
         rows.push([
             format!("{first}-{last}"),
-            store.name.clone(),
+            format!("{}{role}", store.name),
             store.epoch.to_string(),
             if replicas.is_empty() { "-".to_owned() } else { replicas.join(",") },
             lease.map_or("-".to_owned(), |lease| format!("{lease} ms")),
@@ -363,4 +372,28 @@ fn percent(part: u64, whole: u64) -> String {
 
 pub(super) fn mebibytes(bytes: u64) -> String {
     format!("{:.1} MiB", bytes as f64 / f64::from(1 << 20))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn standalone_replica_shows_its_broken_link() {
+        let numbers = json!({
+            "keys": 0, "memory_bytes": 0, "offset": 0, "cluster_down": false, "link_up": false,
+        });
+        let store = json!({
+            "name": "n1/1", "address": ":6379", "role": "primary", "epoch": 0, "health": "ok",
+            "slots": [[0, 16383]], "numbers": numbers,
+        });
+        let status = json!({
+            "node": "n1", "keys": 0, "memory_bytes": 0, "memory_bytes_max": 0, "eviction": "",
+            "disk": "off", "disk_bytes": 0, "hits": 0, "misses": 0, "expired": 0, "evicted": 0,
+            "commands": 0, "connections": 0, "stores": [store],
+        });
+        let text = status_rows(&serde_json::from_value(status).unwrap()).text(false);
+        assert!(text.contains("replica\tlink down\n"), "{text}");
+    }
 }

@@ -4,7 +4,10 @@
 //! A Redis Cluster survives a loss if each lost primary has a replica elsewhere, and a majority of
 //! the primaries remains to elect these replicas.
 
-use super::{CacheStore, StoreHealth, StoreRole, Warning, cache_warnings::names};
+use super::{
+    CacheStore, StoreHealth, StoreRole, Warning,
+    cache_warnings::{INFO, names},
+};
 use std::collections::BTreeMap;
 
 impl Warning {
@@ -65,8 +68,16 @@ impl<'a> Layout<'a> {
         }
         let load = |store: &&CacheStore| self.primaries.get(machine(store)).map_or(0, Vec::len);
         let replicas = own.iter().flat_map(|primary| self.remote_replicas(primary));
-        let successor = replicas.min_by_key(load).filter(|it| self.is_majority_left(load(it) + 1));
+        let suitable = replicas.filter(|it| self.is_majority_left(load(it) + 1));
+        let successor = suitable.min_by_key(|it| (is_unlinked(it), load(it)));
+        let silent = self.voters - self.primaries.values().flatten().count();
         let (repair, command) = match successor {
+            _ if !self.is_majority_left(silent) => {
+                ("first start the primaries that are down".to_owned(), INFO.to_owned())
+            }
+            Some(replica) if is_unlinked(replica) => {
+                (format!("first repair the replication of {}", replica.name), INFO.to_owned())
+            }
             Some(replica) => (
                 format!("make {} a primary", replica.name),
                 format!("{} cluster failover", redis_cli(replica)),
@@ -103,15 +114,19 @@ impl<'a> Layout<'a> {
         let is_down = |store: &&CacheStore| store.health != StoreHealth::Ok;
         let down = self.all.iter().filter(is_down).find(|store| store.primary == primary.id);
         let spare = spares.iter().position(|store| machine(store) != machine(primary));
+        let add = |new: &str| {
+            let known = &primary.address;
+            format!(
+                "redis-cli --cluster add-node {new} {known} --cluster-slave --cluster-master-id {id}"
+            )
+        };
         let command = match spare.filter(|_| down.is_none()).map(|at| spares.remove(at)) {
+            Some(spare) if is_stranger(spare, primary) => add(&spare.address),
             Some(spare) => format!("{} cluster replicate {id}", redis_cli(spare)),
             None if down.is_some() => "trine cluster members".to_owned(),
-            None => format!(
-                "redis-cli --cluster add-node NEW_HOST:PORT {} --cluster-slave --cluster-master-id {id}",
-                primary.address
-            ),
+            None => add("NEW_HOST:PORT"),
         };
-        let start = down.map(|it| format!(" that answers: start {}", it.name)).unwrap_or_default();
+        let start = down.map(|it| advice_for_absent(it, primary)).unwrap_or_default();
         let text = format!(
             "the loss of {} takes {} slots down, because store {} has no replica on another node{start}",
             machine(primary),
@@ -135,6 +150,26 @@ impl<'a> Layout<'a> {
     }
 }
 
+/// A store that has lost its disk returns with a new id, so the old one stays down.
+fn advice_for_absent(replica: &CacheStore, primary: &CacheStore) -> String {
+    format!(
+        " that answers: start {}. If it has lost its disk, run `redis-cli --cluster call {} cluster forget {}`",
+        replica.name,
+        primary.address,
+        replica.id.as_deref().unwrap_or("ID")
+    )
+}
+
+fn is_unlinked(replica: &CacheStore) -> bool {
+    replica.numbers.as_ref().is_some_and(|it| it.link_up == Some(false))
+}
+
+/// Whether a spare has not met the cluster of `primary`. It then knows no owner of any slot.
+fn is_stranger(spare: &CacheStore, primary: &CacheStore) -> bool {
+    let is_down = |store: &CacheStore| store.numbers.as_ref().is_some_and(|it| it.cluster_down);
+    spare.role == StoreRole::Primary && is_down(spare) && !is_down(primary)
+}
+
 /// The node of a store, or the host of a server outside of Trine.
 fn machine(store: &CacheStore) -> &str {
     store.node.as_deref().unwrap_or_else(|| host_and_port(store).0)
@@ -153,10 +188,11 @@ fn redis_cli(store: &CacheStore) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::StoreNumbers;
 
-    /// Kind and command of each warning. A word of `layout` is a store: its node, and a letter for
-    /// its shard, in upper case for the primary. A store with `!` after it is down.
-    fn warnings(layout: &str) -> Vec<String> {
+    /// A word of `layout` is a store: its node, and a letter for its shard, in upper case for the
+    /// primary. A store with `!` after it is down.
+    fn stores(layout: &str) -> Vec<CacheStore> {
         let store = |(word, port): (&str, u16)| {
             let health = if word.ends_with('!') { StoreHealth::Unknown } else { StoreHealth::Ok };
             let (node, shard) = word.trim_end_matches('!').split_at(1);
@@ -174,9 +210,13 @@ mod tests {
                 numbers: None,
             }
         };
-        let stores: Vec<_> = layout.split(' ').zip(1..).map(store).collect();
+        layout.split(' ').zip(1..).map(store).collect()
+    }
+
+    /// Kind and command of each warning.
+    fn warnings(layout: &str) -> Vec<String> {
         let shown = |it: Warning| format!("{} {}: {}", it.kind, it.nodes.join(","), it.command);
-        Warning::of_layout(&stores).into_iter().map(shown).collect()
+        Warning::of_layout(&stores(layout)).into_iter().map(shown).collect()
     }
 
     #[test]
@@ -189,6 +229,25 @@ mod tests {
     fn two_of_three_primaries_on_a_node_need_failover() {
         let repair = "primaries-on-one-node n2: redis-cli -h 10.0.0.1 -p 1 cluster failover";
         assert_eq!(warnings("1a 1c 2B 2A 3C 3b"), [repair]);
+    }
+
+    #[test]
+    fn failover_that_would_time_out_is_not_advised() {
+        let mut unlinked = stores("1a 1c 2B 2A 3C 3b");
+        unlinked[0].numbers = Some(StoreNumbers { link_up: Some(false), ..Default::default() });
+        for layout in [unlinked, stores("1a 2A 2B 3C! 4D!")] {
+            assert_eq!(Warning::of_layout(&layout)[0].command, INFO);
+        }
+    }
+
+    #[test]
+    fn store_that_lost_its_disk_is_forgotten_and_added_again() {
+        let mut layout = stores("1A 1c 2B 2a 3C 3D 3b!");
+        layout[5].slots.clear();
+        layout[5].numbers = Some(StoreNumbers { cluster_down: true, ..Default::default() });
+        assert!(Warning::of_layout(&layout)[0].text.contains("cluster forget 3b!"));
+        layout.pop();
+        assert!(Warning::of_layout(&layout)[0].command.contains("add-node 10.0.0.3:6 10.0.0.2:3"));
     }
 
     #[test]

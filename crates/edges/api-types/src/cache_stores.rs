@@ -74,7 +74,7 @@ pub enum StoreHealth {
 }
 
 /// Statistics of a store.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StoreNumbers {
     /// Number of keys.
     pub keys: u64,

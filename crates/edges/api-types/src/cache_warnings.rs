@@ -5,7 +5,7 @@ use edge::CacheDisk;
 
 /// Number of hash slots.
 const SLOTS: usize = 16384;
-const INFO: &str = "trine cache info";
+pub(super) const INFO: &str = "trine cache info";
 
 impl Warning {
     /// Warning about a cache none of whose stores answers. `nodes` run the stores.

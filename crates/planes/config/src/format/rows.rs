@@ -358,9 +358,10 @@ pub(super) fn decoded_fields<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<
     }
 }
 
+/// A start reads the configs before the protocol version, so it cannot tell damage from a rollback.
 pub(crate) fn unreadable(table: u8, key: &[u8], why: &str) -> String {
     format!(
-        "config table {table}, row {}: {why}; restore this node from its peers or a backup",
+        "config table {table}, row {}: {why}; if a newer build wrote it, start that build; otherwise restore this node from its peers or a backup",
         key.escape_ascii()
     )
 }

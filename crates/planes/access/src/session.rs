@@ -10,16 +10,17 @@
 //! | a login token expires | `Valid` | none, because SDKs do not subscribe again with their next token |
 //! | a permission is lost | `Valid` | it loses what needed the permission |
 
-use crate::{
-    Authorization, Origin, Outcome, TOKEN_CLOCK_SKEW_MAX, View, apply::Decision, edit::Edit,
-};
-use base::Revision;
+use crate::{Authorization, Origin, Outcome, View, apply::Decision, edit::Edit};
+use base::{Duration, Revision};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, fmt, sync::Arc};
 
 /// Maximum number of ended sessions of one user whose tokens have not expired. One more ends all
 /// sessions of that user.
 pub const ENDED_SESSIONS_MAX: usize = 64;
+/// Time for which an ended session is kept after its expiry, because a node whose clock is behind
+/// still accepts its token. `apply` uses it, so all releases must agree on it.
+const KEPT_AFTER_EXPIRY: Duration = Duration::from_secs(300);
 
 /// Identifies a session. It shows too little of its token to be a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -124,8 +125,7 @@ pub(crate) fn end(
     }
     let mut ended =
         view.ended_sessions.get(user).map(|it| EndedSessions::clone(it)).unwrap_or_default();
-    // A node whose clock is behind still accepts a token that has expired here.
-    let oldest_s = (at_ms / 1000).saturating_sub(TOKEN_CLOCK_SKEW_MAX.as_secs());
+    let oldest_s = (at_ms / 1000).saturating_sub(KEPT_AFTER_EXPIRY.as_secs());
     ended.sessions.retain(|it| it.expires_s > oldest_s);
     if !ended.sessions.insert(session) {
         return Ok(Vec::new());

@@ -11,7 +11,10 @@ use sha2::Sha256;
 pub const TOKEN_TTL: Duration = Duration::from_secs(18_000);
 /// Maximum tolerated clock skew between the node that issued a token and this node. A token is
 /// refused if its remaining lifetime exceeds `TOKEN_TTL + TOKEN_CLOCK_SKEW_MAX`.
-pub const TOKEN_CLOCK_SKEW_MAX: Duration = Duration::from_secs(300);
+///
+/// A day covers a clock that is set to local time. A tighter limit would end no token earlier: it
+/// would only refuse it until its expiry is near enough.
+pub const TOKEN_CLOCK_SKEW_MAX: Duration = Duration::from_secs(24 * 3600);
 pub const TOKEN_BYTES_MAX: usize = 4096;
 
 /// Header of issued tokens, as in Nacos.
@@ -167,8 +170,8 @@ impl View {
     }
 
     /// Issues a token for an authenticated user. `None` if there is no token key yet. `ttl` is
-    /// limited to `TOKEN_TTL`, because tokens with a longer lifetime are refused. `nonce` must
-    /// differ between the logins of a user, or they share a session.
+    /// limited to `TOKEN_TTL`. `nonce` must differ between the logins of a user, or they share a
+    /// session.
     ///
     /// Use a view that was read before the password was checked. A later view may contain a reset
     /// that must end this token.

@@ -1,5 +1,5 @@
-//! Compares the wall clocks of other nodes with the local one. Login tokens are refused between
-//! nodes whose clocks differ by more than five minutes, so operators are warned earlier.
+//! Compares the wall clocks of other nodes with the local one. A wrong clock that no majority
+//! corrects makes login tokens expire early or late, so operators are warned.
 
 use crate::Notice;
 use base::{Duration, Instant, NodeId, Now};

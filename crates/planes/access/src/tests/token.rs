@@ -154,6 +154,16 @@ fn token_with_wrong_signature_is_refused() {
 }
 
 #[test]
+fn new_token_is_valid_on_a_clock_that_is_hours_behind() {
+    let access = company();
+    let token = view(&access).issue("dev", NOW_MS, TOKEN_TTL, "").expect("there is a key");
+    for minutes in [6, 60, 14 * 60] {
+        let found = view(&access).authenticate(&token, NOW_MS - minutes * 60_000);
+        assert_eq!(found, Ok(Principal::User("dev".into())), "{minutes} minutes behind");
+    }
+}
+
+#[test]
 fn token_with_invalid_expiry_is_refused() {
     let access = company();
     let max = (TOKEN_TTL + TOKEN_CLOCK_SKEW_MAX).as_secs();

@@ -8,49 +8,35 @@
 
 mod cursor;
 mod input;
+mod padding;
 mod reader;
 
 use crate::{
     Error, Format, ITEMS_MAX, Reason, URI_BYTES_MAX,
     text::{BYTE_ORDER_MARK, content_start},
-    tree::{Member, Value},
+    tree::Member,
 };
-use std::{collections::BTreeSet, fmt::Display};
+use padding::Padding;
+use std::fmt::Display;
 
 /// Characters that can begin a token within brackets, where the parser may buffer all tokens before
 /// its next event.
 const INDICATORS: [char; 12] = [',', ':', '?', '[', '{', '"', '\'', '&', '*', '!', '#', '-'];
 
-/// Reads the documents. Like Spring, also accepts a closing bracket in the column of its key, which
-/// the specification forbids.
+/// Reads the documents. Like Spring, accepts any indentation within brackets and quotes, which the
+/// specification does not.
 pub(crate) fn read(text: &str) -> Result<Vec<Member>, Error> {
     check_text(text)?;
-    let first_error = match reader::read(text, &BTreeSet::new()) {
+    let first_error = match reader::read(text, &Padding::default()) {
         Ok(documents) => return Ok(documents),
         Err(error) => error,
     };
-    let lines = || crate::lines(Some(Format::Yaml), text);
-    let closes = |line: &crate::Line<'_>| line.text.trim_start().starts_with([']', '}']);
-    if !lines().nth(first_error.line - 1).as_ref().is_some_and(closes) {
+    let padding = Padding::find(text);
+    if padding.is_empty() {
         return Err(first_error);
     }
-    let mut indented = lines().filter(closes).map(|line| line.start).take(ITEMS_MAX).collect();
-    exclude_scalars(&reader::read(text, &indented)?, &mut indented);
-    reader::read(text, &indented)
-}
-
-/// Removes the offsets within scalars, whose values an indentation could change.
-fn exclude_scalars(members: &[Member], offsets: &mut BTreeSet<usize>) {
-    for Member { head, node, .. } in members {
-        let mut scalars = head.start..node.span.end;
-        if let Value::List(_, members) | Value::Map(_, members) = &node.value {
-            exclude_scalars(members, offsets);
-            scalars = head.clone();
-        }
-        while let Some(&offset) = offsets.range(scalars.clone()).next() {
-            offsets.remove(&offset);
-        }
-    }
+    let documents = reader::read(text, &padding)?;
+    if padding.is_enclosed_in(text, &documents) { Ok(documents) } else { Err(first_error) }
 }
 
 fn check_text(text: &str) -> Result<(), Error> {

@@ -29,6 +29,20 @@ fn line_ends_are_those_of_the_loader() {
 }
 
 #[test]
+fn indentation_within_brackets_and_quotes_is_ignored() {
+    for (text, same) in [
+        ("a:\n  b: [\n  x,\ny\n]\n  c: 1", "a: {b: [x, y], c: 1}"),
+        ("a: {\nb: 'x]', # it's ]\nc: it's,\n\"d\":\"}\"\n} # c", "a: {b: 'x]', c: it's, d: '}'}"),
+        ("a:\n- b: &b !!str \"x\\\"\ny\\\nz\"", "a:\n- b: !!str 'x\" yz'"),
+        ("\u{feff}'价': 'x''\r\n\ty'\r\n", "价: 'x'' y'"),
+        ("a:\n  # c\n  [x,\ny]", "a: [x, y]"),
+        ("a: |\n  b: [\n\n  ]\nc: x\n  'y\nd: [\nz']", "a: \"b: [\\n\\n]\\n\"\nc: x 'y\nd: [z']"),
+    ] {
+        assert!(changed(Yaml, text, same).is_empty(), "{text}");
+    }
+}
+
+#[test]
 fn documents_are_named_by_profile_or_number() {
     assert_keys(
         Yaml,

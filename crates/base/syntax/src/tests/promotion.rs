@@ -58,6 +58,21 @@ fn target_keeps_its_comments_order_and_line_ends() {
 }
 
 #[test]
+fn lines_without_indentation_are_edited_in_place() {
+    assert_results(
+        Yaml,
+        &[
+            [
+                "a: {\nb: 1,\nown: p\n}\n",
+                "a: {\nown: d,\nb: 2,\nc: 3\n}\n",
+                "a: {\nb: 2,\nc: 3,\nown: p\n}\n",
+            ],
+            ["a: 1\nown: p\n", "a: 'x\ny'\n", "a: 'x\ny'\nown: p\n"],
+        ],
+    );
+}
+
+#[test]
 fn key_is_found_however_it_is_nested() {
     assert_results(
         Yaml,

@@ -169,6 +169,6 @@ impl<'a> Cursor<'a> {
     }
 }
 
-fn is_space(c: char) -> bool {
+pub(super) fn is_space(c: char) -> bool {
     matches!(c, ' ' | '\t') || YAML_BREAKS.contains(&c)
 }

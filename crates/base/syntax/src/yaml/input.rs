@@ -1,17 +1,17 @@
 //! The text that the parser gets, and the way from its positions back to the content.
 
+use super::padding::Padding;
 use crate::{Format, text::content_start};
 use saphyr_parser::Marker;
-use std::collections::BTreeSet;
 
-/// Replaces all line ends but CRLF by LF, and indents the lines at the given offsets by one space.
-pub(super) fn prepare<'a>(text: &'a str, indented: &BTreeSet<usize>) -> (String, Offsets<'a>) {
+/// Replaces all line ends but CRLF by LF, and adds the padding.
+pub(super) fn prepare<'a>(text: &'a str, padding: &Padding) -> (String, Offsets<'a>) {
     let start = content_start(text);
     let mut input = String::with_capacity(text.len());
     let mut inserted = Vec::new();
     let mut chars = 0;
     for line in crate::lines(Some(Format::Yaml), &text[start..]) {
-        if indented.contains(&(start + line.start)) {
+        for _ in 0..padding.spaces_at(start + line.start) {
             inserted.push(chars + inserted.len());
             input.push(' ');
         }

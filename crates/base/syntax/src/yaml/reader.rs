@@ -3,6 +3,7 @@
 use super::{
     cursor::Cursor,
     input::{self, Offsets},
+    padding::Padding,
 };
 use crate::{
     DEPTH_MAX, Error, Format, ITEMS_MAX, Reason,
@@ -25,9 +26,9 @@ const SCALAR_TAGS: [&str; 7] =
     ["!!str", "!!int", "!!float", "!!bool", "!!null", "!!binary", "!!timestamp"];
 const SEQUENCE_TAGS: [&str; 3] = ["!!seq", "!!omap", "!!pairs"];
 
-/// Reads the documents, as if the lines at the given offsets had one more space.
-pub(super) fn read(text: &str, indented: &BTreeSet<usize>) -> Result<Vec<Member>, Error> {
-    let (input, offsets) = input::prepare(text, indented);
+/// Reads the documents, as if the text had the padding.
+pub(super) fn read(text: &str, padding: &Padding) -> Result<Vec<Member>, Error> {
+    let (input, offsets) = input::prepare(text, padding);
     let mut reader = Reader {
         text,
         parser: Parser::new_from_str(&input),

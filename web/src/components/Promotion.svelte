@@ -46,7 +46,8 @@
     isBusy = true
     problem = undefined
     try {
-      if (!(await sendChange(to, 'POST', 'v1/configs', { query: { note: note || undefined }, body: changes }))) return
+      const options = { query: { note: note || undefined }, body: changes, remark: plan.data?.remark ?? undefined }
+      if (!(await sendChange(to, 'POST', 'v1/configs', options))) return
       notify(common('plan.done'))
       done()
     } catch (error) {

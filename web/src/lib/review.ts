@@ -19,6 +19,8 @@ export const requestLink = ({ id, namespace }: ChangeRequestSummary) => link('re
 interface ChangeOptions extends Options {
   /** Whether no change request can contain the write. */
   isBypassOnly?: boolean
+  /** Is appended to the note of a change request. */
+  remark?: string
   /** Runs if the write has become a change request, before its page opens. */
   requested?: () => void
 }
@@ -30,7 +32,7 @@ export async function sendChange(
   path: string,
   options: ChangeOptions,
 ): Promise<Response | undefined> {
-  const { isBypassOnly = false, requested } = options
+  const { isBypassOnly = false, remark = '', requested } = options
   if (!needsReview(namespace)) {
     try {
       return await sendChecked(method, path, options)
@@ -39,7 +41,7 @@ export async function sendChange(
     }
   }
   const note = String(options.query?.note ?? '')
-  const response = await ask(namespace, note, isBypassOnly, (choice) =>
+  const response = await ask(namespace, note, remark, isBypassOnly, (choice) =>
     sendChecked(method, path, { ...options, query: { ...options.query, ...choice } }),
   )
   if (response?.status !== ACCEPTED) return response
@@ -51,6 +53,7 @@ export async function sendChange(
 function ask(
   namespace: string,
   note: string,
+  remark: string,
   isBypassOnly: boolean,
   write: (choice: Query) => Promise<Response>,
 ): Promise<Response | undefined> {
@@ -64,7 +67,7 @@ function ask(
     }
     const dialog = mount(SubmitChange, {
       target: document.body,
-      props: { namespace, note, isBypassOnly, submit, close },
+      props: { namespace, note, remark, isBypassOnly, submit, close },
     })
     addEventListener('hashchange', close)
   })

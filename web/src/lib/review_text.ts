@@ -22,6 +22,7 @@ export const { t } = translator({
     '灰度版本无法审批，因此在受保护的命名空间中只有管理员可以修改。要让部分客户端先试用，请申请分批发布。',
   ],
   'review.bypass_action': ['Apply now', '立即生效'],
+  'review.remark': ['The note will end with “{remark}”.', '说明末尾将附上目标配置缺少的键：“{remark}”。'],
   'review.reason': ['Reason', '原因'],
   'review.pending': ['Pending', '待审批'],
   'review.closed': ['Closed', '已关闭'],

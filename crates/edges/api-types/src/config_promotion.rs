@@ -119,6 +119,10 @@ pub struct PromotionPlan {
     pub changes: Vec<PlannedChange>,
     /// Whether own keys can be marked. Until the upgrade is finalized, `keep` acts like `postpone`.
     pub can_mark: bool,
+    /// Names the keys of the source that the target will lack, secrets first, in at most 256
+    /// characters. Append it to the note of a change request, whose reviewer sees only `changes`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remark: Option<String>,
 }
 
 /// Preview of the promotion of one config.

@@ -36,7 +36,7 @@ pub const BETA_ADDRESSES_CHARS_MAX: usize = 32_768;
 
 /// Maximum length of the note in which an author explains a change, in characters. Nacos has the
 /// same limit.
-const NOTE_CHARS_MAX: usize = 512;
+pub const NOTE_CHARS_MAX: usize = 512;
 /// Maximum length of a CAS condition, in characters. An md5 has 32, but a slightly wrong one is
 /// reported as a conflict, as in Nacos.
 const CAS_MD5_CHARS_MAX: usize = 128;

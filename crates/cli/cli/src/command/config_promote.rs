@@ -53,7 +53,7 @@ pub(crate) struct Args {
     review: ReviewOptions,
 }
 
-pub(super) async fn run(client: &Client, format: Format, args: Args) -> Result<(), Failure> {
+pub(super) async fn run(client: &Client, format: Format, mut args: Args) -> Result<(), Failure> {
     let call = Call::new(Method::POST, &["v1", "config-promotion"]).json(&promotion(&args)?);
     let plan: PromotionPlan = client.call(call).await?;
     let is_preview = !args.yes && args.confirm.is_none();
@@ -78,6 +78,9 @@ pub(super) async fn run(client: &Client, format: Format, args: Args) -> Result<(
     if plan.changes.is_empty() {
         output::result(&WriteResult { revision: None, changed: false }, "nothing to change");
         return Ok(());
+    }
+    if let Some(remark) = &plan.remark {
+        args.review.add_remark(remark)?;
     }
     config_apply::publish(client, format, &plan.changes, &args.options, &args.review).await
 }

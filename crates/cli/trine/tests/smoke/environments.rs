@@ -230,6 +230,25 @@ fn promotion_into_a_protected_namespace_becomes_a_request() {
 }
 
 #[test]
+fn reviewer_is_told_which_keys_a_promotion_leaves_missing() {
+    let server = Server::logged_in();
+    put(&server, "a.yaml -n dev", "a: 1\nb: 2\npassword: dev\n");
+    let secrets: Vec<_> = (0..30).map(|n| format!("库{n}.password: dev")).collect();
+    put(&server, "b.yaml -n dev", &format!("a: 1\n{}\n", secrets.join("\n")));
+    server.run("ns put prod");
+    server.run("ns protect prod");
+    server.run(&format!("{PROMOTE} a.yaml --postpone b --yes --request why"));
+    let shown = server.run("review show 1");
+    assert!(shown.contains("why | Missing keys (2): a.yaml:password, a.yaml:b"), "{shown}");
+
+    let promote = format!("{PROMOTE} b.yaml --yes --request {}", "x".repeat(253));
+    assert!(server.fails(INVALID, &format!("{promote}x")).contains("253"));
+    let request = server.json(&promote);
+    let note = request["note"].as_str().expect("a note");
+    assert!(note.contains("Missing keys (30)") && note.ends_with('…'), "{note}");
+}
+
+#[test]
 fn history_shows_the_note_of_every_kind_of_publish() {
     let server = Server::logged_in();
     put(&server, "app -n dev", "promoted");

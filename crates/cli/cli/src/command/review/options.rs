@@ -6,6 +6,7 @@ use crate::{
     problem::Failure,
 };
 use api_types::ChangeRequestSummary;
+use config::NOTE_CHARS_MAX;
 use serde::{Deserialize, de::DeserializeOwned};
 
 #[derive(clap::Args, Debug)]
@@ -33,6 +34,24 @@ enum WriteResult<T> {
 }
 
 impl ReviewOptions {
+    /// Appends a remark to the note of a request. A blank note is left for the server to reject.
+    pub(crate) fn add_remark(&mut self, remark: &str) -> Result<(), Failure> {
+        let Some(note) = self.request.as_mut().filter(|it| !it.trim().is_empty()) else {
+            return Ok(());
+        };
+        let suffix = format!(" | {remark}");
+        let room = NOTE_CHARS_MAX.saturating_sub(suffix.chars().count());
+        if note.chars().count() > room {
+            return Err(Failure::usage(
+                "no change request was submitted",
+                format!("its note has no room for the remark {remark:?}"),
+                format!("shorten the note of --request to {room} characters"),
+            ));
+        }
+        note.push_str(&suffix);
+        Ok(())
+    }
+
     /// Sends a write. If it becomes a change request, prints that and returns `None`.
     pub(crate) async fn send<T: DeserializeOwned>(
         &self,

@@ -16,13 +16,16 @@ use crate::{
     problem::Problem,
 };
 use access::Action;
-use api_types::{Promotion, PromotionPlan, SelectedConfig};
+use api_types::{PromotedConfig, Promotion, PromotionPlan, SelectedConfig};
 use base::{Consistency, Demand};
 use choices::Choices;
-use config::{CHANGES_MAX, ConfigKey, Refusal, format::OWN_KEYS_PROTOCOL};
+use config::{CHANGES_MAX, ConfigKey, NOTE_CHARS_MAX, Refusal, format::OWN_KEYS_PROTOCOL};
 use edge::{Compute, Right, Views};
 use std::sync::Arc;
 use transfer::Transfer;
+
+/// Maximum length of the remark for a reviewer. The rest of the note is left to its author.
+const REMARK_CHARS_MAX: usize = NOTE_CHARS_MAX / 2;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let Promotion { from, to, configs, choices, skip } = request.json()?;
@@ -80,7 +83,8 @@ fn preview(
     mut choices: Choices,
 ) -> Result<PromotionPlan, Problem> {
     let can_mark = views.cluster().is_some_and(|it| it.protocol >= OWN_KEYS_PROTOCOL);
-    let mut plan = PromotionPlan { configs: Vec::new(), changes: Vec::new(), can_mark };
+    let mut plan =
+        PromotionPlan { configs: Vec::new(), changes: Vec::new(), can_mark, remark: None };
     let mut budget = Budget::default();
     for (selected, [source_key, key]) in configs.iter().zip(keys) {
         let source = views.config(source_key).ok_or_else(|| no_config(source_key))?;
@@ -103,7 +107,25 @@ fn preview(
     } else {
         choices.require_all_used()?;
     }
+    plan.remark = remark(&plan.configs);
     Ok(plan)
+}
+
+/// Names the keys that the target will lack. Secrets come first, because the text may be cut.
+fn remark(configs: &[PromotedConfig]) -> Option<String> {
+    let mut missing = Vec::new();
+    for config in configs {
+        let keys = config.keys.iter().filter(|it| !it.selected && it.change.before.is_none());
+        missing.extend(keys.map(|key| (&config.data_id, &key.change)));
+    }
+    missing.sort_by_key(|(_, change)| !change.secret);
+    let mut names = missing.iter().map(|(data_id, change)| format!("{data_id}:{}", change.key));
+    let mut text = format!("Missing keys ({}): {}", missing.len(), names.next()?);
+    while text.chars().count() <= REMARK_CHARS_MAX {
+        let Some(name) = names.next() else { return Some(text) };
+        text.extend([", ", name.as_str()]);
+    }
+    Some(text.chars().take(REMARK_CHARS_MAX - 1).chain(['…']).collect())
 }
 
 fn too_large(key: &ConfigKey) -> Problem {

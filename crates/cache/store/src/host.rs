@@ -49,6 +49,7 @@ pub use worker::{DiskJob, DiskOutput, DiskReport, DiskWorker, Save};
 use crate::{
     Facts, Store,
     replication::{LogStage, new_id},
+    session::Waits,
     state::StoreState,
 };
 use base::{Instant, Now, Rng};
@@ -173,6 +174,15 @@ impl StoreHost {
                 Source::Primary => !self.store.is_running_script(),
                 Source::Mail => self.store.output.len() <= MAIL_OUTPUT_BYTES_MAX,
             }
+    }
+
+    /// Whether a client waits for a slot move. Its input is then better left in the socket, which
+    /// slows the sender down. Unlike a blocked command or unread replies, this wait ends by itself.
+    #[must_use]
+    pub fn is_throttled(&self, client: ClientId) -> bool {
+        let StoreState { cluster, clients, .. } = &self.store.state;
+        cluster.has_held_slots()
+            && clients.get(client).is_some_and(|session| session.waits == Some(Waits::Pause))
     }
 
     /// Handles an input.

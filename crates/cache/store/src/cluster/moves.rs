@@ -329,6 +329,11 @@ impl Cluster {
         export.pending_client()
     }
 
+    /// Whether a move makes any commands wait.
+    pub fn has_held_slots(&self) -> bool {
+        self.shard().is_some_and(|member| member.moves.held_slots().is_some())
+    }
+
     /// Whether a command must wait for the target of a move. A write or script without keys may
     /// touch any slot.
     pub fn holds_for_move(&self, session: &Session, args: Arguments<'_>) -> bool {

@@ -341,7 +341,7 @@ impl Loop {
 
     /// Longest time to wait for events.
     fn timeout(&self) -> Option<base::Duration> {
-        let has_input = !self.unfinished.is_empty() && self.store.wants(Source::Clients)
+        let has_input = self.unfinished.iter().any(|(client, all)| self.may_read(*client, *all))
             || self.primary.is_readable && self.store.wants(Source::Primary)
             || self.has_mail && self.store.wants(Source::Mail);
         if has_input {

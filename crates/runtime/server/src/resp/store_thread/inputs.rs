@@ -165,10 +165,15 @@ impl Loop {
         self.connections.insert(client, Connection::new(Socket::Local(socket), false, None));
     }
 
+    /// A client that has closed its side is not throttled, so that the store learns of its end.
+    pub(super) fn may_read(&self, client: ClientId, reads_all: bool) -> bool {
+        self.store.wants(Source::Clients) && (reads_all || !self.store.is_throttled(client))
+    }
+
     /// Reads from a connection once. `reads_all` is true if the client has closed its side. The
     /// socket then reports no more events, so later turns keep reading until the end of the stream.
     fn read(&mut self, client: ClientId, reads_all: bool) {
-        if !self.store.wants(Source::Clients) {
+        if !self.may_read(client, reads_all) {
             *self.unfinished.entry(client).or_default() |= reads_all;
             return;
         }

@@ -127,6 +127,23 @@ fn slow_target_delays_only_writes_to_its_slots() {
 }
 
 #[test]
+fn only_clients_that_wait_for_the_move_are_throttled() {
+    let mut source = Source::new();
+    let blocked = source.machine.connect();
+    assert_eq!(source.machine.ask(blocked, "blpop c 0"), "");
+    source.write();
+    let Source { mut machine, writer, target, .. } = source;
+    let congested = machine.connect();
+    machine.step(Input::Sent { client: congested, is_all: false });
+    assert_eq!(machine.ask(congested, "set b 1"), "");
+    let throttled = [writer, blocked, congested, target].map(|it| machine.host.is_throttled(it));
+    assert_eq!(throttled, [true, false, false, false]);
+    machine.step(Input::Closed { client: target, is_too_slow: false });
+    machine.idle(10);
+    assert!(!machine.host.is_throttled(writer));
+}
+
+#[test]
 fn migrateslots_to_a_retiring_shard_fails_at_once() {
     let mut machine = Machine::member(Mode::Auto, FIRST);
     lead(&mut machine, |map| map.goals.retiring = [1].into());

@@ -152,7 +152,7 @@ impl Problem {
                 503,
                 "overloaded",
                 "nothing was done",
-                "too many requests of this user or address wait for other nodes",
+                "too many requests of this user or address, or too much data, wait for other nodes",
                 "try again in a moment, or add `node=` and the name of this node",
             ),
             Unavailable::NotFinalized => return Self::not_finalized(),

@@ -149,7 +149,7 @@ pub enum Unavailable {
     /// The disk is (nearly) full; nothing was written.
     #[error("the disk is full: nothing was written; free space on the data directory")]
     DiskFull,
-    /// Too many requests of this user wait for other nodes; nothing happened.
+    /// Too many requests of this user, or too many bytes, wait for other nodes; nothing happened.
     #[error("too many requests wait for other nodes: nothing was done; try again in a moment")]
     TooManyQueries,
     /// A queue is full; nothing happened.

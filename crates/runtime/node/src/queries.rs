@@ -17,6 +17,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 /// sender has fewer waiting requests than there are free slots. So one sender can use at most half
 /// of the slots. A sender is a user, or the address of a client without a user.
 pub const QUERIES_MAX: usize = 128;
+/// Maximum size of the responses that wait for those of slower nodes, for all requests together.
+const HELD_BYTES_MAX: usize = 128 << 20;
 /// Maximum wait for the replies of other nodes.
 pub const REPLY_TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum number of events in the reply of one node.
@@ -161,6 +163,20 @@ struct PendingQuery {
     replies: BTreeMap<NodeId, QueryReply>,
 }
 
+impl PendingQuery {
+    /// Size of the responses so far.
+    fn held_bytes(&self) -> usize {
+        let sizes = self.replies.values().map(|reply| match reply {
+            QueryReply::Response(response) => response.body.len(),
+            QueryReply::Journal { .. }
+            | QueryReply::ClientCount(_)
+            | QueryReply::Moved(_)
+            | QueryReply::Buckets(_) => 0,
+        });
+        sizes.sum()
+    }
+}
+
 /// Requester of a query, which receives the merged reply.
 #[derive(Debug)]
 enum QueryOrigin {
@@ -261,7 +277,26 @@ impl Queries {
         if pending.awaited.remove(&from) {
             pending.replies.insert(from, reply);
             self.finish(id);
+            self.limit_held_bytes();
         }
+    }
+
+    /// Above [`HELD_BYTES_MAX`], fails the request that holds the most, so that small ones go on.
+    /// That frees at least as much as the last reply has added. It is never a write, because a
+    /// write ends with its only reply.
+    fn limit_held_bytes(&mut self) {
+        let requests = self.pending.iter().filter_map(|(id, pending)| match &pending.origin {
+            QueryOrigin::Client { waiter, .. } => Some((pending.held_bytes(), *id, *waiter)),
+            QueryOrigin::Rollout(_) => None,
+        });
+        let held: usize = requests.clone().map(|(bytes, ..)| bytes).sum();
+        if held <= HELD_BYTES_MAX {
+            return;
+        }
+        let (_, id, waiter) = requests.max().expect("some request holds the bytes");
+        self.pending.remove(&id);
+        let reply = Reply::Unavailable(Unavailable::TooManyQueries);
+        self.outputs.push_back(Output::Reply(waiter, reply));
     }
 
     /// Stops waiting for a node whose link is down.
@@ -413,6 +448,37 @@ mod tests {
             accepted += 1;
         }
         accepted
+    }
+
+    #[test]
+    fn largest_read_fails_if_too_many_bytes_are_held() {
+        let mut queries = Queries::new(NodeId(1));
+        let nodes = BTreeSet::from([NodeId(1), NodeId(2)]);
+        for id in 1..=3 {
+            let waiter = Waiter { to: crate::NO_CLIENT, id: base::RequestId(id) };
+            let principal = Principal::Open;
+            let by = QuotaOwner::new(&principal, &"10.0.0.1".into());
+            let read =
+                NodeRead { uri: "/".into(), principal, seen: base::LogIndex(0), address: None };
+            let question = Question::Read { node: None, read };
+            let audience =
+                Audience { all: nodes.clone(), reachable: nodes.clone(), stopped: BTreeSet::new() };
+            queries.step(Instant::START, Input::Ask(waiter, by, question, audience));
+        }
+        queries.outputs.clear();
+        let mut respond = |node, id, bytes| {
+            let response =
+                NodeResponse { status: 200, headers: Vec::new(), body: "x".repeat(bytes) };
+            queries.replied(NodeId(node), QueryId(id), QueryReply::Response(response));
+            let Output::Reply(waiter, reply) = queries.poll()? else { panic!("not a reply") };
+            Some((waiter.id.0, reply))
+        };
+        assert_eq!(respond(1, 1, 1), None);
+        assert_eq!(respond(1, 2, HELD_BYTES_MAX - 1), None);
+        assert_eq!(respond(1, 3, 1), Some((2, Reply::Unavailable(Unavailable::TooManyQueries))));
+        assert_eq!(respond(2, 2, 1), None);
+        assert!(matches!(respond(2, 1, 1), Some((1, Reply::Responses { .. }))));
+        assert!(matches!(respond(2, 3, 1), Some((3, Reply::Responses { .. }))));
     }
 
     #[test]

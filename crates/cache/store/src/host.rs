@@ -421,9 +421,14 @@ impl StoreHost {
         let holds_replies = self.replies.holds_any();
         let disk_wait = self.replies.disk_wait(store.state.now.instant);
         let disk = self.files.disk_state(store);
+        let has_old_files = self.files.are_old(store);
         None.or_else(|| store.state.accounts.take_request().map(Output::Account))
             .or_else(|| store.state.audit.pop().map(Output::Audit))
-            .or_else(|| store.take_node_mail(holds_replies, disk_wait, disk).map(Output::Node))
+            .or_else(|| {
+                store
+                    .take_node_mail(holds_replies, disk_wait, disk, has_old_files)
+                    .map(Output::Node)
+            })
             .or_else(|| store.state.accounts.take_anonymous_use().map(Output::Anonymous))
             .or_else(|| store.state.errors.take_rejection().map(Output::Rejected))
             .or_else(|| store.state.migrations.take_request().map(Output::Migrate))

@@ -11,8 +11,8 @@
 //! | a store has no further writes | it is removed once that is true of all skipped stores |
 
 use crate::{
-    Command, DiskState, Epoch, KeyState, Lineage, Map, Position, Primary, Report, ShardId,
-    StoreName, command::Rejection,
+    Command, Epoch, KeyState, Lineage, Map, Position, Primary, Report, ShardId, StoreName,
+    command::Rejection,
 };
 use base::{LogIndex, NodeId};
 use serde::{Deserialize, Serialize};
@@ -99,9 +99,8 @@ impl Loss {
         match report.last_write.filter(|position| position.lineage == self.lineage) {
             Some(position) if self.concerns(position) => Finding::FurtherWrites,
             Some(_) => Finding::NoFurtherWrites,
-            // A full sync has broken off. The files still hold the earlier keys, which may be the
-            // last copy.
-            None if report.disk == DiskState::Replacing => Finding::FurtherWrites,
+            // For example, a full sync has broken off. The earlier keys may be the last copy.
+            None if report.has_old_files => Finding::FurtherWrites,
             None => Finding::NoFiles,
         }
     }

@@ -134,6 +134,8 @@ pub struct Report {
     pub last_write: Option<Position>,
     /// The state of its files.
     pub disk: DiskState,
+    /// Whether they may hold writes that `last_write` does not cover, whatever their state is.
+    pub has_old_files: bool,
     /// The space that is left for them.
     pub room: DiskRoom,
     /// If it leads: no write beyond this position has been acknowledged.

@@ -207,6 +207,7 @@ impl Store {
         holds_replies: bool,
         disk_wait: Duration,
         disk: DiskState,
+        has_old_files: bool,
     ) -> Option<ToNode> {
         let Some(shard) = self.state.cluster.shard_mut() else {
             return self.state.cluster.switcher_mut()?.take_report().map(ToNode::Report);
@@ -223,7 +224,7 @@ impl Store {
         // every turn.
         let delay = disk_wait.max(self.state.scripts.running_time(self.state.now.instant));
         let delay = Duration::from_secs(delay.as_secs());
-        let report = self.report(holds_writes && !is_busy, delay, disk)?;
+        let report = self.report(holds_writes && !is_busy, delay, disk, has_old_files)?;
         let StoreState { cluster, role, keyspace, statistics, now, .. } = &mut self.state;
         let ShardMember { topology, load, outbox, .. } = cluster.shard_mut()?;
         if let Some((_, led)) = role.leading().and(topology.view.map.shard_of(topology.me))
@@ -234,7 +235,13 @@ impl Store {
         outbox.report(report)
     }
 
-    fn report(&self, is_final: bool, delay: Duration, disk: DiskState) -> Option<Report> {
+    fn report(
+        &self,
+        is_final: bool,
+        delay: Duration,
+        disk: DiskState,
+        has_old_files: bool,
+    ) -> Option<Report> {
         let StoreState { cluster, role, replication, keyspace, now, .. } = &self.state;
         let shard = cluster.shard()?;
         let (key_state, last_write) = shard.keys.describe(self.state.position());
@@ -244,6 +251,7 @@ impl Store {
             key_state,
             last_write,
             disk,
+            has_old_files,
             room: self.state.persistence.room(),
             acknowledged: role.acknowledged(),
             is_active: role.leading().is_some() || role.link().is_some_and(Link::is_online),

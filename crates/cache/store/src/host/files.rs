@@ -194,6 +194,13 @@ impl Files {
         matches!(self, Self::Open(log) if log.is_replacing)
     }
 
+    /// See [`shards::Report::has_old_files`].
+    pub fn are_old(&self, store: &Store) -> bool {
+        let Self::Open(log) = self else { return false };
+        let has_left_stream = log.stored.is_some() && store.state.position().is_none();
+        store.state.replication.replaces_files() || log.has_other_keys || has_left_stream
+    }
+
     pub fn disk_state(&self, store: &Store) -> DiskState {
         let Self::Open(log) = self else { return DiskState::Working };
         if log.has_failed || log.is_disk_full {

@@ -1,7 +1,10 @@
 //! The choice of a new primary, the list of replicas, and handovers. The primary is on node 1.
 
 use super::{N1, N2, N3, ms, secs, store::Write, store_of, world::World};
-use crate::{Acks, Cause, Command, Input, LossState, Request, ShardChange, StoreName};
+use crate::{
+    Acks, Cause, Command, DiskState, Finding, Input, KeyState, LossState, Report, Request,
+    ShardChange, StoreName,
+};
 use base::{NodeId, Now};
 use std::collections::BTreeSet;
 use testkit::Faults;
@@ -151,6 +154,23 @@ fn restarted_store_waits_for_a_silent_one_that_is_in_sync() {
                 assert_eq!(world.primary(), (restarted, Cause::Failover));
                 assert_eq!(world.laws.map.losses[0].state, LossState::Confirmed(store_of(silent)));
             }
+        }
+    }
+}
+
+#[test]
+fn old_files_confirm_a_loss_in_any_state_of_the_disk() {
+    let (mut world, _) = cluster_with_short_files(Acks::Primary, N1, N2);
+    world.run(secs(30));
+    let map = &world.laws.map;
+    let store = store_of(N2);
+    for disk in [DiskState::Working, DiskState::Replacing, DiskState::Hung, DiskState::Failed] {
+        for (has_old_files, finding) in [(true, Finding::FurtherWrites), (false, Finding::NoFiles)]
+        {
+            let report =
+                Report { key_state: KeyState::Empty, disk, has_old_files, ..Report::default() };
+            let expected = Command::VerifyLoss { epoch: map.losses[0].epoch, store, finding };
+            assert_eq!(map.next_finding(store, &report), Some(expected));
         }
     }
 }

@@ -3,8 +3,8 @@
 
 use super::{node::Clock, world::World};
 use crate::{
-    Acks, AssignedRole, Epoch, KeyState, Leading, Lineage, Order, Position, ReplicaReport, Report,
-    Run, StoreName, View,
+    Acks, AssignedRole, DiskState, Epoch, KeyState, Leading, Lineage, Order, Position,
+    ReplicaReport, Report, Run, StoreName, View,
 };
 use base::{Duration, Instant};
 use std::{
@@ -39,6 +39,7 @@ pub struct Store {
     clock: Clock,
     pub loads_until: Instant,
     pub hangs_until: Instant,
+    pub disk: DiskState,
     /// As a replica, it receives the stream only at this interval.
     pub lag: Duration,
     received: Instant,
@@ -190,7 +191,8 @@ impl Store {
         let report = Report {
             switch: None,
             last_write: self.position().filter(|_| self.is_loaded),
-            disk: crate::DiskState::Working,
+            disk: self.disk,
+            has_old_files: false,
             room: crate::DiskRoom::Ample,
             acknowledged: self.acknowledged,
             has_databases: false,

@@ -19,6 +19,7 @@ use tokio::{
 
 type Opened = Box<dyn FnOnce(io::Result<LocalStream>) + Send>;
 
+#[expect(clippy::large_enum_variant, reason = "nearly all requests are mail")]
 enum Request {
     Mail(ToNode, Reservation),
     Dial(StoreName, Opened),

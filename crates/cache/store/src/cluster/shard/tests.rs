@@ -18,12 +18,12 @@ fn restarted_replica_counts_as_restarted_until_it_has_caught_up() {
         format!("{}+CONTINUE {} 0 114\r\n", "+OK\r\n".repeat(6), store.state.replication.id());
     store.receive_from_primary(greeting.as_bytes());
     assert_eq!(
-        store.report(false, Duration::ZERO, DiskState::Working).unwrap().key_state,
+        store.report(false, Duration::ZERO, DiskState::Working, false).unwrap().key_state,
         KeyState::Restarted(at(100))
     );
     store.receive_from_primary(b"*1\r\n$4\r\nPING\r\n");
     assert_eq!(
-        store.report(false, Duration::ZERO, DiskState::Working).unwrap().key_state,
+        store.report(false, Duration::ZERO, DiskState::Working, false).unwrap().key_state,
         KeyState::Running(at(114))
     );
 }

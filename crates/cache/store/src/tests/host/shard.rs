@@ -2,6 +2,7 @@
 
 mod linearizable;
 mod moves;
+mod old_files;
 mod relayed;
 
 use super::Machine;

@@ -227,8 +227,9 @@ impl Cluster {
     pub(crate) async fn leader(&self) -> Option<usize> {
         for (number, node) in self.nodes.iter().enumerate().filter(|(_, node)| node.is_alive()) {
             let (path, mark) = match self.kind {
-                ServerKind::Trine(_) => ("/metrics", "trine_raft_is_leader 1"),
-                ServerKind::Etcd => ("/metrics", "etcd_server_is_leader 1"),
+                // The help line of every node also contains the name, followed by "1".
+                ServerKind::Trine(_) => ("/metrics", "\ntrine_raft_is_leader 1"),
+                ServerKind::Etcd => ("/metrics", "\netcd_server_is_leader 1"),
                 ServerKind::Redis => return Some(0),
                 ServerKind::RNacos => ("/nacos/v1/raft/metrics", "\"state\":\"Leader\""),
             };

@@ -66,8 +66,16 @@ export interface components {
             known: boolean;
         };
         CacheBatchResult: {
+            capacity: components["schemas"]["CacheCapacity"] | null;
             history: string;
             keys: number;
+        };
+        CacheCapacity: {
+            disk_bytes_max: number | null;
+            eviction: string;
+            full: boolean;
+            memory_bytes_max: number | null;
+            sharded: boolean;
         };
         CacheElement: {
             name: string;
@@ -545,6 +553,21 @@ export interface components {
             unlisted: number;
         };
         DrainState: "confirmed" | "pending" | "polls" | "gone" | "reconnected";
+        DrainedInstance: {
+            cluster: string;
+            group: string;
+            ip: string;
+            keep: boolean;
+            namespace: string;
+            port: number;
+            present: boolean;
+            service: string;
+        };
+        DrainedInstanceList: {
+            count: number;
+            items: components["schemas"]["DrainedInstance"][];
+            offset: number;
+        };
         DrainingSubscriber: {
             address: string;
             application: string;
@@ -1109,6 +1132,7 @@ export interface components {
             node: string;
             serving: boolean;
             shards: number[];
+            unlinked?: string[];
         };
         NodeState: {
             cause: components["schemas"]["Cause"];
@@ -1215,6 +1239,7 @@ export interface components {
             can_mark: boolean;
             changes: components["schemas"]["PlannedChange"][];
             configs: components["schemas"]["PromotedConfig"][];
+            remark?: string;
         };
         ProvidedInstance: {
             application?: string;
@@ -1583,6 +1608,7 @@ export interface components {
         StoreHealth: "ok" | "unknown" | "suspect" | "failed";
         StoreNumbers: {
             cluster_down: boolean;
+            disk_problem?: string;
             full_percent?: number;
             keys: number;
             lag_bytes?: {
@@ -1717,6 +1743,7 @@ export type AuditRecords = components['schemas']['AuditRecords'];
 export type BackupPosition = components['schemas']['BackupPosition'];
 export type BeatResult = components['schemas']['BeatResult'];
 export type CacheBatchResult = components['schemas']['CacheBatchResult'];
+export type CacheCapacity = components['schemas']['CacheCapacity'];
 export type CacheElement = components['schemas']['CacheElement'];
 export type CacheExport = components['schemas']['CacheExport'];
 export type CacheKey = components['schemas']['CacheKey'];
@@ -1777,6 +1804,8 @@ export type Doubt = components['schemas']['Doubt'];
 export type DrainEvent = components['schemas']['DrainEvent'];
 export type DrainResult = components['schemas']['DrainResult'];
 export type DrainState = components['schemas']['DrainState'];
+export type DrainedInstance = components['schemas']['DrainedInstance'];
+export type DrainedInstanceList = components['schemas']['DrainedInstanceList'];
 export type DrainingSubscriber = components['schemas']['DrainingSubscriber'];
 export type Event = components['schemas']['Event'];
 export type EventGap = components['schemas']['EventGap'];

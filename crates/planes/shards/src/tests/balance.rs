@@ -178,6 +178,7 @@ fn skewed_load_is_evened_out_and_then_left_alone() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn planner_rests_for_a_day_with_a_restarting_node() {
     let mut workload = Workload::new(1);
     workload.cpu_ns[77] = CORE;

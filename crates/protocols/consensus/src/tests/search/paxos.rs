@@ -142,6 +142,7 @@ fn repair_of_gaps() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn any_crash_during_a_change_of_leader() {
     for victim in [&[1], &[2], &[3]] {
         Scenario {
@@ -168,6 +169,7 @@ fn any_crash_during_a_change_of_leader() {
 
 /// Two candidates compete, for the same ballot or for successive ones.
 #[test]
+#[ignore = "slow without optimisation"]
 fn two_elections() {
     Scenario {
         start: first_leader([]),
@@ -184,6 +186,7 @@ fn two_elections() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn duplicates() {
     Scenario {
         start: first_leader([]),

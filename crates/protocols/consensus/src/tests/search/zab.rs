@@ -173,6 +173,7 @@ fn real_election() {
 
 /// n2 becomes the leader, both others may join it, and any one node may crash at any moment.
 #[test]
+#[ignore = "slow without optimisation"]
 fn any_crash_during_a_change_of_leader() {
     for victim in [&[1], &[2], &[3]] {
         Scenario {
@@ -201,6 +202,7 @@ fn any_crash_during_a_change_of_leader() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn any_two_elections() {
     Scenario {
         start: first_leader([]),

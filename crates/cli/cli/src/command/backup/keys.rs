@@ -314,7 +314,7 @@ pub(super) async fn restore(client: &Client, args: &Args) -> Result<(), Failure>
     }
     let keys = saved.caches[&from];
     let text = format!(
-        "{keys} keys written to the cache {into}; those that have expired since the backup are gone again"
+        "{keys} keys written to the cache {into}; those that have expired since the backup, or were evicted for lack of memory, are gone again"
     );
     output::result(&Report { from: &from, into: &into, keys }, &text);
     Ok(())

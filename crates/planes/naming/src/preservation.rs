@@ -108,7 +108,7 @@ impl Naming {
         let context = &mut self.context;
         let now = context.time.instant();
         context.absences.review(now, |peer| {
-            Some(context.time.on_real_clock(self.ephemeral.registrations().agreed_at(peer)?))
+            Some(context.time.on_real_clock(self.ephemeral.registrations().covered_at(peer)?))
         });
         if context.absences.take_change(now) {
             self.ephemeral.absences_changed(context);

@@ -1,5 +1,6 @@
 //! Scripts, property tests, and tests with several nodes.
 
+mod absent_nodes;
 mod convergence;
 mod formats;
 mod forwarding;

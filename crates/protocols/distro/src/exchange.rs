@@ -81,9 +81,8 @@ impl<K> Exchange<K> {
 
 impl<K: Key, V: Clone> Distro<K, V> {
     pub(crate) fn compare_digests(&mut self, now: Instant, from: NodeId, theirs: &[Summary]) {
-        if !self.peers.contains_key(&from) {
-            return;
-        }
+        let Some(peer) = self.peers.get_mut(&from) else { return };
+        peer.note_digest(now);
         let theirs: BTreeMap<NodeId, Summary> =
             theirs.iter().map(|summary| (summary.owner, *summary)).collect();
         let ours = self.digests.summaries();
@@ -221,6 +220,9 @@ impl<K: Key, V: Clone> Distro<K, V> {
         for (key, version) in &piece.versions {
             self.confirm(key, *version);
         }
+        let lists_all = piece.versions.iter().all(|(key, theirs)| {
+            self.entries.get(key).is_some_and(|entry| entry.listed() && entry.version >= *theirs)
+        });
         let pulls: Vec<K> = piece
             .versions
             .iter()
@@ -248,6 +250,9 @@ impl<K: Key, V: Clone> Distro<K, V> {
         exchange.pulls |= !pulls.is_empty();
         exchange.pushes |= !pushes.is_empty();
         exchange.piece = Some(piece);
+        if !lists_all {
+            peer.note_missing_state();
+        }
         pushes.into_iter().for_each(|key| peer.enqueue(key));
         if !pulls.is_empty() {
             self.send(from, Message::Fetch { keys: pulls });

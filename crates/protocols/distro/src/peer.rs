@@ -58,6 +58,11 @@ pub(crate) struct Peer<K> {
     pub(crate) others_agreed_at: Option<Instant>,
     /// Progress of fetching from this peer the records that this node owned before its restart.
     pub(crate) recovery: Recovery,
+    /// Arrival time of the digest that began the current round of exchanges. `None` once the round
+    /// has found a state that only the peer lists.
+    round_began_at: Option<Instant>,
+    /// Start of the last complete round that found no such state.
+    covered_at: Option<Instant>,
 }
 
 impl<K: Key> Peer<K> {
@@ -74,7 +79,27 @@ impl<K: Key> Peer<K> {
             agreed_at: None,
             others_agreed_at: None,
             recovery: Recovery::Pending,
+            round_began_at: None,
+            covered_at: None,
         }
+    }
+
+    /// Completes the round of an earlier digest, unless it is still running, and begins the next.
+    /// Waiting for this digest has given the peer time to answer outdated states with deletions.
+    pub(crate) fn note_digest(&mut self, now: Instant) {
+        let has_backlog = self.unsent.len() >= RECORDS_PER_DELTA;
+        if has_backlog || !self.exchanges.is_empty() {
+            return;
+        }
+        if self.recovery == Recovery::Complete {
+            self.covered_at = self.covered_at.max(self.round_began_at);
+        }
+        self.round_began_at = Some(now);
+    }
+
+    /// Notes that the peer lists a state which this node does not.
+    pub(crate) fn note_missing_state(&mut self) {
+        self.round_began_at = None;
     }
 
     pub(crate) fn update_agreed_at(&mut self) {
@@ -158,6 +183,15 @@ impl<K: Key, V: Clone> Distro<K, V> {
     #[must_use]
     pub fn agreed_at(&self, peer: NodeId) -> Option<Instant> {
         self.peers.get(&peer)?.agreed_at
+    }
+
+    /// Time at which this node last listed everything that this peer did, among the records that
+    /// they compare. Unlike [`Self::agreed_at`], it advances while this node holds an orphan that
+    /// the peer has hidden, which is a difference that no exchange removes.
+    #[must_use]
+    pub fn covered_at(&self, peer: NodeId) -> Option<Instant> {
+        let peer = self.peers.get(&peer)?;
+        peer.covered_at.max(peer.agreed_at)
     }
 
     /// Number of records waiting to be sent to this peer.

@@ -20,8 +20,8 @@ use std::collections::BTreeMap;
 
 /// Interval of reports and reviews while a peer is absent.
 const REVIEW_INTERVAL: Duration = distro::DIGEST_PERIOD;
-/// Longest wait for matching digests. Without a direct link they never match, but a third node
-/// relays the records.
+/// Longest wait for the records of a returning peer. Without a direct link they are never compared,
+/// but a third node relays them.
 const RETURN_TIME_MAX: Duration = Duration::from_secs(30);
 /// Time within which all nodes notice a silence. A shorter silence preserves nothing yet.
 const DETECTION_TIME: Duration = Duration::from_secs(10);
@@ -258,14 +258,15 @@ impl Absences {
         }
     }
 
-    /// Ends the silences that are over. `agreed_at` gives the time at which the digests of a peer
-    /// last matched.
-    pub(crate) fn review(&mut self, now: Instant, agreed_at: impl Fn(NodeId) -> Option<Instant>) {
+    /// Ends the silences that are over. `covered_at` gives the time at which this node last listed
+    /// everything that a peer did. Equal lists would be too much to ask, because the silence itself
+    /// can hold an orphan that the peer has hidden.
+    pub(crate) fn review(&mut self, now: Instant, covered_at: impl Fn(NodeId) -> Option<Instant>) {
         for (node, peer) in &mut self.peers {
             let State::Silent(silent) = peer.state else { continue };
             self.last_silent_at = Some(now);
             match silent.returned_at {
-                Some(at) if agreed_at(*node) >= Some(at) || now.since(at) >= RETURN_TIME_MAX => {
+                Some(at) if covered_at(*node) >= Some(at) || now.since(at) >= RETURN_TIME_MAX => {
                     peer.state = PRESENT;
                     self.last_healed_at = Some(now);
                 }

@@ -182,6 +182,7 @@ impl Ephemeral {
     }
 
     fn remove_lost(&mut self, context: &mut Context, key: RegistrationKey, why: Expiry) {
+        self.remove_predecessors(context, &key, &Kind::Adopted);
         context.instance_event(Kind::ConnectionLost, &key.service, &key.address);
         if self.closed.is_disputed(context.time.activity().instant, &key) {
             self.step(context, Input::Revoke { key });

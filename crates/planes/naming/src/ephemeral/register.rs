@@ -5,7 +5,7 @@ use crate::{
     ClientId, Instance, InstanceAddress, Refusal, Registration, Settings, context::Context,
     service_ref::ServiceRef,
 };
-use distro::{Input, RecordState};
+use distro::{Input, Key, RecordState};
 use journal::Kind;
 use plane::Usage;
 use std::{collections::BTreeSet, sync::Arc};
@@ -113,6 +113,7 @@ impl Ephemeral {
     ) {
         let changes_addresses = !removed.is_empty() && !instances.is_empty();
         for key in removed {
+            self.remove_predecessors(context, &key, &Kind::Deregistered);
             self.remove(context, key, Kind::Deregistered);
         }
         for (instance, address) in instances.into_iter().zip(addresses) {
@@ -157,6 +158,7 @@ impl Ephemeral {
     }
 
     fn deregister_exactly(&mut self, context: &mut Context, key: &RegistrationKey) {
+        self.remove_predecessors(context, key, &Kind::Deregistered);
         if let Some(known) = self.find(key).map(|(known, _)| known.clone()) {
             self.remove(context, known, Kind::Deregistered);
         } else {
@@ -219,6 +221,34 @@ impl Ephemeral {
             self.remove_orphans(context, &key, &Kind::Adopted);
         }
         self.watch_beats(context, key);
+    }
+
+    /// Before a registration ends, deletes the older ones at its address whose connections have
+    /// ended with their nodes. They become orphans only when gossip reports those nodes as down,
+    /// and would then find no successor that supersedes them.
+    pub(super) fn remove_predecessors(
+        &mut self,
+        context: &mut Context,
+        key: &RegistrationKey,
+        kind: &Kind,
+    ) {
+        let ended = context.absences.ended_peers();
+        if ended.is_empty() {
+            return;
+        }
+        let since = self.registrations.get(key).map(|entry| entry.version.incarnation);
+        let predecessors: Vec<RegistrationKey> = self
+            .at_address(&key.service, &key.address)
+            .filter(|(other, entry)| {
+                entry.state == RecordState::Living
+                    && other.connected_node().is_some_and(|node| ended.contains(&node))
+                    && since.is_none_or(|since| entry.version.incarnation < since)
+            })
+            .map(|(other, _)| other.clone())
+            .collect();
+        for key in predecessors {
+            self.remove(context, key, kind.clone());
+        }
     }
 
     /// Deletes registrations of other clients at the same address if their owners are absent or

@@ -16,7 +16,7 @@ mod tests;
 use crate::Settings;
 use base::{Duration, HybridTime, Instant, NodeId};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Interval of reports and reviews while a peer is absent.
 const REVIEW_INTERVAL: Duration = distro::DIGEST_PERIOD;
@@ -333,6 +333,14 @@ impl Absences {
     pub(crate) fn is_unreachable(&self, node: NodeId) -> bool {
         let state = self.peers.get(&node).map(|peer| peer.state);
         matches!(state, Some(State::Silent(SilentState { returned_at: None, .. })))
+    }
+
+    /// The peers whose processes have ended, whether or not gossip has noticed.
+    pub(crate) fn ended_peers(&self) -> BTreeSet<NodeId> {
+        let ended = self.peers.iter().filter(|(_, peer)| {
+            matches!(peer.state, State::Present { has_ended: true } | State::Gone(Reason::Ended))
+        });
+        ended.map(|(node, _)| *node).collect()
     }
 
     /// Whether any peer is silent.

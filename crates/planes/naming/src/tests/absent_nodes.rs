@@ -1,8 +1,8 @@
 //! The instances of a dead node end when there is no more reason to list them.
 
-use super::net::{Net, id, service, three};
-use crate::{Input, Member, Presence};
-use base::{Duration, HybridTime};
+use super::net::{Net, client, id, service, three};
+use crate::{ClientId, Input, Instance, Member, Presence, Request};
+use base::{ConnectionId, Duration, HybridTime};
 
 /// Client 1 has registered on node 0, which has then lost its links.
 fn after_loss_of_first_node() -> Net {
@@ -41,4 +41,65 @@ fn hold_ends_if_the_returning_peer_has_hidden_the_orphan() {
     net.wait(Duration::from_secs(10));
     assert!(net.nodes[1].silences().is_empty());
     assert!(net.shown(1).is_empty());
+}
+
+fn register_on(connection: ConnectionId, instance: Instance) -> Request {
+    Request::Register { client: ClientId::Connection(connection), service: service(), instance }
+}
+
+fn deregister_on(connection: ConnectionId, instance: Instance) -> Request {
+    let Instance { ip, port, cluster_name, .. } = instance;
+    let client = ClientId::Connection(connection);
+    Request::Deregister { client, service: service(), ip, port, cluster_name }
+}
+
+/// Client 1 has registered again on node 1, before gossip reports node 0 as down.
+fn after_early_move() -> (Net, ConnectionId) {
+    let mut net = after_loss_of_first_node();
+    net.step(1, members(Presence::Alive, Presence::Alive));
+    let connection = ConnectionId { node: id(1), boot: HybridTime(2), counter: 1 };
+    net.step(1, Input::Opened(connection));
+    net.request(1, register_on(connection, client(1)));
+    (net, connection)
+}
+
+#[track_caller]
+fn assert_survivors_show(net: &mut Net, expected: &str) {
+    net.wait(Duration::from_secs(3));
+    assert_eq!(net.shown(1).join(" "), expected);
+    assert_eq!(net.shown(2).join(" "), expected);
+}
+
+#[test]
+fn deregistration_ends_the_copy_of_a_crashed_node() {
+    for presence in [Presence::Alive, Presence::Unreachable] {
+        let (mut net, connection) = after_early_move();
+        net.step(1, Input::PeerEnded(id(0)));
+        net.step(1, members(presence, Presence::Alive));
+        net.request(1, deregister_on(connection, client(1)));
+        assert_survivors_show(&mut net, "");
+    }
+}
+
+#[test]
+fn new_address_ends_the_copy_of_a_crashed_node() {
+    let (mut net, connection) = after_early_move();
+    net.step(1, Input::PeerEnded(id(0)));
+    net.request(1, register_on(connection, client(2)));
+    assert_survivors_show(&mut net, "2");
+}
+
+#[test]
+fn closed_connection_ends_the_copy_of_a_crashed_node() {
+    let (mut net, connection) = after_early_move();
+    net.step(1, Input::PeerEnded(id(0)));
+    net.step(1, Input::Closed(connection));
+    assert_survivors_show(&mut net, "");
+}
+
+#[test]
+fn deregistration_keeps_the_client_of_a_live_node() {
+    let (mut net, connection) = after_early_move();
+    net.request(1, deregister_on(connection, client(1)));
+    assert_survivors_show(&mut net, "1");
 }

@@ -57,6 +57,12 @@ pub enum CommandError {
 }
 
 impl CommandError {
+    /// Whether the error replaces a reply that the output budget does not allow.
+    #[must_use]
+    pub fn is_output_limit(&self) -> bool {
+        matches!(self, Self::ReplyTooLong(_) | Self::NoRoom | Self::ReplyLost)
+    }
+
     /// Creates the `NOPERM` error for a command that the user may not run.
     #[must_use]
     pub fn no_command_right(user: &str, name: &str) -> Self {

@@ -88,6 +88,8 @@ pub struct Keyspace {
     /// Whether the keys exceed the memory limit, and each turn should evict some.
     pub(crate) is_shrinking: bool,
     pub(crate) usage: Usage,
+    /// See [`Self::take_rejected_replies`].
+    rejected_replies: usize,
     /// Number of keys that have expired.
     pub expired_keys: u64,
     /// Number of keys that were removed because the memory was full.
@@ -133,6 +135,7 @@ impl Keyspace {
             key_bytes_max: KEY_BYTES_DEFAULT,
             eviction: EvictionPolicy::default(),
             is_shrinking: false,
+            rejected_replies: 0,
             usage: Usage::default(),
             expired_keys: 0,
             evicted_keys: 0,
@@ -243,6 +246,11 @@ impl Keyspace {
         waits
     }
 
+    /// Returns how many replies have exceeded the output budget since the last call.
+    pub fn take_rejected_replies(&mut self) -> usize {
+        std::mem::take(&mut self.rejected_replies)
+    }
+
     /// Removes a client that has disconnected.
     pub fn forget_client(&mut self, client: ClientId) {
         self.waiting.remove(client);
@@ -275,6 +283,7 @@ impl Keyspace {
         let result = call.run(command);
         let is_ok = result.is_ok();
         if let Err(error) = result.and(call.reply.finish()) {
+            call.keyspace.rejected_replies += usize::from(error.is_output_limit());
             call.reply.clear();
             call.reply.error(&error);
         }

@@ -13,6 +13,7 @@ use std::{
 };
 
 /// Whether a reply says that a script has exceeded a limit of memory, which Redis does not have.
+/// The text must decide, because Lua raises a full heap or stack as an ordinary string.
 #[must_use]
 pub fn is_limit_error(reply: &[u8]) -> bool {
     let texts = [
@@ -49,6 +50,8 @@ pub(crate) struct Budget {
     created: Instant,
     /// Memory of the Lua state after the last collection between runs.
     pub live_bytes: Cell<usize>,
+    /// Whether the last run has ended with an uncaught error of a memory limit.
+    pub is_exceeded: Cell<bool>,
     /// Steps since the last pause.
     steps: Cell<usize>,
     /// Value of `steps` at which the clock is read next.
@@ -68,6 +71,7 @@ impl Budget {
         Self {
             created,
             live_bytes: Cell::default(),
+            is_exceeded: Cell::default(),
             slice_start: Cell::new(created),
             clock,
             steps: Cell::default(),
@@ -94,6 +98,7 @@ impl Budget {
         self.begin_slice();
         self.failed_pauses.set(0);
         self.output_bytes.set(0);
+        self.is_exceeded.set(false);
         self.abort.take();
     }
 

@@ -1,7 +1,7 @@
 //! Runs scripts in a Lua state, inside the coroutine of the interpreter.
 
 use crate::{
-    budget::{Budget, Buffer, CHECK_STEPS},
+    budget::{Budget, Buffer, CHECK_STEPS, is_limit_error},
     error::{ScriptError, message},
     functions::{self, Host},
     libraries,
@@ -198,6 +198,7 @@ impl Engine<'_> {
         };
         let mut reply = Vec::new();
         ReplyWriter::new(&mut reply, invocation.protocol).error(&text);
+        self.host.budget.is_exceeded.set(is_limit_error(&reply));
         reply
     }
 

@@ -54,6 +54,13 @@ impl Interpreter {
         self.budget.live_bytes.get()
     }
 
+    /// Whether a limit of memory has stopped the last script. An error that the script has returned
+    /// as its result does not count.
+    #[must_use]
+    pub fn has_exceeded_memory(&self) -> bool {
+        self.budget.is_exceeded.get()
+    }
+
     /// Runs the interpreter with an input until it returns the next output.
     ///
     /// # Panics

@@ -1,9 +1,7 @@
 //! Counts error replies by their code, which is their first word, for `INFO errorstats`. Also
-//! recognizes those that a limit has caused, for the metrics.
+//! collects the limits that commands have reached, for the metrics.
 
-use crate::limits::{SCRIPT_MEMORY, SCRIPT_TIME};
 use base::Limit;
-use edge::limits::OUTPUT;
 use std::collections::BTreeMap;
 
 /// Limits on the number of different error codes and on the length of a code. They are needed
@@ -11,17 +9,6 @@ use std::collections::BTreeMap;
 /// only in `total`.
 const CODES_MAX: usize = 128;
 const CODE_BYTES_MAX: usize = 32;
-
-/// The beginnings of the errors that a limit causes. The rest of an error can repeat a client's
-/// input, so it must not decide.
-const LIMIT_ERRORS: [(&str, Limit); 6] = [
-    ("ERR no room for the reply", OUTPUT),
-    ("ERR the command has run, but there is no room", OUTPUT),
-    ("ERR the reply is longer than", OUTPUT),
-    ("ERR Script stopped at the time limit", SCRIPT_TIME),
-    ("ERR the transaction has reached the time limit", SCRIPT_TIME),
-    ("ERR not run: the transaction has reached", SCRIPT_TIME),
-];
 
 #[derive(Debug, Default)]
 pub(crate) struct ErrorCounts {
@@ -41,6 +28,10 @@ impl ErrorCounts {
 
     pub fn by_code(&self) -> &BTreeMap<String, u64> {
         &self.by_code
+    }
+
+    pub fn count_rejection(&mut self, limit: Limit) {
+        self.rejections.push(limit);
     }
 
     pub fn take_rejection(&mut self) -> Option<Limit> {
@@ -67,9 +58,6 @@ impl ErrorCounts {
     /// Counts the last error that the script has received. If the script returns this error to the
     /// client, it is not counted here, because `observe` counts the reply.
     pub fn end_script(&mut self, result: &[u8]) {
-        if lua::is_limit_error(result) {
-            self.rejections.push(SCRIPT_MEMORY);
-        }
         let error = std::mem::take(&mut self.script_error);
         if !result.starts_with(error.trim_ascii_end()) {
             self.observe(&error);
@@ -79,9 +67,6 @@ impl ErrorCounts {
     #[cold]
     fn count(&mut self, text: &[u8]) {
         self.total += 1;
-        if let Some((_, limit)) = LIMIT_ERRORS.iter().find(|it| text.starts_with(it.0.as_bytes())) {
-            self.rejections.push(*limit);
-        }
         let word = text.split(|byte| matches!(byte, b' ' | b'\r')).next().unwrap_or_default();
         // Accepts only letters, digits and `_` in a code, because other characters could break the
         // format of `INFO`.
@@ -99,19 +84,6 @@ impl ErrorCounts {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use keyspace::CommandError;
-
-    #[test]
-    fn errors_of_the_output_budget_are_rejections() {
-        let mut counts = ErrorCounts::default();
-        for error in [CommandError::NoRoom, CommandError::ReplyLost, CommandError::ReplyTooLong(1)]
-        {
-            counts.observe(format!("-ERR unknown command '{error}'\r\n").as_bytes());
-            assert_eq!(counts.take_rejection(), None);
-            counts.observe(format!("-{error}\r\n").as_bytes());
-            assert_eq!(counts.take_rejection(), Some(OUTPUT));
-        }
-    }
 
     #[test]
     fn invented_codes_are_bounded() {

@@ -430,7 +430,7 @@ impl StoreHost {
                     .map(Output::Node)
             })
             .or_else(|| store.state.accounts.take_anonymous_use().map(Output::Anonymous))
-            .or_else(|| store.state.errors.take_rejection().map(Output::Rejected))
+            .or_else(|| store.state.take_rejection().map(Output::Rejected))
             .or_else(|| store.state.migrations.take_request().map(Output::Migrate))
             .or_else(|| store.state.replication.take_link_request().map(Output::Primary))
             .or_else(|| store.take_link_output().map(Output::ToPrimary))

@@ -97,6 +97,8 @@ pub(crate) struct Scripts {
     log: ScriptLog,
     /// Start of the running transaction. Its scripts share one time limit.
     transaction_start: Option<Instant>,
+    /// Whether the time limit has stopped the present script, or a part of the present transaction.
+    has_timed_out: bool,
     /// Client of the last script that has taken several turns.
     last_slow_client: ClientId,
     /// Whether such a script has ended in this turn. New scripts then wait for the next turn, so
@@ -122,6 +124,7 @@ impl Scripts {
             log: ScriptLog::new(),
             of_primary: replay::PrimaryScripts::default(),
             transaction_start: None,
+            has_timed_out: false,
             last_slow_client: ClientId::default(),
             gives_way: false,
             is_busy: false,
@@ -183,23 +186,29 @@ impl Scripts {
         interpreter.resume(input)
     }
 
+    fn running_interpreter(&self) -> Option<&Interpreter> {
+        match self.running_function() {
+            Some(function) => Some(&self.runtimes[&function.owner].interpreter),
+            None => self.interpreter.as_ref(),
+        }
+    }
+
     /// Counts memory that a command of the running script has left behind.
     pub fn count_effects(&self, bytes: usize) {
-        if let Some(function) = self.running_function() {
-            self.runtimes[&function.owner].interpreter.count_effects(bytes);
-        } else if let Some(interpreter) = &self.interpreter {
+        if let Some(interpreter) = self.running_interpreter() {
             interpreter.count_effects(bytes);
         }
     }
 
     /// # Errors
     /// If scripts are off, or the running transaction has used up their time.
-    pub fn admit(&self, now: Instant) -> Result<(), CommandError> {
+    pub fn admit(&mut self, now: Instant) -> Result<(), CommandError> {
         if !self.settings.are_enabled {
             return Err("ERR scripts are turned off by the setting cache.scripts".into());
         }
         let is_late = |start| self.settings.is_over(start, now.max((self.clock)()));
         if self.transaction_start.is_some_and(is_late) {
+            self.has_timed_out = true;
             return Err("ERR the transaction has reached the time limit for scripts (cache.script_time_limit)".into());
         }
         Ok(())
@@ -277,6 +286,7 @@ impl Scripts {
         Some(if running.is_killed {
             Input::Kill
         } else if self.settings.is_over(running.started, now) {
+            self.has_timed_out = true;
             Input::TimeOut(self.settings.time_limit)
         } else {
             running.next.take().unwrap_or(Input::Continue)
@@ -403,6 +413,16 @@ impl Scripts {
     /// Starts the time limit that the scripts of a transaction share.
     pub fn begin_transaction(&mut self, now: Instant) {
         self.transaction_start.get_or_insert(now);
+    }
+
+    /// Notes that a command of the running transaction is skipped at the time limit.
+    pub fn note_timeout(&mut self) {
+        self.has_timed_out = true;
+    }
+
+    /// Returns whether the time limit has stopped the script or transaction that has just ended.
+    pub fn take_timeout(&mut self) -> bool {
+        mem::take(&mut self.has_timed_out)
     }
 
     pub fn end_transaction(&mut self) {

@@ -425,6 +425,9 @@ impl Session {
             state.monitors.show(self, command, args, state.now);
         }
         if let Err(error) = result {
+            if error.is_output_limit() {
+                state.errors.count_rejection(edge::limits::OUTPUT);
+            }
             output.truncate(start);
             ReplyWriter::new(output, self.protocol()).error(&error);
         }

@@ -20,7 +20,7 @@ use crate::{
     timing::Timing,
     tracking::Tracking,
 };
-use base::{Network, Now, Rng};
+use base::{Limit, Network, Now, Rng};
 use keyspace::{
     ClientId, CommandError, Dialect, Keyspace, SnapshotWriter,
     command::{Command, Flag},
@@ -142,6 +142,14 @@ impl StoreState {
         self.persistence.refuses_commands()
             || self.role.is_replica()
             || self.replication.guards.replicas_min > 0
+    }
+
+    /// Returns the next limit that a command has reached, for the metrics.
+    pub fn take_rejection(&mut self) -> Option<Limit> {
+        for _ in 0..self.keyspace.take_rejected_replies() {
+            self.errors.count_rejection(edge::limits::OUTPUT);
+        }
+        self.errors.take_rejection()
     }
 
     /// Whether a script or `MIGRATE` has begun, and can still add changes to the stream even during

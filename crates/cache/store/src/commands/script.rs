@@ -40,7 +40,7 @@ fn eval_by_id(context: &mut Context<'_, '_>, only_reads: bool) -> Result<(), Com
 }
 
 /// Checks whether a script may be compiled or started. Returns its user.
-pub(super) fn admit(context: &Context<'_, '_>) -> Result<Arc<str>, CommandError> {
+pub(super) fn admit(context: &mut Context<'_, '_>) -> Result<Arc<str>, CommandError> {
     context.state.scripts.admit(context.state.now.instant)?;
     Ok(user(context.session))
 }

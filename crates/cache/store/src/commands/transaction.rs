@@ -4,6 +4,7 @@ mod admission;
 
 use super::{Context, Handler};
 use crate::{
+    limits::SCRIPT_TIME,
     session::Session,
     state::StoreState,
     subscriptions::{check_names, name_bytes},
@@ -103,6 +104,7 @@ fn continue_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec
         {
             output.truncate(start);
             ReplyWriter::new(output, session.protocol()).error(&CommandError::ReplyLost);
+            state.errors.count_rejection(edge::limits::OUTPUT);
         }
         state.errors.observe(&output[start..]);
         state.observe_denial(session, super::Origin::Transaction, &output[start..]);
@@ -111,6 +113,10 @@ fn continue_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec
     session.caller.ignores_memory_limit = false;
     if !state.scripts.is_running() {
         state.scripts.end_transaction();
+        // A script outside of a transaction also ends here, if it has taken several turns.
+        if state.scripts.take_timeout() {
+            state.errors.count_rejection(SCRIPT_TIME);
+        }
         state.keyspace.schedule_eviction();
     }
     if !session.is_waiting() && state.role.is_pending() {
@@ -125,7 +131,7 @@ fn continue_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec
 /// writes stay.
 fn check_limits(
     session: &Session,
-    state: &StoreState,
+    state: &mut StoreState,
     started: Instant,
 ) -> Result<(), CommandError> {
     if state.keyspace.transaction_log_len() > session.log_bytes_max {
@@ -135,6 +141,7 @@ fn check_limits(
         );
     }
     if state.scripts.settings.is_over(started, state.timing.time()) {
+        state.scripts.note_timeout();
         return Err(
             "ERR not run: the transaction has reached cache.script_time_limit: split it".into()
         );

@@ -3,6 +3,7 @@
 use crate::{
     cluster::Redirect,
     commands,
+    limits::SCRIPT_MEMORY,
     pause::REPLICATED,
     session::{Session, Waits},
     state::{NO_COMMIT, NO_REPLICAS, READ_ONLY, StoreState},
@@ -11,7 +12,7 @@ use keyspace::{
     Arguments, CommandError, OwnedArguments, Protocol, ReplyWriter,
     command::{Command, Flag},
 };
-use lua::{Input, Output};
+use lua::{Input, Interpreter, Output};
 
 /// Maximum number of commands that a script runs in one turn. The limit lets the store read the
 /// requests of other clients, such as `SCRIPT KILL`, while the script runs.
@@ -47,6 +48,10 @@ pub(crate) fn continue_script(
             Output::Result(reply) => {
                 output.extend_from_slice(&reply);
                 state.errors.end_script(&reply);
+                if state.scripts.running_interpreter().is_some_and(Interpreter::has_exceeded_memory)
+                {
+                    state.errors.count_rejection(SCRIPT_MEMORY);
+                }
                 state.keyspace.schedule_eviction();
                 return state.scripts.end();
             }

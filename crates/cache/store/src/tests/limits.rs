@@ -91,6 +91,8 @@ fn reply_that_repeats_a_value_is_limited() {
         &format!("command info {}", words("client", 2000)),
     ] {
         keyspace.expect(client, command, TOO_LONG);
+        assert_eq!(keyspace.clients.state.take_rejection(), Some(edge::limits::OUTPUT));
+        assert_eq!(keyspace.clients.state.take_rejection(), None);
     }
     keyspace.expect(client, "mget k k k", "*3\r\n$1048576");
     assert_eq!(keyspace.budget.used(), 0);
@@ -306,6 +308,8 @@ fn transaction_ends_at_the_time_limit() {
     let replies = keyspace.ask(client, "exec");
     assert!(replies.starts_with("*20\r\n:1\r\n"), "{replies}");
     assert!(replies.ends_with("reached cache.script_time_limit: split it\r\n"), "{replies}");
+    assert_eq!(keyspace.clients.state.errors.take_rejection(), Some(crate::limits::SCRIPT_TIME));
+    assert_eq!(keyspace.clients.state.errors.take_rejection(), None);
 }
 
 #[test]

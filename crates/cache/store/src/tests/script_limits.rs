@@ -1,8 +1,11 @@
 //! Limits of scripts that the store enforces: time, effects, and the setting that turns scripts
 //! off.
 
-use crate::{Facts, ScriptSettings, Store};
-use base::{Duration, Now, Rng};
+use crate::{
+    Facts, ScriptSettings, Store,
+    limits::{SCRIPT_MEMORY, SCRIPT_TIME},
+};
+use base::{Duration, Limit, Now, Rng};
 use keyspace::{ClientId, EvictionPolicy};
 
 const LOOP: &str = r#"eval "redis.call('incr', 'n') while true do end" 0"#;
@@ -31,6 +34,10 @@ impl TestStore {
         self.output()
     }
 
+    fn rejections(&mut self) -> Vec<Limit> {
+        std::iter::from_fn(|| self.clients.state.errors.take_rejection()).collect()
+    }
+
     fn output(&mut self) -> String {
         let mut text = String::new();
         while let Some((_, bytes)) = self.clients.take_output() {
@@ -46,6 +53,7 @@ fn script_ends_at_time_limit_and_its_writes_stay() {
     store.send(store.one, &[LOOP]);
     assert_eq!(store.turn(9), "");
     assert!(store.turn(10).starts_with("-ERR Script stopped at the time limit of 10s"));
+    assert_eq!(store.rejections(), [SCRIPT_TIME]);
     assert_eq!(store.send(store.other, &["get n"]), "$1 1 ");
 }
 
@@ -56,9 +64,7 @@ fn scripts_of_a_transaction_share_the_time_limit() {
     let replies = store.turn(10);
     assert!(replies.contains("-ERR the transaction has reached the time limit"), "{replies}");
     assert!(replies.ends_with("$1 1 "), "{replies}");
-    let rejections =
-        Vec::from_iter(std::iter::from_fn(|| store.clients.state.errors.take_rejection()));
-    assert_eq!(rejections, [crate::limits::SCRIPT_TIME; 2]);
+    assert_eq!(store.rejections(), [SCRIPT_TIME]);
     store.turn(11);
     assert_eq!(store.send(store.one, &[r#"eval "return 1" 0"#]), ":1 ");
 }
@@ -84,6 +90,17 @@ fn effects_count_as_output() {
             reply += &store.turn(0);
         }
         assert!(reply.starts_with("-ERR the script has produced more than 64 MiB"), "{reply}");
+        assert_eq!(store.rejections(), [SCRIPT_MEMORY]);
+    }
+}
+
+#[test]
+fn returned_error_with_text_of_a_limit_is_no_rejection() {
+    let mut store = TestStore::new();
+    for text in ["Script stopped at the time limit", "no room for the reply", "not enough memory"] {
+        let script = format!(r#"eval "return redis.error_reply('ERR {text}')" 0"#);
+        assert_eq!(store.send(store.one, &[&script]), format!("-ERR {text} "));
+        assert!(store.rejections().is_empty(), "{text}");
     }
 }
 

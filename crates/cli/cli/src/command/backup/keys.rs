@@ -210,7 +210,8 @@ fn check_target(
             && let Some(shortage) = needs.shortage(slots, capacity)
         {
             let why = format!("store {store} has no room: {shortage}");
-            let next = "raise cache.max_memory or free disk space; --skip-size-check tries anyway";
+            let next = "raise cache.max_memory, which the stores of a node share equally, \
+                        or free disk space; --skip-size-check tries anyway";
             return Err(Failure::new(Exit::Conflict, "conflict", NOT_RESTORED, why, next));
         }
     }

@@ -241,6 +241,7 @@ fn restore_that_cannot_succeed_writes_no_key() {
     let errors = server.fails(5, "backup restore-keys backup");
     assert_eq!(ask_at(store, "dbsize"), ":0");
     assert!(errors.contains("MiB of memory"), "{errors}");
+    assert!(errors.contains("the stores of a node share"), "{errors}");
 
     let mut sharded = Cluster::on_loopback(1).with_cache("").started();
     await_sync(&mut sharded);

@@ -282,7 +282,8 @@ fn export_succeeds_only_if_it_can_be_imported() {
         let noise: Vec<_> = numbers.map(|n| (2 * n + 1).wrapping_pow(41).to_string()).collect();
         put(&server, &format!("app -g G{group}"), &noise.join("\n"));
     }
-    assert!(server.fails(INVALID, "config export all.zip").contains("--limits-config-body"));
+    let errors = server.fails(INVALID, "config export all.zip");
+    assert!(errors.contains("--limits-config-body") && errors.contains("--group"), "{errors}");
     assert_eq!(server.request("GET", "/nacos/v1/cs/configs?exportV2=true", "").status, 400);
 
     server.run("ns put copy");

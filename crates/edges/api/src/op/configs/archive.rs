@@ -44,7 +44,8 @@ fn pack(cx: &Context<'_>, namespace: &Arc<str>, filter: &Filter) -> Next {
 }
 
 fn not_exported(error: &ExportError) -> Problem {
-    let next = "export them in several parts, with `group` or `contains`";
+    let next = "export them in several parts, with the parameter `group` or `contains` \
+                (`trine config export --group` or `--contains`)";
     Problem::invalid("nothing was exported", error.to_string(), next)
 }
 

@@ -46,8 +46,11 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "allowed_origins" allowed_origins: NewConnections;
     "trusted_proxies, forwarded_header" proxies: NewConnections;
     "metrics_token_file" metrics_token: NewConnections;
-    "cache.max_memory, cache.eviction, cache.max_key_size" cache_memory: Immediate;
-    "cache.scripts, cache.script_time_limit" cache_scripts: Immediate;
+    "cache.max_memory" cache_memory.bytes_max: Immediate;
+    "cache.eviction" cache_memory.eviction: Immediate;
+    "cache.max_key_size" cache_memory.key_bytes_max: Immediate;
+    "cache.scripts" cache_scripts.are_enabled: Immediate;
+    "cache.script_time_limit" cache_scripts.time_limit: Immediate;
     "cache.anonymous_from" cache_anonymous_from: Immediate;
     "log.level" log_level: Immediate;
     "data, memory" data: Restart;
@@ -126,6 +129,7 @@ mod tests {
         Plaintext, TlsSettings,
         settings::{cluster::Advertise, identity::tests::ldap_flags},
     };
+    use keyspace::EvictionPolicy;
     use std::{fmt::Write, fs, path::Path, time::Duration};
 
     /// Settings in which every value differs from `Settings::in_memory`.
@@ -140,7 +144,10 @@ mod tests {
         *other.identity = IdentitySettings::resolve(&ldap_flags()).expect("valid");
         other.cache.cluster = CacheCluster::Single;
         other.cache_memory.bytes_max += 1;
+        other.cache_memory.eviction = EvictionPolicy::AllKeysLru;
+        other.cache_memory.key_bytes_max += 1;
         other.cache_scripts.are_enabled = false;
+        other.cache_scripts.time_limit += Duration::from_secs(1);
         other.cache_anonymous_from = vec!["10.0.0.0/8".parse().expect("a network")];
         other.cluster.advertise = Some(Advertise { host: "a".to_owned(), port: None });
         other.cluster.join = vec![membership::Address::new("a:1").expect("an address")];
@@ -193,6 +200,14 @@ mod tests {
         let again = apply(&other, &mut settings);
         assert!(again.applied.is_empty() && !needs_reconnect(&again));
         assert_eq!(again.need_restart, reloaded.need_restart);
+    }
+
+    #[test]
+    fn reload_names_only_the_changed_setting_of_the_cache() {
+        let mut settings = Settings::in_memory("a", Limits::default());
+        let mut new = settings.clone();
+        new.cache_scripts.time_limit += Duration::from_secs(1);
+        assert_eq!(apply(&new, &mut settings).applied, ["cache.script_time_limit"]);
     }
 
     /// `tls.plaintext` must wait for the restart, because its default depends on `tls.client_ca`.

@@ -133,16 +133,34 @@ impl ListOptions {
         self.query_within(("namespace", namespace.namespace.clone()))
     }
 
-    pub(crate) fn query_of_all_namespaces(&self) -> Vec<(&'static str, String)> {
-        self.query_within(("all_namespaces", true.to_string()))
-    }
-
     fn query_within(&self, scope: (&'static str, String)) -> Vec<(&'static str, String)> {
         let mut query =
             vec![scope, ("offset", self.offset.to_string()), ("limit", self.limit.to_string())];
         query.extend(self.group.clone().map(|group| ("group", group)));
         query.extend(self.contains.clone().map(|text| ("contains", text)));
         query
+    }
+}
+
+/// Options for a list of one namespace, or of all.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct NamespacedListOptions {
+    #[command(flatten)]
+    namespace: NamespaceOption,
+    /// Show the entries of all namespaces
+    #[arg(short = 'A', long)]
+    pub(crate) all_namespaces: bool,
+    #[command(flatten)]
+    page: ListOptions,
+}
+
+impl NamespacedListOptions {
+    pub(crate) fn query(&self) -> Vec<(&'static str, String)> {
+        if self.all_namespaces {
+            self.page.query_within(("all_namespaces", true.to_string()))
+        } else {
+            self.page.query(&self.namespace)
+        }
     }
 }
 

@@ -4,7 +4,7 @@
 use super::{instance::InstanceArgs, service::print_remaining, watch::data};
 use crate::{
     client::{Call, Client},
-    options::{ListOptions, NamespaceOption, duration},
+    options::{NamespacedListOptions, duration},
     output::{self, Format, Rows},
     problem::{Exit, Failure},
     progress::Bar,
@@ -44,23 +44,13 @@ pub(crate) struct Args {
     keep: bool,
 }
 
-#[derive(clap::Args, Debug)]
-pub(crate) struct ListArgs {
-    #[command(flatten)]
-    namespace: NamespaceOption,
-    /// Show the drains of all namespaces
-    #[arg(short = 'A', long)]
-    all_namespaces: bool,
-    #[command(flatten)]
-    page: ListOptions,
-}
-
-pub(super) async fn list(client: &Client, format: Format, args: &ListArgs) -> Result<(), Failure> {
-    let ListArgs { namespace, all_namespaces, page } = args;
-    let query =
-        if *all_namespaces { page.query_of_all_namespaces() } else { page.query(namespace) };
+pub(super) async fn list(
+    client: &Client,
+    format: Format,
+    options: &NamespacedListOptions,
+) -> Result<(), Failure> {
     let found: List<DrainedInstance> =
-        client.call(Call::get(&["v1", "drains"]).query(query)).await?;
+        client.call(Call::get(&["v1", "drains"]).query(options.query())).await?;
     output::write(format, &found, || rows(&found.items));
     print_remaining(&found);
     Ok(())

@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     client::{Call, Client},
-    options::{ConsistencyOption, PastOption, ScopeOptions},
+    options::{ConsistencyOption, NamespacedListOptions, PastOption, ScopeOptions},
     output::{self, Format, Rows},
     platform::StopSignals,
     problem::{Exit, Failure},
@@ -45,7 +45,7 @@ pub(crate) enum Verb {
         past: PastOption,
     },
     /// Show the drained and disabled instances, including those that are gone
-    Drains(drain::ListArgs),
+    Drains(NamespacedListOptions),
     /// Show one instance
     Get {
         #[command(flatten)]

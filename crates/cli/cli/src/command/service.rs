@@ -3,7 +3,7 @@
 use super::{events, instance, watch};
 use crate::{
     client::{Call, Client},
-    options::{ConsistencyOption, ListOptions, NamespaceOption, PastOption, ScopeOptions},
+    options::{ConsistencyOption, NamespacedListOptions, PastOption, ScopeOptions},
     output::{self, Format, Rows},
     problem::Failure,
 };
@@ -17,12 +17,7 @@ pub(crate) enum Verb {
     /// Show the services of a namespace
     List {
         #[command(flatten)]
-        namespace: NamespaceOption,
-        /// Show the services of all namespaces
-        #[arg(short = 'A', long)]
-        all_namespaces: bool,
-        #[command(flatten)]
-        page: ListOptions,
+        options: NamespacedListOptions,
         /// Show only services with an unhealthy instance, without instances, or with a different
         /// list on another node
         #[arg(long, value_parser = ["unhealthy", "empty", "differs"])]
@@ -87,20 +82,16 @@ impl ServiceArgs {
 
 pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(), Failure> {
     match verb {
-        Verb::List { namespace, all_namespaces, page, state, sort, consistency } => {
+        Verb::List { options, state, sort, consistency } => {
             let call = Call::get(&["v1", "services"])
-                .query(if all_namespaces {
-                    page.query_of_all_namespaces()
-                } else {
-                    page.query(&namespace)
-                })
+                .query(options.query())
                 .with("state", state.as_ref())
                 .with("sort", sort)
                 .with("consistency", consistency.level());
             let list: ServiceList = client.call(call).await?;
             let rows = match state.as_deref() {
                 Some("differs") => differing_rows,
-                _ if all_namespaces => rows_with_namespace,
+                _ if options.all_namespaces => rows_with_namespace,
                 _ => service_rows,
             };
             output::write(format, &list, || rows(&list.page));

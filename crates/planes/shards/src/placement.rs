@@ -51,17 +51,21 @@ impl Spares {
     /// Among equals, nodes that share few shards pair up, so that the load of a failed node
     /// spreads.
     pub(crate) fn take(&mut self, group: &[StoreName]) -> Option<StoreName> {
-        self.take_from_full(group, 1)
+        self.take_if(group, |_, _| true)
     }
 
-    /// Like [`Self::take`], but only from a node with at least `free_min` spares.
-    fn take_from_full(&mut self, group: &[StoreName], free_min: usize) -> Option<StoreName> {
+    /// Like [`Self::take`], but only from a node that `suits`, given its number of spares.
+    pub(crate) fn take_if(
+        &mut self,
+        group: &[StoreName],
+        suits: impl Fn(NodeId, usize) -> bool,
+    ) -> Option<StoreName> {
         let mut free_in_zone: BTreeMap<&str, usize> = BTreeMap::new();
         for (node, free) in &self.free {
             *free_in_zone.entry(&self.zones[node]).or_default() += free.len();
         }
         let others = self.free.iter().filter(|(node, _)| group.iter().all(|it| it.node != **node));
-        let others = others.filter(|(_, free)| free.len() >= free_min);
+        let others = others.filter(|(node, free)| suits(**node, free.len()));
         let (node, _) = others.min_by_key(|(node, free)| {
             let zone = &self.zones[*node];
             let in_zone = group.iter().filter(|it| self.zones.get(&it.node) == Some(zone)).count();
@@ -93,7 +97,7 @@ impl Spares {
             let full = self.free.values().filter(|free| free.len() >= left).count();
             let needed = full.saturating_sub(self.usable(left) - left * size);
             for place in 0..size {
-                group.extend(self.take_from_full(&group, if place < needed { left } else { 1 }));
+                group.extend(self.take_if(&group, |_, free| place >= needed || free >= left));
             }
             self.count_pairs(&group);
             groups.push(group);

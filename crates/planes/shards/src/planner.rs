@@ -194,6 +194,7 @@ impl Cluster<'_> {
                     && self.is_up_for(*it, SETTLE_TIME)
                     && !self.is_draining(*it)
                     && !self.nodes[&it.node].short_of_room.contains(it.number)
+                    && self.has_memory_for(it.node, shard)
             };
             ids.push(id);
             groups.push(

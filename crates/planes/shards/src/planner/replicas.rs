@@ -24,7 +24,7 @@ impl Cluster<'_> {
         let wanted = replicas + 1 + usize::from(self.needs_substitute(id, shard));
         if working < wanted
             && (!is_retiring || working == 0)
-            && let Some(spare) = spares.take(&shard.stores)
+            && let Some(spare) = self.take_spare(shard, spares)
         {
             return Some(step([&shard.stores[..], &[spare]].concat(), Reason::TooFewReplicas));
         }
@@ -57,6 +57,13 @@ impl Cluster<'_> {
         let surplus = self.surplus(shard, &shard.stores, spares)?;
         (synced.len() >= replicas && working > replicas + 1 && !is_syncing)
             .then(|| step(without(surplus), Reason::TooManyReplicas))
+    }
+
+    /// A spare that is too small is the last resort: without a replica, all keys are at risk.
+    fn take_spare(&self, shard: &Shard, spares: &mut Spares) -> Option<StoreName> {
+        let large_enough =
+            spares.take_if(&shard.stores, |node, _| self.has_memory_for(node, shard));
+        large_enough.or_else(|| spares.take(&shard.stores))
     }
 
     /// Whether none of a shard's replicas gets in sync, for example because of a broken link or a

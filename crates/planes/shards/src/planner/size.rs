@@ -14,6 +14,10 @@ use std::{
 /// join together.
 const QUIET_TIME: Duration = Duration::from_secs(5);
 
+/// A store is large enough for a shard if it holds this much of its keys. Similar machines differ
+/// slightly in memory, which must not keep a full cache from growing.
+const FITTING_PERCENT_MIN: u64 = 95;
+
 /// The layout that the stores of a cache allow, without those that are gone.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Size {
@@ -65,7 +69,10 @@ impl Cluster<'_> {
         }
         if let Some(lacking) = self.incomplete(cache).filter(|it| working(it) < size.stores) {
             let taken = lacking.stores.iter().map(|store| store.node).collect();
-            return self.swap(&kept, &spares, spares.all(), &taken);
+            let harmless =
+                self.swap(&kept, &spares, &taken, |node, it| self.has_memory_for(node, it));
+            // As in `take_spare`, a replica that is too small is better than a missing one.
+            return harmless.or_else(|| self.swap(&kept, &spares, &taken, |_, _| true));
         }
         let is_calm =
             self.nodes_of(cache).all(|(_, node, _)| !node.is_up || node.age >= QUIET_TIME)
@@ -116,10 +123,10 @@ impl Cluster<'_> {
     ) -> Option<Step> {
         let nodes: BTreeSet<NodeId> = spares.all().map(|store| store.node).collect();
         if nodes.len() < size.stores {
-            let doubled = spares
-                .all()
-                .filter(|it| spares.all().any(|other| other.node == it.node && other != *it));
-            return self.swap(kept, &spares, doubled, &nodes);
+            return self.swap(kept, &spares, &nodes, |node, shard| {
+                let has_several = spares.all().filter(|it| it.node == node).count() > 1;
+                has_several && self.has_memory_for(node, shard)
+            });
         }
         let mut stores = Vec::new();
         for _ in 0..size.stores {
@@ -133,14 +140,14 @@ impl Cluster<'_> {
         Some(Step { action, reason: Reason::EnoughStores })
     }
 
-    /// Adds one of the `offered` spares to a complete shard, which will then free a store outside
-    /// of the nodes `taken`.
+    /// Adds a spare to a complete shard that its node `suits`. The shard will then free a store
+    /// outside of the nodes `taken`.
     fn swap(
         &self,
         kept: &[(ShardId, &Shard)],
         spares: &Spares,
-        mut offered: impl Iterator<Item = StoreName>,
         taken: &BTreeSet<NodeId>,
+        suits: impl Fn(NodeId, &Shard) -> bool,
     ) -> Option<Step> {
         let add = |spare: StoreName, (id, shard): &(ShardId, &Shard)| {
             let stores = [&shard.stores[..], &[spare]].concat();
@@ -148,10 +155,29 @@ impl Cluster<'_> {
             let fits =
                 shard.stores.iter().all(|it| it.node != spare.node) && !taken.contains(&freed.node);
             let action = Action::Place { shard: *id, stores };
-            (self.is_whole(shard) && fits)
+            (self.is_whole(shard) && fits && suits(spare.node, shard))
                 .then_some(Step { action, reason: Reason::MisplacedSpares })
         };
-        offered.find_map(|spare| kept.iter().find_map(|shard| add(spare, shard)))
+        spares.all().find_map(|spare| kept.iter().find_map(|shard| add(spare, shard)))
+    }
+
+    /// The memory limit of each store of a node, if it has announced one.
+    pub(super) fn store_memory(&self, node: NodeId) -> Option<u64> {
+        Some(self.nodes.get(&node)?.stores?.memory_bytes())
+    }
+
+    /// Whether a store of this node is large enough for the present keys of a shard. Until the
+    /// primary has reported, it counts as full.
+    pub(super) fn has_memory_for(&self, node: NodeId, shard: &Shard) -> bool {
+        let memory = self.store_memory(node).unwrap_or(0);
+        let holds = |bytes: u64| memory >= bytes / 100 * FITTING_PERCENT_MIN;
+        let Some(primary) = shard.primary else { return true };
+        if self.store_memory(primary.store.node).is_some_and(holds) {
+            return true;
+        }
+        let placed = self.map.shard_of(primary.store);
+        let has_reported = placed.is_some_and(|(id, _)| self.statistics.shards.contains_key(&id));
+        has_reported && holds(self.statistics.total(shard).bytes)
     }
 
     pub(super) fn capacity(&self, shard: &Shard) -> u64 {

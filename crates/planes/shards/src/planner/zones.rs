@@ -47,20 +47,20 @@ impl Cluster<'_> {
         spares: &Spares,
         freed_bytes_min: u64,
     ) -> Option<Action> {
-        let memory = |it: StoreName| Some(self.nodes.get(&it.node)?.stores?.memory_bytes());
         spares.all().find_map(|spare| {
             let zone = named_zone(spare, spares)?;
             let is_elsewhere =
                 |it: &StoreName| named_zone(*it, spares).is_some_and(|it| it != zone);
             let fits = shard.stores.iter().filter(|it| is_elsewhere(it)).count() > 1
                 && shard.stores.iter().all(|it| it.node != spare.node)
-                && memory(spare)? >= self.capacity(shard);
+                && self.store_memory(spare.node)? >= self.capacity(shard);
             if !fits {
                 return None;
             }
             let stores = [&shard.stores[..], &[spare]].concat();
             let freed = self.surplus(shard, &stores, spares)?;
-            let is_useful = is_elsewhere(&freed) && memory(freed)? >= freed_bytes_min;
+            let is_useful =
+                is_elsewhere(&freed) && self.store_memory(freed.node)? >= freed_bytes_min;
             is_useful.then_some(Action::Place { shard: id, stores })
         })
     }

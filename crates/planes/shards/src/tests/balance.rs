@@ -270,6 +270,55 @@ fn small_stores_are_not_traded_for_large_shards() {
     assert!(!steps.iter().any(|step| matches!(step.action, Action::Place { .. })), "{steps:?}");
 }
 
+/// Equal nodes with stores of 1024 MiB, and one replica for each shard.
+fn filled(nodes: usize, stores: u8, slot_bytes: u64) -> Cluster {
+    let mut cluster = Cluster { slot_bytes, ..Cluster::default() };
+    cluster.add("main", &vec![(0, stores); nodes], 1);
+    cluster.settle();
+    cluster
+}
+
+fn set_memory(cluster: &mut Cluster, node: u64, memory_mib: u32) {
+    cluster.nodes.get_mut(&NodeId(node)).unwrap().memory_mib = memory_mib;
+}
+
+#[test]
+fn replacement_prefers_a_spare_that_holds_the_keys() {
+    for (slot_bytes, last_mib, chosen) in [(50_000, 1024, 4), (1000, 1024, 3), (50_000, 512, 3)] {
+        let mut cluster = filled(2, 1, slot_bytes);
+        cluster.add("main", &vec![(0, 1); 2], 1);
+        set_memory(&mut cluster, 3, 512);
+        set_memory(&mut cluster, 4, last_mib);
+        drain(&mut cluster, NodeId(2));
+        cluster.settle();
+        assert_eq!(cluster.groups("main")[0][1].node, NodeId(chosen));
+    }
+}
+
+#[test]
+fn full_cache_grows_only_onto_a_node_of_similar_size() {
+    let mut cluster = filled(3, 2, 196_000);
+    cluster.add("main", &vec![(0, 2)], 1);
+    for (memory_mib, shards) in [(512, 3), (1000, 4)] {
+        set_memory(&mut cluster, 4, memory_mib);
+        cluster.settle();
+        assert_eq!(cluster.groups("main").len(), shards);
+    }
+}
+
+#[test]
+fn balancing_promotes_no_replica_that_is_too_small() {
+    let mut cluster = filled(2, 2, 100_000);
+    cluster.down.insert(NodeId(2), secs(1));
+    cluster.recover();
+    cluster.down.clear();
+    for (memory_mib, imbalance) in [(512, 2), (800, 0)] {
+        set_memory(&mut cluster, 2, memory_mib);
+        cluster.settle();
+        assert_eq!(cluster.imbalance(&cluster.primaries()), imbalance);
+    }
+}
+
 #[test]
 fn hot_slot_is_named_and_stays() {
     let mut workload = Workload::new(1);

@@ -1,6 +1,9 @@
 //! The procedures of the manual, carried out by `sim::Operator` while clients work.
 
-use crate::auto::{layout, seconds};
+use crate::{
+    auto::{layout, seconds},
+    last_copy::{one_shard, roles},
+};
 use aof::Directory;
 use shards::{Acks, NodeStores, Policy, Request};
 use sim::{CacheLayout, Disk, Fault, Gate, Operator, ProcedureResult, Rollout};
@@ -93,7 +96,7 @@ fn recovery_finds_a_store_that_was_placed_later() -> ProcedureResult {
     let auto = Some(Policy { acks: Acks::Replica, ..Policy::default() });
     let layout = CacheLayout { stores_per_machine: 1, auto, ..large_cache(Acks::Replica) };
     let mut operator = Operator::install(11, layout, 3)?;
-    let [survivor, replica, spare] = crate::last_copy::roles(&operator.world);
+    let [survivor, replica, spare] = roles(&operator.world);
     operator.lose(survivor);
     operator.pause(seconds(30))?;
     assert_eq!(operator.world.primary_of(spare), Some(replica));
@@ -300,6 +303,21 @@ fn ok_to_stop_needs_the_links_between_remaining_nodes() -> ProcedureResult {
 }
 
 #[test]
+fn removal_notices_a_closed_link_before_gossip_does() -> ProcedureResult {
+    let mut world = Operator::install(1, one_shard(Acks::Primary, 1), 3)?.world;
+    let [one, other, spare] = roles(&world);
+    world.inject_network(sim::NetworkFault::Reset(one, other));
+    world.inject_network(sim::NetworkFault::Reset(other, one));
+    world.cut(one, other);
+    world.cut(other, one);
+    world.run(base::Duration::from_millis(50));
+    let path = format!("/v1/cluster/members/n{}", spare + 1);
+    let reply = world.request(spare, http::Method::DELETE, &path, seconds(6)).expect("a reply");
+    assert!(reply.text.contains("have no working link"), "{}", reply.text);
+    Ok(())
+}
+
+#[test]
 fn all_keys_are_served_after_ok_to_stop() -> ProcedureResult {
     for (acks, replicas, is_ok) in [
         (Acks::Primary, 1, true),
@@ -345,7 +363,7 @@ fn changed_settings_keep_the_keys_or_are_refused() -> ProcedureResult {
 fn renamed_spare_forms_no_second_cache() -> ProcedureResult {
     let layout = CacheLayout { stores_per_machine: 1, clients: 1, ..layout(Acks::Primary) };
     let mut operator = Operator::install(16, layout, 3)?;
-    let [.., spare] = crate::last_copy::roles(&operator.world);
+    let [.., spare] = roles(&operator.world);
     assert_eq!(
         operator.change_cache_settings(spare, |it| it.cache = "other".into())?,
         Rollout::Refused

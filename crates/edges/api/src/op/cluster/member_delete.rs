@@ -2,9 +2,10 @@
 //! even if it owns slots of the cache, or if remaining voters do not answer. With
 //! `accept_loss=true`, even if its leases could stay valid.
 
+use super::ok_to_stop;
 use crate::{
     all_nodes, names,
-    op::cache,
+    op::{cache, cluster_refusal},
     operation::{Context, HttpRequest, Next, Plan, Step, written},
     problem::Problem,
 };
@@ -12,6 +13,8 @@ use access::{Action, Resource};
 use api_types::CacheStore;
 use base::NodeId;
 use edge::{Right, ask};
+use membership::{Refusal, Role};
+use std::collections::BTreeSet;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let name = request.segment(0).to_owned();
@@ -19,14 +22,50 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let accepts_loss = request.params.take_as("accept_loss", "`true` or `false`")?.unwrap_or(false);
     Ok(Plan::new(Right::To(Action::Write, Resource::Server), move |cx| {
         let node = names::member(&name, cx.views)?;
-        if let Some(cluster) = cx.views.cluster().filter(|_| !accepts_loss) {
-            cache::removal::check_leases(&cx.views.shards(), &cluster.removed, node, &name)?;
+        let mut remaining = voters(cx);
+        let is_voter = remaining.remove(&node);
+        if forced || !is_voter || remaining.len() < 2 {
+            return check_and_remove(cx, node, &name, forced, accepts_loss);
         }
-        check_and_remove(cx, node, &name, forced)
+        all_nodes::read(cx, ok_to_stop::REDUNDANCY_PATH.into(), move |cx, responses| {
+            check_links(cx, &remaining, responses)?;
+            check_and_remove(cx, node, &name, forced, accepts_loss)
+        })
     }))
 }
 
-fn check_and_remove(cx: &Context<'_>, node: NodeId, name: &str, forced: bool) -> Next {
+fn voters(cx: &Context<'_>) -> BTreeSet<NodeId> {
+    let Some(cluster) = cx.views.cluster() else { return BTreeSet::new() };
+    cluster.members.iter().filter(|it| it.role == Role::Voter).map(|it| it.node).collect()
+}
+
+/// Fails if a link between the `remaining` voters is closed, which gossip reports only seconds
+/// later. The membership plane checks for silent voters and silent links.
+fn check_links(
+    cx: &Context<'_>,
+    remaining: &BTreeSet<NodeId>,
+    responses: all_nodes::Responses,
+) -> Result<(), Problem> {
+    let mut answers = ok_to_stop::by_node(responses);
+    answers.retain(|node, _| remaining.contains(node));
+    for (node, own) in &answers {
+        if let Some((other, _)) = answers.iter().find(|(_, it)| own.unlinked.contains(&it.node)) {
+            return Err(cluster_refusal(&Refusal::BrokenLink(*node, *other), &cx.names()));
+        }
+    }
+    Ok(())
+}
+
+fn check_and_remove(
+    cx: &Context<'_>,
+    node: NodeId,
+    name: &str,
+    forced: bool,
+    accepts_loss: bool,
+) -> Next {
+    if let Some(cluster) = cx.views.cluster().filter(|_| !accepts_loss) {
+        cache::removal::check_leases(&cx.views.shards(), &cluster.removed, node, name)?;
+    }
     let is_member =
         cx.views.cluster().is_some_and(|view| view.members.iter().any(|it| it.node == node));
     if forced || !is_member {

@@ -19,6 +19,8 @@ use membership::Role;
 use shards::{Acks, Shard, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 
+pub(super) const REDUNDANCY_PATH: &str = "/v1/cluster/redundancy";
+
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let nodes = request.params.required("nodes", "names of nodes, separated by commas")?;
     let accepts_pause =
@@ -31,7 +33,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         }
         let stopping = nodes.split(',').map(|name| names::current_member(name, cx.views));
         let stopping = stopping.collect::<Result<BTreeSet<NodeId>, Problem>>()?;
-        all_nodes::read(cx, "/v1/cluster/redundancy".into(), move |cx, responses| {
+        all_nodes::read(cx, REDUNDANCY_PATH.into(), move |cx, responses| {
             let mut check = Check {
                 stopping,
                 answers: by_node(responses),
@@ -74,7 +76,7 @@ fn runs_manual_stores(cx: &Context<'_>, node: NodeId) -> bool {
 
 /// The answer of each node. Its name cannot identify it: a replacement has the name of a lost voter
 /// before it has its vote.
-fn by_node(responses: Responses) -> BTreeMap<NodeId, NodeRedundancy> {
+pub(super) fn by_node(responses: Responses) -> BTreeMap<NodeId, NodeRedundancy> {
     let found = responses.found.into_iter().filter(|(_, response)| response.status == 200);
     let answers = found.filter_map(|(node, response)| {
         let mut part: Redundancy = serde_json::from_slice(response.body.as_bytes()).ok()?;

@@ -155,6 +155,9 @@ impl Ephemeral {
                 }
                 Output::Tombstone { key, version, former } => {
                     self.deleted(context, &key, version, former);
+                    if is_from_peer {
+                        self.follow_deregistration(context, &key, version);
+                    }
                 }
                 Output::Send { to, message } => context.send(to, PeerBody::Registrations(message)),
                 Output::Malformed { from, why } => context.invalid_message(from, why),

@@ -114,6 +114,19 @@ impl Ephemeral {
         }
     }
 
+    /// Ends the earlier fallbacks at an address that a peer has deregistered over HTTP. The peer
+    /// revokes only the fallbacks that it has itself, and this node may have others.
+    pub(super) fn follow_deregistration(
+        &mut self,
+        context: &mut Context,
+        key: &RegistrationKey,
+        deletion: Version,
+    ) {
+        if matches!(*key.client, ClientId::Address { .. }) && cause_of(key, deletion).is_none() {
+            self.fallbacks.supersede(context, key, deletion.incarnation);
+        }
+    }
+
     /// Offers a registration to the fallbacks, unless its client has registered again.
     fn keep(
         &mut self,

@@ -301,6 +301,7 @@ impl Naming {
             address: Arc::new(address),
             client: Arc::new(ClientId::Address { ip, port }),
         };
+        let needs_tombstone = known.is_some() || matches!(op, ForwardOp::Deregister);
         let is_refused = self.is_outdated(&key, &op, at) || self.context.nodes.is_leaving;
         let (outcome, changed) = if is_refused {
             (ForwardOutcome::Refused, Vec::new())
@@ -317,8 +318,8 @@ impl Naming {
         let unknown = of_client
             .into_iter()
             .filter(|key| registrations.get(key).is_some_and(|entry| Some(entry.version) != known));
-        // The sender may list a registration that this node has deleted without ever having it.
-        let deleted = (known.is_some() && registrations.get(&key).is_none()).then_some(key);
+        // The sender may list a registration or a fallback that this node has never had.
+        let deleted = (needs_tombstone && registrations.get(&key).is_none()).then_some(key);
         let keys: BTreeSet<RegistrationKey> = unknown.chain(changed).chain(deleted).collect();
         let records = keys.iter().filter_map(|key| registrations.state(key));
         let records = records.take(RECORDS_PER_REPLY_MAX).collect();

@@ -231,6 +231,26 @@ fn operator_sees_and_removes_a_fallback() {
     assert!(apps.keeps(5, &[2; 3]));
 }
 
+/// The third node has never known the providers, but is responsible for some of their addresses.
+#[test]
+fn deletion_ends_fallbacks_that_the_responsible_node_lacks() {
+    let mut apps = Apps::new(1, 3, None);
+    apps.stop(2, Fault::Kill);
+    let providers: Vec<usize> = (0..16).map(|n| apps.provide(n % 2, "orders")).collect();
+    apps.pass(8);
+    kill(&mut apps, &providers, false);
+    apps.pass(5);
+    apps.world.power_on(2);
+    apps.pass(20);
+    assert_eq!(apps.counts(), [16, 16, 0]);
+    for address in apps.healthy(0) {
+        let path = format!("/v1/services/orders/instances/{address}");
+        text_of(&mut apps, Method::DELETE, &path, "");
+        assert!(!apps.healthy(0).contains(&address), "{address} is still listed");
+    }
+    assert!(apps.keeps(5, &[0; 3]));
+}
+
 #[test]
 fn reused_address_leaves_its_former_service_within_20_seconds() {
     for seconds in [0, 25, 200] {

@@ -25,6 +25,11 @@ pub enum Event {
         client: usize,
         machine: usize,
     },
+    /// A machine sent a client the request to use another node. The client may be dead.
+    AskedToMove {
+        client: usize,
+        machine: usize,
+    },
     /// A host stopped.
     Down {
         machine: usize,

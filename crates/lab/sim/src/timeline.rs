@@ -95,6 +95,7 @@ impl Timeline {
             }
             Event::Client { .. }
             | Event::ConnectionLost { .. }
+            | Event::AskedToMove { .. }
             | Event::Scanned { .. }
             | Event::MembersChanged { .. }
             | Event::Audited { .. }

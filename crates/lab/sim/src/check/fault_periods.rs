@@ -124,6 +124,7 @@ impl FaultPeriods {
                 }
                 Event::Client { .. }
                 | Event::ConnectionLost { .. }
+                | Event::AskedToMove { .. }
                 | Event::ClockChanged { .. }
                 | Event::DiskRestored { .. }
                 | Event::Scanned { .. }
@@ -419,6 +420,11 @@ impl FaultPeriods {
     /// Whether no message of `a` could reach `b` between `from` and `to`.
     pub(crate) fn was_unreachable(&self, a: usize, b: usize, from: Instant, to: Instant) -> bool {
         one_covers(self.cuts.get(&(a, b)), from, to) || one_covers(self.off.get(&b), from, to)
+    }
+
+    /// Whether the machine knew no leader all the time between `from` and `to`.
+    pub(crate) fn stayed_leaderless(&self, machine: usize, from: Instant, to: Instant) -> bool {
+        one_covers(self.leaderless.get(&machine), from, to)
     }
 
     pub(crate) fn client_cuts(&self) -> impl Iterator<Item = Span> {

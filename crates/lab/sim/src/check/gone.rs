@@ -7,10 +7,12 @@ use crate::history::Instance;
 pub(crate) fn check(instances: &InstanceHistory) -> Findings {
     let mut findings = Findings::of("gone");
     for observed in &instances.lists {
-        let is_allowed = |events: &[_]| {
+        let is_allowed = |instance: &Instance| {
+            let events = &instances.instances[instance];
             instances.may_contain(events, observed)
                 || instances.may_be_preserved(events, observed)
                 || instances.may_be_fallback(events, observed)
+                || instances.may_seem_moved(instance, observed)
         };
         let mut ended = instances.ended_before(observed).peekable();
         if ended.peek().is_some() {
@@ -22,7 +24,7 @@ pub(crate) fn check(instances: &InstanceHistory) -> Findings {
                 Instance { service: observed.list.service.clone(), address: address.clone() };
             let why = match instances.instances.get(&instance) {
                 None => "was never registered",
-                Some(events) if !is_allowed(events) => "has ended",
+                Some(_) if !is_allowed(&instance) => "has ended",
                 Some(_) => continue,
             };
             findings.violations.push(format!(
@@ -38,8 +40,9 @@ pub(crate) fn check(instances: &InstanceHistory) -> Findings {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Endpoint;
     use crate::check::test_history::{
-        TimedEvent, at, client_event, instance, listed, pushed, registered, restart,
+        TimedEvent, at, client_event, instance, listed, pushed, registered, restart, status,
     };
     use crate::history::{ClientEvent, Event, InstanceEnd};
     use base::Duration;
@@ -90,6 +93,50 @@ mod tests {
             client_event(50, ClientEvent::Registered(other)),
         ];
         assert_eq!(found(&[ends(InstanceEnd::Disconnected, 2), live, shown(52)]), 1, "not needed");
+    }
+
+    /// Machine 0 is cut off from 5 s until `healed`. The instance ends at 20 s.
+    fn minority_history(end: InstanceEnd, healed: u64) -> Vec<TimedEvent> {
+        let from = Endpoint::Machine(1);
+        let link = |cut| Event::LinkChanged { from, to: Endpoint::Machine(0), cut };
+        let events = vec![
+            (at(0), Event::Up { machine: 1 }),
+            (at(0), status(0, 1, Some(1))),
+            (at(0), status(1, 1, Some(1))),
+            (at(5), link(true)),
+            (at(5), status(0, 1, None)),
+            client_event(20, ClientEvent::Ended(instance(), end)),
+            (at(healed), link(false)),
+            (at(healed), status(0, 1, Some(1))),
+        ];
+        [events, registered(10), registered(15)].concat()
+    }
+
+    #[test]
+    fn move_excuses_only_an_unnoticed_death_in_a_minority() {
+        use InstanceEnd::{Deregistered, Disconnected, Silent};
+        let asked = |machine, client, s| (at(s), Event::AskedToMove { client, machine });
+        let is_excused = |mut history: Vec<TimedEvent>, asked, s| {
+            history.extend([asked, listed(s, &["a:1"])]);
+            history.sort_by_key(|(at, _)| *at);
+            let instances = InstanceHistory::read(&history);
+            instances.may_seem_moved(&instance(), &instances.lists[0])
+        };
+        let ends = |end| minority_history(end, 300);
+        assert!(is_excused(ends(Silent), asked(0, 0, 40), 220));
+        assert!(is_excused(ends(Disconnected), asked(0, 0, 19), 100), "it died on its way");
+        assert!(!is_excused(ends(Silent), asked(0, 0, 40), 231), "too long");
+        assert!(!is_excused(ends(Silent), asked(0, 1, 40), 100), "another client was asked");
+        assert!(!is_excused(ends(Silent), asked(1, 0, 40), 100), "the majority asked");
+        assert!(!is_excused(ends(Silent), asked(0, 0, 12), 100), "it had returned");
+        assert!(!is_excused(ends(Silent), asked(0, 0, 50), 100), "it had timed out");
+        assert!(!is_excused(ends(Disconnected), asked(0, 0, 25), 100), "it had closed");
+        assert!(!is_excused(ends(Deregistered), asked(0, 0, 19), 100), "not lost");
+        assert!(!is_excused(minority_history(Silent, 6), asked(0, 0, 40), 100), "no minority");
+        assert!(!is_excused(minority_history(Silent, 80), asked(0, 0, 40), 100), "healed");
+        let mut uncut = ends(Silent);
+        uncut.retain(|(_, event)| !matches!(event, Event::LinkChanged { .. }));
+        assert!(!is_excused(uncut, asked(0, 0, 40), 100), "no silence");
     }
 
     #[test]

@@ -83,6 +83,8 @@ pub(crate) struct InstanceHistory {
     owners: BTreeMap<usize, Vec<Instance>>,
     /// Times at which a client died, lost its connection or was cut off.
     losses: Vec<(Instant, usize)>,
+    /// When the client of an instance was asked to use another node, and by which machine.
+    moves: BTreeMap<Instance, Vec<(Instant, usize)>>,
     faults: FaultPeriods,
     outages: BTreeMap<usize, Vec<Outage>>,
     pauses: BTreeMap<usize, Vec<(Instant, Duration)>>,
@@ -145,6 +147,9 @@ impl InstanceHistory {
                         instances.add(*at, *machine, &instance, Change::Leaving);
                     }
                 }
+                Event::AskedToMove { client, machine } => {
+                    instances.asked_to_move(*at, *client, *machine)
+                }
                 Event::LinkChanged { from: Endpoint::Client(client), cut: true, .. } => {
                     instances.losses.push((*at, *client))
                 }
@@ -189,6 +194,12 @@ impl InstanceHistory {
         let persistent = std::mem::take(&mut instances.persistent);
         instances.lists.retain(|observed| !persistent.contains(&observed.list.service));
         instances
+    }
+
+    fn asked_to_move(&mut self, at: Instant, client: usize, machine: usize) {
+        for instance in self.owners.get(&client).into_iter().flatten() {
+            self.moves.entry(instance.clone()).or_default().push((at, machine));
+        }
     }
 
     fn down(&mut self, at: Instant, machine: usize, data_kept: bool) {
@@ -294,16 +305,15 @@ impl InstanceHistory {
             .map(|(instance, _)| instance)
     }
 
-    /// The events of each instance of this list's service, with the last change before the list
-    /// arrived.
+    /// Each instance of this list's service, with its last change before the list arrived.
     fn last_changes<'a>(
         &'a self,
         observed: &'a ObservedList,
-    ) -> impl Iterator<Item = (&'a [InstanceEvent], Change)> {
+    ) -> impl Iterator<Item = (&'a Instance, Change)> {
         let all = self.instances.iter().filter(|(it, _)| it.service == observed.list.service);
-        all.filter_map(|(_, events)| {
+        all.filter_map(|(instance, events)| {
             let last = events.iter().rfind(|event| event.at <= observed.to)?;
-            Some((&events[..], last.change))
+            Some((instance, last.change))
         })
     }
 
@@ -312,13 +322,13 @@ impl InstanceHistory {
         self.last_changes(observed).filter(|(_, last)| *last == Change::Registered).count()
     }
 
-    /// The events of each instance that had ended when this list arrived.
+    /// Each instance that had ended when this list arrived.
     pub(crate) fn ended_before<'a>(
         &'a self,
         observed: &'a ObservedList,
-    ) -> impl Iterator<Item = &'a [InstanceEvent]> {
+    ) -> impl Iterator<Item = &'a Instance> {
         let ended = self.last_changes(observed).filter(|(_, it)| matches!(it, Change::Ended(_)));
-        ended.map(|(events, _)| events)
+        ended.map(|(instance, _)| instance)
     }
 
     fn must_contain(&self, events: &[InstanceEvent], observed: &ObservedList) -> bool {

@@ -154,6 +154,7 @@ impl Listeners {
                 Event::DiskRestored { .. } => listeners.notified.clear(),
                 Event::Paused { duration, .. } => listeners.pauses.push((*at, *duration)),
                 Event::ConnectionLost { .. }
+                | Event::AskedToMove { .. }
                 | Event::Up { .. }
                 | Event::Ready { .. }
                 | Event::ClockChanged { .. }

@@ -336,6 +336,10 @@ impl World {
             {
                 match chunk {
                     Chunk::Payload(payload) => {
+                        if payload::kind(&payload) == "ConnectResetRequest" {
+                            let client = self.client_links[&id].client;
+                            self.record(Event::AskedToMove { client, machine });
+                        }
                         self.send_to_client(id, ClientInput::Stream(payload))
                     }
                     Chunk::Bytes(_) => unreachable!("the gRPC stream carries payloads"),

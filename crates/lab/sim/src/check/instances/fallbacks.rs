@@ -53,7 +53,8 @@ impl InstanceHistory {
         let recent = instant_before(observed.from, ORPHAN_TIME)..=observed.to;
         let mut of_service = self.last_changes(observed);
         self.required_in(observed).next().is_none()
-            || of_service.any(|(events, _)| {
+            || of_service.any(|(instance, _)| {
+                let events = &self.instances[instance];
                 let sent = events.iter().filter(|it| it.change == Change::RegisterSent);
                 sent.skip(1).any(|it| recent.contains(&it.at))
             })

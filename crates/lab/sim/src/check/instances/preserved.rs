@@ -3,12 +3,14 @@
 //! It is excused only if it could still be listed when the silence began, and its end was not plain
 //! to see from the machine that lists it. After the hold time, it is excused only as a fallback: in
 //! a list without a required instance.
+//!
+//! A minority also hides an end from itself when it asks the client to move.
 
 use super::{
-    CONVERGE_TIME, Change, InstanceEvent, InstanceHistory, ObservedList, SILENCE_TIME, SPREAD_TIME,
-    Span, instant_before, none_during,
+    CONVERGE_TIME, Change, DISCONNECT_TIME, InstanceEvent, InstanceHistory, ObservedList,
+    SILENCE_TIME, SPREAD_TIME, Span, instant_before, none_during,
 };
-use crate::history::InstanceEnd;
+use crate::history::{Instance, InstanceEnd};
 use base::Duration;
 
 /// The hold time, and the time to notice a silence.
@@ -49,6 +51,34 @@ impl InstanceHistory {
         }
         let is_held = observed.from < newest.from.max(end.at).after(HOLD_TIME_MAX);
         is_held || self.required_in(observed).next().is_none()
+    }
+
+    /// Whether a minority has sent the client away before it could notice the client's death. It
+    /// cannot see whether the client arrives on the other side, so it holds the instance.
+    pub(crate) fn may_seem_moved(&self, instance: &Instance, observed: &ObservedList) -> bool {
+        let mut registered = None;
+        let mut noticed = None;
+        for event in self.instances[instance].iter().filter(|event| event.at <= observed.to) {
+            match event.change {
+                Change::Registered => registered = Some(event.at),
+                Change::Ended(InstanceEnd::Silent) => noticed = Some(event.at.after(SILENCE_TIME)),
+                Change::Ended(InstanceEnd::Disconnected) => {
+                    noticed = Some(event.at.after(DISCONNECT_TIME));
+                }
+                Change::Ended(InstanceEnd::Deregistered | InstanceEnd::NoBeats) => noticed = None,
+                Change::RegisterSent | Change::Leaving => {}
+            }
+        }
+        let Some(noticed) = noticed else { return false };
+        let cut_off_until = instant_before(observed.from, CONVERGE_TIME);
+        self.moves.get(instance).into_iter().flatten().any(|&(asked, machine)| {
+            registered.is_none_or(|at| at <= asked)
+                && asked <= noticed.min(observed.to)
+                && observed.from < asked.after(HOLD_TIME_MAX)
+                && self.faults.stayed_leaderless(observed.machine, asked, cut_off_until.max(asked))
+                && self.faults.stayed_leaderless(machine, asked, asked)
+                && !none_during(&self.faults.silences(), asked, asked)
+        })
     }
 
     /// The silences that lead up to this list without a break in the preservation, newest first.

@@ -106,6 +106,28 @@ fn minority_lists_moved_providers_after_a_restart() {
     assert!(apps.keeps(60, &[2; 3]));
 }
 
+/// The provider dies shortly before it is asked to move, which looks like a move to the other side.
+#[test]
+fn minority_holds_a_dead_provider_that_it_asked_to_move() {
+    let mut apps = Apps::new(1, 3, None);
+    let client = provider(&mut apps, &[2, 1]);
+    let dead = apps.healthy(2);
+    provider(&mut apps, &[0]);
+    apps.world.split(TWO_PLUS_ONE);
+    apps.pass(8);
+    apps.world.plan_on(2, apps.world.now(), Fault::ClientDies { client, silent: true });
+    apps.pass(50);
+    let consumer = consumer(&mut apps, &[2]);
+    provider(&mut apps, &[2]);
+    apps.pass(100);
+    assert_eq!(apps.world.received_list(consumer, "orders").len(), 3);
+    apps.pass(35);
+    assert!(apps.healthy(2).is_disjoint(&dead));
+    let mut violations = sim::violations(apps.world.history());
+    violations.retain(|what| what.starts_with("gone"));
+    assert_eq!(violations, [""; 0]);
+}
+
 /// The returning node knows only the provider's first connection, which the survivor has replaced.
 #[test]
 fn node_that_returns_during_a_move_keeps_the_provider() {

@@ -12,6 +12,7 @@ const JOBS: &[fn(&mut Naming)] = &[
     |it| it.ephemeral.check_beats(&mut it.context),
     |it| it.health_checks.run_due(&mut it.context, it.replicated.state()),
     |it| it.ephemeral.review_fallbacks(&mut it.context),
+    |it| it.ephemeral.resend_deregistrations(&mut it.context),
     |it| it.ephemeral.end_displaced(&mut it.context),
     Naming::continue_switch,
     Naming::continue_rebuild,

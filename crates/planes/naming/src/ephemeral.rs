@@ -7,6 +7,7 @@
 mod beat;
 mod closed;
 mod connection;
+mod healing;
 mod index;
 pub(crate) mod key;
 mod lost;
@@ -35,6 +36,7 @@ use base::{ConnectionId, Duration, HybridClock, HybridTime, Instant, NodeId, Now
 use closed::ClosedConnections;
 use connection::Connection;
 use distro::{Change, Distro, Entry, Incarnation, Input, Output, Record, RecordState};
+use healing::Healing;
 use index::{ClientIndex, Counted};
 use journal::Kind;
 use key::RegistrationKey;
@@ -57,6 +59,7 @@ pub(crate) struct Ephemeral {
     closed: ClosedConnections,
     fallbacks: Fallbacks,
     deletions: Deletions,
+    healing: Healing,
     overdue: Overdue,
     newcomers: Newcomers,
     /// Times at which the beats of instances are checked, on the activity clock.
@@ -84,6 +87,7 @@ impl Ephemeral {
             closed: ClosedConnections::default(),
             fallbacks: Fallbacks::default(),
             deletions: Deletions::default(),
+            healing: Healing::default(),
             overdue: Overdue::default(),
             newcomers: Newcomers::default(),
             beat_checks: BTreeSet::new(),
@@ -119,7 +123,10 @@ impl Ephemeral {
         let next = on_activity_clock.into_iter().flatten().min();
         let next = next.map(|at| context.time.on_real_clock(at));
         let report = self.has_losses_to_report().then(|| context.mass_loss.next_report().max(now));
-        [next, self.fallbacks.deadline(now), report].into_iter().flatten().min()
+        [next, self.fallbacks.deadline(now), self.healing.deadline(now), report]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// Begins a request that a peer has forwarded. Until `end_forwarded`, writes carry `at`, the
@@ -153,6 +160,8 @@ impl Ephemeral {
                     superseded.extend(self.changed(context, &key, change));
                     context.registration_changed(key);
                 }
+                Output::Tombstone { key, version, .. }
+                    if is_from_peer && self.has_later_fallback(&key, version) => {}
                 Output::Tombstone { key, version, former } => {
                     self.deleted(context, &key, version, former);
                     if is_from_peer {

@@ -13,7 +13,7 @@
 //! mass_loss   evidence: whether many providers are lost together, with the help of `overdue`
 //! listing     the decision: which stage, why, and until when
 //! fallbacks   local copies of lost registrations; they are in no digest, and are sent to no peer
-//! deletions   tombstones that must survive a restart during a silence
+//! deletions   tombstones of a silence: they survive a restart, and go to the peers that return
 //! ```
 //!
 //! Evidence ends both stages: a deregistration, a new registration of the address, or another

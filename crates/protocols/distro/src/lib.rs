@@ -284,6 +284,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
             Input::ForwardedDelete { key, at } => self.forwarded_delete(now, key, at),
             Input::Merge { from, record } => self.merge(now, from, record),
             Input::Flush => self.reset_paces(),
+            Input::Resend { peer, key } => self.resend(peer, key),
             Input::Repair { peer } => self.repair(now.instant, peer),
             Input::Activity { key } => self.record_activity(now, key),
             Input::Received { from, message } => self.received(now, from, message),

@@ -20,11 +20,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
             Ordering::Less => self.accept(now, record),
             Ordering::Equal => {}
             // The sender has an outdated state, so it gets the newer one.
-            Ordering::Greater => {
-                if let Some(peer) = self.peers.get_mut(&from) {
-                    peer.enqueue(record.key);
-                }
-            }
+            Ordering::Greater => self.resend(from, record.key),
         }
     }
 

@@ -253,6 +253,13 @@ impl<K: Key, V: Clone> Distro<K, V> {
         }
     }
 
+    /// Queues the state of a record for one peer.
+    pub(crate) fn resend(&mut self, to: NodeId, key: K) {
+        if let Some(peer) = self.peers.get_mut(&to) {
+            peer.enqueue(key);
+        }
+    }
+
     pub(crate) fn send(&mut self, to: NodeId, message: Message<K, V>) {
         // Without a link the message is dropped. A new link starts with a digest.
         if self.peers.contains_key(&to) {

@@ -88,6 +88,14 @@ pub enum Input<K, V> {
     /// Sends the changes that only wait for `DELTA_INTERVAL`, so that the next message of the
     /// caller does not overtake them.
     Flush,
+    /// Sends the state of a record to a peer. No digest reveals a missed tombstone of a record that
+    /// the peer does not list. Ignored without a link.
+    Resend {
+        /// The receiving peer.
+        peer: NodeId,
+        /// Key of the record.
+        key: K,
+    },
     /// Compares all records with a peer now, even if the digests match. Ignored without a link.
     Repair {
         /// The peer to compare with.

@@ -18,7 +18,7 @@ use journal::Kind;
 const AFTERMATH_TIME: Duration = Duration::from_secs(20);
 
 /// The cause of a deletion; `None` if somebody has asked for it, or the client has registered anew.
-fn cause_of(key: &RegistrationKey, deletion: Version) -> Option<Cause> {
+pub(super) fn cause_of(key: &RegistrationKey, deletion: Version) -> Option<Cause> {
     match (&*key.client, deletion.expiry()) {
         (ClientId::Connection(_), None) => None,
         (ClientId::Connection(_), Some(Expiry::Lost)) => Some(Cause::Closed),
@@ -38,6 +38,7 @@ fn orphaned(context: &Context, key: &RegistrationKey) -> Cause {
 
 impl Ephemeral {
     pub(crate) fn absences_changed(&mut self, context: &mut Context) {
+        self.note_returned_peers(context);
         if !context.absences.is_preserving() {
             self.deletions.clear();
         }

@@ -1,4 +1,4 @@
-//! The deregistrations during a silence, for the warm-start snapshot.
+//! The deregistrations during a silence, for the warm-start snapshot and for returning peers.
 //!
 //! The other side of a partition still holds these instances. If all nodes of this side restarted
 //! without their tombstones, healing would list the instances again.

@@ -106,6 +106,39 @@ fn minority_lists_moved_providers_after_a_restart() {
     assert!(apps.keeps(60, &[2; 3]));
 }
 
+/// The longer partition outlasts the tombstones. By itself, the fallback would last for at least
+/// 15 seconds after healing.
+#[test]
+fn deregistration_on_the_other_side_ends_the_fallback() {
+    for seconds in [200, 700] {
+        let mut apps = Apps::new(1, 3, None);
+        let client = provider(&mut apps, &[2, 1]);
+        apps.world.split(TWO_PLUS_ONE);
+        apps.pass(40);
+        apps.world.deregister(client);
+        apps.world.run(secs(seconds));
+        assert_eq!(apps.counts(), [0, 0, 1]);
+        apps.world.heal_network();
+        apps.pass(14);
+        assert!(apps.keeps(20, &[0; 3]), "after {seconds} s");
+    }
+}
+
+#[test]
+fn earlier_deregistration_leaves_the_fallback() {
+    let mut apps = Apps::new(1, 3, None);
+    apps.world.split(TWO_PLUS_ONE);
+    apps.pass(20);
+    let path = "/nacos/v1/ns/instance?serviceName=orders&ip=10.0.0.1&port=8001";
+    assert_eq!(apps.world.request(0, Method::DELETE, path, secs(5)).expect("a reply").status, 200);
+    apps.pass(1);
+    let client = provider(&mut apps, &[2]);
+    apps.world.cut_clients(&[client]);
+    apps.pass(200);
+    apps.mend_partition();
+    assert!(apps.holds_for(14, |apps| apps.healthy(2).contains("10.0.0.1:8001")));
+}
+
 /// The provider dies shortly before it is asked to move, which looks like a move to the other side.
 #[test]
 fn minority_holds_a_dead_provider_that_it_asked_to_move() {

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub enum Doubt {
     /// Its client has had no time to reconnect yet.
     Reconnecting,
-    /// Its client was asked to move to another node.
+    /// Its client is moving to another node.
     Moving,
     /// Its node has stopped or restarted.
     NodeEnded,

@@ -14,5 +14,6 @@ mod net;
 mod quotas;
 mod replicated_state;
 mod scripts;
+mod slow_clients;
 mod two_nodes;
 mod warm_start;

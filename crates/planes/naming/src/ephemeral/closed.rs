@@ -73,12 +73,12 @@ impl ClosedConnections {
     }
 
     /// Ends the registrations of a client that was not asked to go.
-    pub(super) fn lose(&mut self, context: &Context, id: ConnectionId) {
+    pub(super) fn lose(&mut self, context: &Context, id: ConnectionId, why: Expiry) {
         if context.nodes.protocol < mass_loss::PROTOCOL && context.absences.has_peers() {
             // A peer may run release 0.1.0, which relies on the owner for the grace period.
             self.reviews.insert((context.time.activity().instant.after(CLOSE_GRACE), id));
         } else {
-            self.begin_removal(id, RemovalScope::All(Expiry::Lost));
+            self.begin_removal(id, RemovalScope::All(why));
         }
     }
 

@@ -1,13 +1,18 @@
 //! Open connections. Their registrations end when they close.
 
-use super::{Ephemeral, closed::RemovalScope};
+use super::{Ephemeral, closed::RemovalScope, key::RegistrationKey};
 use crate::{
-    ClientId, ConnectionItem, InstanceAddress, Refusal, context::Context, model::share,
-    preservation::overdue::CONNECTION_INTERVAL_MIN,
+    ClientId, ConnectionItem, InstanceAddress, Refusal,
+    context::Context,
+    model::share,
+    preservation::{listing::Cause, overdue::CONNECTION_INTERVAL_MIN},
 };
-use base::{ConnectionId, Instant};
-use distro::{Expiry, ORPHAN_LISTED_TIME};
+use base::{ConnectionId, Duration, Instant};
+use distro::{Expiry, ORPHAN_LISTED_TIME, RecordState};
 use std::sync::Arc;
+
+/// Time within which a second search for a node ends. The Python SDK waits 3 s for each dead node.
+const SECOND_RECONNECT_TIME: Duration = Duration::from_secs(15);
 
 /// An open connection.
 #[derive(Debug)]
@@ -22,6 +27,8 @@ pub(super) struct Connection {
     /// Set when the client was asked to move to another node. If the connection closes before this
     /// time, the client has moved.
     moving_until: Option<Instant>,
+    /// If the connection closes before this time, its client may have reconnected a second time.
+    returning_until: Option<Instant>,
     /// See `Registration::is_slow`.
     is_slow: bool,
 }
@@ -33,6 +40,7 @@ impl Ephemeral {
             address: InstanceAddress::first(),
             registrations_count: 0,
             moving_until: None,
+            returning_until: None,
             is_slow: false,
         };
         self.connections.entry(id).or_insert(connection);
@@ -58,6 +66,36 @@ impl Ephemeral {
         }
     }
 
+    /// Expects a slow client to move once more, if this registration is its return after a fault.
+    ///
+    /// The Python SDK can search for a node in two tasks at once. The later one closes the
+    /// connection that the earlier one has opened, and the next registration is 30 s away.
+    pub(super) fn expect_second_reconnect(&mut self, context: &Context, key: &RegistrationKey) {
+        if let ClientId::Connection(id) = *key.client
+            && self.is_slow(&key.client)
+            && self.is_preserved_after_fault(context, key)
+            && let Some(connection) = self.connections.get_mut(&id)
+        {
+            let now = context.time.activity().instant;
+            connection.returning_until = Some(now.after(SECOND_RECONNECT_TIME));
+        }
+    }
+
+    /// Whether an instance at this address has lost its node, or its path to the cluster. A move
+    /// does not count, or each restart of a crashing application would excuse the next one.
+    fn is_preserved_after_fault(&self, context: &Context, key: &RegistrationKey) -> bool {
+        let ended = context.absences.ended_peers();
+        let has_lost_node = self.at_address(&key.service, &key.address).any(|(_, entry)| {
+            let owner = entry.version.incarnation.node;
+            entry.state != RecordState::Living
+                || ended.contains(&owner)
+                || context.absences.is_unreachable(owner)
+        });
+        let fallback = self.fallbacks.listed_at(&key.service, &key.address);
+        has_lost_node
+            || fallback.is_some_and(|it| it.listing.is_lasting() && it.loss.cause != Cause::Moved)
+    }
+
     /// Notes data on a connection. The session closes a silent one, and until then it stays listed.
     pub(crate) fn record_activity(&mut self, context: &Context, id: ConnectionId) {
         if let Some(provider) = self.connections.get(&id).filter(|it| it.registrations_count > 0) {
@@ -70,7 +108,8 @@ impl Ephemeral {
         let Some(connection) = self.connections.remove(&id) else { return };
         let now = context.time.activity().instant;
         if connection.moving_until.is_none_or(|until| until < now) {
-            self.closed.lose(context, id);
+            let is_returning = connection.returning_until.is_some_and(|until| now <= until);
+            self.closed.lose(context, id, if is_returning { Expiry::Moved } else { Expiry::Lost });
         } else if context.absences.is_cut_off() {
             // This node will not see the client arrive. As the owner, it would defend the records
             // after healing, even if the client has deregistered on the other side.

@@ -102,10 +102,9 @@ impl Ephemeral {
             return;
         };
         let Some(former) = former.filter(Entry::listed) else { return };
-        if cause == Cause::Closed
-            && former.state == RecordState::Living
-            && !context.absences.is_cut_off()
-        {
+        // The move of a slow client may be a guess, which must not hide a mass loss.
+        let may_be_lost = cause == Cause::Closed || (cause == Cause::Moved && former.value.is_slow);
+        if may_be_lost && former.state == RecordState::Living && !context.absences.is_cut_off() {
             let registered_at = context.time.on_real_clock(former.last_seen);
             let total = self.by_client.connected_providers_count();
             context.mass_loss.count_close(context.time.instant(), key, registered_at, total);

@@ -205,6 +205,7 @@ impl Ephemeral {
             self.note_beat(context, &key);
         } else {
             context.instance_event(kind, &key.service, &key.address);
+            self.expect_second_reconnect(context, &key);
             let is_slow = self.is_slow(&key.client);
             let (key, value) =
                 (key.clone(), Registration { instance: Arc::new(instance), is_slow });

@@ -19,7 +19,7 @@ pub(crate) const CLOSE_GRACE: Duration = Duration::from_millis(500);
 pub enum Doubt {
     /// Its client has had no time to reconnect yet.
     Reconnecting,
-    /// Its client was asked to move to another node.
+    /// Its client is moving to another node.
     Moving,
     /// Its node has stopped or restarted.
     NodeEnded,
@@ -61,7 +61,7 @@ impl Listing {
 pub(crate) enum Cause {
     /// Its connection has closed or timed out.
     Closed,
-    /// A node without a majority has asked its client to move.
+    /// A node without a majority has asked its client to move, or a slow one has reconnected twice.
     Moved,
     /// Its heartbeats have stopped.
     NoBeats,
@@ -117,9 +117,11 @@ pub(crate) fn decide(context: &Context, case: Case) -> Option<Listing> {
         }
         Case::Lost { loss, is_slow } => {
             let lasts = |applies: bool, time| applies.then(|| loss.at.after(time));
+            // The move of a slow client may be a guess. Held alone, it would get all the traffic.
+            let is_one_of_many = is_slow && loss.mass_loss_until.is_some();
             let has_moved = loss.cause == Cause::Moved;
             // A copy from the warm-start snapshot has no tombstone, and its move is long over.
-            let is_on_its_way = has_moved && loss.tombstone.is_some();
+            let is_on_its_way = has_moved && loss.tombstone.is_some() && !is_one_of_many;
             // While a partition heals, the new owner may be the last peer to synchronize.
             let is_cut_off = context.absences.is_cut_off() || context.absences.is_healing();
             &[

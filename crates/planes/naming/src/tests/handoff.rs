@@ -121,11 +121,11 @@ fn lone_node_leaves_at_once() {
     assert_eq!(left.count(), 1);
 }
 
-fn connection(index: usize, counter: u64) -> ConnectionId {
+pub(super) fn connection(index: usize, counter: u64) -> ConnectionId {
     ConnectionId { node: id(index), boot: HybridTime(1), counter: 1_000 + counter }
 }
 
-fn register_on(net: &mut Net, index: usize, from: ConnectionId, one: &Instance) {
+pub(super) fn register_on(net: &mut Net, index: usize, from: ConnectionId, one: &Instance) {
     net.step(index, Input::Opened(from));
     let (client, instance) = (ClientId::Connection(from), one.clone());
     let request = Request::Register { client, service: service(), instance };
@@ -133,7 +133,7 @@ fn register_on(net: &mut Net, index: usize, from: ConnectionId, one: &Instance) 
     net.forget_replies();
 }
 
-fn deregister_on(net: &mut Net, index: usize, from: ConnectionId, one: &Instance) {
+pub(super) fn deregister_on(net: &mut Net, index: usize, from: ConnectionId, one: &Instance) {
     let Instance { ip, port, cluster_name, .. } = one.clone();
     let client = ClientId::Connection(from);
     let request = Request::Deregister { client, service: service(), ip, port, cluster_name };

@@ -5,6 +5,7 @@ mod convergence;
 mod formats;
 mod forwarding;
 mod handoff;
+mod healing;
 mod health_checks;
 mod large_services;
 mod limits;

@@ -1,0 +1,111 @@
+//! Which deregistrations a node passes on when a partition heals.
+
+use super::{
+    handoff::{connection, deregister_on, register_on},
+    net::{Net, client, deregister, id, register, three},
+};
+use crate::{Input, Member, Presence, preservation::mass_loss};
+use base::{Duration, HybridTime};
+
+/// Longer than Distro keeps a tombstone.
+const LONG_SILENCE: Duration = Duration::from_secs(11 * 60);
+
+fn cluster(protocol: u16) -> Net {
+    let mut net = three();
+    for index in 0..3 {
+        net.step(index, Input::Protocol(protocol));
+    }
+    split(&mut net, [0, 0, 0]);
+    net
+}
+
+/// Links the nodes that have the same side, and cuts the others. Gossip notices it at once.
+fn split(net: &mut Net, sides: [u8; 3]) {
+    net.wait(Duration::from_secs(1));
+    for index in 0..3 {
+        let others = (0..3).filter(|other| *other != index);
+        let is_reached = |other: usize| sides[other] == sides[index];
+        let member = |other| {
+            let presence = if is_reached(other) { Presence::Alive } else { Presence::Unreachable };
+            (id(other), Member { generation: Some(HybridTime(1)), presence })
+        };
+        net.step(index, Input::Members(others.clone().map(member).collect()));
+        for other in others {
+            if is_reached(other) {
+                net.link(index, other);
+                net.mark_alive(index, other);
+            } else {
+                net.cut(index, other);
+                net.mark_gone(index, other);
+            }
+        }
+    }
+    net.wait(Duration::from_secs(10));
+}
+
+/// Registers client 1 over gRPC, and closes its connection. In a silence, that leaves a fallback.
+fn lose_client(net: &mut Net, index: usize) {
+    register_on(net, index, connection(index, 1), &client(1));
+    net.wait(Duration::from_secs(1));
+    net.step(index, Input::Closed(connection(index, 1)));
+    net.wait(Duration::from_secs(1));
+}
+
+/// What node 0 lists after it has missed the deregistration of its fallback.
+fn shown_after_missed_deregistration(protocol: u16) -> Vec<String> {
+    let mut net = cluster(protocol);
+    split(&mut net, [0, 1, 2]);
+    lose_client(&mut net, 0);
+    register_on(&mut net, 1, connection(1, 1), &client(1));
+    deregister_on(&mut net, 1, connection(1, 1), &client(1));
+    net.wait(LONG_SILENCE);
+    assert_eq!(net.shown(0), ["1"]);
+    split(&mut net, [0, 0, 2]);
+    net.shown(0)
+}
+
+#[test]
+fn deregistration_is_resent_only_after_finalization() {
+    assert!(shown_after_missed_deregistration(mass_loss::PROTOCOL).is_empty());
+    assert_eq!(shown_after_missed_deregistration(mass_loss::PROTOCOL - 1), ["1"]);
+}
+
+#[test]
+fn deregistration_is_not_resent_if_the_client_came_back() {
+    let mut net = cluster(mass_loss::PROTOCOL);
+    split(&mut net, [0, 1, 2]);
+    lose_client(&mut net, 0);
+    net.request(1, deregister(&client(1)));
+    lose_client(&mut net, 1);
+    split(&mut net, [0, 0, 2]);
+    assert_eq!(net.shown(0), ["1"]);
+}
+
+#[test]
+fn deregistration_is_not_resent_to_its_issuer() {
+    let mut net = cluster(mass_loss::PROTOCOL);
+    let one = net.client_of(0);
+    split(&mut net, [0, 0, 2]);
+    net.request(0, deregister(&one));
+    split(&mut net, [0, 1, 2]);
+    net.wait(LONG_SILENCE);
+    register_on(&mut net, 0, connection(0, 1), &one);
+    net.step(0, Input::Closed(connection(0, 1)));
+    split(&mut net, [0, 0, 2]);
+    assert_eq!(net.shown(0).len(), 1);
+}
+
+#[test]
+fn old_deregistration_spares_a_later_http_fallback() {
+    let mut net = cluster(mass_loss::PROTOCOL);
+    let one = net.client_of(2);
+    split(&mut net, [0, 1, 0]);
+    net.request(1, deregister(&one));
+    net.wait(Duration::from_secs(1));
+    net.request(2, register(&one));
+    split(&mut net, [0, 1, 2]);
+    net.wait(2 * LONG_SILENCE);
+    assert_eq!(net.shown(0).len(), 1);
+    split(&mut net, [0, 0, 2]);
+    assert_eq!(net.shown(0).len(), 1);
+}

@@ -253,18 +253,20 @@ impl Ephemeral {
     /// Deletes a registration, which another node may own, and adds the event `kind` to the
     /// journal.
     fn remove(&mut self, context: &mut Context, key: RegistrationKey, kind: Kind) {
-        if kind == Kind::Adopted {
+        let is_adopted = kind == Kind::Adopted;
+        if is_adopted {
             self.closed.count_arrival(context.time.activity().instant, &key.client);
         }
         let is_requested = matches!(kind, Kind::Deregistered);
-        let has_reconnected =
-            kind == Kind::Adopted && matches!(*key.client, ClientId::Connection(_));
+        let has_reconnected = is_adopted && matches!(*key.client, ClientId::Connection(_));
         context.instance_event(kind, &key.service, &key.address);
         let input = if is_requested || self.forwarded.is_some() {
             self.requested(key, None)
         } else if has_reconnected && context.absences.is_cut_off() {
             // This node will ask the client to move on, so a returning peer may find no successor.
             Input::Expire { key, why: distro::Expiry::Moved }
+        } else if is_adopted && let Some(at) = self.http_replaced_at(context, &key) {
+            Input::ForwardedDelete { key, at }
         } else {
             Input::Delete { key }
         };

@@ -10,7 +10,7 @@ use crate::{
         mass_loss::LossReport,
     },
 };
-use base::{Duration, NodeId};
+use base::{Duration, HybridTime, NodeId};
 use distro::{Change, Entry, Expiry, Input, Record, RecordState, Version};
 use journal::Kind;
 
@@ -125,6 +125,19 @@ impl Ephemeral {
         if matches!(*key.client, ClientId::Address { .. }) && cause_of(key, deletion).is_none() {
             self.fallbacks.supersede(context, key, deletion.incarnation);
         }
+    }
+
+    /// The time for the tombstone of an HTTP instance that another client has replaced. Peers take
+    /// it for a deregistration, so it must precede the successor, or it would end its fallback.
+    pub(super) fn http_replaced_at(
+        &self,
+        context: &Context,
+        key: &RegistrationKey,
+    ) -> Option<HybridTime> {
+        let ClientId::Address { .. } = *key.client else { return None };
+        let successor = self.shown_at(&key.service, &key.address)?;
+        let at = HybridTime(successor.version.incarnation.at.0.saturating_sub(1));
+        (!self.registrations.is_outdated(context.time.activity(), key, at)).then_some(at)
     }
 
     /// Offers a registration to the fallbacks, unless its client has registered again.

@@ -109,3 +109,22 @@ fn old_deregistration_spares_a_later_http_fallback() {
     split(&mut net, [0, 0, 2]);
     assert_eq!(net.shown(0).len(), 1);
 }
+
+#[test]
+fn change_from_http_to_grpc_is_no_deregistration() {
+    let mut net = cluster(mass_loss::PROTOCOL);
+    let one = net.client_of(2);
+    net.request(2, register(&one));
+    split(&mut net, [0, 0, 2]);
+    register_on(&mut net, 1, connection(1, 1), &one);
+    net.wait(LONG_SILENCE);
+    // Node 2 learns of the successor, but not of the tombstone.
+    split(&mut net, [0, 1, 1]);
+    net.wait(LONG_SILENCE);
+    net.step(1, Input::Closed(connection(1, 1)));
+    split(&mut net, [0, 0, 2]);
+    assert_eq!(net.shown(2).len(), 1);
+    // Node 0 has no fallback, so it resends the tombstone.
+    split(&mut net, [0, 1, 0]);
+    assert_eq!(net.shown(2).len(), 1);
+}

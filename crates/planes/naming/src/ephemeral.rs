@@ -150,6 +150,7 @@ impl Ephemeral {
         let is_from_peer = matches!(input, Input::Received { .. } | Input::Merge { .. });
         self.registrations.step(context.time.activity(), input);
         let mut superseded = Vec::new();
+        let mut deregistered = Vec::new();
         while let Some(output) = self.registrations.poll() {
             match output {
                 Output::Changed { key, change } => {
@@ -166,11 +167,15 @@ impl Ephemeral {
                     self.deleted(context, &key, version, former);
                     if is_from_peer {
                         self.follow_deregistration(context, &key, version);
+                        deregistered.extend(self.closed_ended_by(&key, version));
                     }
                 }
                 Output::Send { to, message } => context.send(to, PeerBody::Registrations(message)),
                 Output::Malformed { from, why } => context.invalid_message(from, why),
             }
+        }
+        for key in deregistered {
+            self.remove(context, key, Kind::Deregistered);
         }
         for key in superseded {
             self.remove(context, key, Kind::Adopted);

@@ -279,6 +279,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
             Input::Delete { key } => self.delete(now, key),
             Input::Expire { key, why } => self.expire(now, key, why),
             Input::Revoke { key } => self.revoke(now, key),
+            Input::Retract { key } => self.retract(now, key),
             Input::TakeOver { key, last_seen } => self.take_over(now, key, last_seen),
             Input::ForwardedWrite { key, value, at } => self.forwarded_write(now, key, value, at),
             Input::ForwardedDelete { key, at } => self.forwarded_delete(now, key, at),
@@ -454,6 +455,12 @@ impl<K: Key, V: Clone> Distro<K, V> {
 
     fn revoke(&mut self, now: Now, key: K) {
         let version = self.issue(now, self.known_version(&key));
+        self.mark_deleted(now, key.clone(), version);
+        self.broadcast(&key);
+    }
+
+    fn retract(&mut self, now: Now, key: K) {
+        let version = self.issue(now, self.known_version(&key)).next();
         self.mark_deleted(now, key.clone(), version);
         self.broadcast(&key);
     }

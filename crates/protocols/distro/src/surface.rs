@@ -50,6 +50,12 @@ pub enum Input<K, V> {
         /// Key of the record.
         key: K,
     },
+    /// Has the effect of `Claim` and then `Delete`, but no node ever sees a value. Unlike that of
+    /// `Revoke`, the tombstone shows that the owner has deleted its own record.
+    Retract {
+        /// Key of the record.
+        key: K,
+    },
     /// Like `Claim`, for a request that another node forwarded at `at`. That node may have timed
     /// out and written the record itself in the meantime. So the new incarnation has the time of
     /// the request, and the write is ignored if a later state is known or if this node has

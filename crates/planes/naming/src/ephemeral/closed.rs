@@ -6,6 +6,7 @@
 use super::{
     Ephemeral,
     key::{ClientOrderedKey, RegistrationKey},
+    lost::cause_of,
 };
 use crate::{
     ClientId, Registration,
@@ -16,7 +17,7 @@ use crate::{
     },
 };
 use base::{ConnectionId, Duration, Instant};
-use distro::{Entry, Expiry, Incarnation, Input, Storm};
+use distro::{Entry, Expiry, Incarnation, Input, Storm, Version};
 use journal::Kind;
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -203,6 +204,24 @@ impl Ephemeral {
         for other in earlier.map(|(other, _)| other.clone()).collect::<Vec<_>>() {
             self.closed.dispute(context, &other);
         }
+    }
+
+    /// Registrations of moving clients that a later connection has deregistered on another node.
+    pub(super) fn closed_ended_by(
+        &self,
+        key: &RegistrationKey,
+        deletion: Version,
+    ) -> Vec<RegistrationKey> {
+        if self.closed.moving.is_empty() || deletion.seq == 1 || cause_of(key, deletion).is_some() {
+            return Vec::new();
+        }
+        self.at_address(&key.service, &key.address)
+            .filter(|(other, entry)| {
+                entry.version.incarnation < deletion.incarnation
+                    && self.is_closed_here(other, entry)
+            })
+            .map(|(other, _)| other.clone())
+            .collect()
     }
 
     /// Whether this node owns the registration and its connection is closed.

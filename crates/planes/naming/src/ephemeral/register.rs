@@ -159,7 +159,9 @@ impl Ephemeral {
 
     fn deregister_exactly(&mut self, context: &mut Context, key: &RegistrationKey) {
         self.remove_predecessors(context, key, &Kind::Deregistered);
-        if let Some(known) = self.find(key).map(|(known, _)| known.clone()) {
+        let known = self.find(key).map(|(known, _)| known.clone());
+        let is_unknown = known.is_none();
+        if let Some(known) = known {
             self.remove(context, known, Kind::Deregistered);
         } else {
             // The registration may be on its way from another node.
@@ -169,6 +171,18 @@ impl Ephemeral {
         // again, the orphan under its old id must be removed, too.
         self.remove_orphans(context, key, &Kind::Deregistered);
         self.revoke_fallbacks(context, key);
+        if is_unknown && self.may_have_moved_here(context, key) {
+            // Only the former node knows whether that connection has closed.
+            self.step(context, Input::Retract { key: key.clone() });
+        }
+    }
+
+    /// Whether this is a local connection, and one on another node has registered its address.
+    fn may_have_moved_here(&self, context: &Context, key: &RegistrationKey) -> bool {
+        let this = context.nodes.this;
+        let mut there = self.at_address(&key.service, &key.address);
+        key.connected_node() == Some(this)
+            && there.any(|(other, _)| other.connected_node().is_some_and(|node| node != this))
     }
 
     /// Registers one instance, independent of the client's other registrations.

@@ -255,6 +255,17 @@ fn moving_clients_stay_listed_while_many_others_arrive() {
 }
 
 #[test]
+fn moved_client_can_deregister_before_it_registers_again() {
+    let mut net = three();
+    let (here, one) = moved(&mut net);
+    net.step(0, Input::Closed(here));
+    net.step(1, Input::Opened(connection(1, 1)));
+    deregister_on(&mut net, 1, connection(1, 1), &one);
+    net.wait(Duration::from_millis(100));
+    assert!((0..3).all(|index| net.shown(index).is_empty()));
+}
+
+#[test]
 fn orphan_of_slow_client_stays_listed_for_45_seconds() {
     let mut net = three();
     let (slow, fast) = (connection(0, 1), connection(0, 2));

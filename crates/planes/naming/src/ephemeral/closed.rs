@@ -212,6 +212,7 @@ impl Ephemeral {
         key: &RegistrationKey,
         deletion: Version,
     ) -> Vec<RegistrationKey> {
+        // A tombstone that begins an incarnation may only have cleaned up an orphan.
         if self.closed.moving.is_empty() || deletion.seq == 1 || cause_of(key, deletion).is_some() {
             return Vec::new();
         }

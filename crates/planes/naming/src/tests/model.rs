@@ -160,6 +160,9 @@ struct Model {
     /// Services and cluster names whose fallbacks stay listed, because one of their clients is
     /// back.
     pinned: BTreeSet<(usize, usize)>,
+    /// Services and cluster names whose fallbacks were listed after the previous operation. An
+    /// operation is atomic, so a list that is empty only in the middle of one does not count.
+    showing_fallbacks: BTreeSet<(usize, usize)>,
     subscriptions: BTreeSet<(u64, usize)>,
 }
 
@@ -243,6 +246,8 @@ impl Model {
             Op::Restart => self.restart(),
         }
         self.pinned.retain(|list| self.ended.iter().any(|it| list_of(it) == *list));
+        self.showing_fallbacks =
+            self.ended.iter().filter(|it| self.is_needed(it)).map(list_of).collect();
     }
 
     fn close(&mut self, owner: &Owner) {
@@ -285,7 +290,8 @@ impl Model {
         let disputed_at =
             self.registrations.iter().find(|it| is_it(it)).and_then(|it| it.disputed_at);
         let returned = self.ended.iter().find(|it| it.service == service && it.address == address);
-        self.pinned.extend(returned.filter(|it| self.is_needed(it)).map(list_of));
+        self.pinned
+            .extend(returned.map(list_of).filter(|list| self.showing_fallbacks.contains(list)));
         self.ownerships += 1;
         let mut since = self.ownerships;
         let covering = |since: u64| {
@@ -496,35 +502,52 @@ fn check_indexes(naming: &Naming) {
     assert_eq!(ephemeral.registrations_of_connections(), of_open);
 }
 
+/// Applies the operations to the registry and to the model, and compares them after each.
+fn compare(ops: &[Op]) {
+    let mut conversation = Conversation::new();
+    let mut model = Model::default();
+    let mut closed = BTreeMap::new();
+    for &unnumbered in ops {
+        let op = numbered(unnumbered, &closed);
+        // The snapshot must be up to date before a restart. Other tests cover outdated
+        // snapshots.
+        while matches!(op, Op::Restart) && conversation.naming.warm_start.write_due().is_some() {
+            conversation.command("+1s");
+            model.wait(1);
+        }
+        conversation.command(&command(op));
+        model.apply(op);
+        check_views(&conversation, &model);
+        check_indexes(&conversation.naming);
+        if let Op::Close(connection) = unnumbered {
+            *closed.entry(connection).or_default() += 1;
+        }
+    }
+    // This is longer than any push window, but ends before the next full second, when an
+    // instance may become unhealthy.
+    conversation.command("+900ms");
+    model.ended.clear();
+    check_pushes(&conversation, &model);
+}
+
+/// The last operation takes the address of a hidden fallback. That must not list the other one.
+#[test]
+fn change_of_address_lists_no_hidden_fallback() {
+    compare(&[
+        Op::Open(3),
+        Op::Register { client: Some(3), service: 1, address: 2, weight: 1 },
+        Op::Open(2),
+        Op::Batch { connection: 2, service: 1, addresses: 0b101 },
+        Op::Close(2),
+        Op::Register { client: Some(3), service: 1, address: 0, weight: 1 },
+    ]);
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn random_operations_match_simple_model(ops in prop::collection::vec(ops(), 1..60)) {
-        let mut conversation = Conversation::new();
-        let mut model = Model::default();
-        let mut closed = BTreeMap::new();
-        for op in ops {
-            let unnumbered = op;
-            let op = numbered(op, &closed);
-            // The snapshot must be up to date before a restart. Other tests cover outdated
-            // snapshots.
-            while matches!(op, Op::Restart) && conversation.naming.warm_start.write_due().is_some() {
-                conversation.command("+1s");
-                model.wait(1);
-            }
-            conversation.command(&command(op));
-            model.apply(op);
-            check_views(&conversation, &model);
-            check_indexes(&conversation.naming);
-            if let Op::Close(connection) = unnumbered {
-                *closed.entry(connection).or_default() += 1;
-            }
-        }
-        // This is longer than any push window, but ends before the next full second, when an
-        // instance may become unhealthy.
-        conversation.command("+900ms");
-        model.ended.clear();
-        check_pushes(&conversation, &model);
+        compare(&ops);
     }
 }

@@ -237,8 +237,9 @@ fn zip_bomb_with_false_size_is_refused() {
     // The total size exceeds the limit, although no file has a high compression ratio.
     let noise: Vec<u8> =
         (0_u32..1 << 20).map(|n| (n.wrapping_mul(2_654_435_761) >> 24) as u8 & 15).collect();
+    let noisy = file("", &noise);
     let files: Vec<Forged> =
-        (0..101).map(|n| Forged { name: format!("G/{n}").into(), ..file("", &noise) }).collect();
+        (0..101).map(|n| Forged { name: format!("G/{n}").into(), ..noisy.clone() }).collect();
     assert_eq!(refusal(&files), "the archive has more than 104857600 bytes of content: split it");
     assert!(refusal(&files[..100]).starts_with("accepted"));
 }

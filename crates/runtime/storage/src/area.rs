@@ -364,7 +364,7 @@ impl RawFile for MemoryFile {
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
-        self.with(|bytes| bytes.resize(len as usize, 0));
+        self.with(|bytes| set_len(bytes, len as usize));
         Ok(())
     }
 
@@ -385,10 +385,16 @@ pub(crate) fn read_at(bytes: &[u8], offset: u64, out: &mut [u8]) -> io::Result<(
     Ok(())
 }
 
+/// Like `Vec::resize` with zeros, which an unoptimized build would write one by one.
+pub(crate) fn set_len(bytes: &mut Vec<u8>, len: usize) {
+    bytes.truncate(len);
+    bytes.extend_from_slice(&vec![0; len - bytes.len()]);
+}
+
 pub(crate) fn write_at(bytes: &mut Vec<u8>, offset: u64, data: &[u8]) {
     let until = offset as usize + data.len();
     if bytes.len() < until {
-        bytes.resize(until, 0);
+        set_len(bytes, until);
     }
     bytes[offset as usize..until].copy_from_slice(data);
 }

@@ -1,6 +1,6 @@
 //! A simulated disk with the faults of real ones, reproducible from a seed.
 
-use crate::area::{RawFile, read_at, write_at};
+use crate::area::{RawFile, read_at, set_len, write_at};
 use base::Rng;
 use std::{
     collections::BTreeMap,
@@ -69,7 +69,7 @@ enum Change {
 impl Change {
     fn apply(&self, bytes: &mut Vec<u8>) {
         match self {
-            Self::Length(len) => bytes.resize(*len as usize, 0),
+            Self::Length(len) => set_len(bytes, *len as usize),
             Self::Write(offset, data) => write_at(bytes, *offset, data),
         }
     }

@@ -82,10 +82,10 @@ fn limits_document_matches_table() {
 #[test]
 fn tests_named_by_limits_exist() {
     let crates = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the crates");
-    let mut sources = String::new();
-    read_all(crates, &mut sources);
+    let mut functions = BTreeSet::new();
+    collect_functions(crates, &mut functions);
     for row in LIMIT_SETTINGS {
-        assert!(sources.contains(&format!("fn {}(", row.test)), "{}: no {}", row.name, row.test);
+        assert!(functions.contains(row.test), "{}: no {}", row.name, row.test);
     }
 }
 
@@ -109,8 +109,8 @@ fn named_tests_exist(
     count_min: usize,
 ) {
     let crates = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the crates");
-    let mut sources = String::new();
-    read_all(crates, &mut sources);
+    let mut functions = BTreeSet::new();
+    collect_functions(crates, &mut functions);
     let text = fs::read_to_string(crates.join("../docs").join(document)).expect("the document");
     let rows = text.lines().filter(|line| line.starts_with("| ") && !line.starts_with(head));
     let mut count = 0;
@@ -119,7 +119,7 @@ fn named_tests_exist(
         let tests: Vec<&str> = cell.split('`').skip(1).step_by(2).collect();
         assert!(!tests.is_empty(), "no test: {row}");
         for test in tests {
-            assert!(sources.contains(&format!("fn {test}(")), "there is no {test}: {row}");
+            assert!(functions.contains(test), "there is no {test}: {row}");
             count += 1;
         }
     }
@@ -130,17 +130,19 @@ fn document() -> std::path::PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/reference/limits.md")
 }
 
-fn read_all(directory: &Path, sources: &mut String) {
+fn collect_functions(directory: &Path, names: &mut BTreeSet<String>) {
     for entry in fs::read_dir(directory).expect("a directory") {
         let path = entry.expect("an entry").path();
         if path.is_dir() {
-            read_all(&path, sources);
+            collect_functions(&path, names);
         } else if path.extension().is_some_and(|extension| extension == "rs") {
-            sources.push_str(&fs::read_to_string(&path).expect("UTF-8"));
+            let source = fs::read_to_string(&path).expect("UTF-8");
+            let signatures = source.split("fn ").skip(1).filter_map(|rest| rest.split_once('('));
+            names.extend(signatures.map(|(name, _)| name.to_owned()));
         } else if directory.ends_with("tests/scripts") {
             // Each script counts as a test that is named after its file.
             let name = path.file_stem().expect("a name").display();
-            sources.push_str(&format!("fn {name}()"));
+            names.insert(name.to_string());
         }
     }
 }

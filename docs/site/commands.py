@@ -11,6 +11,7 @@ A comment `<!-- run` … `-->` is a script that readers do not need, for example
 A page with the comment `<!-- run with auth -->` gets a cluster with `--auth on`, and begins logged in as its administrator.
 In the output, `…` stands for any text. Times and names of nodes may differ. After `# 40 s later`, a command is repeated
 for that long until the output is right.
+A Chinese page is not run if it differs from the English one only in its prose and comments, and that one is run.
 """
 
 import concurrent.futures
@@ -42,6 +43,7 @@ BLOCK = re.compile(r"^( *)```(sh|bash|shell|console)\b *([^\n]*)\n(.*?)^\1``` *$
 NO_RUN = re.compile(r'no-run="([^"]+)"')
 ELSEWHERE = re.compile(r"\b(sudo|systemctl|journalctl|ssh|docker|kubectl|helm|cargo)\b")
 LATER = re.compile(r"# (\d+) (?:s later|秒后)")
+COMMENT = re.compile(r"(?:^| +)# .*", re.M)
 VARYING = [
     (re.compile(r"\x1b\[[0-9;?]*[a-zA-Z]"), ""),
     (re.compile(r"\b\d{4}-\d\d-\d\dT"), ""),
@@ -72,6 +74,17 @@ class Page:
             line = text.count("\n", 0, match.start()) + 1
             _, language, mark, content, hidden = match.groups()
             yield (line, "sh", "run", hidden) if hidden else (line, language, mark, textwrap.dedent(content))
+
+    def script(self) -> list:
+        """All that decides the result of a run: the kind of cluster, and the commands with their delays and output."""
+        blocks = [(language, content) for _, language, mark, content in self.blocks() if mark == "run"]
+        setup = re.findall(r"<!-- run .*-->", self.path.read_text())
+        return [setup, *((language, LATER.findall(content), COMMENT.sub("", content)) for language, content in blocks)]
+
+    def repeats_one_of(self, paths: list[Path]) -> bool:
+        name = self.path.relative_to(ROOT).as_posix()
+        english = ROOT / name.replace("docs/zh/", "docs/").replace(".zh-CN", "")
+        return english != self.path and english in paths and Page(english).script() == self.script()
 
 
 class Server(Process):
@@ -191,7 +204,7 @@ def run_block(server: Server, page: Page, language: str, content: str):
         raise Mismatch(f"{content.strip()}\n--- exit code {code}\n{output.strip()}")
 
 
-def run_page(page: Page) -> Page:
+def run_page(page: Page, paths: list[Path]) -> Page:
     runnable = []
     for line, language, mark, content in page.blocks():
         if mark == "run":
@@ -204,7 +217,7 @@ def run_page(page: Page) -> Page:
             page.failures.append(
                 f"{page.path.relative_to(ROOT)}:{line}: write `run` or `no-run=\"REASON\"` after `{language}`"
             )
-    if not runnable:
+    if not runnable or page.repeats_one_of(paths):
         return page
     folder = Path(tempfile.mkdtemp(prefix="manual-"))
     server = None
@@ -232,7 +245,7 @@ def main() -> int:
     ]
     # Pages mostly wait, but with more clusters at once, nodes of a debug build miss their heartbeats on two cores.
     with concurrent.futures.ThreadPoolExecutor(4) as executor:
-        pages = list(executor.map(lambda path: run_page(Page(path)), sorted(paths)))
+        pages = list(executor.map(lambda path: run_page(Page(path), paths), sorted(paths)))
     for page in pages:
         for skipped in page.skipped:
             print("not run:", skipped)

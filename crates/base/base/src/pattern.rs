@@ -52,8 +52,6 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
-
         #[test]
         fn match_equals_recursive_definition(pattern in "[ab*]{0,8}", text in "[ab]{0,8}") {
             prop_assert_eq!(matches_pattern(&pattern, &text), defined(pattern.as_bytes(), text.as_bytes()));

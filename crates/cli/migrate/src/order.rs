@@ -87,8 +87,6 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
-
         #[test]
         fn no_caller_moves_after_a_service_that_it_calls(
             pairs in prop::collection::btree_set((0..9_u8, 0..9_u8), 0..25)

@@ -505,8 +505,6 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
-
         #[test]
         fn dumped_values_are_read_unchanged(
             all in prop::collection::vec((any::<Option<String>>(), any::<String>()), 1..5)

@@ -295,7 +295,7 @@ fn execute(test: &mut TestSession, requests: &BTreeMap<RequestId, edge::Request>
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 400, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig::with_cases(400))]
 
     #[test]
     fn random_input_never_breaks_session(

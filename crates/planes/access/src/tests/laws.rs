@@ -248,8 +248,6 @@ fn restored(tables: &Tables, piece: usize) -> Access {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(256) })]
-
     #[test]
     fn apply_matches_model_and_rows_restore_state(changes in changes(), piece in 1..9usize) {
         let (mut one, mut two, mut model) = (Access::default(), Access::default(), Model::default());

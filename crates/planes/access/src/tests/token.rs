@@ -283,8 +283,6 @@ fn disabled_user_cannot_log_in() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
-
     #[test]
     fn altered_token_is_refused_without_echo(at: proptest::sample::Index, with in any::<char>()) {
         let access = company();

@@ -360,8 +360,6 @@ fn restored(tables: &Tables, piece: usize) -> Config {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(256) })]
-
     #[test]
     fn apply_matches_model_and_rows_restore_state(changes in changes(), piece in 1..9usize) {
         let (mut one, mut two, mut model) = (small(), small(), Model::default());
@@ -428,7 +426,7 @@ fn listen(config: &mut Config, client: u64, held: &BTreeMap<(u64, u8), Arc<str>>
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(128) })]
+    #![proptest_config(ProptestConfig::with_cases(128))]
 
     /// A client that follows the notifications always knows the md5 it would read, and receives no
     /// redundant notification. Restoring an identical snapshot notifies nobody.

@@ -168,8 +168,6 @@ fn state(config: &Config) -> BTreeMap<String, String> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(256) })]
-
     /// A `PublishMany` has the same result as separate publishes, or no effect if any of its
     /// conditions fails.
     #[test]

@@ -190,8 +190,6 @@ fn rollout_keeps_details_that_have_changed_since_its_start() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(256) })]
-
     #[test]
     fn rollout_keeps_clients_informed_and_restores(steps in steps()) {
         let mut simulation = Simulation::new();

@@ -125,49 +125,66 @@ fn contents(naming: &Naming) -> Vec<(ServiceKey, InstanceList, Option<Arc<Servic
     views.map(|view| (view.key.clone(), view.instances.clone(), view.metadata.clone())).collect()
 }
 
+/// Two nodes that apply the same log get equal rows, outcomes and states, whatever ephemeral
+/// instances they have. The rows restore the state, and the views match it.
+fn apply_on_quiet_and_busy_node(log: &[(Command, Option<u8>)]) {
+    let (mut quiet, mut busy) = (naming(1), naming(1));
+    let (mut now, mut closed) = (Now::START, 0);
+    let mut tables = testkit::Tables::default();
+    let mut views: BTreeMap<ServiceKey, Arc<ServiceView>> = BTreeMap::new();
+    for (at, (command, noise)) in log.iter().enumerate() {
+        if let Some(number) = noise {
+            disturb(&mut busy, &mut now, &mut closed, *number);
+        }
+        let index = LogIndex(at as u64 + 1);
+        let applied = quiet.apply(index, command.clone());
+        assert_eq!(&applied, &busy.apply(index, command.clone()));
+        tables.write(applied.rows);
+        while let Some(output) = quiet.poll() {
+            match output {
+                Output::Publish(ViewUpdate::Service(view)) => {
+                    drop(views.insert(view.key.clone(), view))
+                }
+                Output::Publish(ViewUpdate::ServiceRemoved(key)) => drop(views.remove(&key)),
+                _ => {}
+            }
+        }
+        assert_eq!(quiet.replicated.state(), busy.replicated.state());
+    }
+    for (key, view) in &views {
+        assert_eq!(&view.instances, &quiet.instances(&key.clone().into()).into_iter().collect());
+    }
+    let rows = tables.rows();
+    let mut restored = naming(2);
+    let mut busy_restored = busy;
+    for piece in rows.chunks(3) {
+        restored.step(Now::START, Input::Restore(piece.to_vec()));
+    }
+    restored.step(Now::START, Input::Restored);
+    assert_eq!(quiet.replicated.state(), restored.replicated.state());
+    busy_restored.step(now, Input::Reset);
+    busy_restored.step(now, Input::Restore(rows));
+    busy_restored.step(now, Input::Restored);
+    assert_eq!(quiet.replicated.state(), busy_restored.replicated.state());
+}
+
+#[test]
+fn ephemeral_instances_do_not_affect_a_later_registration() {
+    let own = Instance { ephemeral: false, ..instance(&["10.0.0.0:80/a"]) };
+    apply_on_quiet_and_busy_node(&[
+        (Command::RemoveService { service: service("db") }, Some(203)),
+        (Command::Deregister { service: service("db"), ip: own.ip.clone(), port: 80 }, Some(176)),
+        (Command::RemoveService { service: service("web") }, None),
+        (Command::Register { service: service("db"), instance: own }, Some(180)),
+    ]);
+}
+
 proptest! {
-    /// Two nodes that apply the same log get equal rows, outcomes and states, whatever ephemeral
-    /// instances they have. The rows restore the state, and the views match it.
     #[test]
     fn apply_depends_only_on_replicated_state(
         log in proptest::collection::vec((commands(), any::<Option<u8>>()), 1..40)
     ) {
-        let (mut quiet, mut busy) = (naming(1), naming(1));
-        let (mut now, mut closed) = (Now::START, 0);
-        let mut tables = testkit::Tables::default();
-        let mut views: BTreeMap<ServiceKey, Arc<ServiceView>> = BTreeMap::new();
-        for (at, (command, noise)) in log.iter().enumerate() {
-            if let Some(number) = noise {
-                disturb(&mut busy, &mut now, &mut closed, *number);
-            }
-            let index = LogIndex(at as u64 + 1);
-            let applied = quiet.apply(index, command.clone());
-            prop_assert_eq!(&applied, &busy.apply(index, command.clone()));
-            tables.write(applied.rows);
-            while let Some(output) = quiet.poll() {
-                match output {
-                    Output::Publish(ViewUpdate::Service(view)) => drop(views.insert(view.key.clone(), view)),
-                    Output::Publish(ViewUpdate::ServiceRemoved(key)) => drop(views.remove(&key)),
-                    _ => {}
-                }
-            }
-            prop_assert_eq!(quiet.replicated.state(), busy.replicated.state());
-        }
-        for (key, view) in &views {
-            prop_assert_eq!(&view.instances, &quiet.instances(&key.clone().into()).into_iter().collect());
-        }
-        let rows = tables.rows();
-        let mut restored = naming(2);
-        let mut busy_restored = busy;
-        for piece in rows.chunks(3) {
-            restored.step(Now::START, Input::Restore(piece.to_vec()));
-        }
-        restored.step(Now::START, Input::Restored);
-        prop_assert_eq!(quiet.replicated.state(), restored.replicated.state());
-        busy_restored.step(now, Input::Reset);
-        busy_restored.step(now, Input::Restore(rows));
-        busy_restored.step(now, Input::Restored);
-        prop_assert_eq!(quiet.replicated.state(), busy_restored.replicated.state());
+        apply_on_quiet_and_busy_node(&log);
     }
 
     /// While the lists switch to a snapshot, each shows the former state or the new one. Timers of

@@ -127,7 +127,7 @@ fn restarted_node_need_not_recover_a_deleted_record() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, cases: 200, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig::with_cases(200))]
 
     #[test]
     fn nodes_converge_after_last_cut_heals(

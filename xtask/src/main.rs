@@ -14,7 +14,8 @@ use std::process::ExitCode;
 use tiers::Tier;
 
 const USAGE: &str = "usage: cargo xtask TASK
-  sim [FILTER…] [OPTION…]       run the simulations and stories; the options are those of Rust's test runner
+  sweeps [FILTER…] [OPTION…]    run the long unit tests with all their cases; the options are those of Rust's test runner
+  sim [FILTER…] [OPTION…]       run the simulations and stories
   system [FILTER…] [OPTION…]    run the tests of real processes and sockets
   search MINUTES                run the random tests with fresh seeds
   mutate [NAME…]                plant bugs that the tests must find
@@ -26,6 +27,7 @@ const USAGE: &str = "usage: cargo xtask TASK
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
+        ["sweeps", ref arguments @ ..] => exit_code("sweeps", Tier::Sweeps.run(root(), arguments)),
         ["sim", ref arguments @ ..] => exit_code("sim", Tier::Sim.run(root(), arguments)),
         ["system", ref arguments @ ..] => exit_code("system", Tier::System.run(root(), arguments)),
         ["search", minutes] => exit_code("search", search::run(root(), minutes)),
@@ -57,14 +59,4 @@ fn report() -> ExitCode {
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("xtask is a folder of the workspace")
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn workspace_is_tidy() {
-        let findings = crate::tidy::run(crate::root());
-        let lines: Vec<String> = findings.iter().map(ToString::to_string).collect();
-        assert!(findings.is_empty(), "{} found:\n{}", lines.len(), lines.join("\n"));
-    }
 }

@@ -196,7 +196,8 @@ impl Checkout {
         let mut cargo = cargo_in(&self.0);
         cargo.env("CARGO_TARGET_DIR", self.0.join("target"));
         cargo.env("CARGO_INCREMENTAL", "1").env("RUSTFLAGS", "--cap-lints=allow");
-        cargo.args(["test", "--quiet"]).args(test.cargo_target()).args(["--", "--exact", &name]);
+        cargo.args(["test", "--quiet"]).args(test.cargo_target());
+        cargo.env("ALL_CASES", "1").args(["--", "--include-ignored", "--exact", &name]);
         let run = cargo.output().map_err(|error| format!("cargo did not start: {error}"))?;
         let text = String::from_utf8_lossy(&run.stdout).into_owned();
         if !text.contains("running 1 test") {

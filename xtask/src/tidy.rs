@@ -11,7 +11,7 @@ mod crate_roots;
 mod dead_files;
 mod documents;
 mod engines;
-mod files;
+pub mod files;
 mod guarantees;
 mod layers;
 mod limits;
@@ -25,6 +25,7 @@ mod select;
 mod size;
 mod sleep;
 mod source;
+mod sweeps;
 mod syntax;
 mod workspace;
 
@@ -66,6 +67,7 @@ const CHECKS: &[Check] = &[
     architecture::check,
     select::check,
     sleep::check,
+    sweeps::check,
     machine::check,
     mutations::check,
     documents::check,

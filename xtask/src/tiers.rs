@@ -4,14 +4,21 @@
 use crate::command::{cargo_in, output, run_command};
 use std::{path::Path, process::Command, thread};
 
-/// Both optimised tiers select the same packages and features, so that they share one build.
+/// The optimised tiers select the same features, so that they share one build.
 const OPTIMISED: [&str; 2] =
     ["--profile=long", "--features=trine/system-tests,server/system-tests"];
+
+/// The crates whose long tests run only in part, or not at all, in `cargo test`. Each costs an
+/// optimised build of its tests.
+pub const SWEPT_PACKAGES: [&str; 9] =
+    ["consensus", "gossip", "host", "keyspace", "naming", "node", "shards", "storage", "store"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tier {
     /// `cargo test --workspace`, without the documentation tests.
     Quick,
+    /// `cargo xtask sweeps`: the tests of [`SWEPT_PACKAGES`], with all their cases.
+    Sweeps,
     /// `cargo xtask sim`: simulated clusters and the lab's stories.
     Sim,
     /// `cargo xtask system`: real processes and sockets.
@@ -22,18 +29,28 @@ impl Tier {
     /// The command that runs the tier. Further arguments go to the test runner.
     pub fn command(self, root: &Path) -> Command {
         let mut cargo = cargo_in(root);
-        cargo.args(["test", "--workspace", "--no-fail-fast"]);
+        cargo.args(["test", "--no-fail-fast"]);
         match self {
-            Self::Quick => cargo.arg("--tests"),
-            Self::Sim => cargo.args(OPTIMISED).arg("--test=simulation"),
-            Self::System => cargo.args(OPTIMISED).args(["--test=process", "--test=sockets"]),
+            Self::Quick => cargo.args(["--workspace", "--tests"]),
+            // `trine` has none of these targets. It only selects the features of the dependencies.
+            Self::Sweeps => cargo
+                .args(SWEPT_PACKAGES.map(|name| format!("--package={name}")))
+                .args(["--package=trine", "--lib", "--test=integration", "--test=gossip"]),
+            Self::Sim => cargo.args(["--workspace", "--test=simulation"]),
+            Self::System => cargo.args(["--workspace", "--test=process", "--test=sockets"]),
         };
+        if self != Self::Quick {
+            cargo.args(OPTIMISED).env("ALL_CASES", "1");
+        }
         if self == Self::System && std::env::var_os("RUST_TEST_THREADS").is_none() {
             // These tests mostly wait for timers.
             let cores = thread::available_parallelism().map_or(1, usize::from);
             cargo.env("RUST_TEST_THREADS", (2 * cores).to_string());
         }
         cargo.arg("--");
+        if self == Self::Sweeps {
+            cargo.arg("--include-ignored");
+        }
         cargo
     }
 

@@ -329,6 +329,7 @@ mod tests {
     /// Covers short and long keys and values, with and without expiry, in one slot and in many,
     /// while the keyspace grows and shrinks.
     #[test]
+    #[ignore = "slow without optimisation"]
     fn keyspace_behaves_like_a_map() {
         let mut rng = Rng::from_seed([5; 32]);
         let (mut keys, mut model) = (KeyMap::new(&mut rng), Model::new());

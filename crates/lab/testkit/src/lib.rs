@@ -30,13 +30,14 @@
 //! [`Cuts`].
 //!
 //! A random test takes its seeds from [`seeds()`], which prints the command that replays a failed
-//! seed.
+//! seed. A long test takes its size from [`cases()`] or [`thinned`].
 //!
 //! [`process`] starts real servers. Each listens on port 0, or on a port from [`reserve_port`].
 //!
 //! [`Format`] checks encodings on disk and between nodes against recorded bytes in `tests/formats`.
 #![forbid(unsafe_code)]
 
+mod cases;
 mod disk;
 mod events;
 mod format;
@@ -51,6 +52,7 @@ mod seeds;
 mod tcp;
 mod wait;
 
+pub use cases::{cases, runs_all_cases, thinned};
 pub use disk::{Tables, write_log};
 pub use events::EventQueue;
 pub use format::{Format, decode_row, encode_row};

@@ -253,7 +253,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(16))]
+        #![proptest_config(ProptestConfig::with_cases(testkit::cases(2, 16)))]
 
         #[test]
         fn lists_behave_like_copies_of_a_sorted_map(changes in vec((0..300_u16, any::<Option<bool>>()), 0..900)) {

@@ -79,7 +79,7 @@ fn rules() -> impl Strategy<Value = String> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig::with_cases(testkit::cases(32, 256)))]
 
     /// The access plane stores a selector as text, so formatting and parsing must not change the
     /// selector.

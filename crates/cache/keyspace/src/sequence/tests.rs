@@ -69,7 +69,8 @@ fn assert_equal(sequence: &Sequence, model: &[Vec<u8>]) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(32))]
+    #![proptest_config(ProptestConfig::with_cases(testkit::cases(4, 32)))]
+
     #[test]
     fn sequence_behaves_like_a_vector(changes in changes()) {
         let (mut sequence, mut model) = (Sequence::default(), Vec::new());
@@ -90,7 +91,8 @@ proptest! {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(16))]
+    #![proptest_config(ProptestConfig::with_cases(testkit::cases(2, 16)))]
+
     /// The elements use only three different byte values, so many of them have a common prefix.
     #[test]
     fn ordered_sequence_behaves_like_a_set(

@@ -114,7 +114,7 @@ fn content(keyspace: &mut Keyspace, key: &str) -> Vec<String> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 300, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig::with_cases(testkit::cases(37, 300)))]
 
     #[test]
     fn log_gives_the_same_keys(

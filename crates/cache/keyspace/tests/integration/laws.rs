@@ -70,7 +70,7 @@ fn log_leads_to_equal_keys() {
     let (mut primary, mut replica) = (store(1), store(2));
     let (mut log, mut reader) = (Vec::new(), LogReader::default());
     primary.record_log(true);
-    for step in 0..30_000 {
+    for step in 0..testkit::cases(3_000, 30_000) {
         let line = random_write(&mut rng);
         if rng.below(4) == 0 {
             time = time.after(Duration::from_millis(rng.below(200)));
@@ -101,7 +101,7 @@ fn eviction_keeps_memory_below_limit() {
         "volatile-ttl",
         "noeviction",
     ];
-    for name in POLICIES {
+    for name in testkit::thinned(POLICIES) {
         let (mut keyspace, mut rng) = (store(3), Rng::from_seed([4; 32]));
         let limit = keyspace.heap_size() + 1_000_000;
         keyspace.limit_memory(Some(limit), EvictionPolicy::parse(name).expect("a policy"));
@@ -126,6 +126,7 @@ fn eviction_keeps_memory_below_limit() {
 /// Under LRU and LFU policies, keys that are read often stay in the store, while unread keys are
 /// evicted.
 #[test]
+#[ignore = "slow without optimisation"]
 fn unused_keys_are_evicted_first() {
     for name in ["allkeys-lru", "allkeys-lfu"] {
         let (mut keyspace, mut time) = (store(5), now());

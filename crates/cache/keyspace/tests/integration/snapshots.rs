@@ -154,7 +154,7 @@ fn any_text() -> impl Strategy<Value = Vec<u8>> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(32))]
+    #![proptest_config(ProptestConfig::with_cases(testkit::cases(4, 32)))]
 
     /// `DUMP` followed by `RESTORE` preserves values of every type. A replica that replays the
     /// logged `RESTORE` gets the same values.

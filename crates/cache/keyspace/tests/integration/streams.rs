@@ -117,6 +117,7 @@ fn filled(entries: usize) -> Keyspace {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn large_stream_is_saved_moved_and_freed_in_parts() {
     let (mut source, mut target, mut loader) = (filled(8000), store(), Loader::default());
     check_payload_and_move(&mut source, &mut store());

@@ -283,6 +283,7 @@ fn commands_without_data_are_short() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn transaction_ends_at_its_limit_for_the_log() {
     let mut keyspace = Keyspace::new(false);
     let client = keyspace.connect();
@@ -313,6 +314,7 @@ fn transaction_ends_at_the_time_limit() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn search_with_a_pattern_takes_linear_work() {
     let (mut keyspace, name) = (Keyspace::new(false), "a".repeat(100_000));
     let [client, subscriber] = [(); 2].map(|()| keyspace.connect());

@@ -202,7 +202,7 @@ fn random_command(rng: &mut Rng) -> String {
 /// points.
 #[test]
 fn replica_gets_all_random_changes() {
-    for seed in testkit::seeds(0..20) {
+    for seed in testkit::seeds(0..testkit::cases(2, 20)) {
         let mut pair = Pair::new(seed);
         pair.replica.ask("set old 1");
         for step in 0..600 {
@@ -226,7 +226,7 @@ fn replica_gets_all_random_changes() {
 /// A faulty or malicious primary can send anything.
 #[test]
 fn damaged_bytes_of_primary_do_not_stop_the_store() {
-    for seed in testkit::seeds(0..50) {
+    for seed in testkit::seeds(0..testkit::cases(5, 50)) {
         let mut pair = Pair::new(seed);
         pair.replica.clients.follow(Some(("10.0.0.1".to_owned(), 6379)));
         for _ in 0..300 {

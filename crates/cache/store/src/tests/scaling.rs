@@ -150,6 +150,7 @@ fn check_products(cases: impl Iterator<Item = Case>) -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn no_command_costs_a_product() {
     let needed = check_products(case::all().into_iter());
     for Exception { reason, findings } in EXCEPTIONS {

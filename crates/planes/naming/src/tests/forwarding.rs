@@ -621,7 +621,7 @@ impl RandomRun {
 
 #[test]
 fn after_random_faults_only_live_clients_are_listed() {
-    for seed in testkit::seeds(0..20) {
+    for seed in testkit::seeds(0..testkit::cases(2, 20)) {
         let mut run = RandomRun::new(seed, true);
         for _ in 0..120 {
             run.step();
@@ -636,7 +636,7 @@ fn after_random_faults_only_live_clients_are_listed() {
 
 #[test]
 fn beating_client_is_always_listed_without_partition() {
-    for seed in testkit::seeds(0..20) {
+    for seed in testkit::seeds(0..testkit::cases(2, 20)) {
         let mut run = RandomRun::new(seed, false);
         for _ in 0..120 {
             run.step();

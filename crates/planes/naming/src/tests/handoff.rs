@@ -84,6 +84,7 @@ fn stopping_node_gets_no_registrations_back() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn large_handoff_completes_warm_start_snapshot() {
     let mut net = three();
     let count = 2 * HANDOFF_BURST_MAX + 100;

@@ -282,6 +282,7 @@ fn lost_opinions_confirm_no_failure() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn mass_failure_is_confirmed_within_the_limit_of_running_checks() {
     let mut net = voters(5, &settings());
     for number in 0..3_000 {

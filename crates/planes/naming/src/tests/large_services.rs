@@ -146,6 +146,7 @@ fn jobs_share_one_budget_and_take_turns() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn fallbacks_of_a_large_service_are_listed_in_several_steps() {
     let mut net = Net::new(1, &Settings::default());
     for port in 1..=5_000 {

@@ -544,7 +544,7 @@ fn change_of_address_lists_no_hidden_fallback() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig::with_cases(testkit::cases(32, 256)))]
 
     #[test]
     fn random_operations_match_simple_model(ops in prop::collection::vec(ops(), 1..60)) {

@@ -46,6 +46,7 @@ fn committed_edit_that_copies_too_much_is_refused() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn namespace_above_its_quota_loads_and_only_shrinks() {
     let conversation = &mut Conversation::new();
     assert_eq!(apply(conversation, edit(2, Edit::AddMetadata(short_keys(9)))), None);

@@ -180,6 +180,8 @@ fn ephemeral_instances_do_not_affect_a_later_registration() {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(testkit::cases(32, 256)))]
+
     #[test]
     fn apply_depends_only_on_replicated_state(
         log in proptest::collection::vec((commands(), any::<Option<u8>>()), 1..40)

@@ -75,7 +75,7 @@ fn shard_stays_if_the_others_lack_memory() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, cases: 48, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig::with_cases(testkit::cases(6, 48)))]
 
     #[test]
     fn cache_uses_all_nodes_that_join(first in layouts(), later in layouts(), replicas in 0..2_u8) {
@@ -161,6 +161,7 @@ impl Workload {
 
 /// With the seed 4, the two busiest keys begin in one shard.
 #[test]
+#[ignore = "slow without optimisation"]
 fn skewed_load_is_evened_out_and_then_left_alone() {
     for seed in testkit::seeds(3..5) {
         let mut workload = Workload::new(seed);

@@ -341,6 +341,7 @@ fn planner_undoes_a_requested_handover_only_later() {
 
 /// An hour is longer than `replace_after`.
 #[test]
+#[ignore = "slow without optimisation"]
 fn replica_that_was_away_for_an_hour_does_not_lead() {
     let mut world = World::with_one_shard(3, 2, Acks::Primary);
     world.crash(N2, 0);

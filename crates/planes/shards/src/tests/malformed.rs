@@ -63,7 +63,7 @@ fn next_commands(map: &Map) -> Vec<Command> {
 #[test]
 fn damaged_input_causes_no_panic() {
     let (messages, commands) = (samples::<Message>(), samples::<Command>());
-    for seed in seeds(0..20) {
+    for seed in seeds(0..testkit::cases(2, 20)) {
         let mut world = World::new(seed, &[2, 2, 2], Policy::default(), 0);
         world.settle();
         let (mut plane, rng) = (world.node(N1).plane.take().unwrap(), &mut rng(seed));

@@ -16,7 +16,7 @@ pub fn can_fill(bins: impl Iterator<Item = usize>, count: usize, size: usize) ->
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, cases: 48, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig::with_cases(testkit::cases(6, 48)))]
 
     #[test]
     fn new_cache_takes_one_step_and_distinct_nodes(layout in layouts(), replicas in 0..3_u8) {

@@ -189,12 +189,15 @@ fn run_all(seeds: impl Iterator<Item = u64>) {
         }
     }
     println!("epochs with acknowledged writes: {counts:?}");
-    assert!(seeds_are_overridden() || counts.len() == 4, "a cause is missing: {counts:?}");
+    assert!(
+        seeds_are_overridden() || !testkit::runs_all_cases() || counts.len() == 4,
+        "a cause is missing: {counts:?}"
+    );
 }
 
 #[test]
 fn laws_hold_under_random_faults() {
-    run_all(seeds(0..24));
+    run_all(seeds(0..testkit::cases(3, 24)));
 }
 
 #[test]

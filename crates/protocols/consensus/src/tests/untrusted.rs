@@ -48,7 +48,7 @@ fn drain(node: &mut Consensus, now: Now) {
 fn damaged_messages_never_panic_a_node() {
     for engine in [Engine::Paxos, Engine::Zab] {
         let (world, mut rng) = (busy_group(engine), Rng::from_seed([1; 32]));
-        for round in 0..2000 {
+        for round in 0..testkit::cases(100, 2000) {
             let id = NodeId(1 + round % 3);
             let settings =
                 Settings { engine, ..Settings::new(id, [1, 2, 3].map(NodeId).into(), 7) };

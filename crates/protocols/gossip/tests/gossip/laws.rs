@@ -27,6 +27,8 @@ fn views() -> impl Strategy<Value = Member> {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(testkit::cases(32, 256)))]
+
     #[test]
     fn merge_is_commutative_associative_and_idempotent(a in views(), b in views(), c in views()) {
         prop_assert_eq!(a.merge(&b), b.merge(&a));
@@ -52,7 +54,7 @@ proptest! {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 64, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig::with_cases(testkit::cases(8, 64)))]
 
     /// Random messages keep all invariants, and (generation, incarnation) of every member never
     /// decrease.

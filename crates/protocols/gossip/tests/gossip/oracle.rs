@@ -139,6 +139,7 @@ fn their_detection(count: usize, seed: u64) -> (f64, f64) {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn death_is_detected_as_fast_as_by_foca() {
     for (count, seeds) in [(3, 50), (10, 50), (50, 4)] {
         let theirs: Vec<(f64, f64)> = (0..seeds).map(|seed| their_detection(count, seed)).collect();

@@ -46,6 +46,7 @@ fn model(count: usize, runs: u64) -> Vec<f64> {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn first_suspicion_matches_theory() {
     for (count, theory) in FIRST_SUSPICION {
         let mut found: Vec<f64> =
@@ -77,6 +78,7 @@ fn death_is_detected_before_orphans_expire() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn updates_spread_in_logarithmic_time() {
     // Theory: 3 rounds of 200 ms for 10 nodes and 6 for 100 at the 99th percentile, and one more
     // with 30 % loss.
@@ -91,6 +93,7 @@ fn updates_spread_in_logarithmic_time() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn thousand_nodes_spread_updates_and_detect_death() {
     let mut network = Network::formed(1, LAN, 1000, |_| {});
     let rounds = seconds(update_one(&mut network)) / 0.2;
@@ -125,6 +128,7 @@ fn partial_cuts_cause_no_false_alarm() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn slow_node_causes_no_false_alarm() {
     let minutes = Duration::from_secs(200);
     let paused = Slow { deaf_only: false, ..DEAF };
@@ -146,6 +150,7 @@ fn slow_node_causes_no_false_alarm() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn traffic_of_hundred_nodes_stays_low() {
     let duration = Duration::from_secs(30);
     let measure = |exchange, churn| traffic(100, 5, exchange, churn, duration);

@@ -110,7 +110,7 @@ fn input_left_during_the_timers_batch_makes_the_timer_due() {
 fn racing_inputs_are_stepped_once_and_in_order() {
     const EACH: u64 = 20;
     let (host, now, markers) = start(|_, _| {});
-    for _ in 0..200 {
+    for _ in 0..testkit::cases(20, 200) {
         race(|thread| {
             for number in 0..EACH {
                 host.driver.read(now, Node::deadline);

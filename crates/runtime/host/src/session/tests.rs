@@ -140,6 +140,7 @@ fn subscribers_are_listed_from_all_reachable_nodes() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn agreement_shows_when_a_node_was_cut_off() {
     let mut net = Net::new(3, crate::LOG_BYTES_MAX);
     net.run_until_ready();
@@ -175,6 +176,7 @@ fn answer_of_megabytes_reaches_another_node() {
 /// Each response has almost 1 MB. A client that requests many of them must not break the link
 /// between the nodes.
 #[test]
+#[ignore = "slow without optimisation"]
 fn flood_of_long_answers_never_closes_a_link() {
     let mut net = Net::new(2, crate::LOG_BYTES_MAX);
     net.run_until_ready();

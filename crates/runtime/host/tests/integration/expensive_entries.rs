@@ -17,6 +17,7 @@ fn description_and_deletion_copy_no_content() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn burst_of_expensive_entries_is_applied_in_parts() {
     let mut server = Server::start();
     // Each change copies the details of the config, here 128 KiB.

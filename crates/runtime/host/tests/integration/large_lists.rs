@@ -4,6 +4,7 @@ use crate::server::{Call, Server};
 use serde_json::{Value, json};
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn every_instance_of_a_large_service_has_its_provider() {
     let mut server = Server::start();
     server.succeed((1..=21).map(|host| {

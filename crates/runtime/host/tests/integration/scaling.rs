@@ -148,6 +148,7 @@ fn metadata_for_many_instances_is_limited() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn no_batch_route_grows_with_a_product() {
     check(ROUTES, &DIMENSIONS);
 }

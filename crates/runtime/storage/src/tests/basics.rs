@@ -117,7 +117,7 @@ fn data_directory_permissions_are_restricted_to_owner() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(32))]
+    #![proptest_config(ProptestConfig::with_cases(testkit::cases(4, 32)))]
 
     #[test]
     fn rows_behave_like_a_sorted_map(changes: Vec<(u8, Vec<u8>, Option<Vec<u8>>)>) {

@@ -147,7 +147,7 @@ fn power_failure_at_any_operation_keeps_acknowledged_data() {
     let last = whole.operations();
     drop(disk);
     assert!(last - first > 40, "too few operations: {first} to {last}");
-    for cut in 0..=last {
+    for cut in testkit::thinned(0..=last) {
         for survivors in FATES {
             let when = format!("after {cut} operations, {survivors:?}");
             let sim = created.copy();
@@ -173,7 +173,7 @@ fn disk_that_fills_during_crash_recovery_loses_nothing() {
     let created = SimDisk::new(rng(1));
     drop(open(&created).unwrap());
     let mut failed_starts = 0;
-    for cut in 0_u64.. {
+    for cut in testkit::thinned(0_u64..) {
         let sim = created.copy();
         let (mut disk, _) = open(&sim).unwrap();
         sim.crash_after(cut);
@@ -194,14 +194,17 @@ fn disk_that_fills_during_crash_recovery_loses_nothing() {
             break;
         }
     }
-    assert!(failed_starts > 10, "only {failed_starts} starts found the disk full");
+    assert!(
+        failed_starts > testkit::cases(0, 10),
+        "only {failed_starts} starts found the disk full"
+    );
 }
 
 #[test]
 fn power_failure_during_creation_leaves_usable_files() {
     let whole = SimDisk::new(rng(1));
     drop(Disk::open(Location::Simulated(whole.clone())).unwrap());
-    for cut in 0..=whole.operations() {
+    for cut in testkit::thinned(0..=whole.operations()) {
         for survivors in [Survivors::None, Survivors::TornLast, Survivors::Random] {
             let sim = SimDisk::new(rng(cut));
             sim.crash_after(cut);
@@ -234,7 +237,7 @@ fn power_failure_during_snapshot_install_is_atomic() {
         disk.finish_install(90, b"meta")
     };
     let mut outcomes = [0, 0];
-    for cut in 0_u64.. {
+    for cut in testkit::thinned(0_u64..) {
         let mut is_done = false;
         for survivors in FATES {
             let sim = start.copy();
@@ -262,7 +265,7 @@ fn power_failure_during_snapshot_install_is_atomic() {
             break;
         }
     }
-    assert!(outcomes.iter().all(|count| *count > 5), "{outcomes:?}");
+    assert!(outcomes.iter().all(|count| *count > testkit::cases(0, 5)), "{outcomes:?}");
 }
 
 /// The identity and the log must change together, despite a power failure at any operation.

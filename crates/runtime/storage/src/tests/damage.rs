@@ -44,6 +44,7 @@ fn damaged() -> (SimDisk, Disk) {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn wrong_page_pointer_ends_snapshots_but_not_the_log() {
     let (sim, mut disk) = damaged();
     assert!(matches!(read_snapshot(&disk), Err(Error::Damaged { .. })));
@@ -53,6 +54,7 @@ fn wrong_page_pointer_ends_snapshots_but_not_the_log() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn damaged_tables_are_reported_instead_of_compacted() {
     let (sim, mut disk) = damaged();
     let operations = sim.operations();

@@ -68,21 +68,21 @@ fn flipped_bit_is_detected_or_without_effect() {
     let states = [filled(false), filled(true)];
     let mut rng = rng(9);
     let mut found = 0;
-    for n in 0..FLIPS {
+    for n in testkit::thinned(0..FLIPS) {
         let (sim, right, rows) = &states[usize::from(n % 4 < 2)];
         let file = if n % 2 == 0 { "log-4a" } else { "tables.redb" };
         let offset = rng.below(sim.len(file));
         let bit = rng.below(8) as u8;
         found += u64::from(is_found(sim, file, offset, bit, right, rows));
     }
-    assert!(found > FLIPS / 20, "too few flips were detected: {found}");
+    assert!(found > testkit::cases(0, FLIPS / 20), "too few flips were detected: {found}");
 }
 
 #[test]
 fn flipped_bit_in_file_header_never_restores_older_state() {
     let (sim, right, rows) = filled(false);
     for file in ["log-4a", "tables.redb"] {
-        for offset in 0..HEAD_BYTES {
+        for offset in testkit::thinned(0..HEAD_BYTES) {
             is_found(&sim, file, offset, (offset % 8) as u8, &right, &rows);
         }
         // Flip every bit of byte 9, because one of them selects which of redb's last two commits is

@@ -27,7 +27,7 @@ fn used_directory() -> TempDir {
 
 #[test]
 fn damaged_commit_marks_cause_a_warning() {
-    for damage in DAMAGES {
+    for damage in testkit::thinned(DAMAGES) {
         let directory = used_directory();
         damage(&directory.path().join(commit_marks::FILE));
         let (mut disk, recovered) = open(&directory).unwrap();
@@ -42,7 +42,7 @@ fn damaged_commit_marks_cause_a_warning() {
 #[test]
 fn damaged_file_stops_the_start_and_the_rest_stays() {
     for name in [LOG_FILES[0], tables::FILE] {
-        for damage in DAMAGES {
+        for damage in testkit::thinned(DAMAGES) {
             let directory = used_directory();
             let file = directory.path().join(name);
             let intact = fs::read(&file).unwrap();
@@ -59,7 +59,7 @@ fn damaged_file_stops_the_start_and_the_rest_stays() {
 
 #[test]
 fn lost_log_is_detected_without_commit_marks() {
-    for damage in DAMAGES {
+    for damage in testkit::thinned(DAMAGES) {
         let directory = used_directory();
         damage(&directory.path().join(commit_marks::FILE));
         damage(&directory.path().join(LOG_FILES[0]));

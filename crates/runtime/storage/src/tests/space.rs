@@ -136,7 +136,7 @@ fn power_failure_while_space_is_reclaimed_loses_nothing() {
     thin_out(&mut disk);
     disk.log.append(&[put(vec![entry(1, "secret"), entry(2, "b")]), compaction(2)]).unwrap();
     drop(disk);
-    for cut in 0.. {
+    for cut in testkit::thinned(0..) {
         let sim = start.copy();
         let mut disk = open(&sim);
         sim.crash_after(cut);

@@ -59,7 +59,7 @@ fn run(dictionary: &mut Dictionary<Text>, model: &mut Model, hasher: &KeyHasher,
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(64))]
+    #![proptest_config(ProptestConfig::with_cases(testkit::cases(8, 64)))]
 
     /// Without expiries, a dictionary stays packed until it exceeds a limit: of entries, of one
     /// length, or of all bytes.

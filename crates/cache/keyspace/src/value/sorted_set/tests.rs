@@ -29,7 +29,8 @@ fn assert_equal(set: &SortedSet, expected: &[(Item<'_>, f64)]) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(64))]
+    #![proptest_config(ProptestConfig::with_cases(testkit::cases(8, 64)))]
+
     #[test]
     fn sorted_set_behaves_like_a_map_in_every_encoding(
         elements in elements(),

@@ -261,7 +261,8 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(16))]
+        #![proptest_config(ProptestConfig::with_cases(testkit::cases(2, 16)))]
+
         #[test]
         fn sorted_set_behaves_like_a_map(
             changes in prop::collection::vec((0..3000_u32, 0..40_i32, 0..10_u8), 1..8000)

@@ -85,6 +85,8 @@ prop_compose! {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(testkit::cases(32, 256)))]
+
     #[test]
     fn message_round_trips(message in messages()) {
         let message = crate::Message::from(message);

@@ -54,7 +54,7 @@ fn with_a_copy(seed: u64) -> World {
 #[test]
 fn copied_node_reports_lost_acknowledged_writes() {
     let (mut lost, mut replaced) = (0, 0);
-    for seed in testkit::seeds(0..40) {
+    for seed in testkit::seeds(0..testkit::cases(2, 40)) {
         let world = with_a_copy(seed);
         let alive = remaining(seed).into_iter().filter(|id| world.nodes[id].halted.is_none());
         let alive: Vec<u64> = alive.collect();
@@ -77,7 +77,7 @@ fn copied_node_reports_lost_acknowledged_writes() {
         lost += missing.len();
         replaced += told;
     }
-    if testkit::seeds_are_overridden() {
+    if testkit::seeds_are_overridden() || !testkit::runs_all_cases() {
         return;
     }
     assert!(

@@ -46,7 +46,7 @@ fn sole_voter_crash_at_any_write_keeps_acknowledged_writes(engine: Engine) {
 
 fn voter_crash_at_any_write_keeps_acknowledged_writes(engine: Engine) {
     for victim in 1..=3 {
-        for crash_at in 1..14 {
+        for crash_at in testkit::thinned(1..14) {
             let mut world = World::new(engine, crash_at, &[1, 2, 3]);
             world.crash_at = Some((victim, crash_at));
             world.run(1500);
@@ -108,7 +108,7 @@ fn chaos(engine: Engine, seed: u64) -> World {
 fn random_faults_keep_acknowledged_writes(engine: Engine) {
     let mut acknowledged = 0;
     let mut restores = 0;
-    for seed in testkit::seeds(0..12) {
+    for seed in testkit::seeds(0..testkit::cases(2, 12)) {
         let world = chaos(engine, seed);
         assert!(world.leader().is_some(), "seed {seed}: no leader after the faults ended");
         let told: BTreeSet<_> =
@@ -132,7 +132,7 @@ fn random_faults_keep_acknowledged_writes(engine: Engine) {
             assert_eq!(node.halted, None);
         }
     }
-    if testkit::seeds_are_overridden() {
+    if testkit::seeds_are_overridden() || !testkit::runs_all_cases() {
         return;
     }
     assert!(acknowledged > 300, "{acknowledged}");
@@ -200,7 +200,7 @@ fn churn(engine: Engine, seed: u64) -> World {
 
 fn changes_of_members_under_faults_keep_writes(engine: Engine) {
     let (mut acknowledged, mut changes) = (0, 0);
-    for seed in testkit::seeds([0, 1, 2, 3, 4, 5, 6, 7, 51, 64]) {
+    for seed in testkit::seeds(testkit::cases(vec![0], vec![0, 1, 2, 3, 4, 5, 6, 7, 51, 64])) {
         let world = churn(engine, seed);
         let leader = world.leader().unwrap_or_else(|| panic!("seed {seed}: no leader"));
         let texts = world.texts(leader);
@@ -225,7 +225,9 @@ fn changes_of_members_under_faults_keep_writes(engine: Engine) {
         acknowledged += texts.len();
     }
     assert!(
-        testkit::seeds_are_overridden() || acknowledged > 1000 && changes > 50,
+        testkit::seeds_are_overridden()
+            || !testkit::runs_all_cases()
+            || acknowledged > 1000 && changes > 50,
         "{acknowledged}, {changes}"
     );
 }

@@ -86,7 +86,7 @@ fn damaged_backup_leaves_no_usable_disk() {
 #[test]
 fn restore_crash_leaves_complete_or_refused_disk() {
     let mut outcomes = [0, 0];
-    for (cut, fate) in (0..).zip(FATES.into_iter().cycle()) {
+    for (cut, fate) in testkit::thinned(0..).zip(FATES.into_iter().cycle()) {
         let disk = SimDisk::new(Rng::from_seed([1; 32]));
         disk.crash_after(cut);
         let is_done = restore(&disk).is_ok();

@@ -133,7 +133,7 @@ fn installed_snapshot_replaces_tables_and_log_durably() {
 fn install_crash_leaves_old_or_new_state() {
     let pieces = pieces(100..110);
     let mut news = 0;
-    for operations in 0..60 {
+    for operations in testkit::thinned(0..60) {
         let disk = SimDisk::new(Rng::from_seed([operations; 32]));
         let mut workers = behind(&disk);
         stage(&mut workers, &pieces);
@@ -151,7 +151,7 @@ fn install_crash_leaves_old_or_new_state() {
             assert!([vec![0, 1, 2, 3], vec![0, 1, 2, 3, 4]].contains(&keys(&mut workers)));
         }
     }
-    assert!((1..60).contains(&news), "{news}");
+    assert!((1..testkit::thinned(0..60).count()).contains(&news), "{news}");
 }
 
 #[test]
@@ -160,7 +160,7 @@ fn install_on_full_disk_completes_when_space_is_free() {
     let mut refused = 0;
     // Even on a full disk, the existing files have some unused space. Each iteration uses up more
     // of it with log writes, so the installation runs out of space at a different step.
-    for writes in 0..12 {
+    for writes in testkit::thinned(0..12) {
         let disk = SimDisk::new(Rng::from_seed([writes; 32]));
         let mut workers = behind(&disk);
         stage(&mut workers, &pieces);

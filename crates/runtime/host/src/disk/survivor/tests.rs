@@ -105,7 +105,7 @@ fn recovery_crash_leaves_old_or_new_cluster() {
     let start = disk(&[1, 2, 3]);
     let before = open(&start).expect("one of three").cluster();
     let mut outcomes = [0, 0];
-    for cut in 0_u64.. {
+    for cut in testkit::thinned(0_u64..) {
         let mut is_done = false;
         for fate in FATES {
             let sim = start.copy();
@@ -132,7 +132,7 @@ fn recovery_crash_leaves_old_or_new_cluster() {
             break;
         }
     }
-    assert!(outcomes.iter().all(|count| *count > 5), "{outcomes:?}");
+    assert!(outcomes.iter().all(|count| *count > testkit::cases(0, 5)), "{outcomes:?}");
 }
 
 #[test]

@@ -62,6 +62,7 @@ fn lagging_node_receives_snapshot_over_links() {
 }
 
 #[test]
+#[ignore = "slow without optimisation"]
 fn interrupted_snapshot_transfer_restarts() {
     let (mut net, away) = far_behind();
     net.step_frames_max = 1;
@@ -80,7 +81,7 @@ fn interrupted_snapshot_transfer_restarts() {
 
 #[test]
 fn snapshot_receiver_recovers_from_crash() {
-    for ms in (0..300).step_by(50) {
+    for ms in testkit::thinned((0..300).step_by(50)) {
         let (mut net, away) = far_behind();
         net.step_frames_max = 1;
         net.start(away);

@@ -182,14 +182,14 @@ impl Run {
 #[test]
 fn lock_has_one_holder_despite_random_crashes() {
     let mut grants = 0;
-    for seed in testkit::seeds(0..12) {
+    for seed in testkit::seeds(0..testkit::cases(1, 12)) {
         let mut run = Run::new(seed);
         for _ in 0..STEPS {
             run.step();
         }
         grants += run.end();
     }
-    if testkit::seeds_are_overridden() {
+    if testkit::seeds_are_overridden() || !testkit::runs_all_cases() {
         return;
     }
     assert!(grants > 60, "only {grants} grants: nothing was tried");

@@ -168,6 +168,7 @@ fn member_list_shows_wall_time_of_start() {
 /// The check must compare wall clocks. Hybrid times would show no difference, because all nodes
 /// follow the fastest clock.
 #[test]
+#[ignore = "slow without optimisation"]
 fn clock_difference_is_reported_by_all_nodes() {
     let (mut cluster, [leader, a, b]) = three();
     let reports = |cluster: &mut Cluster| {

@@ -9,6 +9,7 @@ mod search;
 mod tidy;
 mod tiers;
 
+use search::Scope;
 use std::path::Path;
 use std::process::ExitCode;
 use tiers::Tier;
@@ -17,7 +18,7 @@ const USAGE: &str = "usage: cargo xtask TASK
   sweeps [FILTER…] [OPTION…]    run the long unit tests with all their cases; the options are those of Rust's test runner
   sim [FILTER…] [OPTION…]       run the simulations and stories
   system [FILTER…] [OPTION…]    run the tests of real processes and sockets
-  search MINUTES                run the random tests with fresh seeds
+  search MINUTES [properties]   run the random tests, or only the property tests, with fresh seeds
   mutate [NAME…]                plant bugs that the tests must find
   tidy                          check the rules of ARCHITECTURE.md
   codegen [rust] [manual] [web] regenerate the generated files
@@ -30,7 +31,10 @@ fn main() -> ExitCode {
         ["sweeps", ref arguments @ ..] => exit_code("sweeps", Tier::Sweeps.run(root(), arguments)),
         ["sim", ref arguments @ ..] => exit_code("sim", Tier::Sim.run(root(), arguments)),
         ["system", ref arguments @ ..] => exit_code("system", Tier::System.run(root(), arguments)),
-        ["search", minutes] => exit_code("search", search::run(root(), minutes)),
+        ["search", minutes] => exit_code("search", search::run(root(), minutes, Scope::All)),
+        ["search", minutes, "properties"] => {
+            exit_code("search", search::run(root(), minutes, Scope::Properties))
+        }
         ["tidy"] => report(),
         ["codegen", ref parts @ ..] => exit_code("codegen", codegen::run(root(), parts)),
         ["dist", ref formats @ ..] => exit_code("dist", dist::run(root(), formats)),

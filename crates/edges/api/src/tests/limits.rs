@@ -3,17 +3,19 @@
 use super::scripts::Conversation;
 use crate::Input;
 use edge::{CallId, Login};
+use proptest::prelude::*;
 use testkit::run;
 
-#[test]
-fn random_request_never_panics_session() {
-    use proptest::prelude::*;
-    proptest!(ProptestConfig::with_cases(500), |(
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(500))]
+
+    #[test]
+    fn random_request_never_panics_session(
         path in "/(v1|livez|readyz)(/(login|status|services|configs|namespaces|cluster|members|leader|[%a-z@:.]{0,6})){0,5}",
         query in "[a-z%=&0-9()]{0,20}",
         body in any::<Vec<u8>>(),
         method in prop_oneof!["GET", "PUT", "POST", "DELETE", "PATCH"],
-    )| {
+    ) {
         let mut conversation = Conversation::new(Login::Open);
         let uri = format!("{path}?{query}");
         let request = http::Request::builder().method(&*method).uri(uri).body(body.into());
@@ -21,7 +23,7 @@ fn random_request_never_panics_session() {
         conversation.step(Input::Http { call: CallId(1), forwarded: None, request });
         // The session must output something: a response, or a request to the node.
         prop_assert_ne!(conversation.output(), "");
-    });
+    }
 }
 
 #[test]

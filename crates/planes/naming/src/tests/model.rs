@@ -289,11 +289,7 @@ impl Model {
         };
         let disputed_at =
             self.registrations.iter().find(|it| is_it(it)).and_then(|it| it.disputed_at);
-        let returned = self.ended.iter().find(|it| it.service == service && it.address == address);
-        self.pinned
-            .extend(returned.map(list_of).filter(|list| self.showing_fallbacks.contains(list)));
         self.ownerships += 1;
-        let mut since = self.ownerships;
         let covering = |since: u64| {
             self.registrations.iter().any(|registration| {
                 let same = registration.service == service && registration.address == address;
@@ -302,13 +298,14 @@ impl Model {
                     && registration.since > since
             })
         };
-        if let Some(former) = self
-            .registrations
-            .iter()
-            .find(|registration| is_it(registration) && !registration.orphan)
-            && (beat || !covering(former.since))
-        {
-            since = former.since;
+        // A registration over HTTP always counts as new, because any node may have received it.
+        let is_connection = matches!(owner, Owner::Connection { .. });
+        let former = self.registrations.iter().find(|it| is_it(it) && !it.orphan);
+        let continued = former.filter(|it| beat || is_connection && !covering(it.since));
+        let since = continued.map_or(self.ownerships, |it| it.since);
+        let is_unchanged = continued.is_some_and(|it| it.weight == weight && it.healthy);
+        if !is_unchanged {
+            self.replace_fallbacks(service, address, since);
         }
         self.registrations.retain(|registration| {
             let replaced = registration.orphan
@@ -316,7 +313,6 @@ impl Model {
                 && registration.address == address;
             !is_it(registration) && !replaced
         });
-        self.ended.retain(|ended| ended.service != service || ended.address != address);
         let (healthy, last_seen) = (true, self.now);
         self.registrations.push(Registration {
             service,
@@ -330,6 +326,14 @@ impl Model {
             hidden: false,
             disputed_at,
         });
+    }
+
+    /// A registration ends the fallbacks of earlier clients at its address, but not of later ones.
+    fn replace_fallbacks(&mut self, service: usize, address: usize, since: u64) {
+        let is_there = |it: &Registration| it.service == service && it.address == address;
+        let list = self.ended.iter().find(|it| is_there(it)).map(list_of);
+        self.pinned.extend(list.filter(|list| self.showing_fallbacks.contains(list)));
+        self.ended.retain(|it| !is_there(it) || it.since > since);
     }
 
     fn deregister(&mut self, client: Option<u64>, service: usize, address: usize) {
@@ -540,6 +544,19 @@ fn change_of_address_lists_no_hidden_fallback() {
         Op::Batch { connection: 2, service: 1, addresses: 0b101 },
         Op::Close(2),
         Op::Register { client: Some(3), service: 1, address: 0, weight: 1 },
+    ]);
+}
+
+#[test]
+fn repeated_registration_ends_no_fallback_of_a_later_client() {
+    compare(&[
+        Op::Open(1),
+        Op::Open(3),
+        Op::Batch { connection: 1, service: 0, addresses: 1 },
+        Op::Register { client: Some(3), service: 0, address: 0, weight: 1 },
+        Op::Close(3),
+        Op::Batch { connection: 1, service: 0, addresses: 1 },
+        Op::Batch { connection: 1, service: 0, addresses: 0 },
     ]);
 }
 

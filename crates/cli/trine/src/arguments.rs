@@ -9,11 +9,14 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use cli::{EXIT_CODES, GlobalOptions};
 
 const AFTER_EXIT_CODES: &str = "
-`trine dev` and `trine server` exit with 0 after a clean stop, 2 if the settings are invalid, and 130 after
-a second stop signal. They exit with 1 if a restart does not help, for example on a corrupt disk or after the
-node was removed from the cluster, and with 70 after an internal error or a disk failure.
+`trine dev` and `trine server` exit with 0 after a clean stop, 2 if the
+settings are invalid, and 130 after a second stop signal. They exit with 1 if
+a restart does not help, for example on a corrupt disk or after the node was
+removed from the cluster, and with 70 after an internal error or a disk
+failure.
 
-Data is written to standard output, messages to standard error. With -o json, both are JSON.";
+Data is written to standard output, messages to standard error. With -o json,
+both are JSON.";
 
 /// Service registry, config center and cache for Nacos and Redis clients
 #[derive(Debug, Parser)]

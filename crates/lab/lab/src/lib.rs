@@ -42,6 +42,7 @@
 mod compare;
 mod play;
 mod recorder;
+mod recording;
 mod scene;
 mod session;
 mod state;
@@ -54,6 +55,7 @@ pub use compare::{
     Spread, Traffic, Trouble,
 };
 pub use play::{EVENTS_MAX, TIME_MAX};
+pub use recording::recorded_trace;
 pub use session::{Action, Session};
 pub use stories::{STORIES, StoryFile, StorySummary, UnknownStory, find_story};
 pub use story::{Story, StoryError, TEXT_BYTES_MAX};

@@ -96,8 +96,13 @@ impl Simulator {
     pub(super) async fn run(&self, request: RunRequest) -> Result<String, LabError> {
         let permit = self.admit().await?;
         on_thread_within(RUN_TIME_MAX, move |is_wanted| {
+            let _permit = permit;
+            if let RunRequest { story: Some(name), text: None, seed: None, then: None } = &request
+                && let Some(trace) = lab::recorded_trace(name)
+            {
+                return Ok(trace.to_string());
+            }
             let trace = request.into_story(is_wanted)?.play_while(is_wanted);
-            drop(permit);
             Ok(serde_json::to_string(&trace).expect("a trace has text keys"))
         })
         .await
@@ -228,6 +233,13 @@ mod tests {
         });
         assert!(run.await.is_err());
         ended.await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn longest_story_opens_in_the_debug_build() {
+        let request = serde_json::from_str(r#"{"story":"hot-shard"}"#).unwrap();
+        let trace = Simulator::default().run(request).await;
+        assert!(trace.is_ok_and(|trace| trace.contains(r#""failures":[]"#)));
     }
 
     #[test]

@@ -28,6 +28,17 @@ fn check(test: &str) {
         trace.text.matches("#zh ").count(),
         "each caption has both languages"
     );
+    check_recording(trace);
+}
+
+fn check_recording(trace: Trace) {
+    let Some(recorded) = lab::recorded_trace(&trace.story) else { return };
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("{}.json.gz", trace.story));
+    if recorded != serde_json::json!(trace) {
+        let may_record = std::env::var_os("UPDATE_GOLDENFILES").is_some();
+        assert!(may_record, "{} is outdated: UPDATE_GOLDENFILES=1 records it", file.display());
+        std::fs::write(file, trace.into_recording()).expect("the recording can be written");
+    }
 }
 
 /// Each message that a passage waits for travels within that passage, and has the mark that makes

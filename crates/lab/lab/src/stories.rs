@@ -9,7 +9,7 @@ use crate::{
 #[derive(Clone, Copy, Debug)]
 pub struct StoryFile {
     pub name: &'static str,
-    /// `intro`, `raft`, `paxos`, `zab`, `distro`, `gossip`, `auto` or `choosing`.
+    /// `intro`, `raft`, `distro`, `gossip`, `auto`, `paxos`, `zab` or `choosing`.
     pub group: &'static str,
     pub text: &'static str,
     pub references: References,
@@ -55,17 +55,6 @@ pub static STORIES: &[StoryFile] = stories! {
         "transfer": "runtime/node/src/proposals.rs",
         "star": "protocols/consensus/src/raft.rs",
     }
-    "paxos", "paxos.md" {
-        "paxos-two-phases": "protocols/consensus/src/paxos/phase2.rs",
-        "paxos-duel": "protocols/consensus/src/paxos/phase1.rs",
-        "paxos-recovery": "protocols/consensus/src/paxos/learner.rs",
-        "paxos-star": "protocols/consensus/src/paxos/phase1.rs",
-    }
-    "zab", "zab.md" {
-        "zab-broadcast": "protocols/consensus/src/zab/broadcast.rs",
-        "zab-recovery": "protocols/consensus/src/zab/synchronization.rs",
-        "zab-star": "protocols/consensus/src/zab/election.rs",
-    }
     "distro", "distro.md" {
         "responsible-node": "protocols/distro/src/responsible.rs",
         "new-node": "protocols/distro/src/exchange.rs",
@@ -87,6 +76,17 @@ pub static STORIES: &[StoryFile] = stories! {
         "slot-move": "planes/shards/src/moves.rs",
         "hot-shard": "planes/shards/src/planner/balance.rs",
     }
+    "paxos", "paxos.md" {
+        "paxos-two-phases": "protocols/consensus/src/paxos/phase2.rs",
+        "paxos-duel": "protocols/consensus/src/paxos/phase1.rs",
+        "paxos-recovery": "protocols/consensus/src/paxos/learner.rs",
+        "paxos-star": "protocols/consensus/src/paxos/phase1.rs",
+    }
+    "zab", "zab.md" {
+        "zab-broadcast": "protocols/consensus/src/zab/broadcast.rs",
+        "zab-recovery": "protocols/consensus/src/zab/synchronization.rs",
+        "zab-star": "protocols/consensus/src/zab/election.rs",
+    }
     "choosing", "README.md" {
         "strong-or-eventual": "runtime/node/src/reads.rs",
         "copies-or-shards": "protocols/slots/src/bus/view/route.rs",
@@ -96,10 +96,11 @@ pub static STORIES: &[StoryFile] = stories! {
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("there is no story `{name}`: did you mean `{nearest}`?")]
-pub struct UnknownStory {
-    pub name: String,
-    pub nearest: &'static str,
+pub enum UnknownStory {
+    #[error("there is no story `{name}`: did you mean `{nearest}`?")]
+    Misspelled { name: String, nearest: &'static str },
+    #[error("`{name}` is a group of stories: choose one of {}", stories.join(", "))]
+    Group { name: String, stories: Vec<&'static str> },
 }
 
 /// A story in a list.
@@ -131,9 +132,14 @@ impl StoryFile {
 /// # Errors
 /// If no story of [`STORIES`] has this name.
 pub fn find_story(name: &str) -> Result<Story, UnknownStory> {
-    let unknown = || UnknownStory {
-        name: name.to_owned(),
-        nearest: nearest(name, STORIES.iter().map(|it| it.name)),
-    };
-    STORIES.iter().find(|story| story.name == name).map(StoryFile::parse).ok_or_else(unknown)
+    if let Some(story) = STORIES.iter().find(|story| story.name == name) {
+        return Ok(story.parse());
+    }
+    let group = STORIES.iter().filter(|story| story.group.eq_ignore_ascii_case(name));
+    let stories: Vec<_> = group.map(|story| story.name).collect();
+    if !stories.is_empty() {
+        return Err(UnknownStory::Group { name: name.to_owned(), stories });
+    }
+    let nearest = nearest(name, STORIES.iter().map(|story| story.name));
+    Err(UnknownStory::Misspelled { name: name.to_owned(), nearest })
 }

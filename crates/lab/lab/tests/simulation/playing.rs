@@ -54,7 +54,8 @@ fn mistake_has_its_line_and_the_nearest_word() {
     }
     let error = Story::parse("test", "> cluster raft 3\n> show\nkill n1\n").expect_err("no `>`");
     assert!(error.line == 3 && error.why.contains("begins with `> `"), "{error}");
-    assert_eq!(find_story("bob-tom").expect_err("unknown").nearest, "bob-and-tom");
+    let unknown = find_story("bob-tom").expect_err("unknown").to_string();
+    assert!(unknown.ends_with("did you mean `bob-and-tom`?"), "{unknown}");
 }
 
 #[test]

@@ -138,10 +138,10 @@ macro_rules! stories {
 stories! {
     introduction
     cold_start election sally bob_and_tom older_term log_matching old_log_cannot_lead batching transfer star
-    paxos_two_phases paxos_duel paxos_recovery paxos_star
-    zab_broadcast zab_recovery zab_star
     responsible_node new_node verify_and_repair node_dies two_plus_one
     rumour join_and_fail slot_map moved failover three_plus_three
     auto_failover linearizable_cache slot_move hot_shard
+    paxos_two_phases paxos_duel paxos_recovery paxos_star
+    zab_broadcast zab_recovery zab_star
     strong_or_eventual copies_or_shards stale_list adaptive_reads
 }

@@ -17,6 +17,7 @@ mod config_apply;
 mod config_archive;
 mod config_changes;
 mod config_compare;
+mod config_content;
 mod config_deleted;
 mod config_diff;
 mod config_gray;

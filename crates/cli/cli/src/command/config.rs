@@ -3,7 +3,9 @@
 use super::{
     config_apply::{self, ApplyArgs},
     config_archive::{self, ExportArgs, ImportArgs},
-    config_changes, config_compare, config_gray, config_listeners,
+    config_changes, config_compare,
+    config_content::content,
+    config_gray, config_listeners,
     config_options::{PublishOptions, SyntaxOption},
     config_own_keys, config_plan, config_promote, config_retention, config_rollback,
     config_rollout,
@@ -22,9 +24,8 @@ use api_types::{
 use clap::Subcommand;
 use http::{Method, header};
 use std::{
-    fs,
-    io::{self, IsTerminal, Read},
-    path::{Path, PathBuf},
+    io::{self, IsTerminal},
+    path::PathBuf,
 };
 
 /// Commands for configs.
@@ -347,43 +348,6 @@ fn md5(text: &str) -> Result<String, String> {
     }
     Err("it must have 32 hexadecimal digits; `trine config list` shows the md5 of each config"
         .to_owned())
-}
-
-/// Returns the content that was given as text, or reads it from a file or from standard input.
-pub(super) fn text_content(text: Option<String>, file: Option<&Path>) -> Result<String, Failure> {
-    if let Some(text) = text {
-        return Ok(text);
-    }
-    String::from_utf8(content(file)?).map_err(|error| {
-        let why = format!("the content is not UTF-8: {error}");
-        Failure::usage("nothing was published", why, "convert it")
-    })
-}
-
-/// Reads the content from a file or from standard input.
-fn content(file: Option<&Path>) -> Result<Vec<u8>, Failure> {
-    let file = file.filter(|path| *path != Path::new("-"));
-    let (source, read) = match file {
-        Some(path) => (path.display().to_string(), fs::read(path)),
-        None if io::stdin().is_terminal() => {
-            return Err(Failure::usage(
-                "the content is missing",
-                "no file is named, and standard input is a terminal",
-                "name a file, use --content TEXT, or pipe it in",
-            ));
-        }
-        None => {
-            let mut bytes = Vec::new();
-            ("standard input".to_owned(), io::stdin().read_to_end(&mut bytes).map(|_| bytes))
-        }
-    };
-    read.map_err(|error| {
-        Failure::usage(
-            "the content cannot be read",
-            format!("{source}: {error}"),
-            "name another file",
-        )
-    })
 }
 
 async fn print_history(

@@ -1,7 +1,8 @@
 //! `trine config gray list|put|delete|publish`.
 
 use super::{
-    config::{ConfigArgs, print_published, text_content},
+    config::{ConfigArgs, print_published},
+    config_content::text_content,
     config_options::{NoteOption, PublishOptions},
     review::BypassOption,
     service,

@@ -1,10 +1,8 @@
 //! `trine config rollout start|status|stop`.
 
 use super::{
-    config::{ConfigArgs, text_content},
-    config_options::PublishOptions,
-    review::ReviewOptions,
-    service,
+    config::ConfigArgs, config_content::text_content, config_options::PublishOptions,
+    review::ReviewOptions, service,
 };
 use crate::{
     client::Client,

@@ -7,6 +7,7 @@ mod environments;
 #[path = "../harness/mod.rs"]
 #[expect(dead_code, unused_imports, reason = "the tests in `../process` use the rest")]
 mod harness;
+mod hints;
 mod keys;
 mod lists;
 mod open_files;

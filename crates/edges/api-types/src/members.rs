@@ -175,16 +175,22 @@ impl Cluster {
                 Admission::All | Admission::First => None,
             },
         };
-        let member = |member: &membership::Member| Member::of(member, view);
+        let mut members: Vec<_> = view.members.iter().map(|it| Member::of(it, view)).collect();
+        members.sort_by(|one, other| name_order(&one.node).cmp(&name_order(&other.node)));
         Self {
             id: view.formation.cluster().map(|id| id.to_string()),
             formation: formation.to_owned(),
             consensus: Some(view.me.engine.to_string()),
             protocol: Some(view.protocol),
-            members: view.members.iter().map(member).collect(),
+            members,
             tokens: view.tokens.iter().map(token).collect(),
         }
     }
+}
+
+/// Sorts alphabetically, but `n9` before `n10`.
+fn name_order(name: &str) -> (&str, usize, &str) {
+    (name.trim_end_matches(|it: char| it.is_ascii_digit()), name.len(), name)
 }
 
 impl Cluster {

@@ -23,7 +23,7 @@ const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
 
 async function capture(name, route, prepare) {
   for (const [locale, ending] of LANGUAGES) {
-    const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, reducedMotion: 'reduce', locale })
+    const page = await browser.newPage({ viewport: { width: 1366, height: 768 }, reducedMotion: 'reduce', locale })
     await page.goto(`${CONSOLE}/#/${route}`)
     await page.getByRole('heading').first().waitFor()
     await prepare?.(page)

@@ -3,8 +3,10 @@
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { CacheShards } from '../src/api/types'
+import { violations, withAxe } from './accessibility'
 import { launch, logIn, openPlace, openTab, type Tab } from './browser'
 import { Cluster } from './cluster'
+import { WIDTHS } from './looks'
 import { cut } from './network'
 
 const PATIENCE = { timeout: 60_000 }
@@ -33,6 +35,17 @@ test('shards show their replicas with the lag, and the plan', async () => {
   await expect.poll(() => shards().getByText('in sync · lag 0 B').count(), PATIENCE).toBe(3)
   expect(await shards().getByRole('row').nth(1).innerText()).toMatch(/5,461\s+[\d.]+\s\w*B\s+\d+\s%\s+eventual\s+works/)
   await tab.page.getByText('No step is due.').waitFor()
+})
+
+test('slot map names the owners, is accessible and fits', async () => {
+  const legend = tab.page.getByRole('figure', { name: 'hash slots' }).getByRole('listitem')
+  const owner = expect.stringMatching(/n\d\/\d\s+5,46\d slots/)
+  await expect.poll(() => legend.allInnerTexts(), PATIENCE).toEqual([owner, owner, owner])
+  await withAxe(tab.page)
+  for (const width of WIDTHS.toReversed()) {
+    await tab.page.setViewportSize({ width, height: 1500 })
+    expect(await violations(tab.page)).toEqual([])
+  }
 })
 
 test('collections show their elements, and a long one in pages', async () => {

@@ -10,8 +10,8 @@ export interface Lab {
 }
 
 /** Starts the lab alone, or as a part of `trine dev`. */
-export async function startLab(command: 'lab serve' | 'dev' = 'lab serve'): Promise<Lab> {
-  const { api, lab, stop } = await startTrine(...command.split(' '))
+export async function startLab(command: 'lab serve' | 'dev' = 'lab serve', ...options: string[]): Promise<Lab> {
+  const { api, lab, stop } = await startTrine(...command.split(' '), ...options)
   return { url: `http://${command === 'dev' ? api.split(',')[0] : lab}/`, stop }
 }
 

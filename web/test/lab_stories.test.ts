@@ -1,4 +1,4 @@
-// Walks a story of the lab: every step, in both views, two widths and both languages. With CI_FULL, every story.
+// Walks a story of the lab: every step, in both views, three window sizes and both languages. With CI_FULL, every story.
 // With STORIES, those that it names. With PICTURES, it stores a picture of each step in this folder.
 
 import { join } from 'node:path'
@@ -7,10 +7,12 @@ import type { Step, StorySummary, Trace } from '../src/lab/trace'
 import { violations, withAxe } from './accessibility'
 import { launch, openTab, type Tab } from './browser'
 import { answerTo, atStep, startLab } from './lab'
-import { collisions, setLook, WIDTHS } from './looks'
+import { collisions, cutOff, LAPTOP, setLook, WIDTHS } from './looks'
 
 /** The window shows the whole page, because texts that are scrolled away are not checked. */
 const HEIGHT = 2000
+/** What a laptop shows without scrolling. */
+const IN_VIEW = '#caption, .panel, nav summary, nav [aria-current]'
 
 const [lab, browser] = await Promise.all([startLab(), launch()])
 afterAll(async () => {
@@ -47,6 +49,7 @@ async function walk(tab: Tab, { steps }: Trace, view: string, language: 'en' | '
     // Axe is slow, and the steps have the same structure.
     const faults = [...(await collisions(page)), ...(step === steps.length >> 1 ? await violations(page) : [])]
     if (view === 'stage') faults.push(...(await missingMessages(tab, steps[step])))
+    if (page.viewportSize()!.height === LAPTOP.height) faults.push(...(await cutOff(page, IN_VIEW)))
     found.push(...faults.map((fault) => `${name} step ${step + 1}: ${fault}`))
     if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `${name}-${step + 1}.png`) })
   }
@@ -58,11 +61,14 @@ test.each(names)('every step of %s is accessible and readable', async (story) =>
   const { page } = tab
   await page.getByRole('alert').waitFor()
   await withAxe(page)
-  const trace = await answerTo<Trace>(page, 'runs', () => page.locator(`nav a[href="#/lab/${story}"]`).click())
+  const link = page.locator(`a[href="#/lab/${story}"]`)
+  const folded = page.locator('details:not([open])', { has: link })
+  if (await folded.count()) await folded.locator('summary').click()
+  const trace = await answerTo<Trace>(page, 'runs', () => link.click())
   expect(trace.failures).toEqual([])
   const found: string[] = []
-  for (const width of WIDTHS) {
-    await page.setViewportSize({ width, height: HEIGHT })
+  for (const { width, height } of [LAPTOP, ...WIDTHS.map((width) => ({ width, height: HEIGHT }))]) {
+    await page.setViewportSize({ width, height })
     for (const [at, view] of ['stage', 'spacetime'].entries()) {
       await page.locator('.tabs button').nth(at).click()
       // A theme moves no text. Each view and each language is seen in both themes.

@@ -4,6 +4,7 @@ import type { Page } from 'playwright-core'
 import type { Tab } from './browser'
 
 export const WIDTHS = [1280, 390]
+export const LAPTOP = { width: 1366, height: 768 }
 const ALL_LOOKS = [
   ['light', 'en'],
   ['dark', 'zh'],
@@ -24,6 +25,16 @@ export async function setLook({ page }: Tab, [theme, language]: string[]) {
   )
   await page.locator(`html[data-theme=${theme}]:lang(${language})`).waitFor({ state: 'attached' })
 }
+
+/** The selected elements that reach below the edge of the page or of the menu. */
+export const cutOff = (page: Page, selector: string): Promise<string[]> =>
+  page.locator(selector).evaluateAll((elements) =>
+    elements.flatMap((element) => {
+      const edge = element.closest('#page, nav')!.getBoundingClientRect().bottom
+      const hidden = Math.round(element.getBoundingClientRect().bottom - edge)
+      return hidden > 0 ? [`${hidden} px are cut off: ${element.textContent.slice(0, 30)}`] : []
+    }),
+  )
 
 /** Texts that overlap, and texts of drawings that leave their drawing or card. */
 export function collisions(page: Page): Promise<string[]> {

@@ -1,20 +1,18 @@
-<!-- Number of instances that each node listed in the last hour, to the scale of the ribbon. Lines part where nodes differed. -->
+<!-- Number of instances that each node listed, to the scale of the ribbon. Lines part where nodes differed. -->
 <script lang="ts">
   import type { JournalEvent } from '../api/types'
-  import { clock } from '../lib/clock.svelte'
   import { cluster } from '../lib/cluster.svelte'
   import { listSteps, type Step } from '../lib/journal'
   import { past } from '../lib/past.svelte'
   import { t } from '../lib/text'
 
-  const HOUR_MS = 3_600_000
   const WIDTH = 1000
 
   let { events, instances }: { events: JournalEvent[]; instances: number } = $props()
 
   const steps = $derived(listSteps(events))
   const most = $derived(Math.max(1, instances, ...[...steps.values()].flat().map(({ count }) => count)))
-  const x = (at: number) => Math.max(0, ((at - clock.now + HOUR_MS) / HOUR_MS) * WIDTH).toFixed(1)
+  const x = (at: number) => (cluster.timeline.share(at) * WIDTH).toFixed(1)
   const y = (count: number, row: number) => 44 - (count / most) * 36 + (row - 1) * 2.6
 
   function line([first, ...rest]: Step[], row: number): string {

@@ -1,8 +1,10 @@
-<!-- Ctrl K: every page, service, config and action by a few letters. -->
+<!-- Ctrl K: every page, protocol, service, config and action by a few letters. -->
 <script lang="ts">
   import { get } from '../api/client'
   import { session } from '../api/session.svelte'
   import type { ConfigSummary, List, ServiceSummary } from '../api/types'
+  import { cluster } from '../lib/cluster.svelte'
+  import { hasLab } from '../lib/has_lab.svelte'
   import { logOut } from '../lib/logout'
   import { match } from '../lib/match'
   import { configCommand, serviceCommand } from '../lib/page_commands'
@@ -14,6 +16,8 @@
 
   const SHOWN_MAX = 11
   const TYPING_MS = 120
+  /** The first story of each protocol in the lab. */
+  const STORIES = { Raft: 'cold-start', Distro: 'responsible-node', Gossip: 'rumour' }
 
   interface Entry {
     text: string
@@ -30,6 +34,25 @@
   let found = $state.raw<Entry[]>([])
 
   const open = (href: string) => () => (location.hash = href)
+  const protocolEntry = (
+    protocol: string,
+    page: 'services' | 'configs' | 'cluster' | 'lab',
+    ...parts: string[]
+  ): Entry => ({
+    text: `${protocol} · ${t(`nav.${page}`)}`,
+    detail: t('palette.page'),
+    icon: page,
+    run: open(link(page, parts)),
+  })
+  /** Only by the start of their names, or they would precede the services and configs of most short searches. */
+  const protocols = $derived(
+    [
+      ...(hasLab.current ? Object.entries(STORIES).map(([name, story]) => protocolEntry(name, 'lab', story)) : []),
+      protocolEntry(cluster.engine, 'configs'),
+      protocolEntry('Distro', 'services'),
+      protocolEntry('Gossip', 'cluster'),
+    ].filter((entry) => entry.text.toLowerCase().startsWith(text.trim().toLowerCase())),
+  )
   const own = $derived<Entry[]>([
     ...navigation().map(({ page, text, icon }) => ({
       text: t(text),
@@ -64,6 +87,7 @@
         .filter(({ score }) => score > 0)
         .sort((a, b) => b.score - a.score)
         .map(({ entry }) => entry),
+      ...protocols,
       ...found,
     ]
       .slice(0, SHOWN_MAX - 1)

@@ -4,17 +4,21 @@
 
   interface Props {
     title: string
+    protocol?: string
     href: string
     figures: [string, string][]
     /** Numbers of the last hour, and what they count. */
     load?: { values: number[]; label: string }
     children: Snippet
   }
-  let { title, href, figures, load, children }: Props = $props()
+  let { title, protocol, href, figures, load, children }: Props = $props()
 </script>
 
 <section>
-  <h2><a {href}>{title}</a></h2>
+  <h2>
+    <a {href}>{title}</a>
+    {#if protocol}<small>{protocol}</small>{/if}
+  </h2>
   <p>{@render children()}</p>
   {#if load}<Spark {...load} />{/if}
   <dl>
@@ -40,6 +44,14 @@
   }
   section:last-child {
     padding-right: 0;
+  }
+  small {
+    margin-left: var(--s1);
+    padding: 2px 6px;
+    border-radius: var(--round);
+    background: var(--paper);
+    color: var(--ink);
+    white-space: nowrap;
   }
   a {
     text-decoration: none;

@@ -1,8 +1,8 @@
-<!-- The last hour: a line for each node, broken while it listed other instances than the others. Chooses a past moment. -->
+<!-- The uptime, up to an hour: a line for each node, broken while it listed other instances than the others. Chooses a past moment. -->
 <script lang="ts">
   import { live } from '../api/live.svelte'
   import type { Member } from '../api/types'
-  import { agreedTimes, agreement, HOUR_MS, type Span } from '../lib/agreement.svelte'
+  import { agreedTimes, agreement, type Span } from '../lib/agreement.svelte'
   import { clock } from '../lib/clock.svelte'
   import { cluster } from '../lib/cluster.svelte'
   import { time } from '../lib/format'
@@ -10,7 +10,6 @@
   import { t } from '../lib/text'
 
   const WIDTH = 1000
-  const TICK_MS = 600_000
   /** So close to its end, the ribbon returns to now. */
   const NOW_MS = 4000
   /** The pages follow when the slider rests for this time. */
@@ -20,10 +19,9 @@
   let dragged = $state<number>()
   let rest: ReturnType<typeof setTimeout> | undefined
 
-  const from = $derived(clock.now - HOUR_MS)
+  const { from, ticks, share } = $derived(cluster.timeline)
   const at = $derived(dragged ?? past.at)
-  const x = (at: number) => Math.max(0, Math.min(WIDTH, ((at - from) / HOUR_MS) * WIDTH))
-  const ticks = $derived(Array.from({ length: 6 }, (_, at) => (Math.ceil(from / TICK_MS) + at) * TICK_MS))
+  const x = (at: number) => share(at) * WIDTH
 
   /** A node that cannot be reached is marked at once. Its first difference is noticed only some seconds later. */
   const marked = $derived([

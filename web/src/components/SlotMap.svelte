@@ -1,9 +1,10 @@
 <!-- All hash slots, by owner or by use. -->
 <script lang="ts">
   import type { CacheStore, HotKey } from '../api/types'
+  import { t } from '../lib/cache_text'
   import { cluster } from '../lib/cluster.svelte'
-  import { rangesPath, SIDE, slotSquare } from '../lib/slots'
-  import { t } from '../lib/text'
+  import { count } from '../lib/format'
+  import { rangesPath, SIDE, slotCount, slotSquare } from '../lib/slots'
   import Tabs from './Tabs.svelte'
 
   let { stores, hot, marked }: { stores: CacheStore[]; hot: HotKey[]; marked?: number } = $props()
@@ -20,21 +21,22 @@
     const samples = new Map<number, number>()
     for (const key of hot) samples.set(key.slot, (samples.get(key.slot) ?? 0) + key.samples)
     const most = Math.max(...samples.values())
-    return [...samples].map(([slot, count]) => ({ slot, share: count / most, ...slotSquare(slot) }))
+    return [...samples].map(([slot, uses]) => ({ slot, share: uses / most, ...slotSquare(slot) }))
   })
   const mark = $derived(marked === undefined ? undefined : slotSquare(marked))
 </script>
 
 <figure>
+  <figcaption>{t('map.title')}</figcaption>
   <Tabs
-    label={t('cache.map')}
+    label={t('map.title')}
     bind:chosen={by}
     choices={[
-      { value: 'owner', text: t('cache.by_owner') },
-      { value: 'heat', text: t('cache.by_heat') },
+      { value: 'owner', text: t('map.by_owner') },
+      { value: 'heat', text: t('map.by_heat') },
     ]}
   />
-  <svg viewBox="0 0 {SIDE} {SIDE}" role="img" aria-label={t('cache.map')}>
+  <svg viewBox="0 0 {SIDE} {SIDE}" role="img" aria-label={t('map.title')}>
     {#each owners as store (store.id ?? store.name)}
       <path class={colour(store)} d={rangesPath(store.slots)} opacity={shade(store) * (by === 'heat' ? 0.15 : 1)}>
         <title>{store.name}</title>
@@ -43,19 +45,42 @@
     {#if by === 'heat'}
       {#each heat as { slot, share, x, y } (slot)}
         <circle class="heat" cx={x + 0.5} cy={y + 0.5} r={0.6 + 2.4 * Math.sqrt(share)}>
-          <title>{t('cache.slot')} {slot}</title>
+          <title>{t('map.slot', { slot })}</title>
         </circle>
       {/each}
     {/if}
     {#if mark}<circle class="mark" cx={mark.x + 0.5} cy={mark.y + 0.5} r="2.5" />{/if}
   </svg>
+  <ul>
+    {#each owners as store (store.id ?? store.name)}
+      <li>
+        <i class={colour(store)} style:opacity={shade(store)}></i>
+        <b>{store.name}</b>
+        {t('map.owned', { n: count(slotCount(store.slots)) })}
+      </li>
+    {/each}
+  </ul>
 </figure>
 
 <style>
   figure {
     display: grid;
-    gap: var(--s3);
-    width: min(100%, 280px);
+    grid-template-columns: minmax(0, 200px) auto;
+    align-items: center;
+    gap: var(--s2) var(--s4);
+  }
+  figcaption {
+    font-weight: 600;
+  }
+  li {
+    font: var(--t-row);
+    overflow-wrap: anywhere;
+  }
+  i {
+    display: inline-block;
+    width: 10px;
+    height: 10px;
+    background: var(--who, var(--ink-3));
   }
   svg {
     display: block;

@@ -1,8 +1,9 @@
 <!-- The members of a Redis Cluster. -->
 <script lang="ts">
   import type { CacheStore } from '../api/types'
+  import { t } from '../lib/cache_text'
   import { count, span } from '../lib/format'
-  import { t } from '../lib/text'
+  import { storeProblem } from '../lib/stores'
   import NodeName from './NodeName.svelte'
   import Row from './Row.svelte'
   import Table from './Table.svelte'
@@ -19,25 +20,16 @@
     return t('store.replica', { primary: primary?.name ?? '?' })
   }
 
-  /** The most serious problem. */
-  function problem({ health, numbers }: CacheStore) {
-    if (health !== 'ok')
-      return t(({ unknown: 'store.unknown', suspect: 'store.suspect', failed: 'store.failed' } as const)[health])
-    if (numbers?.cluster_down) return t('store.cluster_down')
-    if (numbers?.lease_ms === 0) return t('store.no_lease')
-    return numbers?.link_up === false ? t('store.link_down') : undefined
-  }
-
   const state = ({ numbers }: CacheStore) =>
     numbers?.lease_ms ? t('store.lease', { span: span(numbers.lease_ms) }) : t('store.ok')
   const columns = $derived([
     { text: t('store.name') },
-    { text: t('head.address') },
+    { text: t('store.address') },
     { text: t('store.role') },
     { text: t('store.slots') },
     { text: t('store.epoch'), isEnd: true },
-    { text: t('cache.keys'), isEnd: true },
-    { text: t('head.state') },
+    { text: t('store.keys'), isEnd: true },
+    { text: t('shards.state') },
   ])
 </script>
 
@@ -52,7 +44,7 @@
       <span role="cell" class="mono" title={ranges(store)}>{ranges(store)}</span>
       <span role="cell" class="end">{store.epoch}</span>
       <span role="cell" class="end">{store.numbers ? count(store.numbers.keys) : '–'}</span>
-      <span role="cell" class={{ bad: problem(store) }}>{problem(store) ?? state(store)}</span>
+      <span role="cell" class={{ bad: storeProblem(store) }}>{storeProblem(store) ?? state(store)}</span>
     </Row>
   {/each}
 </Table>

@@ -11,6 +11,9 @@ export const NODES_IN_DETAIL_MAX = 9
 export const CARD = { padding: 10, head: 27, line: 16, gap: 6, linesMax: 3 }
 /** A card counts the outcomes of a client with more calls. */
 export const CALLS_UNCOUNTED_MAX = 4
+/** Height of the part with the nodes, on a wide stage. */
+const RING_MIN = 230
+const RING_MAX = 350
 
 /** `dx` and `dy` give the direction from the middle, from -1 to 1. */
 export type Place = Point & { dx: number; dy: number }
@@ -104,17 +107,26 @@ function cardsAround(
   )
 }
 
-export function layoutOf(recording: Recording, width: number): Layout {
+/** A wide stage becomes flatter if it has less `room` in height. */
+export function layoutOf(recording: Recording, width: number, room = Infinity): Layout {
   const ids = recording.trace.nodes.map(({ id }) => id)
   const isCrowd = ids.length > NODES_IN_DETAIL_MAX
   const isNarrow = width < 640
-  const ring = isNarrow ? (isCrowd ? Math.min(width, 340) : ids.length > 6 ? 340 : 290) : 350
+  const ring = isNarrow
+    ? isCrowd
+      ? Math.min(width, 340)
+      : ids.length > 6
+        ? 340
+        : 290
+    : clamp(room, RING_MIN, RING_MAX)
   const needed = recording.calls.flatMap(({ text, answer }) => [textWidth(text, 'code'), textWidth(answerText(answer))])
   const margin =
     isNarrow || recording.clients.length === 0
       ? 0
       : clamp(Math.max(0, ...needed) + 2 * CARD.padding + 1, 156, Math.max(156, width / 4))
-  const rx = isCrowd ? Math.min(width / 2 - margin - 24, 260) : Math.min(width / 2 - margin - 54, isNarrow ? 170 : 200)
+  const rx = isCrowd
+    ? Math.min(width / 2 - margin - 24, 260)
+    : Math.min(width / 2 - margin - 54, isNarrow ? 170 : 200 + RING_MAX - ring)
   const ry = ring / 2 - (isCrowd ? 24 : 64)
   const places = Object.fromEntries(
     directions(recording).map(({ x, y }, at) => [

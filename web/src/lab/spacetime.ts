@@ -10,6 +10,8 @@ import { answerText, seconds, t } from './text'
 import type { Message, TraceEvent } from './trace'
 
 const PIXELS_PER_SECOND_MIN = 54
+/** Lanes that are closer than this cannot all be named. */
+const NAME_HEIGHT = 12
 const NAME_WIDTH_MAX = 72
 /** A long wait is short on the screen, but can contain thousands of heartbeats. */
 const ROUTINE_ARROWS_MAX = 400
@@ -35,7 +37,7 @@ class Axes {
     this.pitch = (height - 34) / lanes.length
     this.lanes = lanes.map(({ id, name }, at) => ({
       id,
-      name: shorten(name, NAME_WIDTH_MAX),
+      name: at % Math.ceil(NAME_HEIGHT / this.pitch) === 0 ? shorten(name, NAME_WIDTH_MAX) : '',
       hue: recording.hue(id),
       y: 6 + this.pitch * (at + 0.5),
     }))

@@ -2,8 +2,6 @@
 
 import { live } from '../api/live.svelte'
 
-export const HOUR_MS = 3_600_000
-
 export interface Span {
   node: string
   from: number

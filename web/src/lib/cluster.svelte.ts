@@ -2,9 +2,12 @@
 
 import { live } from '../api/live.svelte'
 import type { Member } from '../api/types'
+import { clock } from './clock.svelte'
 import { isolatedFrom } from './isolation'
+import { timeline } from './timeline'
 
 const COLOURS = 5
+const ENGINES: Record<string, string> = { raft: 'Raft', paxos: 'Multi-Paxos', zab: 'ZAB' }
 
 const isApart = (member: Member) => !member.linked || member.state === 'down' || member.state === 'suspect'
 
@@ -21,6 +24,11 @@ class ClusterState {
   /** Nodes that the answering node cannot reach. */
   apart = $derived(this.members.filter(isApart).map((member) => member.node))
   leader = $derived(this.status?.raft.leader ?? undefined)
+  /** Name of the consensus protocol. */
+  engine = $derived(ENGINES[this.status?.cluster.consensus ?? ''] ?? '')
+  #starts = $derived(this.#known.flatMap(({ started_at }) => (started_at ? Date.parse(started_at) : [])))
+  /** Nodes keep their history in memory, so it begins with the one that has run longest. */
+  timeline = $derived(timeline(Math.min(...this.#starts), clock.now))
   isolatedFrom = $derived(this.status ? isolatedFrom(this.status) : [])
   /** The members, as each node sees them. */
   perspectives = $derived(live.perspectives?.nodes ?? [])

@@ -12,6 +12,7 @@
   import NodeName from '../components/NodeName.svelte'
   import Page from '../components/Page.svelte'
   import ProblemView from '../components/ProblemView.svelte'
+  import Replication from '../components/Replication.svelte'
   import Row from '../components/Row.svelte'
   import Say from '../components/Say.svelte'
   import Shards from '../components/Shards.svelte'
@@ -24,6 +25,7 @@
   import { bytes, count, span } from '../lib/format'
   import { rights } from '../lib/me.svelte'
   import { router } from '../lib/router.svelte'
+  import { SIDE, slotCount } from '../lib/slots'
   import { t } from '../lib/text'
 
   const INTERVAL_MS = 3000
@@ -70,6 +72,9 @@
   const share = (part: number, whole: number) => (whole > 0 ? `${Math.round((100 * part) / whole)}\u00a0%` : '–')
   const now = $derived(status.data)
   const isRedisCluster = $derived(now?.stores.some(({ id }) => id !== undefined))
+  const onlyPrimary = $derived(
+    now?.stores.find(({ role, slots }) => role === 'primary' && slotCount(slots) === SIDE * SIDE),
+  )
   const isMissing = $derived(status.problem?.status === 404)
   const heads = $derived(
     tab === 'keys' ? (['cache.type', 'cache.memory', 'cache.expires'] as const) : (['cache.use'] as const),
@@ -100,7 +105,8 @@
   {:else if status.problem}<ProblemView problem={status.problem} retry={status.reload} />{/if}
   {#if now && !status.problem}
     <div class="summary">
-      <SlotMap stores={now.stores} hot={hot.data?.keys ?? []} marked={location?.slot} />
+      {#if onlyPrimary}<Replication primary={onlyPrimary} stores={now.stores} />
+      {:else}<SlotMap stores={now.stores} hot={hot.data?.keys ?? []} marked={location?.slot} />{/if}
       <dl class="facts">
         {#if !isRedisCluster}<div>
             <dt>{t('head.node')}</dt>
@@ -231,7 +237,7 @@
   .summary {
     display: flex;
     flex-wrap: wrap;
-    align-items: flex-end;
+    align-items: flex-start;
     gap: var(--s4) var(--s6);
   }
   .location {

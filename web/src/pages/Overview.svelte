@@ -31,6 +31,7 @@
     ALWAYS,
   )
   const cache = new Loader((signal) => get<CacheStatus>('v1/cache', { node: undefined }, signal), LISTS_INTERVAL_MS)
+  const shards = new Loader((signal) => get('v1/cache/shards', { node: undefined }, signal), LOAD_INTERVAL_MS)
   const members = new Loader(
     (signal) => get<Cluster>('v1/cluster/members', { clients: true }, signal),
     LISTS_INTERVAL_MS,
@@ -73,6 +74,12 @@
     if (cache.problem?.code === 'no-cache') return 'plane.cache_none'
     return stores && known ? 'plane.cache_serves' : 'plane.cache_unknown'
   })
+  /** A Redis Cluster whose shards are not in the consensus log runs the cluster bus. */
+  const cacheProtocol = $derived.by(() => {
+    if (!cache.data?.stores.some(({ id }) => id)) return undefined
+    if (shards.problem?.code === 'not-auto') return t('plane.cache_failover', { protocol: 'gossip' })
+    return shards.data ? t('plane.cache_failover', { protocol: cluster.engine }) : undefined
+  })
 
   showCommand(() => ({ cli: 'trine status', curl: curl('v1/status') }))
 </script>
@@ -92,6 +99,7 @@
   <div class="planes">
     <Plane
       title={t('plane.registry')}
+      protocol="Distro"
       href={link('services')}
       figures={[
         figure('figure.services', status.counts.services),
@@ -104,6 +112,7 @@
     </Plane>
     <Plane
       title={t('plane.config')}
+      protocol={cluster.engine}
       href={link('configs')}
       figures={[
         figure('figure.configs', status.counts.configs),
@@ -116,9 +125,12 @@
           'plane.config_read_only',
         )}{/if}
     </Plane>
-    <Plane title={t('nav.cache')} href={link('cache')} figures={cacheFigures}>{t(cacheText)}</Plane>
+    <Plane title={t('nav.cache')} protocol={cacheProtocol} href={link('cache')} figures={cacheFigures}>
+      {t(cacheText)}
+    </Plane>
     <Plane
-      title={t('plane.clients')}
+      title={t('nav.cluster')}
+      protocol="SWIM gossip"
       href={link('cluster')}
       figures={[
         figure('figure.clients', clientsCount),

@@ -10,6 +10,9 @@
   import SpaceTime from './SpaceTime.svelte'
   import Stage from './Stage.svelte'
 
+  /** Height of the rest of the page, with the longest caption and the highest panel. */
+  const REST_HEIGHT = 500
+
   interface Props {
     player: Player
     isStage: boolean
@@ -21,9 +24,10 @@
   let { player, isStage, withRoutine, canPlay, addLine }: Props = $props()
 
   let width = $state(0)
+  let windowHeight = $state(Infinity)
   let menu = $state.raw<{ ids: string[]; target: SVGElement }>()
   const recording = $derived(player.recording)
-  const layout = $derived(width > 0 ? layoutOf(recording, width) : undefined)
+  const layout = $derived(width > 0 ? layoutOf(recording, width, windowHeight - REST_HEIGHT) : undefined)
   const View = $derived(isStage ? Stage : SpaceTime)
 
   function open(event: Event, ids: string[]) {
@@ -33,6 +37,8 @@
     menu = { ids, target: event.currentTarget as SVGElement }
   }
 </script>
+
+<svelte:window bind:innerHeight={windowHeight} />
 
 <figure bind:clientWidth={width}>
   {#if layout}

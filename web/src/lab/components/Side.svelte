@@ -1,4 +1,4 @@
-<!-- The list of stories. On a phone, it is a menu. -->
+<!-- The list of stories. Other groups are folded, so that every protocol is in view. On a phone, it is a menu. -->
 <script lang="ts">
   import Icon from '../../components/Icon.svelte'
   import { preferences } from '../../lib/preferences.svelte'
@@ -45,13 +45,15 @@
   </div>
   {#if !isAlone && contents}
     <nav aria-label={t('frame.stories')}>
-      {#each groups as { name, entries }}
-        <ul aria-label={name}>
-          <li class="group" aria-hidden="true">{name}</li>
-          {#each entries as { story, text }}<li>
-              <a href={storyLink(story)} aria-current={story === current ? 'page' : undefined}>{text}</a>
-            </li>{/each}
-        </ul>
+      {#each groups as { name, entries }, at}
+        <details open={at === 0 || entries.some(({ story }) => story === current)}>
+          <summary>{name}</summary>
+          <ul aria-label={name}>
+            {#each entries as { story, text }}<li>
+                <a href={storyLink(story)} aria-current={story === current ? 'page' : undefined}>{text}</a>
+              </li>{/each}
+          </ul>
+        </details>
       {/each}
     </nav>
     <select
@@ -91,7 +93,6 @@
     flex: none;
   }
   .side nav {
-    gap: 6px;
     overflow: hidden auto;
     scrollbar-width: thin;
   }
@@ -106,11 +107,12 @@
   .side nav li a[aria-current] {
     font-weight: 600;
   }
-  .group {
-    padding: 2px var(--s2);
-    font: var(--t-small);
+  summary {
+    padding: 3px var(--s2);
+    font: var(--t-row);
     font-weight: 600;
-    color: var(--ink);
+    cursor: pointer;
+    outline-offset: -2px;
   }
   select {
     display: none;

@@ -197,12 +197,14 @@
       {:else if earlier.length > 0}{t('play.changed')} <button class="undo" onclick={undo}>{t('play.undo')}</button>
       {:else}{t(source.branch ? 'play.hint' : 'play.recorded')}{/if}
     </Script>
-    {#if recording.events('hash').length > 0}<Hashes {recording} moment={player.state} />{/if}
-    <Panel {recording} moment={player.state} />
-    {#if trace.panel === 'logs' && recording.events('record').length > 0}<Records
-        {recording}
-        moment={player.state}
-      />{/if}
+    <div class="panels">
+      {#if recording.events('hash').length > 0}<Hashes {recording} moment={player.state} />{/if}
+      <Panel {recording} moment={player.state} />
+      {#if trace.panel === 'logs' && recording.events('record').length > 0}<Records
+          {recording}
+          moment={player.state}
+        />{/if}
+    </div>
   </div>
 </div>
 <footer class="command">
@@ -225,6 +227,13 @@
   }
   .story[hidden] {
     display: none;
+  }
+  .panels {
+    grid-column: 1 / -1;
+    display: grid;
+    grid-template-columns: repeat(auto-fit, minmax(min(100%, 480px), 1fr));
+    align-items: start;
+    gap: 0 var(--s5);
   }
   .references {
     display: flex;
@@ -264,7 +273,7 @@
       flex-direction: column;
     }
   }
-  @media (max-width: 760px) {
+  @media (max-width: 760px), (max-height: 720px) {
     .command {
       display: none;
     }

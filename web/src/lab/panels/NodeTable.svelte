@@ -50,7 +50,7 @@
     width: 36px;
   }
   tbody tr {
-    height: var(--node-row, 30px);
+    height: var(--node-row, 26px);
     border-top: 2px solid transparent;
   }
   tbody .walled {

@@ -20,7 +20,6 @@
 
 <style>
   .panel {
-    grid-column: 1 / -1;
     display: flex;
     flex-wrap: wrap;
     justify-content: space-between;

@@ -2,9 +2,10 @@
 
 use crate::{
     CacheCluster, CacheSettings, LabRoutes, Settings, SettingsSource, StartError,
+    dialer::{Dialer, TcpDialer},
     http::listener::HttpListener,
     name_server::NameServer,
-    peer::{Dialer, TcpDialer, Tls},
+    peer::Tls,
     resp::CacheListener,
     server::random_seed,
     settings::cluster::{PEER_PORT, format_address},
@@ -63,7 +64,7 @@ pub struct BoundServer {
     pub lab: Option<Arc<dyn LabRoutes>>,
     /// The data directory, or a new disk in memory.
     pub disk: Location,
-    /// Opens the connections to other nodes.
+    /// Opens the connections to other nodes and stores.
     pub dialer: Arc<dyn Dialer>,
     pub(crate) api: Option<HttpListener>,
     pub(crate) grpc: Option<HttpListener>,

@@ -54,14 +54,12 @@ mod socket;
 pub(crate) mod stores;
 mod tls;
 
-use crate::{Limits, accept::ConnectionPermits, clock::Clock, endpoint::Gate, limits};
+use crate::{Dialer, Limits, accept::ConnectionPermits, clock::Clock, endpoint::Gate, limits};
 use hello::NONCE_BYTES;
 use host::{Host, KeyName};
 use introduction::Refusal;
 pub(crate) use log::PeerLog;
 use membership::{LinkRefusal, Secret};
-pub(crate) use socket::TcpDialer;
-pub use socket::{DialFuture, Dialer};
 use std::{fmt, io, sync::Arc, time::Duration};
 pub use tls::PeerCertificates;
 pub(crate) use tls::Tls;
@@ -71,7 +69,7 @@ pub(crate) use tls::Tls;
 pub(crate) struct PeerContext {
     host: Arc<Host>,
     clock: Clock,
-    dialer: Arc<dyn Dialer>,
+    pub(crate) dialer: Arc<dyn Dialer>,
     tls: Tls,
     peer_log: Arc<PeerLog>,
     handshakes_max: usize,

@@ -8,7 +8,7 @@ use super::{
     introduction::{self, Refusal, Reply},
     proof, socket,
 };
-use crate::{phase::Phase, spawn::spawn_in, waker};
+use crate::{dialer::connect_to_any, phase::Phase, spawn::spawn_in, waker};
 use base::Lane;
 use host::{Dial, KeyName, LinkId};
 use membership::{Address, Introduction, LinkRefusal, Secret};
@@ -250,8 +250,9 @@ async fn authenticate_with(
 ) -> Result<Stream, PeerError> {
     *step = Step::Connect;
     let addresses = resolve(address, ip).await?.into_iter();
-    let socket =
-        socket::connect(&*peers.dialer, addresses).await.map_err(PeerError::at(Step::Connect))?;
+    let socket = connect_to_any(&*peers.dialer, addresses, socket::CONNECT_TIMEOUT)
+        .await
+        .map_err(PeerError::at(Step::Connect))?;
     socket::configure(&socket, peers.stall_timeout);
     *step = Step::Tls;
     let host = host_of(address);

@@ -7,7 +7,7 @@ pub(crate) use nodes_file::NODES_FILE;
 pub(super) use nodes_file::NodesFileError;
 
 use super::{Mailbox, notices::NoticeLog};
-use crate::{BusSettings, accept::FailureLog, clock::Clock, phase::Phase, spawn::spawn_in};
+use crate::{BusSettings, Dialer, accept::FailureLog, clock::Clock, phase::Phase, spawn::spawn_in};
 use base::Rng;
 use host::Host;
 use link::Links;
@@ -96,10 +96,11 @@ impl PreparedBus {
         self,
         host: Arc<Host>,
         clock: Clock,
+        dialer: Arc<dyn Dialer>,
         store: Mailbox,
     ) -> std::io::Result<BusTask> {
         Ok(BusTask {
-            links: Links::new(self.shared().clone()),
+            links: Links::new(self.shared().clone(), dialer),
             bus: self.bus,
             host,
             clock,

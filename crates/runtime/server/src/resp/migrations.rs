@@ -1,15 +1,15 @@
 //! Connections that the `MIGRATE` command opens to other stores.
 
 use super::Mailbox;
-use crate::phase::Phase;
-use std::io;
+use crate::{Dialer, dialer::connect_to_any, phase::Phase};
+use std::{io, sync::Arc};
 use store::{Input, MigrationRequest, MigrationResult};
 use tokio::{
     io::{
         AsyncBufRead, AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt,
         BufReader,
     },
-    net::TcpStream,
+    net::lookup_host,
     sync::{mpsc::UnboundedReceiver, watch},
     time::{sleep, timeout},
 };
@@ -21,6 +21,7 @@ const REPLY_BYTES_MAX: u64 = 64 * 1024;
 /// the next one only after it has received the previous result.
 pub(super) async fn run(
     mut requests: UnboundedReceiver<MigrationRequest>,
+    dialer: Arc<dyn Dialer>,
     store: Mailbox,
     mut phase: watch::Receiver<Phase>,
 ) {
@@ -31,7 +32,7 @@ pub(super) async fn run(
             Some(request) = requests.recv() => request,
         };
         let mut replies = Vec::new();
-        let sent = send(&request, &mut replies).await;
+        let sent = send(&*dialer, &request, &mut replies).await;
         let failure = sent.err().map(|error| {
             format!(
                 "error or timeout with target instance {}:{}: {error}",
@@ -43,11 +44,15 @@ pub(super) async fn run(
 }
 
 async fn send(
+    dialer: &dyn Dialer,
     request: &MigrationRequest,
     replies: &mut Vec<Result<String, String>>,
 ) -> io::Result<()> {
-    let address = (request.host.as_str(), request.port);
-    let socket = timeout(request.timeout, TcpStream::connect(address)).await??;
+    let connect = async {
+        let addresses = lookup_host((request.host.as_str(), request.port)).await?;
+        connect_to_any(dialer, addresses, request.timeout).await
+    };
+    let socket = timeout(request.timeout, connect).await??;
     socket.set_nodelay(true)?;
     exchange(socket, request, replies).await
 }

@@ -1,15 +1,15 @@
 //! Connection from a replica to its primary.
 
-use super::node_mail::NodeMail;
-use crate::platform::PolledLocalStream;
+use super::StoreContext;
+use crate::{Dialer, dialer::connect_to_any, platform::PolledLocalStream, spawn::spawn};
 use mio::{Interest, Registry, Token, Waker, event::Source, net::TcpStream};
 use std::{
     io::{self, ErrorKind, Read, Write},
-    net::ToSocketAddrs,
     sync::{Arc, mpsc},
     time::Duration,
 };
 use store::LinkRequest;
+use tokio::net::lookup_host;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -23,7 +23,7 @@ type Opened = io::Result<Box<dyn Stream>>;
 /// An error of a method ends the connection.
 #[derive(Default)]
 pub(super) struct PrimarySocket {
-    /// Result of the thread or task that connects.
+    /// Result of the task that connects.
     connecting: Option<mpsc::Receiver<Opened>>,
     socket: Option<Box<dyn Stream>>,
     /// Output that the socket has not accepted yet.
@@ -36,12 +36,7 @@ pub(super) struct PrimarySocket {
 
 impl PrimarySocket {
     /// Closes the connection, and begins a new one if the store wants that.
-    pub fn follow(
-        &mut self,
-        request: LinkRequest,
-        waker: &Arc<Waker>,
-        node: Option<&NodeMail>,
-    ) -> io::Result<()> {
+    pub fn follow(&mut self, request: LinkRequest, waker: &Arc<Waker>, context: &StoreContext) {
         // Dropping the receiver also drops the result of an earlier attempt.
         *self = Self::default();
         let ((sender, result), waker) = (mpsc::channel(), waker.clone());
@@ -52,22 +47,22 @@ impl PrimarySocket {
             let _ = waker.wake();
         };
         match request {
-            LinkRequest::Close => return Ok(()),
-            // On a thread of its own, because the resolution of a name can take seconds.
+            LinkRequest::Close => return,
             LinkRequest::Connect(host, port) => {
-                let thread = std::thread::Builder::new().name("store-connect".to_owned());
-                thread.spawn(move || report(connect(&host, port)))?;
+                let dialer = context.dialer.clone();
+                let _runtime = context.runtime.enter();
+                spawn(async move { report(connect(&*dialer, &host, port).await) });
             }
             LinkRequest::ConnectStore(store) => {
                 let wrap = |socket| Box::new(PolledLocalStream::from_std(socket)) as _;
-                node.expect("only a node names stores").dial(store, move |it| report(it.map(wrap)));
+                let node = context.node.as_ref().expect("only a node names stores");
+                node.dial(store, move |it| report(it.map(wrap)));
             }
         }
         self.connecting = Some(result);
-        Ok(())
     }
 
-    /// Begins to use a connection that the thread has opened. Returns whether there is one.
+    /// Begins to use a connection that the task has opened. Returns whether there is one.
     pub fn open(&mut self, registry: &Registry, token: Token) -> io::Result<bool> {
         let result = match self.connecting.as_ref().map(mpsc::Receiver::try_recv) {
             None | Some(Err(mpsc::TryRecvError::Empty)) => return Ok(false),
@@ -118,17 +113,9 @@ impl PrimarySocket {
     }
 }
 
-fn connect(host: &str, port: u16) -> Opened {
-    let mut last = io::Error::other("the host has no address");
-    for address in (host, port).to_socket_addrs()? {
-        match std::net::TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
-            Ok(socket) => {
-                socket.set_nonblocking(true)?;
-                socket.set_nodelay(true)?;
-                return Ok(Box::new(TcpStream::from_std(socket)));
-            }
-            Err(error) => last = error,
-        }
-    }
-    Err(last)
+async fn connect(dialer: &dyn Dialer, host: &str, port: u16) -> Opened {
+    let addresses = lookup_host((host, port)).await?;
+    let socket = connect_to_any(dialer, addresses, CONNECT_TIMEOUT).await?;
+    socket.set_nodelay(true)?;
+    Ok(Box::new(TcpStream::from_std(socket.into_std()?)))
 }

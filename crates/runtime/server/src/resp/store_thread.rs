@@ -16,7 +16,7 @@ use super::{
     node_mail::NodeMail, primary::PrimarySocket, turn_meter::TurnMeter,
 };
 use crate::{
-    CachePersist,
+    CachePersist, Dialer,
     accept::{ConnectionPermits, FailureLog},
     clock::Clock,
     metrics::process,
@@ -101,6 +101,9 @@ pub(crate) struct StoreContext {
     pub(crate) host: Arc<Host>,
     pub(crate) clock: Clock,
     pub(crate) rng: Rng,
+    pub(crate) dialer: Arc<dyn Dialer>,
+    /// Runs the dialer for the store's thread, which must not wait.
+    pub(crate) runtime: tokio::runtime::Handle,
     /// Information about the store that clients can query, such as port and version.
     pub(crate) facts: Facts,
     pub(crate) settings: StoreSettings,

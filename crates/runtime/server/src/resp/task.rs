@@ -226,9 +226,14 @@ impl CacheTask {
             disk_space::pass_on(self.shares.clone(), number, thread.mailbox.clone()),
         );
         let mailbox = thread.mailbox.clone();
-        spawn_in(&mut tasks, migrations::run(migration_requests, mailbox, phase.clone()));
+        let dialer = self.context.dialer.clone();
+        spawn_in(
+            &mut tasks,
+            migrations::run(migration_requests, dialer.clone(), mailbox, phase.clone()),
+        );
         if let Some(bus) = bus {
-            let task = bus.connect(self.context.host.clone(), clock, thread.mailbox.clone())?;
+            let task =
+                bus.connect(self.context.host.clone(), clock, dialer, thread.mailbox.clone())?;
             spawn_in(&mut tasks, task.run(phase.clone()).in_current_span());
         }
         Ok(RunningStore { thread, tasks })

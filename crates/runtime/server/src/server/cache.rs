@@ -59,7 +59,7 @@ impl RunningServer {
         for (listener, number) in listeners.into_iter().zip(StoreNumber::all(settings.cache.stores))
         {
             let address = listener.address;
-            let context = self.store_context(number, address.port(), settings, tls, permits);
+            let context = self.store_context(number, address.port(), settings, tls, permits, peers);
             let (state, metrics) = (context.state.subscribe(), context.metrics.clone());
             let bus = settings.cache.bus.of_store(number);
             let peers = self.host.stores.are_announced().then(|| peers.clone());
@@ -113,6 +113,7 @@ impl RunningServer {
         settings: &Settings,
         tls: &Option<Arc<ClientTls>>,
         permits: &Arc<ConnectionPermits>,
+        peers: &PeerContext,
     ) -> StoreContext {
         let directory = settings.data.as_ref().map(|data| number.directory(data));
         let persist = settings.cache.persist;
@@ -132,6 +133,8 @@ impl RunningServer {
             },
             settings: StoreSettings::of(settings),
             rng: self.rng.fork(),
+            dialer: peers.dialer.clone(),
+            runtime: tokio::runtime::Handle::current(),
             tls: tls.clone(),
             permits: permits.clone(),
             close_timeout: settings.limits.close_timeout,

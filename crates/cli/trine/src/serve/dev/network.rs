@@ -5,8 +5,12 @@
 //! sender waits, as with TCP. The end of a connection is held back like its bytes. A new connection
 //! waits for both directions, like a TCP handshake.
 
-use server::{DialFuture, Dialer};
-use std::{collections::BTreeSet, io, net::SocketAddr};
+use server::{DialFuture, Dialer, TcpDialer};
+use std::{
+    collections::BTreeSet,
+    io,
+    net::{IpAddr, SocketAddr},
+};
 use tokio::{
     io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
     net::{TcpListener, TcpStream},
@@ -35,25 +39,30 @@ struct Direction {
 }
 
 impl Dialer for RelayDialer {
-    fn connect(&self, address: SocketAddr) -> DialFuture<'_> {
+    fn connect(&self, from: Option<IpAddr>, address: SocketAddr) -> DialFuture<'_> {
         Box::pin(async move {
             let peer = self.ports.iter().position(|port| *port == Some(address.port()));
             match peer.filter(|_| address.ip().is_loopback()) {
-                Some(peer) => self.connect_by_relay(peer, address).await,
+                Some(peer) => self.connect_by_relay(peer, from, address).await,
                 // A node of another process has joined the cluster.
-                None => TcpStream::connect(address).await,
+                None => TcpDialer.connect(from, address).await,
             }
         })
     }
 }
 
 impl RelayDialer {
-    async fn connect_by_relay(&self, peer: usize, address: SocketAddr) -> io::Result<TcpStream> {
+    async fn connect_by_relay(
+        &self,
+        peer: usize,
+        from: Option<IpAddr>,
+        address: SocketAddr,
+    ) -> io::Result<TcpStream> {
         let direction = |nodes| Direction { nodes, cuts: self.cuts.clone() };
         let (mut out, mut back) = (direction((self.node, peer)), direction((peer, self.node)));
         out.until_open().await;
         back.until_open().await;
-        let mut far = TcpStream::connect(address).await?;
+        let mut far = TcpDialer.connect(from, address).await?;
         let (dialed, mut near) = socket_pair(address).await?;
         far.set_nodelay(true)?;
         near.set_nodelay(true)?;
@@ -147,10 +156,10 @@ mod tests {
         let dialer =
             RelayDialer { node: 0, ports: vec![None, Some(address.port())], cuts: receiver };
         let (mut near, (mut far, _)) =
-            tokio::try_join!(dialer.connect(address), listener.accept())?;
+            tokio::try_join!(dialer.connect(None, address), listener.accept())?;
         cuts.send_replace(Cuts::from([(0, 1)]));
         near.write_u8(1).await?;
-        let mut second = pin!(dialer.connect(address));
+        let mut second = pin!(dialer.connect(None, address));
         // Each reply passes the relay, which has then also had a turn for the other direction.
         for reply in 0..10 {
             far.write_u8(reply).await?;

@@ -1,6 +1,6 @@
 //! Connections of the cluster bus. Each one has a task.
 
-use crate::spawn::spawn_in;
+use crate::{Dialer, spawn::spawn_in};
 use slots::{FrameReader, LinkId};
 use std::{
     collections::BTreeMap,
@@ -13,7 +13,7 @@ use store::{BusInput, ClusterBus};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{
-        TcpSocket, TcpStream,
+        TcpStream,
         tcp::{OwnedReadHalf, OwnedWriteHalf},
     },
     sync::mpsc::{self, UnboundedReceiver, UnboundedSender},
@@ -35,27 +35,17 @@ struct Link {
 
 pub(super) struct Links {
     bus: Arc<ClusterBus>,
+    dialer: Arc<dyn Dialer>,
     open: BTreeMap<LinkId, Link>,
     tasks: JoinSet<()>,
     sender: mpsc::Sender<BusInput>,
     events: mpsc::Receiver<BusInput>,
 }
 
-/// Connects from the address `own` if it can reach `to`, because other stores have that address in
-/// their `bus_allow`.
-async fn connect(own: Option<IpAddr>, to: SocketAddr) -> io::Result<TcpStream> {
-    let socket = if to.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
-    let kind = |ip: IpAddr| (ip.is_ipv4(), ip.is_loopback());
-    if let Some(own) = own.filter(|own| !own.is_unspecified() && kind(*own) == kind(to.ip())) {
-        socket.bind(SocketAddr::new(own, 0))?;
-    }
-    socket.connect(to).await
-}
-
 impl Links {
-    pub(super) fn new(bus: Arc<ClusterBus>) -> Self {
+    pub(super) fn new(bus: Arc<ClusterBus>, dialer: Arc<dyn Dialer>) -> Self {
         let (sender, events) = mpsc::channel(EVENTS_MAX);
-        Self { bus, open: BTreeMap::new(), tasks: JoinSet::new(), sender, events }
+        Self { bus, dialer, open: BTreeMap::new(), tasks: JoinSet::new(), sender, events }
     }
 
     pub(super) async fn next_event(&mut self) -> BusInput {
@@ -75,10 +65,11 @@ impl Links {
     }
 
     /// Opens a connection. [`BusInput::Opened`] or [`BusInput::Closed`] follows. `own` is the
-    /// address on which the bus listens.
+    /// address on which the bus listens, which other stores have in their `bus_allow`.
     pub(super) fn open(&mut self, id: LinkId, own: Option<IpAddr>, address: SocketAddr) {
+        let dialer = self.dialer.clone();
         let socket = async move {
-            let socket = tokio::time::timeout(CONNECT_TIMEOUT, connect(own, address)).await;
+            let socket = tokio::time::timeout(CONNECT_TIMEOUT, dialer.connect(own, address)).await;
             socket.map_err(io::Error::from)?
         };
         self.start(id, socket, true);

@@ -34,11 +34,9 @@ impl Loop {
                 }
                 Output::Abort(client) => self.close(client),
                 Output::Primary(request) => {
-                    primary = self.primary.follow(
-                        request,
-                        &self.mailbox.waker,
-                        self.context.node.as_ref(),
-                    )
+                    self.primary.follow(request, &self.mailbox.waker, &self.context);
+                    // An earlier error belongs to the connection that has just been closed.
+                    primary = Ok(());
                 }
                 Output::ToPrimary(bytes) => {
                     primary = primary.and_then(|()| self.primary.send(&bytes))

@@ -22,6 +22,8 @@ fn context(server: &RunningServer) -> StoreContext {
         host: server.host().clone(),
         clock: Clock::start(),
         rng: Rng::from_seed([1; 32]),
+        dialer: Arc::new(crate::TcpDialer),
+        runtime: tokio::runtime::Handle::current(),
         facts: Facts::default(),
         settings,
         tls: None,

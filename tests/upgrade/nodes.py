@@ -59,7 +59,7 @@ class Node(Process):
         self.spawn()
         assert self.process.wait(START_SECONDS_MAX) == 1, self.log()
         log = self.log()
-        reasons = [line for line in log.splitlines() if "start the build that wrote" in line or "a newer build wrote" in line]
+        reasons = [line for line in log.splitlines() if "start the build that wrote" in line]
         assert reasons, log
         print(f"  the old release stops: {reasons[-1]}")
         self.install(NEW)

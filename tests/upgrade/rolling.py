@@ -118,6 +118,7 @@ class Operator:
         yield "the new n1 fails", lambda: self.fail_over(n1)
         yield "upgrade n2", lambda: self.change(NEW, [n2])
         yield "the old n3 fails", lambda: self.fail_over(n3)
+        yield "approve a request of the old n3, and revert it", lambda: self.team.revert_sprint(n1)
         yield "try to finalize beside the old n3", lambda: self.fail_to_finalize(n1, "outdated-member")
         yield "upgrade n3", lambda: self.change(NEW, [n3])
         yield "work", lambda: self.work("upgraded", n2)

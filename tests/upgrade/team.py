@@ -75,7 +75,6 @@ class Team:
         self.ended_sessions.append(token)
 
     def revert_sprint(self, node):
-        """Needs a finalized upgrade."""
         before = self.published[-1]
         self.finish_sprint(node)
         node.trine(f"config revert --change-request {self.approved[-1]} --bypass outage")

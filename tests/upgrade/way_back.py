@@ -11,7 +11,7 @@ from data import Data
 from launcher import cluster_options
 from nodes import NEW, OLD, Node, host_of
 
-OLD_PROTOCOL = 4
+OLD_PROTOCOL = 5
 COMMANDS = [
     "config put app.yaml --content a --note why",
     "config put app.yaml --content b --bypass why",
@@ -122,7 +122,7 @@ def a_recovery_allows_a_rollback():
 
 def a_finalization_rules_out_a_rollback(node):
     node.restart_with(NEW)
-    assert protocol_in_use(node) < OLD_PROTOCOL, "the cluster skips a version that it has never needed"
+    assert protocol_in_use(node) == OLD_PROTOCOL
     node.trine("cluster finalize-upgrade")
     node.fail_to_roll_back()
     expect_data(node)

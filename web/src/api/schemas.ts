@@ -66,7 +66,7 @@ export interface components {
             known: boolean;
         };
         CacheBatchResult: {
-            capacity: components["schemas"]["CacheCapacity"] | null;
+            capacity: components["schemas"]["CacheCapacity"];
             history: string;
             keys: number;
         };

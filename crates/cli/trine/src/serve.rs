@@ -386,7 +386,7 @@ fn with_advice(error: &StartError) -> String {
             "move the damaged directory, and delete it only after the node is ready again"
         }
         StartError::Host(host::StartError::Disk(storage::Error::Outdated)) => {
-            "keep the old directory until the new cluster serves"
+            "start 0.2.0 with this directory; see docs/operate/upgrade.md"
         }
         StartError::Host(host::StartError::Cluster(membership::Error::Engine {
             stored,

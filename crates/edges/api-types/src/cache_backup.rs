@@ -79,8 +79,8 @@ pub struct CacheBatchResult {
     pub history: String,
     /// Number of its keys.
     pub keys: u64,
-    /// Which keys the store can take. Absent if its node runs 0.1.0.
-    pub capacity: Option<CacheCapacity>,
+    /// Which keys the store can take.
+    pub capacity: CacheCapacity,
 }
 
 /// The limits of a store that decide whether a backup fits.

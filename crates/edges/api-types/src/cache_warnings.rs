@@ -15,7 +15,7 @@ impl Warning {
     }
 
     /// Warnings about the current state of the cache.
-    pub fn of_cache(CacheStatus { stores, disk, .. }: &CacheStatus) -> Vec<Self> {
+    pub fn of_cache(CacheStatus { stores, .. }: &CacheStatus) -> Vec<Self> {
         let mut found = Vec::new();
         let unassigned = SLOTS.saturating_sub(stores.iter().map(CacheStore::slots_len).sum());
         if unassigned > 0 {
@@ -50,12 +50,11 @@ impl Warning {
             );
             found.push(Self::of_stores("cache-memory-low", &full, text, INFO));
         }
-        found.extend(Self::of_disks(stores, disk));
+        found.extend(Self::of_disks(stores));
         found
     }
 
-    /// `worst` is the state of the whole cache. Nodes of release 0.1.0 report only that.
-    fn of_disks(stores: &[CacheStore], worst: &str) -> Vec<Self> {
+    fn of_disks(stores: &[CacheStore]) -> Vec<Self> {
         let mut found = Vec::new();
         for (state, kind, text) in [
             (
@@ -71,19 +70,9 @@ impl Warning {
             (CacheDisk::Loading, "cache-loading", "still loads its keys, and refuses commands"),
         ] {
             let has_it = |it: &StoreNumbers| it.disk_problem.as_deref() == Some(state.name());
-            let affected: Vec<_> =
-                stores.iter().filter(|store| store.numbers.as_ref().is_some_and(has_it)).collect();
-            for &store in &affected {
+            for store in stores.iter().filter(|it| it.numbers.as_ref().is_some_and(has_it)) {
                 let text = format!("store {} {text}", store.name);
                 found.push(Self::of_stores(kind, &[store], text, INFO));
-            }
-            if affected.is_empty() && worst == state.name() {
-                found.push(Self::new(
-                    kind,
-                    Vec::new(),
-                    format!("a store of the cache {text}"),
-                    INFO,
-                ));
             }
         }
         found

@@ -105,7 +105,7 @@ pub struct RequestedChange {
     /// The new version. Absent if the config is deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<RequestedVersion>,
-    /// What a plan shows of the change, with the present listeners. Absent if the node runs 0.1.0.
+    /// What a plan shows of the change, with the present listeners.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effect: Option<ChangeEffect>,
     /// The parts of both contents to mask.

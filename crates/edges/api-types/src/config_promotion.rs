@@ -64,9 +64,6 @@ pub struct Promotion {
     /// Exceptions from the default, which is to promote all keys but own keys and secrets.
     #[serde(default)]
     pub choices: Vec<KeyChoice>,
-    /// The blocks of lines that 0.1.0 could leave out. A request with this field is rejected.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub skip: Option<Vec<String>>,
 }
 
 /// Config to promote.
@@ -117,7 +114,7 @@ pub struct PromotionPlan {
     /// Body for `POST /v1/configs`, which publishes exactly this preview, or nothing if a target
     /// has changed since. Empty if nothing would change, or if a config has an obstacle.
     pub changes: Vec<PlannedChange>,
-    /// Whether own keys can be marked. Until the upgrade is finalized, `keep` acts like `postpone`.
+    /// Always true. The `trine` command of 0.2.0 requires this field.
     pub can_mark: bool,
     /// Names the keys of the source that the target will lack, secrets first, in at most 256
     /// characters. Append it to the note of a change request, whose reviewer sees only `changes`.

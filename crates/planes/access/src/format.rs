@@ -124,6 +124,10 @@ enum Layout {
         saved: LogIndex,
     },
     EndContinuousBackup,
+    InitializeV6 {
+        token_key: Secret,
+        password_hash: Option<Arc<str>>,
+    },
 }
 
 impl LoggedCommand {
@@ -158,6 +162,7 @@ impl LoggedCommand {
             Layout::InitializeV5 { .. }
             | Layout::AdvanceContinuousBackup { .. }
             | Layout::EndContinuousBackup => 5,
+            Layout::InitializeV6 { .. } => 6,
         }
     }
 }
@@ -193,10 +198,10 @@ impl From<Change> for Layout {
     fn from(change: Change) -> Self {
         match change {
             Change::Initialize { token_key, password_hash, finalizes: false } => {
-                Self::Initialize { token_key, password_hash }
+                Self::InitializeV5 { token_key, password_hash }
             }
             Change::Initialize { token_key, password_hash, finalizes: true } => {
-                Self::InitializeV5 { token_key, password_hash }
+                Self::InitializeV6 { token_key, password_hash }
             }
             Change::CreateApiToken { name, role, token, creator: None } => {
                 Self::CreateApiToken { name, role, token }
@@ -243,10 +248,11 @@ impl From<Change> for Layout {
 impl From<Layout> for Change {
     fn from(layout: Layout) -> Self {
         match layout {
-            Layout::Initialize { token_key, password_hash } => {
+            Layout::Initialize { token_key, password_hash }
+            | Layout::InitializeV5 { token_key, password_hash } => {
                 Self::Initialize { token_key, password_hash, finalizes: false }
             }
-            Layout::InitializeV5 { token_key, password_hash } => {
+            Layout::InitializeV6 { token_key, password_hash } => {
                 Self::Initialize { token_key, password_hash, finalizes: true }
             }
             Layout::CreateApiToken { name, role, token } => {

@@ -4,7 +4,6 @@ use crate::{
     Audience, ConfigKey, Details, Effect, Entry, Grays, HistoryRow, Input, LoadedRows, Output,
     Refusal, Reply, Request, Rollout, ViewUpdate,
     check::{self, CONTENT_BYTES_MAX},
-    format::Format,
     history::{HISTORY_REPLY_BYTES_MAX, HISTORY_REPLY_ROWS_MAX, History, HistoryRead},
     listeners::{LISTENERS_MAX, Listener, Listeners},
     many,
@@ -68,8 +67,6 @@ pub struct Config {
     /// No history row is newer than this, and all future ones will be.
     pub(crate) newest_revision: Revision,
     pub(crate) deletions: Deletions,
-    /// The format of rows whose command has no format of its own.
-    pub(crate) row_format: Format,
     /// Time at which this node proposed a command for `Input::MaintainHistory` that is not applied
     /// yet.
     pub(crate) maintenance_proposed: Option<Instant>,
@@ -138,7 +135,6 @@ impl Config {
             history: History::default(),
             newest_revision: Revision(0),
             deletions: Deletions::default(),
-            row_format: Format::V4,
             maintenance_proposed: None,
             awaiting_content: BTreeMap::new(),
             before_reset: BTreeMap::new(),

@@ -13,16 +13,15 @@ pub(crate) mod rows;
 
 pub use layout::LoggedCommand;
 
-use crate::{Action, Command, Config, DetailsPatch, Reviewed, apply::Publication};
+use crate::{Action, Command, DetailsPatch, Reviewed, apply::Publication};
 use std::collections::BTreeSet;
-
-/// Protocol version that introduced tagged fields.
-const FIELDS_PROTOCOL: u16 = 5;
-/// Protocol version from which a write can set [`OwnKeys`](crate::OwnKeys).
-pub const OWN_KEYS_PROTOCOL: u16 = 5;
 
 /// The format of a command in the log. A command has the effects that it had in the release of its
 /// format, so that members of two releases agree.
+///
+/// This build writes only the newest one. But a node of 0.2.0 proposes writes of protocol 4 until
+/// it has applied the finalization itself, so they can *follow* it in the log, where a restarted or
+/// lagging node finds them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Format {
     has_fields: bool,
@@ -31,12 +30,6 @@ pub struct Format {
 impl Format {
     pub(crate) const NEWEST: Self = Self { has_fields: true };
     pub(crate) const V4: Self = Self { has_fields: false };
-
-    /// The format of new writes in a cluster that uses `protocol`.
-    #[must_use]
-    pub fn of_protocol(protocol: u16) -> Self {
-        Self { has_fields: protocol >= FIELDS_PROTOCOL }
-    }
 
     /// Whether `apply` refuses to promote a version in plain text over an encrypted config.
     pub(crate) fn checks_promoted_key(self) -> bool {
@@ -54,18 +47,8 @@ impl Format {
     }
 
     /// Whether a config's first data key ends a rollout that has none.
-    #[must_use]
-    pub fn ends_plain_rollout(self) -> bool {
+    pub(crate) fn ends_plain_rollout(self) -> bool {
         self.has_fields
-    }
-}
-
-impl Config {
-    /// Lets `apply` write rows that older releases cannot read, whatever the format of the command.
-    /// All nodes must begin at the same entry.
-    pub fn use_newest_rows(&mut self) {
-        self.row_format = Format::NEWEST;
-        self.store_deleted_names();
     }
 }
 
@@ -85,15 +68,12 @@ impl Publication {
 }
 
 impl Command {
-    /// The command as every member will read it from the log of a cluster that uses `protocol`.
+    /// The command as every member will read it from the log.
     ///
     /// # Panics
     /// If the plane has not validated the command.
     #[must_use]
-    pub fn for_protocol(mut self, protocol: u16) -> Self {
-        if let Self::Write { format, .. } | Self::Decide { format, .. } = &mut self {
-            *format = Format::of_protocol(protocol);
-        }
+    pub fn into_logged(self) -> Self {
         LoggedCommand::from(self).try_into().expect("a build reads what it writes")
     }
 

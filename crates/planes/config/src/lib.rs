@@ -164,9 +164,7 @@ pub use check::{
 pub use config::{CONTENTS_BYTES_MAX, Config, LOADS_MAX, Settings, md5_hex};
 pub use content::Content;
 pub use deleted_names::DeletedNames;
-pub use format::rows::{
-    DecodedRows, GRAYS as GRAYS_TABLE, HISTORY as HISTORY_TABLE, rollback_notice,
-};
+pub use format::rows::{DecodedRows, GRAYS as GRAYS_TABLE, HISTORY as HISTORY_TABLE};
 pub use gray::GRAY_VERSIONS_MAX;
 pub use history::{
     ChangePage, ChangeQuery, Deletion, HISTORY_REPLY_BYTES_MAX, HISTORY_REPLY_ROWS_MAX,

@@ -40,7 +40,6 @@ pub(crate) struct Deletions {
     /// Local: `stored`, and every other deletion that this process has applied or read. It never
     /// decides about a row.
     known: DeletedNames,
-    may_store: bool,
 }
 
 impl Deletions {
@@ -60,9 +59,6 @@ impl Deletions {
 
     /// Stores a deletion that has no history row. Returns the changed row, if any.
     pub(crate) fn store(&mut self, key: &ConfigKey) -> Option<Deferred<Row>> {
-        if !self.may_store {
-            return None;
-        }
         let page = self.stored.merge(Page::of(key))?;
         self.known.merge(Page::clone(&page));
         Some(rows::deleted_names(&page))
@@ -70,12 +66,6 @@ impl Deletions {
 }
 
 impl Config {
-    /// Lets `apply` store the names of deleted configs, which older releases cannot read. All nodes
-    /// must begin at the same entry.
-    pub(crate) fn store_deleted_names(&mut self) {
-        self.deletions.may_store = true;
-    }
-
     /// Empty while this node may simply be behind.
     #[must_use]
     pub fn kept_configs(&self) -> KeptConfigs {

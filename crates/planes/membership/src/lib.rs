@@ -139,7 +139,7 @@ pub use membership::VOTERS_MAX;
 pub use message::{Body, Forming, MESSAGE_BYTES_MAX, Message};
 pub use names::{NAME_CHARS_MAX, Names, check_name};
 pub use protocol::PROTOCOLS;
-pub use replicated_state::{REMOVED_MAX, TOKENS_MAX, is_finalization_row};
+pub use replicated_state::{PROTOCOLS_TABLE, REMOVED_MAX, TOKENS_MAX, finalized_protocol};
 pub use request::{Command, Outcome, Refusal, Reply, Request};
 pub use secret::{JoinToken, SECRET_BYTES_MAX, SECRET_BYTES_MIN, Secret, TokenId};
 pub use settings::{SEEDS_MAX, Settings};

@@ -21,14 +21,15 @@
 //! * The newest version of an applied command is *in use*. This is part of the replicated state, so
 //!   a majority can use the version even if nothing is known about the other members. A node that
 //!   does not read the version is refused.
+//! * An upgrade cannot skip a release: a node refuses a cluster below `PROTOCOLS.min`.
 
 use crate::{Cluster, Introduction, LinkRefusal, Protocols, View};
 use base::{NodeId, Row};
 use std::collections::BTreeSet;
 
 /// Protocol versions that this build can use with other nodes: that of the previous release, and
-/// its own. It reads the stored data of all earlier versions, too.
-pub const PROTOCOLS: Protocols = Protocols { min: 4, max: 5 };
+/// its own.
+pub const PROTOCOLS: Protocols = Protocols { min: 5, max: 6 };
 
 impl Cluster {
     /// Whether the formats of a protocol version may be written. This depends only on the applied
@@ -36,6 +37,12 @@ impl Cluster {
     #[must_use]
     pub fn may_write(&self, protocol: u16) -> bool {
         protocol <= self.replicated.protocol.max(PROTOCOLS.min)
+    }
+
+    /// Newest protocol version of an applied command.
+    #[must_use]
+    pub fn protocol_in_use(&self) -> u16 {
+        self.replicated.protocol
     }
 
     /// Members and joining nodes that ran an older release when they were last heard of.

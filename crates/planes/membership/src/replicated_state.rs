@@ -19,7 +19,8 @@ pub const REMOVED_MAX: usize = 4096;
 
 const TOKENS: u8 = 0;
 const REMOVED: u8 = 1;
-const PROTOCOLS_USED: u8 = 2;
+/// Table with a row for each protocol version that has been in use.
+pub const PROTOCOLS_TABLE: u8 = 2;
 const CACHE: u8 = 3;
 const NAMES: u8 = 4;
 const STORES: u8 = 5;
@@ -107,7 +108,9 @@ impl ReplicatedState {
                 Applied { outcome: Outcome::Done, rows }
             }
             // The node calls `use_protocol` for every command.
-            Command::FinalizeV5 => Applied { outcome: Outcome::Done, rows: Vec::new() },
+            Command::FinalizeV5 | Command::FinalizeV6 => {
+                Applied { outcome: Outcome::Done, rows: Vec::new() }
+            }
         }
     }
 
@@ -143,7 +146,7 @@ impl ReplicatedState {
             return Vec::new();
         }
         self.protocol = protocol;
-        let row = (protocol > 1).then(|| plain_row(PROTOCOLS_USED, u64::from(protocol)));
+        let row = (protocol > 1).then(|| plain_row(PROTOCOLS_TABLE, u64::from(protocol)));
         row.into_iter().collect()
     }
 
@@ -191,7 +194,7 @@ impl ReplicatedState {
             REMOVED => {
                 self.removed.insert(NodeId(number));
             }
-            PROTOCOLS_USED => {
+            PROTOCOLS_TABLE => {
                 let protocol = u16::try_from(number);
                 let protocol = protocol.map_err(|why| Error::malformed(what, why))?;
                 self.protocol = self.protocol.max(protocol);
@@ -215,11 +218,11 @@ impl ReplicatedState {
     }
 }
 
-/// Whether a row of this plane records a finalization.
+/// The protocol version whose finalization a row of this plane records, if any.
 #[must_use]
-pub fn is_finalization_row(table: u8, key: &[u8]) -> bool {
-    let protocol = key.try_into().map(u64::from_be_bytes);
-    table == PROTOCOLS_USED && protocol.is_ok_and(|protocol| protocol >= FIRST_FINALIZED_PROTOCOL)
+pub fn finalized_protocol(table: u8, key: &[u8]) -> Option<u64> {
+    let protocol = u64::from_be_bytes(key.try_into().ok()?);
+    (table == PROTOCOLS_TABLE && protocol >= FIRST_FINALIZED_PROTOCOL).then_some(protocol)
 }
 
 /// Row without data besides its key.
@@ -334,7 +337,7 @@ mod tests {
                 let token = token.map(|(id, token)| token_row(*id, Some(token)));
                 let removed = state.removed.first().map(|node| plain_row(REMOVED, node.0));
                 let cache = state.cache.map(|node| plain_row(CACHE, node.0));
-                let protocol = || plain_row(PROTOCOLS_USED, u64::from(state.protocol));
+                let protocol = || plain_row(PROTOCOLS_TABLE, u64::from(state.protocol));
                 let name = state
                     .names
                     .0

@@ -112,6 +112,8 @@ pub enum Command {
     Introduce { node: NodeId, name: Arc<str>, address: Address },
     /// Put protocol version 5 in use, by being its first command.
     FinalizeV5,
+    /// The same for protocol version 6.
+    FinalizeV6,
 }
 
 /// Result of a command, the same on every node.

@@ -29,7 +29,7 @@ mod schedule;
 mod verdict;
 
 pub(crate) use key::CheckKey;
-pub(crate) use opinions::{OPINIONS_PROTOCOL, Opinion, OpinionRequest};
+pub(crate) use opinions::{Opinion, OpinionRequest};
 
 use crate::{
     Checker, ClusterSettings, Effect, Instance, InstanceAddress,

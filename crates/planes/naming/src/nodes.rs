@@ -1,7 +1,7 @@
 //! The nodes of the cluster, as this node sees them. Selects the responsible node for a client or a
 //! health check.
 
-use crate::{ClientId, health_check::OPINIONS_PROTOCOL};
+use crate::ClientId;
 use base::NodeId;
 use std::collections::BTreeSet;
 
@@ -17,8 +17,6 @@ pub(crate) struct Nodes {
     pub(crate) linked: BTreeSet<NodeId>,
     /// The voters of the cluster, which can include this node. Empty until they are known.
     pub(crate) voters: BTreeSet<NodeId>,
-    /// Protocol version of the cluster; 0 until it is known.
-    pub(crate) protocol: u16,
 }
 
 impl Nodes {
@@ -29,7 +27,6 @@ impl Nodes {
             alive: BTreeSet::new(),
             linked: BTreeSet::new(),
             voters: BTreeSet::new(),
-            protocol: 0,
         }
     }
 
@@ -54,22 +51,15 @@ impl Nodes {
         2 * self.voters.iter().filter(|voter| condition(voter)).count() > self.voters.len()
     }
 
-    /// Whether all members give second opinions. Until then, each node decides alone about its
-    /// share of the instances and replicates every result, because older members rely on that.
-    pub(crate) fn has_second_opinions(&self) -> bool {
-        self.protocol >= OPINIONS_PROTOCOL
-    }
-
     /// The peers that repeat a failed health check of this node.
     pub(crate) fn second_checkers(&self) -> BTreeSet<NodeId> {
-        if self.has_second_opinions() { &self.voters & &self.linked } else { BTreeSet::new() }
+        &self.voters & &self.linked
     }
 
     /// Whether this node shares the health checks and their results with the others. In a minority,
     /// it does not.
     pub(crate) fn shares_checks(&self) -> bool {
-        !self.has_second_opinions()
-            || self.is_majority(|voter| *voter == self.this || self.alive.contains(voter))
+        self.is_majority(|voter| *voter == self.this || self.alive.contains(voter))
     }
 
     /// Whether this node checks the health of the persistent instance with this key.

@@ -13,11 +13,8 @@ pub use verify::{Comparison, Difference, VERIFY_TIMEOUT, VerifyReport};
 use crate::{
     Naming, Registration,
     ephemeral::key::RegistrationKey,
-    health_check::{CheckKey, OPINIONS_PROTOCOL, Opinion, OpinionRequest},
-    preservation::{
-        absences::Absence,
-        mass_loss::{self, LossReport},
-    },
+    health_check::{CheckKey, Opinion, OpinionRequest},
+    preservation::{absences::Absence, mass_loss::LossReport},
 };
 use base::{ConnectionId, HybridTime, Instant, NodeId};
 use catch_up::CatchUpProgress;
@@ -51,7 +48,7 @@ pub(crate) enum PeerBody {
     HandoffBatch(Vec<HandoffRecord>),
     /// Acknowledges one `HandoffBatch`. If lost, the stopping node waits until its time limit.
     HandoffAck,
-    /// Only release 0.1.0 sends this. The tombstones of the connection follow, so it is ignored.
+    /// Never sent. It keeps the numbers of the following variants.
     ConnectionClosed(ConnectionId),
     /// Requests that the receiver builds all its lists anew, as part of a repair. If lost, the
     /// operator's next comparison still shows the difference.
@@ -73,26 +70,6 @@ impl PeerMessage {
         &mut self,
     ) -> Option<&mut distro::Message<RegistrationKey, Registration>> {
         if let PeerBody::Registrations(message) = &mut self.0 { Some(message) } else { None }
-    }
-
-    /// Protocol version that introduced the message.
-    #[must_use]
-    pub fn protocol(&self) -> u16 {
-        match self.0 {
-            PeerBody::Registrations(_)
-            | PeerBody::HealthStatuses(_)
-            | PeerBody::ForwardRequest(_)
-            | PeerBody::VerifyRequest(_)
-            | PeerBody::VerifyReply(_)
-            | PeerBody::ForwardReply(_)
-            | PeerBody::HandoffBatch(_)
-            | PeerBody::HandoffAck
-            | PeerBody::ConnectionClosed(_)
-            | PeerBody::RebuildViews => 1,
-            PeerBody::Absences(_) => 4,
-            PeerBody::OpinionRequest(_) | PeerBody::Opinion(..) => OPINIONS_PROTOCOL,
-            PeerBody::Losses(_) => mass_loss::PROTOCOL,
-        }
     }
 
     /// Estimated size of a message whose encoding reads whole lists, and so must not happen within

@@ -86,7 +86,6 @@ impl Naming {
             Input::PeerEnded(peer) => self.context.absences.ended(peer),
             Input::Members(members) => self.context.absences.set_members(now.instant, &members),
             Input::Voters(voters) => self.context.nodes.voters = voters,
-            Input::Protocol(protocol) => self.context.nodes.protocol = protocol,
             Input::Peer { from, message } => self.receive(from, message),
             Input::NodeAlive { node, generation } => self.node_alive(node, generation),
             Input::NodeGone { node, last_seen } => self.node_gone(node, last_seen),

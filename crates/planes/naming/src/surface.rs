@@ -70,8 +70,6 @@ pub enum Input {
     Members(BTreeMap<NodeId, Member>),
     /// Replaces the voters of the cluster. They confirm failed health checks.
     Voters(BTreeSet<NodeId>),
-    /// Sets the protocol version that the cluster uses.
-    Protocol(u16),
     /// A peer has reported that it serves the registry. A starting node keeps waiting for the
     /// records of such a peer.
     PeerServes(NodeId),

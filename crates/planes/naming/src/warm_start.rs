@@ -17,12 +17,11 @@
 //!
 //! While a peer is absent, each piece is followed by an *annex*: a piece that begins with `TRP1`,
 //! has the absences and recent deletions before its sections, and contains the fallbacks of the
-//! same services. Release 0.1.0-rc.1 skips it as unreadable. After a mass loss there is an annex,
-//! too. It begins with `TRP2`, and also has the remaining time of the fallbacks.
+//! same services. After a mass loss there is an annex, too. It begins with `TRP2`, and also has the
+//! remaining time of the fallbacks.
 //!
 //! A piece and its annex count only together. Such a piece begins with an empty section of a
-//! nameless service, which has no effect in release 0.1.0. If a crash has lost the annex, the piece
-//! is ignored.
+//! nameless service. If a crash has lost the annex, the piece is ignored.
 //!
 //! The registry changes while the snapshot is written, so the snapshot is not consistent across
 //! services. This is sufficient, because peers and clients correct it after a restart.

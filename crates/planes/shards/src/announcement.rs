@@ -147,7 +147,7 @@ pub(crate) struct Announcement {
     /// See the module `rejoin`.
     pub(crate) withholds_spares: bool,
     /// The stores without [`crate::DiskRoom::Ample`]. If there are any, they follow the other
-    /// fields, where release 0.1.0 ignores them.
+    /// fields.
     #[serde(skip)]
     pub(crate) short_of_room: StoreSet,
 }

@@ -38,7 +38,7 @@ pub struct Loss {
     pub state: LossState,
 }
 
-/// State of a [`Loss`]. Protocol version 3 knows only the first two.
+/// State of a [`Loss`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LossState {
     /// It is reported until an operator acknowledges it.

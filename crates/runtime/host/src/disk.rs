@@ -36,6 +36,7 @@ const CLOCK_VALUE: &str = "clock";
 
 mod log_worker;
 mod new_log;
+mod outdated;
 mod restore;
 mod snapshots;
 mod space;
@@ -186,7 +187,7 @@ impl DiskWorkers {
     /// See `storage::Disk::open`: the disk is in use, has another version or is corrupt, or the
     /// operating system failed.
     pub fn open(place: Location) -> Result<OpenedDisk, Error> {
-        let (disk, recovered) = Disk::open(place)?;
+        let (disk, recovered) = Disk::open_checked(place, outdated::refuse)?;
         let warm_start = disk.tables.read_warm_start();
         let clock = disk
             .log

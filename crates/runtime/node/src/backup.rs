@@ -14,13 +14,12 @@ use base::Row;
 /// waiters contains requests that end with their connections. The backlogs of webhooks would make a
 /// restored cluster announce old changes again.
 ///
-/// The record of a finalization is included, because other rows may have the new formats. A backup
-/// without it restores to a cluster that can still return to the previous release.
+/// The records of finalizations are included, because they say which releases can use the rows.
 #[must_use]
 pub fn is_backed_up(table: u8, key: &[u8]) -> bool {
     let (plane, table) = table_of(table);
     if plane == membership::Cluster::NUMBER {
-        return membership::is_finalization_row(table, key);
+        return membership::finalized_protocol(table, key).is_some();
     }
     ![shards::Shards::NUMBER, webhook::Webhooks::NUMBER].contains(&plane)
         && (plane, table) != (lock::Lock::NUMBER, lock::WAITERS_TABLE)
@@ -75,6 +74,12 @@ impl BackupCheck {
         self.gray_versions += count(config::GRAYS_TABLE);
         self.config_changes += count(config::HISTORY_TABLE);
         self.state.restore(rows)
+    }
+
+    /// Whether the rows, once complete, are [too old](crate::DataAge) for this build.
+    #[must_use]
+    pub fn is_outdated(&self) -> bool {
+        self.state.node.planes.is_outdated()
     }
 
     /// Checks that the rows do not contradict each other. Returns the number of items of each kind.

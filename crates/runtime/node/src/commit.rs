@@ -185,6 +185,9 @@ impl Node {
         let origin = entry.origin;
         let is_of_config = matches!(entry.command, Command::Config(_));
         let outcome = self.apply_entry(index, entry);
+        if self.planes.is_outdated() {
+            return self.refuse_outdated_cluster();
+        }
         // Publish the views before the reply, so a read after the reply returns the written data.
         self.pump_planes();
         if self.proposals.is_own(origin) {
@@ -251,7 +254,7 @@ impl Node {
 fn must_survive_restart(command: &Command) -> bool {
     match command {
         Command::Access(command) => !matches!(command.change, access::Change::Initialize { .. }),
-        Command::Cluster(membership::Command::FinalizeV5) => true,
+        Command::Cluster(membership::Command::FinalizeV6) => true,
         Command::Config(config::Command::Write { write, .. }) => {
             matches!(write.action, config::Action::Purge { .. })
         }

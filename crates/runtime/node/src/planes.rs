@@ -22,7 +22,7 @@ use crate::{
     auditing::AuditedRequest,
     command::{Entry, Origin},
     proposals,
-    report::{EVENT_PARTS_PROTOCOL, Report, Topic},
+    report::{Report, Topic},
     requests::Waiter,
 };
 use ::config::ChangedConfig;
@@ -263,7 +263,8 @@ impl Node {
     pub(crate) fn apply_entry(&mut self, index: LogIndex, entry: Entry) -> Option<Reply> {
         let needs_backup = entry.command.needs_backup();
         let rows_before = self.applied.rows_len();
-        self.use_protocol(entry.protocol);
+        let rows = self.planes.membership.use_protocol(entry.protocol);
+        self.applied.add_rows::<::membership::Cluster>(rows);
         let topic = Topic::of(&entry.command);
         let (reply, changes) = match self.denial_of(&entry) {
             None => entry.command.apply(&mut self.planes, &mut self.applied, index),
@@ -275,19 +276,6 @@ impl Node {
         let report = Report { index, topic, reply: reply.as_ref(), changes };
         self.report_entry(entry.origin, entry.requester.audit, &report);
         reply
-    }
-
-    /// Puts the protocol version of an entry in use, before the entry writes any rows.
-    fn use_protocol(&mut self, protocol: u16) {
-        let had_newest_rows = self.planes.membership.may_write(config::NEWEST_ROWS_PROTOCOL);
-        let rows = self.planes.membership.use_protocol(protocol);
-        self.applied.add_rows::<::membership::Cluster>(rows);
-        if self.planes.membership.may_write(config::NEWEST_ROWS_PROTOCOL) {
-            self.planes.config.use_newest_rows();
-            if !had_newest_rows {
-                self.applied.add_rows::<::config::Config>(vec![::config::rollback_notice()]);
-            }
-        }
     }
 
     /// Passes rows of the state tables to their planes.
@@ -312,10 +300,9 @@ impl Node {
         let record = request
             .map(|request| report.record(request.committed(origin.node, report.reply), access));
         if self.planes.webhook.has_subscriptions() {
-            let may_have_parts = self.planes.membership.may_write(EVENT_PARTS_PROTOCOL);
             let events = match &record {
                 Some(record) => report.events(record, access),
-                None => report.rollout_end(&self.planes.config, may_have_parts),
+                None => report.rollout_end(&self.planes.config),
             };
             for event in events {
                 let rows = self.planes.webhook.announce(event);

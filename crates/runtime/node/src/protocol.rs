@@ -18,21 +18,26 @@ impl PeerPayload {
         match self {
             Self::Consensus(_)
             | Self::Cluster(_)
+            | Self::Naming(_)
             | Self::Query(_)
             | Self::Proposal(_)
             | Self::Shards(_) => PROTOCOLS.min,
-            Self::Naming(message) => message.protocol(),
         }
     }
 }
 
-const _: () = assert!(PROTOCOLS.max == 5, "add successors of `FinalizeV5` and `InitializeV5`");
+const _: () = assert!(PROTOCOLS.max == 6, "add successors of `FinalizeV6` and `InitializeV6`");
 
 impl Command {
+    /// The command as the other members will read it. Its origin may apply it without decoding it.
+    pub(crate) fn into_logged(self) -> Self {
+        if let Self::Config(command) = self { Self::Config(command.into_logged()) } else { self }
+    }
+
     /// Whether the command puts its protocol version in use, instead of waiting for that.
     pub(crate) fn finalizes(&self) -> bool {
         match self {
-            Self::Cluster(command) => matches!(command, membership::Command::FinalizeV5),
+            Self::Cluster(command) => matches!(command, membership::Command::FinalizeV6),
             Self::Access(command) => {
                 matches!(command.change, access::Change::Initialize { finalizes: true, .. })
             }
@@ -42,14 +47,6 @@ impl Command {
 }
 
 impl Planes {
-    /// Gives a new command the newest format that the cluster may write.
-    pub(crate) fn in_current_format(&self, command: Command) -> Command {
-        let Command::Config(command) = command else { return command };
-        let is_finalized = self.membership.may_write(PROTOCOLS.max);
-        let protocol = if is_finalized { PROTOCOLS.max } else { PROTOCOLS.min };
-        Command::Config(command.for_protocol(protocol))
-    }
-
     /// Returns the reason for refusing a command that the previous release cannot read, while the
     /// cluster may return to it.
     pub(crate) fn refusal_of(&self, command: &Command) -> Option<Unavailable> {

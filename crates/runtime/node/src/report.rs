@@ -9,9 +9,6 @@ use edge::{Reply, config_event, with_identity};
 use std::{collections::BTreeSet, sync::Arc};
 use webhook::{EVENT_TYPES, Event};
 
-/// Protocol version from which one entry can have several events.
-pub(crate) const EVENT_PARTS_PROTOCOL: u16 = 5;
-
 /// What a report needs to know of a command, which `apply` consumes.
 pub(crate) enum Topic {
     /// A write that changes configs at once. `bypass` is its reason for skipping the review.
@@ -105,20 +102,16 @@ impl Report<'_> {
     }
 
     /// The events of a rollout that has ended by itself. They name the user who started it.
-    pub(crate) fn rollout_end(&self, config: &Config, may_have_parts: bool) -> Vec<Event> {
+    pub(crate) fn rollout_end(&self, config: &Config) -> Vec<Event> {
         let (Topic::Rollout, [change]) = (&self.topic, &self.changes[..]) else {
             return Vec::new();
         };
         let Some(rollout) = config.latest_rollout(&change.key) else { return Vec::new() };
-        let mut events = numbered(by_type(&self.changes).map(|changes| {
+        numbered(by_type(&self.changes).map(|changes| {
             let actor = (*rollout.started_by.user).into();
             let event = audit::Event { actor, ..config_event(&changes, None) };
             self.event(rollout.changed_ms, event, namespaces_of(&changes))
-        }));
-        if !may_have_parts {
-            events.truncate(1);
-        }
-        events
+        }))
     }
 
     fn event(&self, at_ms: u64, event: audit::Event, namespaces: BTreeSet<Box<str>>) -> Event {

@@ -96,7 +96,7 @@ impl Node {
     /// the disk is full, because the append would wait until there is space. It is also refused if
     /// its format has to wait until the upgrade is finalized.
     pub(crate) fn propose(&mut self, to: ConnectionId, id: RequestId, command: Command) {
-        let command = self.planes.in_current_format(command);
+        let command = command.into_logged();
         // The shards learn results from other nodes, too. So a follower can hand over its primaries
         // without its own disk.
         let needs_disk = self.log.is_leader() || !matches!(command, Command::Shards(_));

@@ -137,6 +137,9 @@ impl Node {
     }
 
     pub(crate) fn restored(&mut self) {
+        if self.planes.is_outdated() {
+            return self.refuse_outdated_cluster();
+        }
         self.planes.notify(self.now, NodeEvent::Restored);
         if self.applied.is_reloading() {
             self.applied.all_rows_reloaded();

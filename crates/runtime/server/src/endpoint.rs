@@ -181,7 +181,7 @@ impl Endpoint {
                 Ok(()) => self.router.send_modify(|it| it.confirm(self.clock.instant(), target)),
                 Err(declined) => {
                     self.note_obstacle(&declined.to_string());
-                    if matches!(declined, Declined::Unreachable(_) | Declined::NotFinalized) {
+                    if matches!(declined, Declined::Unreachable(_)) {
                         connection = None;
                         sleep(REDIAL_PAUSE).await;
                     }

@@ -2,7 +2,7 @@
 
 use crate::{
     Error,
-    area::Area,
+    area::{Area, RawFile},
     backend::{Backend, FaultCell},
     error::Fault,
     record::{seal, unseal},
@@ -43,7 +43,7 @@ impl File {
             drop(Self::create(area, spec)?);
             area.rename(spec.fresh, spec.name)?;
         }
-        Self::open_checked(area, spec)
+        Self::open_checked(area, area.file(spec.name)?, spec)
     }
 
     /// Creates an empty file under its temporary name. The caller renames it when its content is
@@ -54,23 +54,27 @@ impl File {
     /// opened, it has lost data.
     pub(crate) fn create(area: &Area, spec: FileSpec) -> Result<Self, Error> {
         area.file(spec.fresh)?.set_len(0).map_err(|error| Fault::of(&error).error(spec.name))?;
-        let file = Self::open_as(area, spec.fresh, spec)?;
+        let file = Self::open_as(area, area.file(spec.fresh)?, spec)?;
         file.write_format()?;
         Ok(file)
     }
 
-    fn open_checked(area: &Area, spec: FileSpec) -> Result<Self, Error> {
+    pub(crate) fn open_checked(
+        area: &Area,
+        raw: Box<dyn RawFile>,
+        spec: FileSpec,
+    ) -> Result<Self, Error> {
         catch_panic(spec.name, || {
-            let mut file = Self::open_as(area, spec.name, spec)?;
+            let mut file = Self::open_as(area, raw, spec)?;
             file.check()?;
             file.check_format()?;
             Ok(file)
         })
     }
 
-    fn open_as(area: &Area, name: &'static str, spec: FileSpec) -> Result<Self, Error> {
+    fn open_as(area: &Area, raw: Box<dyn RawFile>, spec: FileSpec) -> Result<Self, Error> {
         let faults = FaultCell::default();
-        let backend = Backend::new(area.file(name)?, area.clone(), faults.clone());
+        let backend = Backend::new(raw, area.clone(), faults.clone());
         let database = Builder::new()
             .set_cache_size(spec.cache_bytes)
             .create_with_backend(backend)
@@ -201,7 +205,7 @@ pub(crate) fn convert_error(name: &'static str, faults: &FaultCell, error: redb:
 pub(crate) fn pretend_format(sim: &crate::SimDisk, format: u32) {
     let area = Area::open(crate::Location::Simulated(sim.clone())).unwrap();
     let spec = FileSpec { name: "tables.redb", fresh: "", cache_bytes: 1 << 20 };
-    let file = File::open_as(&area, spec.name, spec).unwrap();
+    let file = File::open_as(&area, area.file(spec.name).unwrap(), spec).unwrap();
     let write = file.write().unwrap();
     file.put_meta(&write, FORMAT, &format.to_le_bytes()).unwrap();
     file.commit(write).unwrap();

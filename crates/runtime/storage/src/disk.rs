@@ -2,8 +2,8 @@
 //! together.
 
 use crate::{
-    Error, Location, LogStore, TableStore, area::Area, commit_marks::CommitMarks, log::Log,
-    tables::Tables,
+    Error, Location, LogStore, Preview, TableStore, area::Area, commit_marks::CommitMarks,
+    log::Log, tables::Tables,
 };
 use base::{LogIndex, RecoveredLog};
 use std::sync::{Arc, OnceLock};
@@ -41,7 +41,25 @@ impl Disk {
     /// [`Error::InUse`], `Error::Outdated`, `Error::Unfinished`, [`Error::Version`],
     /// [`Error::Corrupt`], [`Error::Full`], `Error::SyncFailed`, [`Error::Io`].
     pub fn open(place: Location) -> Result<(Self, Recovered), Error> {
+        Self::open_area(Area::open(place)?)
+    }
+
+    /// Like [`Self::open`], but first lets `check` refuse existing files, before any is changed.
+    ///
+    /// # Errors
+    /// As [`Self::open`], and those of `check`.
+    pub fn open_checked(
+        place: Location,
+        check: impl FnOnce(&Preview) -> Result<(), Error>,
+    ) -> Result<(Self, Recovered), Error> {
         let area = Area::open(place)?;
+        if area.exists(crate::log::FILE) && area.exists(crate::tables::FILE) {
+            check(&Preview::open(&area)?)?;
+        }
+        Self::open_area(area)
+    }
+
+    fn open_area(area: Area) -> Result<(Self, Recovered), Error> {
         // Decided by the name, because opening a file of redb already writes to it.
         if OUTDATED_LOGS.iter().any(|name| area.exists(name)) && !area.exists(crate::log::FILE) {
             return Err(Error::Outdated);

@@ -68,7 +68,7 @@ pub enum Error {
     ///
     /// The node must stop. Nothing in the directory was changed.
     #[error(
-        "the data directory is of an older build, and was left unchanged. Start that build, save its data with `trine backup create`, and restore the file into a new directory with `trine backup restore` of 0.1.0-rc.1: see docs/operate/upgrade.md"
+        "the data directory is older than a finalized 0.2.0, and was left unchanged. An upgrade cannot skip a release: run 0.2.0 on all nodes, run `trine cluster finalize-upgrade`, and wait until `trine status` on this node no longer asks for it. Then start this release again"
     )]
     Outdated,
     /// The data directory was created by a restore that did not finish.

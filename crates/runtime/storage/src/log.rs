@@ -11,7 +11,7 @@ mod change;
 mod segment;
 
 use crate::{Error, area::Area};
-use base::{LogIndex, LogRecord, LogWrite};
+use base::{LogIndex, LogRecord, LogWrite, RecoveredLog};
 use change::Change;
 use segment::{Segment, StoredSegment};
 use std::collections::BTreeMap;
@@ -117,6 +117,13 @@ impl Log {
             return Err(Error::corrupt(newer.name, format_args!("gap before log index {index}")));
         }
         Ok((Self { area: area.clone(), newer: newer.resume(area)?, state, failure: None }, entries))
+    }
+
+    /// Reads an existing log, and changes no file.
+    pub(crate) fn read(area: &Area, applied: LogIndex) -> Result<RecoveredLog, Error> {
+        let (older, newer) = read_segments(area)?;
+        let (State { hard_state, snapshot, .. }, entries) = replay(older.iter().chain([&newer]))?;
+        Ok(RecoveredLog { hard_state, snapshot, entries, applied })
     }
 
     /// Creates a log with the named `values` and the content of `write`, atomically.

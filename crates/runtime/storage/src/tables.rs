@@ -100,20 +100,7 @@ impl Tables {
     /// Opens the tables, and verifies their rows. The checksums of redb are not enough, because a
     /// write to a damaged page gives it a valid one.
     pub(crate) fn open(area: &Area) -> Result<Self, Error> {
-        let file = File::open(area, SPEC)?;
-        let generation = match file.meta(GENERATION)?.as_deref() {
-            None | Some([0]) => 0,
-            Some([1]) => 1,
-            Some(_) => return Err(Error::corrupt(FILE, "generation of rows")),
-        };
-        let mut tables = Self {
-            file,
-            raw: area.file(FILE)?,
-            generation,
-            digest: Digest::default(),
-            freed_bytes: None,
-            views: Arc::default(),
-        };
+        let mut tables = Self::of_file(area, File::open(area, SPEC)?)?;
         tables.digest = tables.view()?.scan()?;
         if let Some(written) = tables.stored_digest()? {
             tables.digest.check(written)?;
@@ -121,11 +108,33 @@ impl Tables {
         Ok(tables)
     }
 
-    /// The digest in the file, unless it is missing or outdated.
+    /// Opens the tables in `raw` for a few reads. Verifies the pages, but computes no digest.
+    pub(crate) fn preview(area: &Area, raw: Box<dyn RawFile>) -> Result<Self, Error> {
+        Self::of_file(area, File::open_checked(area, raw, SPEC)?)
+    }
+
+    fn of_file(area: &Area, file: File) -> Result<Self, Error> {
+        let generation = match file.meta(GENERATION)?.as_deref() {
+            None | Some([0]) => 0,
+            Some([1]) => 1,
+            Some(_) => return Err(Error::corrupt(FILE, "generation of rows")),
+        };
+        Ok(Self {
+            file,
+            raw: area.file(FILE)?,
+            generation,
+            digest: Digest::default(),
+            freed_bytes: None,
+            views: Arc::default(),
+        })
+    }
+
+    /// The digest in the file. `None` before the first write.
     fn stored_digest(&self) -> Result<Option<Digest>, Error> {
-        let record = self.file.meta(DIGEST)?.unwrap_or_default();
+        let Some(record) = self.file.meta(DIGEST)? else { return Ok(None) };
         let stamp = digest_stamp(self.generation, self.applied()?);
-        record.strip_prefix(stamp.as_slice()).map(Digest::decode).transpose()
+        let digest = record.strip_prefix(stamp.as_slice());
+        Digest::decode(digest.ok_or(Error::corrupt(FILE, "the digest is of other rows"))?).map(Some)
     }
 
     fn staged_digest(&self) -> Result<Digest, Error> {
@@ -299,9 +308,7 @@ impl Tables {
     }
 }
 
-/// Identifies the state that a stored digest describes. Version 0.1.0-rc.1 changes rows without
-/// updating the digest, but never without changing one of these values. So the digest is rebuilt
-/// after a rollback, instead of being taken for damage.
+/// Identifies the state that a stored digest describes.
 fn digest_stamp(generation: usize, applied: u64) -> Vec<u8> {
     [&[generation as u8], applied.to_le_bytes().as_slice()].concat()
 }
@@ -340,7 +347,7 @@ fn is_empty(from: &Bound<Vec<u8>>, until: &Bound<Vec<u8>>) -> bool {
     }
 }
 
-/// Changes rows without updating the stored digest, as version 0.1.0-rc.1 does.
+/// Changes rows without updating the stored digest.
 #[cfg(test)]
 pub(crate) fn apply_without_digest(sim: &crate::SimDisk, applied: u64, rows: &[Row]) {
     let area = Area::open(crate::Location::Simulated(sim.clone())).unwrap();

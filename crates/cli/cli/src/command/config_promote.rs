@@ -61,7 +61,7 @@ pub(super) async fn run(client: &Client, format: Format, mut args: Args) -> Resu
         print_preview(format, &plan);
     }
     require_no_obstacle(&plan)?;
-    print_warnings(&args, &plan);
+    print_warnings(&plan);
     if is_preview {
         print_next_step(&plan);
         return Ok(());
@@ -114,7 +114,6 @@ fn promotion(args: &Args) -> Result<Promotion, Failure> {
         to: args.namespaces.to.clone(),
         configs: configs.collect(),
         choices,
-        skip: None,
     })
 }
 
@@ -154,10 +153,7 @@ fn require_no_obstacle(plan: &PromotionPlan) -> Result<(), Failure> {
 }
 
 /// These also appear in a pipeline, which sees no preview.
-fn print_warnings(args: &Args, plan: &PromotionPlan) {
-    if !plan.can_mark && !args.keep.is_empty() {
-        output::message("note: kept keys are not marked until the upgrade is finalized");
-    }
+fn print_warnings(plan: &PromotionPlan) {
     for PromotedConfig { group, data_id, keys, .. } in &plan.configs {
         for key in keys.iter().filter(|it| !it.selected && it.change.before.is_none()) {
             let key = visible(&key.change.key);

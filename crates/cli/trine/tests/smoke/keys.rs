@@ -60,11 +60,10 @@ fn restore_keeps_logins_only_with_the_secret() {
     }
 }
 
-/// The backup has what the first format lacks: encrypted token keys, API tokens, audit records,
-/// shared contents and cache keys. It must restore with every later build. Never make it again.
+/// The backup has encrypted token keys, API tokens, audit records, shared contents and cache keys.
 #[test]
-fn backup_of_first_release_restores() {
-    const BACKUP: &[u8] = include_bytes!("../../../../../tests/upgrade/backups/0.1.0-rc.1.backup");
+fn backup_of_previous_release_restores() {
+    const BACKUP: &[u8] = include_bytes!("../../../../../tests/upgrade/backups/0.2.0-keys.backup");
     let home = Home::new();
     home.write("backup", BACKUP);
     home.write("secret", "the cluster secret of the old backup\n");

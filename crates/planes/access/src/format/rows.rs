@@ -72,6 +72,9 @@ impl Edit {
 }
 
 impl TokenKeyRow {
+    /// The table of these rows.
+    pub const TABLE: u8 = META;
+
     /// Identifies a row by its table and key. `None` if it contains no token key.
     #[must_use]
     pub fn of(table: u8, row_key: &[u8]) -> Option<Self> {

@@ -1,6 +1,5 @@
 //! Commands as the log stores them. Only append to these enums, and change no variant.
 
-use super::{FIELDS_PROTOCOL, OWN_KEYS_PROTOCOL};
 use crate::{
     Author, Baseline, ConfigKey, Decision, Details, DetailsPatch, GrayName, GrayPatch, GrayRule,
     Person, RetentionPatch, RolloutPlan, StampedContent, StampedPastVersion, Verdict,
@@ -184,9 +183,7 @@ impl LoggedCommand {
     #[must_use]
     pub fn protocol(&self) -> u16 {
         match self {
-            Self::WithFields { fields, .. } => {
-                fields.iter().map(Field::protocol).fold(FIELDS_PROTOCOL, u16::max)
-            }
+            Self::WithFields { fields, .. } => fields.iter().map(Field::protocol).fold(5, u16::max),
             Self::UpsertGray { .. } => 5,
             Self::Review(_) | Self::Annotated { .. } => 4,
             Self::History(_) => 3,
@@ -208,8 +205,11 @@ impl LoggedCommand {
 impl Field {
     fn protocol(&self) -> u16 {
         match self {
-            Self::Note(_) | Self::Request(_) | Self::Bypass(_) | Self::Reverts(_) => 5,
-            Self::OwnKeys(_) => OWN_KEYS_PROTOCOL,
+            Self::Note(_)
+            | Self::Request(_)
+            | Self::Bypass(_)
+            | Self::OwnKeys(_)
+            | Self::Reverts(_) => 5,
         }
     }
 }

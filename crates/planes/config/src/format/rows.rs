@@ -39,21 +39,9 @@ pub(super) const VERSION_WITH_CONTENT_ROW: u8 = 4;
 /// Format version of entries and requested versions that end with their own keys.
 pub(super) const VERSION_WITH_OWN_KEYS: u8 = 5;
 
-/// Key of the [`rollback_notice`]. It sorts before the key of any config, because [`push_part`]
-/// never writes two zeros in a row.
+/// Key of a row that 0.2.0 has stored as a message to its predecessor. It is no config.
 const ROLLBACK_NOTICE_KEY: &[u8] = b"\0\0 The data is intact, but a newer build wrote it. \
     Start that build again, and ignore the rest of this message";
-
-/// The row at which 0.1.0 stops if it is started after the upgrade was finalized.
-///
-/// That release reads the configs before the cluster's protocol version, and reports a row of a
-/// newer format as damage. But it prints the row's key. So the first row of all explains the
-/// failure in its key. As part of the state, it also reaches nodes through snapshots and backups.
-#[must_use]
-pub fn rollback_notice() -> Row {
-    let value = Some(vec![VERSION_WITH_OWN_KEYS]);
-    Row { table: ENTRIES, key: ROLLBACK_NOTICE_KEY.to_vec(), value }
-}
 
 /// Reference to a row of the table `CONTENTS`, within one config.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

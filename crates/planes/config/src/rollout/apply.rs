@@ -124,7 +124,7 @@ impl Config {
             let Entry { content, md5, .. } = gray.entry;
             let completed = ChangeKind::RolloutCompleted.of(&key);
             let formal = by.entry(former, key, StampedContent { content, md5, details });
-            let by = Publication { batch_size: self.row_format.batch_size(1), ..by };
+            let by = Publication { batch_size: Some(1), ..by };
             self.set(formal, &by, &mut rows);
             return Applied::new(Outcome::Published(by.revision), rows).with(completed);
         };

@@ -193,7 +193,8 @@ proptest! {
         };
         let wanted = together.iter().all(meets);
         let applied = many.apply(LogIndex(100), proposed(together.clone()));
-        let is_unchanged = applied.rows.is_empty();
+        // Removing a missing config stores only its name.
+        let is_unchanged = applied.changes.is_empty();
         let success = if is_unchanged { Outcome::Unchanged } else { Outcome::Published(Revision(100)) };
         prop_assert_eq!(applied.outcome == success, wanted);
         if !wanted {

@@ -37,7 +37,7 @@ fn own_keys_survive_other_writes_and_restarts() {
         Request::write(promote, Author::default()),
         start_rollout("app", "e", &[100], None),
     ] {
-        let command = proposed(&mut node.config, Now::START, request).for_protocol(5);
+        let command = proposed(&mut node.config, Now::START, request).into_logged();
         assert!(matches!(node.apply(command), Outcome::Published(_)));
         node.history();
         assert_eq!(stored(&node), marks());
@@ -48,8 +48,7 @@ fn own_keys_survive_other_writes_and_restarts() {
 fn write_that_expects_other_own_keys_is_a_conflict() {
     let mut node = Node::new();
     let patch = OwnKeysPatch { keys: marks(), expected: Some(OwnKeys::default()) };
-    let command =
-        proposed(&mut node.config, Now::START, publish_marked("a", patch)).for_protocol(5);
+    let command = proposed(&mut node.config, Now::START, publish_marked("a", patch)).into_logged();
     assert!(matches!(node.apply(command.clone()), Outcome::Published(_)));
     assert!(matches!(node.apply(command), Outcome::Conflicts(_)));
 }
@@ -68,14 +67,6 @@ fn requested_own_keys_take_effect_with_the_approval() {
         node.decide(id, Verdict::Approve);
         assert_eq!(stored(&node), wanted);
     }
-}
-
-#[test]
-fn only_a_write_with_own_keys_needs_protocol_5() {
-    let mut node = Node::new();
-    let needed = [publish("app", "a", None), publish_marked("a", marks())]
-        .map(|it| proposed(&mut node.config, Now::START, it).for_protocol(4).protocol());
-    assert_eq!(needed, [1, 5]);
 }
 
 #[test]

@@ -219,8 +219,7 @@ fn first_gray_publish_of_cipher_config_ignores_cas() {
     let mut node = Node::new();
     let command =
         node.propose(publish_gray("cipher-app", GrayRule::Tag("blue".into()), "x", Some("other")));
-    assert_eq!(node.apply(command.clone().for_protocol(4)), Outcome::conflict("".into()));
-    let command = command.for_protocol(5);
+    let command = command.into_logged();
     assert!(matches!(node.apply(command.clone()), Outcome::Published(_)));
     assert_eq!(node.apply(command), Outcome::conflict(md5_hex("x").into()));
 }

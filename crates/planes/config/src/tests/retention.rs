@@ -322,7 +322,6 @@ fn deletion_outlasts_its_history() {
     for end in endings {
         for life in &lives {
             let mut node = Node::new();
-            node.config.store_deleted_names();
             for request in life {
                 node.run(request.clone());
             }
@@ -333,18 +332,4 @@ fn deletion_outlasts_its_history() {
             assert!(node.config.is_unknown(&key("other")));
         }
     }
-}
-
-#[test]
-fn deleted_names_are_not_stored_before_finalization() {
-    let mut node = Node::new();
-    for request in [
-        publish("app", "a", None),
-        remove("app"),
-        Request::write(Action::Purge { key: key("app") }, Author::default()),
-        remove("other"),
-    ] {
-        node.run(request);
-    }
-    assert!(node.tables.rows().iter().all(|row| row.table != rows::DELETED_NAMES));
 }

@@ -103,28 +103,22 @@ fn rollout_row_of_an_old_batch_is_not_reverted_alone() {
 }
 
 #[test]
-fn completed_rollout_can_be_reverted_once_finalized() {
-    for is_finalized in [false, true] {
-        let mut node = Node::new();
-        if is_finalized {
-            node.config.use_newest_rows();
-        }
-        node.run(publish("a", "1", None));
-        node.run(start_rollout("a", "2", &[100], None));
-        for step in 0..2 {
-            node.apply(Command::Rollout(RolloutCommand::Continue {
-                key: key("a"),
-                started: Revision(2),
-                step,
-                below: 0,
-                baseline: Baseline::default(),
-                at_ms: 7,
-            }));
-        }
-        let changes = page(&node, ChangeQuery::of(Revision(4))).changes;
-        let refusal = plan_revert(&changes, |_| false).err();
-        assert_eq!(refusal, (!is_finalized).then_some(RevertRefusal::Uncounted));
+fn completed_rollout_can_be_reverted() {
+    let mut node = Node::new();
+    node.run(publish("a", "1", None));
+    node.run(start_rollout("a", "2", &[100], None));
+    for step in 0..2 {
+        node.apply(Command::Rollout(RolloutCommand::Continue {
+            key: key("a"),
+            started: Revision(2),
+            step,
+            below: 0,
+            baseline: Baseline::default(),
+            at_ms: 7,
+        }));
     }
+    let changes = page(&node, ChangeQuery::of(Revision(4))).changes;
+    assert_eq!(plan_revert(&changes, |_| false).err(), None);
 }
 
 #[test]

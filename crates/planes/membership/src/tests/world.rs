@@ -226,6 +226,7 @@ impl World {
                     self.print(&format!("{name}: requests its name"))
                 }
                 crate::Command::FinalizeV5
+                | crate::Command::FinalizeV6
                 | crate::Command::MakeToken { .. }
                 | crate::Command::MakeSingleToken { .. }
                 | crate::Command::UseToken { .. } => {

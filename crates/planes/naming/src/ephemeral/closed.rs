@@ -11,10 +11,7 @@ use super::{
 use crate::{
     ClientId, Registration,
     context::Context,
-    preservation::{
-        listing::{CLOSE_GRACE, Case, decide},
-        mass_loss,
-    },
+    preservation::listing::{Case, decide},
 };
 use base::{ConnectionId, Duration, Instant};
 use distro::{Entry, Expiry, Incarnation, Input, Storm, Version};
@@ -71,16 +68,6 @@ impl ClosedConnections {
     /// Time of the next `expire_closed`.
     pub(super) fn deadline(&self, now: Instant) -> Option<Instant> {
         if self.removals.is_empty() { self.reviews.first().map(|(at, _)| *at) } else { Some(now) }
-    }
-
-    /// Ends the registrations of a client that was not asked to go.
-    pub(super) fn lose(&mut self, context: &Context, id: ConnectionId, why: Expiry) {
-        if context.nodes.protocol < mass_loss::PROTOCOL && context.absences.has_peers() {
-            // A peer may run release 0.1.0, which relies on the owner for the grace period.
-            self.reviews.insert((context.time.activity().instant.after(CLOSE_GRACE), id));
-        } else {
-            self.begin_removal(id, RemovalScope::All(why));
-        }
     }
 
     /// Keeps the instances of a client listed while it moves to another node.

@@ -109,7 +109,8 @@ impl Ephemeral {
         let now = context.time.activity().instant;
         if connection.moving_until.is_none_or(|until| until < now) {
             let is_returning = connection.returning_until.is_some_and(|until| now <= until);
-            self.closed.lose(context, id, if is_returning { Expiry::Moved } else { Expiry::Lost });
+            let why = if is_returning { Expiry::Moved } else { Expiry::Lost };
+            self.closed.begin_removal(id, RemovalScope::All(why));
         } else if context.absences.is_cut_off() {
             // This node will not see the client arrive. As the owner, it would defend the records
             // after healing, even if the client has deregistered on the other side.

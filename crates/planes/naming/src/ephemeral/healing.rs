@@ -9,10 +9,6 @@ use base::{Instant, NodeId};
 use distro::{Input, Record, Version};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Release 0.1.0 lets an old tombstone end a later fallback, and its own tombstones do not
-/// distinguish a lost connection from a deregistration.
-const RESEND_PROTOCOL: u16 = 5;
-
 #[derive(Debug, Default)]
 pub(super) struct Healing {
     silent: BTreeSet<NodeId>,
@@ -30,9 +26,6 @@ impl Healing {
 impl Ephemeral {
     /// Queues the deregistrations for the peers whose silence has just ended.
     pub(super) fn note_returned_peers(&mut self, context: &Context) {
-        if context.nodes.protocol < RESEND_PROTOCOL {
-            return;
-        }
         let silences = context.absences.all_silences(context.time.instant());
         let silent: BTreeSet<NodeId> = silences.map(|silence| silence.node).collect();
         for &peer in self.healing.silent.difference(&silent) {

@@ -6,9 +6,6 @@ use base::{Duration, Instant, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Protocol version that introduced second opinions.
-pub(crate) const OPINIONS_PROTOCOL: u16 = 5;
-
 /// Time for which a node waits for second opinions. A peer works through a full queue of requests
 /// in less.
 const OPINION_TIMEOUT: Duration = Duration::from_secs(3);

@@ -61,8 +61,7 @@ impl Streak {
         }
         let waited = now.since(*self.in_majority_since.get_or_insert(now));
         let Finding::Failed(failed) = finding else { return Some(Scope::Cluster) };
-        let is_confirmed = !nodes.has_second_opinions()
-            || nodes.is_majority(|voter| failed.contains(voter))
+        let is_confirmed = nodes.is_majority(|voter| failed.contains(voter))
             || (failed.len() >= 2 && waited >= MAJORITY_WAIT_TIME);
         is_confirmed.then_some(Scope::Cluster)
     }

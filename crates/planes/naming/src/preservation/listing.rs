@@ -12,7 +12,7 @@ use distro::{Holds, ORPHAN_LISTED_TIME, Version};
 pub const SLOW_ORPHAN_LISTED_TIME: Duration = Duration::from_secs(45);
 
 /// Time for which any closed connection leaves fallbacks. Most live clients are back by then.
-pub(crate) const CLOSE_GRACE: Duration = Duration::from_millis(500);
+const CLOSE_GRACE: Duration = Duration::from_millis(500);
 
 /// The reason to believe that an instance is alive, although its client is not heard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -15,9 +15,6 @@ use std::{
     sync::Arc,
 };
 
-/// Protocol version that introduced the reports, and mass losses in the warm-start snapshot.
-pub(crate) const PROTOCOL: u16 = 5;
-
 /// Smallest share of all providers that is a mass loss, in percent. The figure is Eureka's.
 const PERCENT_MIN: usize = 15;
 /// Smallest number of addresses in a mass loss. One process can have several connections.

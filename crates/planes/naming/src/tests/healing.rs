@@ -4,17 +4,14 @@ use super::{
     handoff::{connection, deregister_on, register_on},
     net::{Net, client, deregister, id, register, three},
 };
-use crate::{Input, Member, Presence, preservation::mass_loss};
+use crate::{Input, Member, Presence};
 use base::{Duration, HybridTime};
 
 /// Longer than Distro keeps a tombstone.
 const LONG_SILENCE: Duration = Duration::from_secs(11 * 60);
 
-fn cluster(protocol: u16) -> Net {
+fn cluster() -> Net {
     let mut net = three();
-    for index in 0..3 {
-        net.step(index, Input::Protocol(protocol));
-    }
     split(&mut net, [0, 0, 0]);
     net
 }
@@ -51,9 +48,9 @@ fn lose_client(net: &mut Net, index: usize) {
     net.wait(Duration::from_secs(1));
 }
 
-/// What node 0 lists after it has missed the deregistration of its fallback.
-fn shown_after_missed_deregistration(protocol: u16) -> Vec<String> {
-    let mut net = cluster(protocol);
+#[test]
+fn missed_deregistration_ends_a_fallback() {
+    let mut net = cluster();
     split(&mut net, [0, 1, 2]);
     lose_client(&mut net, 0);
     register_on(&mut net, 1, connection(1, 1), &client(1));
@@ -61,18 +58,12 @@ fn shown_after_missed_deregistration(protocol: u16) -> Vec<String> {
     net.wait(LONG_SILENCE);
     assert_eq!(net.shown(0), ["1"]);
     split(&mut net, [0, 0, 2]);
-    net.shown(0)
-}
-
-#[test]
-fn deregistration_is_resent_only_after_finalization() {
-    assert!(shown_after_missed_deregistration(mass_loss::PROTOCOL).is_empty());
-    assert_eq!(shown_after_missed_deregistration(mass_loss::PROTOCOL - 1), ["1"]);
+    assert!(net.shown(0).is_empty());
 }
 
 #[test]
 fn deregistration_is_not_resent_if_the_client_came_back() {
-    let mut net = cluster(mass_loss::PROTOCOL);
+    let mut net = cluster();
     split(&mut net, [0, 1, 2]);
     lose_client(&mut net, 0);
     net.request(1, deregister(&client(1)));
@@ -83,7 +74,7 @@ fn deregistration_is_not_resent_if_the_client_came_back() {
 
 #[test]
 fn deregistration_is_not_resent_to_its_issuer() {
-    let mut net = cluster(mass_loss::PROTOCOL);
+    let mut net = cluster();
     let one = net.client_of(0);
     split(&mut net, [0, 0, 2]);
     net.request(0, deregister(&one));
@@ -97,7 +88,7 @@ fn deregistration_is_not_resent_to_its_issuer() {
 
 #[test]
 fn old_deregistration_spares_a_later_http_fallback() {
-    let mut net = cluster(mass_loss::PROTOCOL);
+    let mut net = cluster();
     let one = net.client_of(2);
     split(&mut net, [0, 1, 0]);
     net.request(1, deregister(&one));
@@ -112,7 +103,7 @@ fn old_deregistration_spares_a_later_http_fallback() {
 
 #[test]
 fn change_from_http_to_grpc_is_no_deregistration() {
-    let mut net = cluster(mass_loss::PROTOCOL);
+    let mut net = cluster();
     let one = net.client_of(2);
     net.request(2, register(&one));
     split(&mut net, [0, 0, 2]);

@@ -140,13 +140,23 @@ fn unchecked_instance_shows_registered_health() {
     assert_eq!((shown(&net), checkers(&mut net)), (vec!["1".to_owned()], Vec::new()));
 }
 
+/// Adds an instance that becomes unhealthy. Returns the node that is responsible for it.
+fn fail_instance(net: &mut Net) -> usize {
+    net.unhealthy = Some(vec![]);
+    put(net, "10.0.0.1");
+    net.wait(secs(10));
+    // The other nodes join in once a check has failed.
+    let responsible = checkers(net)[0];
+    net.unhealthy = Some(vec!["10.0.0.1"]);
+    net.wait(secs(30));
+    checkers(net);
+    responsible
+}
+
 #[test]
 fn health_status_survives_death_of_checking_node() {
     let mut net = three();
-    net.unhealthy = Some(vec!["10.0.0.1"]);
-    put(&mut net, "10.0.0.1");
-    net.wait(secs(30));
-    let first = checkers(&mut net)[0];
+    let first = fail_instance(&mut net);
     let others: Vec<usize> = (0..3).filter(|index| *index != first).collect();
     let last_seen = net.now.instant;
     for other in &others {
@@ -163,7 +173,7 @@ fn health_status_survives_death_of_checking_node() {
         net.wait(secs(2));
         assert!(others.iter().all(|index| net.shown(*index) == ["1!"]), "it was forgotten");
     }
-    assert_eq!(checkers(&mut net).len(), 1);
+    assert_eq!(checkers(&mut net), others, "one checks, and the other confirms");
     net.unhealthy = Some(vec![]);
     net.wait(secs(20));
     assert!(others.iter().all(|index| net.shown(*index) == ["1"]));
@@ -172,20 +182,17 @@ fn health_status_survives_death_of_checking_node() {
 #[test]
 fn health_status_after_partition_is_the_latest() {
     let mut net = three();
-    net.unhealthy = Some(vec![]);
-    put(&mut net, "10.0.0.1");
-    net.wait(secs(10));
-    let first = checkers(&mut net)[0];
+    let first = fail_instance(&mut net);
     let others: Vec<usize> = (0..3).filter(|index| *index != first).collect();
     for other in &others {
         net.cut(first, *other);
     }
-    net.unhealthy = Some(vec!["10.0.0.1"]);
+    net.unhealthy = Some(vec![]);
     net.wait(secs(20));
-    assert_eq!((net.shown(first), net.shown(others[0])), (vec!["1!".into()], vec!["1".into()]));
+    assert_eq!((net.shown(first), net.shown(others[0])), (vec!["1".into()], vec!["1!".into()]));
     net.link_all();
     net.wait(secs(1));
-    assert_eq!(shown(&net), ["1!"]);
+    assert_eq!(shown(&net), ["1"]);
 }
 
 #[test]
@@ -229,16 +236,6 @@ fn recovered_instance_gets_new_view() {
     assert!(net.nodes.iter().all(|node| node.caught_up() == CatchUp::Complete));
 }
 
-/// Nodes that give second opinions.
-fn voters(count: usize, settings: &Settings) -> Net {
-    let mut net = Net::new(count, settings);
-    for index in 0..count {
-        net.step(index, Input::Protocol(health_check::OPINIONS_PROTOCOL));
-        net.step(index, Input::Voters((0..count).map(id).collect()));
-    }
-    net
-}
-
 /// Lets time pass, in which each check takes its whole timeout and only those of these nodes
 /// succeed.
 fn reach_from(net: &mut Net, nodes: &[usize], seconds: u64) {
@@ -254,7 +251,7 @@ fn reach_from(net: &mut Net, nodes: &[usize], seconds: u64) {
 
 #[test]
 fn instance_that_one_voter_reaches_stays_healthy() {
-    let mut net = voters(3, &settings());
+    let mut net = Net::new(3, &settings());
     put(&mut net, "10.0.0.1");
     reach_from(&mut net, &[0, 1, 2], 20);
     let [checker] = checkers(&mut net)[..] else { panic!("a success needs no second opinion") };
@@ -269,7 +266,7 @@ fn instance_that_one_voter_reaches_stays_healthy() {
 
 #[test]
 fn lost_opinions_confirm_no_failure() {
-    let mut net = voters(3, &settings());
+    let mut net = Net::new(3, &settings());
     put(&mut net, "10.0.0.1");
     reach_from(&mut net, &[0, 1, 2], 20);
     let checker = checkers(&mut net)[0];
@@ -284,7 +281,7 @@ fn lost_opinions_confirm_no_failure() {
 #[test]
 #[ignore = "slow without optimisation"]
 fn mass_failure_is_confirmed_within_the_limit_of_running_checks() {
-    let mut net = voters(5, &settings());
+    let mut net = Net::new(5, &settings());
     for number in 0..3_000 {
         put(&mut net, &format!("10.0.{}.{}", number / 250, number % 250));
     }

@@ -96,6 +96,7 @@ impl Net {
         };
         for index in 0..count {
             net.step(index, Input::Restored);
+            net.step(index, Input::Voters((0..count).map(id).collect()));
             net.mark_all_alive(index);
         }
         net.link_all();
@@ -275,6 +276,7 @@ impl Net {
         self.nodes[index] = Naming::new(settings.clone(), self.now, id(index), clock);
         self.views[index].clear();
         self.step(index, Input::Restored);
+        self.step(index, Input::Voters((0..self.nodes.len()).map(id).collect()));
         self.mark_all_alive(index);
         for other in (0..self.nodes.len()).filter(|other| *other != index) {
             self.step(other, Input::NodeAlive { node: id(index), generation });

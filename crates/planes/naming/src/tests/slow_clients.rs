@@ -4,7 +4,7 @@ use super::{
     handoff::{connection, deregister_on, register_on},
     net::{Net, client, id, three},
 };
-use crate::{Input, Member, Presence, preservation::mass_loss};
+use crate::{Input, Member, Presence};
 use base::{ConnectionId, Duration, HybridTime};
 
 /// Registers client 1 on a new connection of a slow SDK.
@@ -19,9 +19,6 @@ fn connect_slow(net: &mut Net, index: usize, counter: u64) -> ConnectionId {
 /// Client 1 has registered on node 0, which has then lost its links.
 fn after_loss_of_links() -> Net {
     let mut net = three();
-    for index in 0..3 {
-        net.step(index, Input::Protocol(mass_loss::PROTOCOL));
-    }
     connect_slow(&mut net, 0, 1);
     net.wait(Duration::from_secs(1));
     net.cut(0, 1);

@@ -1,7 +1,7 @@
 //! Restarts from a warm-start snapshot whose writing was interrupted.
 
 use super::net::{Net, client, deregister, register, service};
-use crate::{Input, Settings, preservation::mass_loss};
+use crate::{Input, Settings};
 use base::Duration;
 
 fn shown_after_restart(pieces: &[Vec<u8>]) -> String {
@@ -36,7 +36,6 @@ fn crash_at_any_write_keeps_the_fallbacks() {
     for work_per_wake in [2, 100] {
         let settings = Settings { work_per_wake, ..Settings::default() };
         let mut net = Net::new(1, &settings);
-        net.step(0, Input::Protocol(mass_loss::PROTOCOL));
         let connections: Vec<_> = (1..=7).map(|number| net.connect(service(), number)).collect();
         net.wait(settings.warm_start_interval);
         for connection in connections {
@@ -46,7 +45,6 @@ fn crash_at_any_write_keeps_the_fallbacks() {
 
         // The first run has appended the fallbacks. The second writes a new snapshot with them.
         let mut restarted = Net::new(1, &settings);
-        restarted.step(0, Input::Protocol(mass_loss::PROTOCOL));
         restarted.step(0, Input::WarmStart(net.snapshots[0].clone()));
         restarted.wait(settings.warm_start_interval * 2);
 

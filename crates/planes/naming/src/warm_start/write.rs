@@ -9,7 +9,6 @@ use crate::{
     context::Context,
     ephemeral::{Ephemeral, key::RegistrationKey},
     limits::WARM_START_BYTES_MAX,
-    preservation::mass_loss,
     service_ref::ServiceRef,
     view::{Service, Views},
 };
@@ -271,11 +270,8 @@ impl WarmStart {
         }
         writer.are_absences_outdated = deletions.len() == DELETIONS_PER_PIECE;
         let absences = context.absences.report(now.instant);
-        let mass_loss_left_ms = if context.nodes.protocol >= mass_loss::PROTOCOL {
-            ephemeral.fallbacks().mass_loss_left(now.instant).as_millis() as u64
-        } else {
-            0
-        };
+        let mass_loss_left_ms =
+            ephemeral.fallbacks().mass_loss_left(now.instant).as_millis() as u64;
         let stored = StoredAbsences { at_ms: now.unix_ms, absences, deletions, mass_loss_left_ms };
         let piece = PieceBuilder::new(high_water, &stored, context.budget.left());
         writer.progress = match progress {

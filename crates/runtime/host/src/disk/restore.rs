@@ -57,6 +57,8 @@ pub enum RestoreError {
     /// The file is undamaged, but this version cannot restore its state.
     #[error("the state in the backup cannot be used: {0}")]
     State(String),
+    #[error("the backup is older than a finalized 0.2.0, and an upgrade cannot skip a release")]
+    Outdated,
     #[error("the backup was made with another cluster secret")]
     WrongSecret,
     #[error(transparent)]
@@ -171,6 +173,9 @@ impl<R: Read> BackupReader<R> {
             rows.iter_mut().try_for_each(|row| unsealer.unseal(row))?;
             put(&rows)?;
             check.restore(rows).map_err(RestoreError::State)?;
+        }
+        if check.is_outdated() {
+            return Err(RestoreError::Outdated);
         }
         let counts = check.finish().map_err(RestoreError::State)?;
         Ok(BackupSummary {

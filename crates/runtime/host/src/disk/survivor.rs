@@ -17,6 +17,7 @@
 
 use super::{
     new_log::index_after,
+    outdated,
     table_worker::{RESTORE_BYTES_MAX, RESTORE_ROWS_MAX},
 };
 use base::{LogIndex, NodeId, Now, RecoveredLog, Rng, Row};
@@ -78,7 +79,7 @@ impl Survivor {
         if !place.is_used() {
             return Err(RecoverError::NoNode);
         }
-        let (disk, recovered) = Disk::open(place)?;
+        let (disk, recovered) = Disk::open_checked(place, outdated::refuse)?;
         let identity = recovered.identity.as_deref().ok_or(RecoverError::NeverFormed)?;
         let identity = Identity::decode(identity)?;
         let log = recovered.log;

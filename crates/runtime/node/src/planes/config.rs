@@ -6,9 +6,6 @@ use base::{LogIndex, Now};
 use config::{Command, Config, Effect, Input, Reply};
 use edge::Notification;
 
-/// Protocol version that introduced the rows of [`Config::use_newest_rows`].
-pub(super) const NEWEST_ROWS_PROTOCOL: u16 = 5;
-
 impl Plane for Config {
     type Effect = Effect;
 

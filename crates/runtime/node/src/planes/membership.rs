@@ -28,6 +28,7 @@ impl Plane for Cluster {
             | Command::RunStores { .. } => 2,
             Command::Introduce { .. } => 3,
             Command::FinalizeV5 => 5,
+            Command::FinalizeV6 => 6,
         }
     }
 

@@ -69,7 +69,6 @@ impl Plane for Naming {
 
 impl Planes {
     pub(super) fn pass_members_to_registry(&mut self, now: Now, view: &membership::View) {
-        self.naming.step(now, Input::Protocol(view.protocol));
         let members = || view.members.iter().filter(|member| member.role != Role::None);
         // Before consensus has started, an empty list does not mean that the members were removed.
         if members().next().is_none() {

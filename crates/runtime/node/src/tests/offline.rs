@@ -17,14 +17,14 @@ fn encode(command: Command, requester: Requester) -> Vec<u8> {
     Entry { origin, protocol: command.protocol(), command, requester }.encode()
 }
 
-fn audited_publish(content: &str, protocol: u16) -> Vec<u8> {
+fn audited_publish(content: &str) -> Vec<u8> {
     let waiter = Waiter { to: NO_CLIENT, id: RequestId(1) };
     let action = Action::publish(config_key("a"), content.into(), None, DetailsPatch::default());
     let request = config::Request::write(action, Author::default());
     let mut plane = Config::new(config::Settings::default());
     plane.step(Now::START, config::Input::Request { from: waiter.to, id: waiter.id, request });
     let Some(config::Output::Propose { command, .. }) = plane.poll() else { panic!("no proposal") };
-    let command = Command::Config(command.for_protocol(protocol));
+    let command = Command::Config(command);
 
     let mut audited = AuditedRequests::default();
     let event = Event::new(Category::Config, "config.publish", config_key("a"));
@@ -41,28 +41,10 @@ fn replayed_webhook_events_have_the_indexes_of_their_entries() {
     let subscribe = webhook::Command::Subscribe { node: NodeId(2), subscriptions };
     let entry = encode(Command::Webhooks(subscribe), Requester::default());
     state.apply(LogIndex(1), &entry).expect("an entry");
-    for (index, content, protocol) in [(2_u64, "one", 4), (3, "two", 5)] {
-        let entry = audited_publish(content, protocol);
+    for (index, content) in [(2_u64, "one"), (3, "two")] {
+        let entry = audited_publish(content);
         let rows = state.apply(LogIndex(index), &entry).expect("an entry");
         let event_key = [index.to_be_bytes().as_slice(), b"chat".as_slice()].concat();
         assert!(rows.iter().any(|row| row.key == event_key), "entry {index}");
     }
-}
-
-#[test]
-fn first_row_of_protocol_5_explains_a_failed_rollback() {
-    let mut state = OfflineState::default();
-    state.finish_restore().expect("there are no rows");
-    let mut first_row = |index: u64, protocol: u16| {
-        let entry = audited_publish(&index.to_string(), protocol);
-        let rows = state.apply(LogIndex(index), &entry).expect("an entry");
-        rows.into_iter().min_by_key(|row| (row.table, row.key.clone())).expect("a row")
-    };
-    let is_notice = |key: &[u8]| String::from_utf8_lossy(key).contains("a newer build wrote");
-    assert!(!is_notice(&first_row(1, 4).key), "a rollback is still possible");
-    let notice = first_row(2, 5);
-    assert!(is_notice(&notice.key));
-    assert_eq!(notice.table, crate::RESTORED_TABLES.start);
-    assert!(!is_notice(&first_row(3, 5).key), "it is written once");
-    OfflineState::default().restore(vec![notice]).expect("this build skips it");
 }

@@ -1,5 +1,7 @@
 //! Scripts with one node, which is the only voter.
 
+mod old_entries;
+
 use super::{address, config_key, instance, published, replied, service};
 use crate::{DiskJob, InitialSecrets, Input, Node, Notice, Output, Recovered, Settings, consensus};
 use base::{

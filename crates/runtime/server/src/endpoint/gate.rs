@@ -45,8 +45,6 @@ pub(crate) enum Declined {
     NotServing,
     #[error("the primary's node has too many connections")]
     Full,
-    #[error("relaying begins once the upgrade is finalized")]
-    NotFinalized,
     #[error("no connection to the primary's peer port: {}", .0.label())]
     Unreachable(#[from] PeerError),
 }

@@ -30,9 +30,6 @@ use std::{net::IpAddr, time::Duration};
 use store::endpoint::client_address;
 use tokio::time::timeout;
 
-/// The first protocol version with these connections.
-const PROTOCOL: u16 = 5;
-
 const SERVING: u8 = 0;
 const NOT_SERVING: u8 = 1;
 const FULL: u8 = 2;
@@ -74,9 +71,6 @@ impl RemoteGate {
     /// Connects to the node of a store.
     pub(crate) async fn dial(peers: &PeerContext, store: StoreName) -> Result<Self, Declined> {
         let view = peers.host.views.cluster().ok_or(PeerError::ClosedHere)?;
-        if view.protocol < PROTOCOL {
-            return Err(Declined::NotFinalized);
-        }
         let mut step = Step::Connect;
         let handshake = Box::pin(async {
             let mut stream =

@@ -85,15 +85,8 @@ fn snapshot_with_another_digest_gets_no_last_piece() {
 }
 
 #[test]
-fn digest_is_rebuilt_after_writes_of_an_older_version() {
+fn digest_of_another_index_prevents_the_start() {
     let sim = filled();
-    apply_without_digest(&sim, 2, &[removal("key-007"), row("large", &"x".repeat(9_000))]);
-    let mut disk = open(&sim).unwrap();
-    read_snapshot(&disk).unwrap();
-    disk.tables.apply_rows(3, &[row("large", "no longer"), removal("key-008")]).unwrap();
-    disk.tables.checkpoint().unwrap();
-    read_snapshot(&disk).unwrap();
-    drop(disk);
-    apply_without_digest(&sim, 3, &[removal("key-009")]);
-    assert!(matches!(open(&sim), Err(Error::Corrupt { .. })), "the new digest is in force");
+    apply_without_digest(&sim, 2, &[]);
+    assert!(matches!(open(&sim), Err(Error::Corrupt { .. })));
 }

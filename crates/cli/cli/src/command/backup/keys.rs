@@ -197,10 +197,7 @@ fn check_target(
         return Err(Failure::new(Exit::Conflict, "not-empty", NOT_RESTORED, why, next));
     }
     for Primary { store, slots, state } in primaries {
-        let Some(capacity) = &state.capacity else {
-            output::message(&format!("note: store {store} is too old to say whether the keys fit"));
-            continue;
-        };
+        let capacity = &state.capacity;
         if capacity.sharded && needs.has_other_databases {
             let why = format!("the backup has keys outside of database 0, but {cache} is sharded");
             let next = "restore in `single` mode, move the keys to database 0, and back up again";

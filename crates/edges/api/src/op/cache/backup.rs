@@ -110,13 +110,13 @@ pub(crate) fn import(request: &mut HttpRequest) -> Result<Plan, Problem> {
         };
         Step::ask(ask::cache::Import { store, piece }, move |cx, replies| {
             let result = only_reply(cx, NOT_RESTORED, &name, replies)?;
-            let capacity = Some(CacheCapacity {
+            let capacity = CacheCapacity {
                 sharded: result.is_sharded,
                 full: result.is_full,
                 memory_bytes_max: result.memory_bytes_max,
                 eviction: result.eviction.to_owned(),
                 disk_bytes_max: result.disk_bytes_max,
-            });
+            };
             json(&CacheBatchResult { history: result.history, keys: result.keys, capacity })
         })
     }))

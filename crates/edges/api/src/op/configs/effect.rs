@@ -2,7 +2,7 @@
 
 use crate::content_diff::{Budget, Compared, Detail, Pair, compare};
 use api_types::{ChangeEffect, ContentSecrets, GrayListeners, ListenerCount};
-use config::{ConfigKey, Details, GrayName, StampedContent, format::Format};
+use config::{ConfigKey, Details, GrayName, StampedContent};
 use edge::Views;
 use std::sync::Arc;
 
@@ -44,8 +44,7 @@ fn ends_rollout(
     let is_plain = |details: &Details| details.encrypted_data_key.is_empty();
     let would_drop_key =
         is_plain(&before.details) && !is_plain(&after.details) && is_plain(&rollout.entry.details);
-    let format = views.cluster().map(|it| Format::of_protocol(it.protocol));
-    before.md5 != after.md5 || (would_drop_key && format.is_some_and(Format::ends_plain_rollout))
+    before.md5 != after.md5 || would_drop_key
 }
 
 /// Fills in how many clients would receive a change. The clients of a running rollout are

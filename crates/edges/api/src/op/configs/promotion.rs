@@ -19,7 +19,7 @@ use access::Action;
 use api_types::{PromotedConfig, Promotion, PromotionPlan, SelectedConfig};
 use base::{Consistency, Demand};
 use choices::Choices;
-use config::{CHANGES_MAX, ConfigKey, NOTE_CHARS_MAX, Refusal, format::OWN_KEYS_PROTOCOL};
+use config::{CHANGES_MAX, ConfigKey, NOTE_CHARS_MAX, Refusal};
 use edge::{Compute, Right, Views};
 use std::sync::Arc;
 use transfer::Transfer;
@@ -28,15 +28,7 @@ use transfer::Transfer;
 const REMARK_CHARS_MAX: usize = NOTE_CHARS_MAX / 2;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
-    let Promotion { from, to, configs, choices, skip } = request.json()?;
-    // Even an empty list comes from a client that could not show the preview.
-    if skip.is_some() {
-        return Err(Problem::invalid(
-            "`skip` is no longer supported",
-            "a promotion now selects keys instead of blocks of lines",
-            "name the keys in `choices`; upgrade the `trine` command, or reload the console",
-        ));
-    }
+    let Promotion { from, to, configs, choices } = request.json()?;
     let namespaces = Namespaces::parse(&from, &to)?;
     let keys = parse_keys(&namespaces, &configs)?;
     let choices = Choices::parse(choices)?;
@@ -82,20 +74,14 @@ fn preview(
     keys: &[[ConfigKey; 2]],
     mut choices: Choices,
 ) -> Result<PromotionPlan, Problem> {
-    let can_mark = views.cluster().is_some_and(|it| it.protocol >= OWN_KEYS_PROTOCOL);
     let mut plan =
-        PromotionPlan { configs: Vec::new(), changes: Vec::new(), can_mark, remark: None };
+        PromotionPlan { configs: Vec::new(), changes: Vec::new(), can_mark: true, remark: None };
     let mut budget = Budget::default();
     for (selected, [source_key, key]) in configs.iter().zip(keys) {
         let source = views.config(source_key).ok_or_else(|| no_config(source_key))?;
         let target = views.config(key);
-        let transfer = Transfer {
-            key,
-            source: &source,
-            target: target.as_deref(),
-            whole: selected.whole,
-            can_mark,
-        };
+        let transfer =
+            Transfer { key, source: &source, target: target.as_deref(), whole: selected.whole };
         budget.take_contents(transfer.pair()).ok_or_else(|| too_large(key))?;
         let (config, change) = transfer.preview(&mut choices, &mut budget);
         plan.configs.push(config);

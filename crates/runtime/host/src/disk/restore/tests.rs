@@ -1,10 +1,10 @@
 use super::*;
-use crate::DiskWorkers;
+use crate::{DiskWorkers, RecoverError, Survivor};
 use storage::{SimDisk, Survivors};
 
-/// Backup in format version 1, from a cluster that had used every kind of replicated state. All
-/// later program versions must be able to restore it.
+/// Backup in format version 1, from a cluster that had used every kind of replicated state.
 const BACKUP: &[u8] = include_bytes!("backup-v1.trine");
+const OUTDATED: &[u8] = include_bytes!("../../../../../../tests/upgrade/backups/0.1.0.backup");
 /// A time after the backup.
 const NOW: Now = Now { unix_ms: 1_900_000_000_000, ..Now::START };
 
@@ -109,4 +109,35 @@ fn restore_crash_leaves_complete_or_refused_disk() {
         }
     }
     assert!(outcomes.iter().all(|count| *count > 0), "{outcomes:?}");
+}
+
+#[test]
+fn outdated_backup_is_refused() {
+    assert!(matches!(verify_backup(OUTDATED), Err(RestoreError::Outdated)));
+}
+
+#[test]
+fn outdated_disk_is_refused_without_a_write() {
+    for has_crashed in [false, true] {
+        let sim = SimDisk::new(Rng::from_seed([1; 32]));
+        let place = || Location::Simulated(sim.clone());
+        let (mut disk, _) = storage::Disk::open(place()).expect("an empty disk");
+        let mut backup = BackupReader::new(OUTDATED);
+        while let Some(part) = backup.next_part().expect("it is complete") {
+            if let BackupPart::Rows(rows) = part {
+                disk.tables.apply_rows(1, &rows).expect("room");
+            }
+        }
+        disk.tables.checkpoint().expect("room");
+        if has_crashed {
+            sim.crash(Survivors::All);
+        }
+        drop(disk);
+
+        let operations = sim.operations();
+        assert!(matches!(DiskWorkers::open(place()), Err(storage::Error::Outdated)));
+        let recovery = Survivor::open(place());
+        assert!(matches!(recovery, Err(RecoverError::Disk(storage::Error::Outdated))));
+        assert_eq!(sim.operations(), operations);
+    }
 }

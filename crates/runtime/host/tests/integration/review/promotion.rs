@@ -170,7 +170,7 @@ fn choice_that_cannot_be_followed_is_an_error() {
     let whole = json!({"configs": [{"data_id": SHOP, "whole": true}], "choices": choices});
     team.fails("ann", &promotion(whole), "no key `url`");
     let blocks = json!({"configs": [{"data_id": SHOP}], "skip": ["91e1fcc3"]});
-    team.fails("ann", &promotion(blocks), "`skip` is no longer supported");
+    team.fails("ann", &promotion(blocks), "unknown field `skip`");
 }
 
 #[test]

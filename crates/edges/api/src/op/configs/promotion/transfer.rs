@@ -20,8 +20,6 @@ pub(super) struct Transfer<'a> {
     pub(super) target: Option<&'a Entry>,
     /// Whether the user has asked to copy the whole content.
     pub(super) whole: bool,
-    /// Whether the cluster can store own keys.
-    pub(super) can_mark: bool,
 }
 
 /// The target after the promotion.
@@ -122,7 +120,7 @@ impl Transfer<'_> {
         choices: &BTreeMap<&str, Choice>,
         existing: &BTreeSet<&str>,
     ) -> BTreeSet<Arc<str>> {
-        let Some(entry) = self.target.filter(|_| self.can_mark) else { return BTreeSet::new() };
+        let Some(entry) = self.target else { return BTreeSet::new() };
         let kept =
             choices.iter().filter(|(_, choice)| **choice == Choice::Keep).map(|(key, _)| *key);
         kept.filter(|key| existing.contains(key) && !entry.details.own_keys.contains(key))
@@ -168,7 +166,7 @@ impl Transfer<'_> {
 
     fn change(&self, Outcome { content, marks }: Outcome, details: DetailsPatch) -> PlannedChange {
         let ConfigKey { namespace, group, data_id } = self.key.clone();
-        let marked = self.target.filter(|_| self.can_mark).map(|it| it.details.own_keys.to_vec());
+        let marked = self.target.map(|it| it.details.own_keys.to_vec());
         PlannedChange {
             namespace: Some(namespace),
             group: Some(group),
@@ -184,37 +182,6 @@ impl Transfer<'_> {
             // A key that is marked after the preview must keep its mark and its value.
             cas_own_keys: marked,
             ..PlannedChange::default()
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::tests::fake::entry;
-    use api_types::KeyChoice;
-
-    /// A change that names own keys would be rejected, and 0.1.0 could not read it.
-    #[test]
-    fn kept_key_is_only_left_out_before_the_finalization() {
-        let [source, target] = ["a: 2\nurl: dev\n", "a: 1\nurl: prod\n"].map(|it| entry(1, it));
-        let key = ConfigKey { data_id: "app.yaml".into(), ..target.key.clone() };
-        for can_mark in [false, true] {
-            let keep = KeyChoice { config: None, key: "url".into(), choice: Choice::Keep };
-            let mut choices = Choices::parse(vec![keep]).expect("one choice");
-            let transfer = Transfer {
-                key: &key,
-                source: &source,
-                target: Some(&target),
-                whole: false,
-                can_mark,
-            };
-            let (config, change) = transfer.preview(&mut choices, &mut Budget::default());
-            let change = change.expect("a change");
-            assert_eq!(change.content.as_deref(), Some("a: 2\nurl: prod\n"));
-            let marks =
-                [config.keys[1].marks, change.own_keys.is_some(), change.cas_own_keys.is_some()];
-            assert_eq!(marks, [can_mark; 3]);
         }
     }
 }

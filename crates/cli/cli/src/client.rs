@@ -1,5 +1,6 @@
 //! HTTP client for Trine's own API. Each request uses a new connection.
 
+mod dev_fallback;
 mod download;
 mod events;
 #[cfg(test)]
@@ -33,7 +34,7 @@ use std::{
     io::IsTerminal,
     net::SocketAddr,
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicUsize, Ordering},
     },
     time::Duration,
@@ -135,6 +136,9 @@ pub(crate) struct Client {
     /// Position of the server that is tried first. It is shared by clones, so a dead server costs
     /// time only once.
     current: Arc<AtomicUsize>,
+    /// The lab's port of `trine dev`, once it has replaced the default server. `None` if the client
+    /// must stay with its servers.
+    dev_fallback: Option<Arc<OnceLock<Server>>>,
     token: Option<String>,
     tls_options: TlsOptions,
     /// `None` for connections without TLS.
@@ -157,7 +161,9 @@ impl Client {
             Some(path) => Some(token::read_token(path)?),
             None => login.as_ref().map(|login| login.token.token.clone()),
         };
-        Self::with_login(global, servers, login, token)
+        let may_fall_back = dev_fallback::is_allowed(global, login.is_some());
+        let client = Self::with_login(global, servers, login, token)?;
+        Ok(Self { dev_fallback: may_fall_back.then(Arc::default), ..client })
     }
 
     /// A client with the token that `trine login` has stored. `None` if there is none.
@@ -181,6 +187,7 @@ impl Client {
         Self {
             servers: addresses.iter().map(|&address| address.into()).collect(),
             current: Arc::new(AtomicUsize::new(first % addresses.len())),
+            dev_fallback: None,
             token: None,
             tls_options: TlsOptions::default(),
             tls: None,
@@ -207,6 +214,7 @@ impl Client {
         Ok(Self {
             servers,
             current: Arc::default(),
+            dev_fallback: None,
             token,
             tls_options,
             tls,
@@ -217,7 +225,7 @@ impl Client {
 
     /// The server that has received the last request, or receives the first.
     fn server(&self) -> &Server {
-        &self.servers[self.current.load(Ordering::Relaxed)]
+        self.lab_in_use().unwrap_or(&self.servers[self.current.load(Ordering::Relaxed)])
     }
 
     pub(crate) fn servers(&self) -> &[Server] {
@@ -257,11 +265,16 @@ impl Client {
 
     fn with_only(&self, server: Server) -> Self {
         let stored = self.stored.without_servers();
-        Self { servers: vec![server], current: Arc::default(), stored, ..self.clone() }
+        Self {
+            servers: vec![server],
+            current: Arc::default(),
+            stored,
+            ..self.clone().without_fallback()
+        }
     }
 
     pub(crate) fn with_token(self, token: String) -> Self {
-        Self { token: Some(token), ..self }
+        Self { token: Some(token), ..self.without_fallback() }
     }
 
     /// The same client with a longer timeout.

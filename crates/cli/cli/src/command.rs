@@ -215,7 +215,7 @@ pub(crate) async fn run(
 /// Client for a command that changes only the node that receives it.
 fn client_of_one_node(global: &GlobalOptions) -> Result<Client, Failure> {
     if global.servers()?.len() == 1 {
-        return Client::new(global);
+        return Client::new(global).map(Client::without_fallback);
     }
     let source = if global.server.is_empty() { "the last login" } else { "--server" };
     let why = format!(

@@ -1,6 +1,6 @@
 //! Tests of the client against a socket with prepared replies.
 
-use super::{Call, Client};
+use super::{Call, Client, dev_fallback};
 use crate::{
     options::GlobalOptions,
     problem::{Exit, Failure},
@@ -221,4 +221,45 @@ fn token_for_tls_never_travels_without_it() {
     assert_eq!(further(&client, "http://n2"), None);
     assert!(client.with_node_at("http://n2").expect("an address").server().uses_tls);
     assert_eq!(client.with_server_at(([127, 0, 0, 1], 1).into()).token, None);
+}
+
+#[test]
+fn fallback_is_only_for_commands_without_server_and_token() {
+    let mut global = Options::parse_from(["trine", "--server", "127.0.0.1:8848"]).global;
+    global.token_file = None;
+    assert!(!dev_fallback::is_allowed(&global, false));
+    global.server.clear();
+    assert!(dev_fallback::is_allowed(&global, false));
+    assert!(!dev_fallback::is_allowed(&global, true));
+    global.token_file = Some("token".into());
+    assert!(!dev_fallback::is_allowed(&global, false));
+}
+
+#[test]
+fn write_falls_back_only_to_the_lab_of_the_dead_node() {
+    for is_own_lab in [true, false] {
+        let lab = testkit::reserve_ports(&[0, 1]);
+        let node = if is_own_lab { lab + 1 } else { 1 };
+        // One document serves as the list of faults, and as the result of the write.
+        let body = serde_json::json!({
+            "lab": format!("127.0.0.1:{lab}"),
+            "nodes": [{ "node": "n1", "state": "killed", "api": format!("127.0.0.1:{node}") }],
+            "cut": [],
+            "changed": true,
+        });
+        let reply = format!("HTTP/1.1 200 OK\r\nconnection: close\r\n\r\n{body}");
+        let mut client = Client::without_login(&[([127, 0, 0, 1], lab + 1).into()], 0);
+        client.dev_fallback = Some(std::sync::Arc::default());
+        let result = block_on(async {
+            let listener = TcpListener::bind(("127.0.0.1", lab)).await.expect("reserved");
+            tokio::spawn(async move {
+                while let Ok((mut stream, _)) = listener.accept().await {
+                    assert_ne!(stream.read(&mut [0; 4096]).await.expect("a request"), 0);
+                    stream.write_all(reply.as_bytes()).await.expect("it listens");
+                }
+            });
+            client.call::<WriteResult>(Call::new(http::Method::PUT, &["v1", "a"])).await
+        });
+        assert_eq!(result.is_ok(), is_own_lab, "{result:?}");
+    }
 }

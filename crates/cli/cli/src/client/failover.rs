@@ -43,7 +43,7 @@ impl Client {
         for tried in 0..count {
             let position = (first + tried) % count;
             self.current.store(position, Ordering::Relaxed);
-            let server = &self.servers[position];
+            let server = self.lab_in_use().unwrap_or(&self.servers[position]);
             match self.attempt(server, call, accept, tried + 1 < count).await {
                 Ok(response) => return Ok(response),
                 Err(Attempt { failure, can_repeat: true }) => failures.push((server, failure)),
@@ -52,7 +52,23 @@ impl Client {
                 }
             }
         }
-        Err(self.stored.explain(most_informative(failures)))
+        let failure = most_informative(failures);
+        if failure.code() == "unreachable"
+            && let Some(lab) = self.fall_back().await
+        {
+            return self.send_to(lab, call, accept).await;
+        }
+        Err(self.stored.explain(failure))
+    }
+
+    pub(super) async fn send_to(
+        &self,
+        server: &Server,
+        call: &Call,
+        accept: Accept,
+    ) -> Result<Response<Incoming>, Failure> {
+        // Boxed, so that this rare case does not enlarge the future of every request.
+        Box::pin(self.attempt(server, call, accept, false)).await.map_err(|attempt| attempt.failure)
     }
 
     async fn attempt(

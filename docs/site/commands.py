@@ -5,12 +5,13 @@
 
     ```sh run                  a script; it must end with exit code 0
     ```console run             commands after `$ `; the lines below each are its output
+    ```sh start                replaces the page's cluster by a `trine dev` with the options in the first line
     ```sh no-run="REASON"      is listed with the reason. Blocks with programs such as `systemctl` need no reason
 
 A comment `<!-- run` … `-->` is a script that readers do not need, for example to write a file.
 A page with the comment `<!-- run with auth -->` gets a cluster with `--auth on`, and begins logged in as its administrator.
 In the output, `…` stands for any text. Times and names of nodes may differ. After `# 40 s later`, a command is repeated
-for that long until the output is right.
+for that long until the output is right. A command that ends with `&` runs for as long as its cluster.
 A Chinese page is not run if it differs from the English one only in its prose and comments, and that one is run.
 """
 
@@ -20,6 +21,7 @@ import pty
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -33,13 +35,20 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.append(str(ROOT / "tests/launcher"))
 from launcher import Process, trine_binary, trine_command
 
-PORTS_IN_PAGES = ("8848", "8858", "8868", "6379", "8847")
+API_PORT = 8848
+LAB_PORT = 8847
+REDIS_PORT = 6379
+PORT_DISTANCE = 10
+# For pages that start no cluster of their own. A replicated cache needs seconds to get its first lease.
+QUICK_START = ("--cache-replicas=0",)
+AUTH = ("--auth=on", "--admin-password-file=password")
 COMMAND_SECONDS_MAX = 60
 # A loaded machine may need more time than the page says.
 PATIENCE_SECONDS = 20
 
 # In lists, blocks are indented.
 BLOCK = re.compile(r"^( *)```(sh|bash|shell|console)\b *([^\n]*)\n(.*?)^\1``` *$|^<!-- run\n(.*?)^-->$", re.M | re.S)
+DEV_OPTIONS = re.compile(r"(?:trine|cargo run --) dev\b([^#\n]*)")
 NO_RUN = re.compile(r'no-run="([^"]+)"')
 ELSEWHERE = re.compile(r"\b(sudo|systemctl|journalctl|ssh|docker|kubectl|helm|cargo)\b")
 LATER = re.compile(r"# (\d+) (?:s later|秒后)")
@@ -77,7 +86,7 @@ class Page:
 
     def script(self) -> list:
         """All that decides the result of a run: the kind of cluster, and the commands with their delays and output."""
-        blocks = [(language, content) for _, language, mark, content in self.blocks() if mark == "run"]
+        blocks = [(language, content) for _, language, mark, content in self.blocks() if mark in ("run", "start")]
         setup = re.findall(r"<!-- run .*-->", self.path.read_text())
         return [setup, *((language, LATER.findall(content), COMMENT.sub("", content)) for language, content in blocks)]
 
@@ -90,37 +99,57 @@ class Page:
 class Server(Process):
     """A `trine dev` on free ports, and a shell in an empty folder that knows the command `trine`."""
 
-    def __init__(self, folder: Path, has_auth: bool = False):
-        options = ["--auth=on", "--admin-password-file=password"] if has_auth else []
+    def __init__(self, folder: Path, options=QUICK_START):
         super().__init__(folder, trine_command("dev", *options))
         self.folder = folder
+        self.jobs = []
         (folder / "bin").mkdir()
         (folder / "bin/trine").symlink_to(trine_binary())
         (folder / "work").mkdir()
         # While n1 is down, commands look for the lab one port below it. Another program may have that port.
-        while int((ports := self.start())[-1]) + 1 != int(ports[0]):
+        while (ports := self.start())[LAB_PORT] + 1 != ports[API_PORT]:
             self.kill()
-        self.ports = dict(zip(PORTS_IN_PAGES, ports, strict=True))
+        self.ports = {str(shown): str(real) for shown, real in ports.items()}
         self.environment = {
             "PATH": f"{folder}/bin:{os.environ['PATH']}",
             "HOME": str(folder),
             "LANG": "C.UTF-8",
             "TERM": "dumb",  # no progress bars
             "NO_COLOR": "1",
-            "TRINE_SERVER": f"http://127.0.0.1:{ports[0]}",
         }
 
-    def start(self) -> list[str]:
-        """Returns the real ports, in the order of those in the pages."""
+    def start(self) -> dict[int, int]:
+        """Returns the real port for each one in the pages."""
         self.spawn()
         message = self.await_ready()
-        addresses = [*(node["api"] for node in message["nodes"]), *message["nodes"][0]["redis"], message["lab"]]
-        return [address.split(":")[1] for address in addresses]
+        addresses = {}
+        for position, node in enumerate(message["nodes"]):
+            addresses[API_PORT + position * PORT_DISTANCE] = node["api"]
+            addresses.update(enumerate(node["redis"], REDIS_PORT + position * PORT_DISTANCE))
+        addresses |= {LAB_PORT: message["lab"], REDIS_PORT: message["redis"]}
+        return {shown: int(address.split(":")[1]) for shown, address in addresses.items()}
+
+    def kill(self):
+        for job in self.jobs:
+            job.kill()
+            job.wait()
+        super().kill()
+
+    def default_server(self) -> str:
+        """Where a command without options would go if the cluster had the ports of the pages: to n1, or else to the lab."""
+        with socket.socket() as probe:
+            is_up = probe.connect_ex(("127.0.0.1", int(self.ports[str(API_PORT)]))) == 0
+        return f"http://127.0.0.1:{self.ports[str(API_PORT if is_up else LAB_PORT)]}"
 
     def run(self, script: str) -> tuple[int, str]:
         """Runs a script in a terminal. Returns its exit code and output, both with the ports of the pages."""
         for shown, real in self.ports.items():
             script = re.sub(rf"\b{shown}\b", real, script)
+        self.environment["TRINE_SERVER"] = self.default_server()
+        if script.endswith(" &"):
+            command = ["bash", "-c", f"exec {script.removesuffix('&')}"]
+            self.jobs.append(subprocess.Popen(command, cwd=self.folder / "work", env=self.environment))
+            return 0, ""
         terminal, shell_side = pty.openpty()
         termios.tcsetwinsize(shell_side, (50, 200))
         shell = subprocess.Popen(
@@ -204,11 +233,19 @@ def run_block(server: Server, page: Page, language: str, content: str):
         raise Mismatch(f"{content.strip()}\n--- exit code {code}\n{output.strip()}")
 
 
+def start_cluster(folder: Path, page: Page, options) -> Server:
+    if "<!-- run with auth -->" not in page.path.read_text():
+        return Server(folder, options)
+    server = Server(folder, [*options, *AUTH])
+    run_block(server, page, "sh", "trine login --password-file ../password")
+    return server
+
+
 def run_page(page: Page, paths: list[Path]) -> Page:
     runnable = []
     for line, language, mark, content in page.blocks():
-        if mark == "run":
-            runnable.append((line, language, content))
+        if mark in ("run", "start"):
+            runnable.append((line, language, mark, content))
         elif reason := NO_RUN.fullmatch(mark):
             page.skipped.append(f"{page.path.relative_to(ROOT)}:{line}: {reason[1]}")
         elif program := ELSEWHERE.search(content):
@@ -222,11 +259,13 @@ def run_page(page: Page, paths: list[Path]) -> Page:
     folder = Path(tempfile.mkdtemp(prefix="manual-"))
     server = None
     try:
-        has_auth = "<!-- run with auth -->" in page.path.read_text()
-        server = Server(folder, has_auth)
-        if has_auth:
-            run_block(server, page, "sh", "trine login --password-file ../password")
-        for line, language, content in runnable:
+        for line, language, mark, content in runnable:
+            if mark == "start":
+                if server:
+                    server.kill()
+                server = start_cluster(folder / str(line), page, DEV_OPTIONS.match(content)[1].split())
+                continue
+            server = server or start_cluster(folder, page, QUICK_START)
             try:
                 run_block(server, page, language, content)
             except Mismatch as mismatch:

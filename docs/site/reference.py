@@ -66,7 +66,7 @@ def metric_families() -> list[tuple[str, str, str]]:
     with tempfile.TemporaryDirectory() as folder:
         server = Server(Path(folder))
         try:
-            with urllib.request.urlopen(f"{server.environment['TRINE_SERVER']}/metrics") as response:
+            with urllib.request.urlopen(f"{server.default_server()}/metrics") as response:
                 page = response.read().decode()
         finally:
             server.kill()

@@ -42,7 +42,9 @@ class Commands(unittest.TestCase):
         cls.dev = launcher.Process(cls.folder, [*EMULATOR, *launcher.trine_command("dev", *options)])
         cls.dev.spawn()
         cls.addClassCleanup(cls.stop_dev)
-        cls.nodes = cls.dev.await_ready()["nodes"]
+        message = cls.dev.await_ready()
+        cls.nodes = message["nodes"]
+        cls.redis_address = message["redis"]
         cls.environment["TRINE_SERVER"] = cls.nodes[0]["api"]
 
     @classmethod
@@ -69,8 +71,8 @@ class Commands(unittest.TestCase):
         if not IS_WINDOWS:
             self.assertEqual((self.folder / file).stat().st_mode & 0o777, 0o600)
 
-    def cache(self, client=redis.Redis, node=0):
-        url = f"redis://{self.nodes[node]['redis'][0]}"
+    def cache(self, client=redis.Redis):
+        url = f"redis://{self.redis_address}"
         return self.enterContext(client.from_url(url, socket_timeout=WAIT_SECONDS_MAX))
 
 
@@ -169,7 +171,7 @@ class DefaultCluster(Commands):
 
 class ShardedCache(Commands):
     def test_replicas_take_over_the_keys_of_a_killed_node(self):
-        self.start_dev("--demo")
+        self.start_dev("--demo", "--cache-cluster=auto")
         keys = [f"key{number}" for number in range(20)]
 
         def is_replicated():

@@ -18,7 +18,7 @@ pub use options::GlobalOptions;
 pub use problem::EXIT_CODES;
 
 use problem::{Exit, Failure};
-use std::process::ExitCode;
+use std::{net::SocketAddr, process::ExitCode};
 
 /// Runs a command and prints its error. `program` defines the whole command line, for completion
 /// and manual pages.
@@ -49,6 +49,14 @@ pub fn run_story(global: &GlobalOptions, verb: StoryVerb) -> ExitCode {
 #[must_use]
 pub fn remembered_servers() -> Vec<String> {
     client::remembered_servers().unwrap_or_default().iter().map(ToString::to_string).collect()
+}
+
+/// Whether commands without options go to this address because nothing names a server.
+#[must_use]
+pub fn is_implicit_server(api: SocketAddr) -> bool {
+    client::Server::default() == api.into()
+        && remembered_servers().is_empty()
+        && std::env::var_os("TRINE_SERVER").is_none()
 }
 
 fn run_to_end(

@@ -50,8 +50,6 @@ const ADDRESS_UNAVAILABLE: u8 = 75;
 /// Pause between two attempts to start on a full disk.
 const FULL_DISK_PAUSE: Duration = Duration::from_secs(3);
 
-const DEV_NODES: u16 = 3;
-
 /// Whether the start message, errors and the log are JSON.
 static IS_JSON: AtomicBool = AtomicBool::new(false);
 
@@ -72,9 +70,11 @@ pub fn use_json() {
         "Accept other nodes on this loopback address [default: 127.0.0.1:7848]"
     )),
     mut_arg("listen_redis", |arg| arg.help(
-        "Serve Redis clients on this loopback address, on the first node [default: 127.0.0.1:6379]"
+        "Serve Redis clients on this loopback address [default: 127.0.0.1:6379]"
     )),
-    mut_arg("cache_cluster", |arg| arg.help("Run a cache for Redis clients [default: single]")),
+    mut_arg("cache_cluster", |arg| arg.help(
+        "Run a cache for Redis clients; with manual, the nodes form a Redis Cluster [default: single, with a replica if there are at least 3 nodes]"
+    )),
     mut_arg("auth", |arg| arg.help("Require a login from clients [default: off]")),
     mut_arg("log_level", |arg| arg.help(
         "Write log lines of this level and above [default: warn]"
@@ -82,10 +82,10 @@ pub fn use_json() {
 )]
 pub struct Dev {
     /// Number of nodes; several form a cluster in this process, with ports 10 apart
-    #[arg(long, value_name = "N", default_value_t = DEV_NODES, value_parser = clap::value_parser!(u16).range(1..=9))]
+    #[arg(long, value_name = "N", default_value_t = dev::FAILOVER_NODES_MIN, value_parser = clap::value_parser!(u16).range(1..=9))]
     nodes: u16,
-    /// Fill the cluster with a small shop: services with live instances, configs, keys in a sharded
-    /// cache, and a lock
+    /// Fill the cluster with a small shop: services with live instances, configs, cache keys and a
+    /// lock
     #[arg(long, conflicts_with_all = ["data", "import"])]
     demo: bool,
     #[command(flatten)]
@@ -118,9 +118,7 @@ pub fn dev(dev: Dev) -> ExitCode {
     // Without an explicit `--listen-redis` the cache is optional, so that `trine dev` also starts
     // when a local Redis already uses the default port.
     let cache_is_optional = flags.listen_redis.is_none();
-    let shows_failover = dev.demo && dev.nodes >= DEV_NODES;
-    let cache = if shows_failover { CacheCluster::Auto } else { CacheCluster::Single };
-    let flags = dev::with_defaults(flags, cache);
+    let flags = dev::with_defaults(flags, dev.nodes);
     if let Err(advice) = dev::check_consistency(&flags, dev.nodes) {
         return fail(INVALID_SETTINGS, "the settings are invalid", advice);
     }

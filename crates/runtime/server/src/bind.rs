@@ -6,7 +6,7 @@ use crate::{
     http::listener::HttpListener,
     name_server::NameServer,
     peer::Tls,
-    resp::CacheListener,
+    resp::{CacheListener, NodesFileInMemory},
     server::random_seed,
     settings::cluster::{PEER_PORT, format_address},
     settings::stores::StoreNumber,
@@ -210,6 +210,20 @@ impl BoundServer {
         self.peer.as_ref()?.local_addr().ok()
     }
 
+    /// Addresses of the first store for clients and for the cluster bus, if it has a bus.
+    #[must_use]
+    pub fn store_and_bus(&self) -> Option<[SocketAddr; 2]> {
+        let store = self.cache.first()?;
+        Some([store.address, store.bus_address()?])
+    }
+
+    /// Gives the first store the nodes file to use unless a data directory has one.
+    pub fn set_nodes_file(&mut self, file: Option<NodesFileInMemory>) {
+        if let Some(store) = self.cache.first_mut() {
+            store.nodes_file = file;
+        }
+    }
+
     /// Settings that open the same ports again: they have the assigned ports instead of port 0.
     /// Several stores keep port 0, because the settings can only describe successive ports for
     /// them.
@@ -229,6 +243,11 @@ impl BoundServer {
                 ListenerKind::Redis | ListenerKind::Bus => continue,
             };
             *setting = Some(address);
+        }
+        if let [store] = &self.cache[..]
+            && let Some(bus) = store.bus_address()
+        {
+            settings.cache.bus.port = bus.port();
         }
         settings
     }

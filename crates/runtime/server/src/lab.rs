@@ -4,8 +4,10 @@
 //! origins, and admits only administrators if the server requires a login. [`LabListener`] serves
 //! the same routes on a port that belongs to no node.
 
+mod balancer;
 mod listener;
 
+pub use balancer::RedisBalancer;
 pub use listener::{LabListener, LabNode};
 
 use crate::{

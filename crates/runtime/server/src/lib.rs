@@ -68,12 +68,13 @@ pub use bind::{BoundServer, bind, bind_cluster};
 pub use check::check;
 pub use dialer::{DialFuture, Dialer, TcpDialer};
 pub use edge::ListenerKind;
-pub use lab::{LabError, LabFuture, LabListener, LabNode, LabRequest, LabRoutes};
+pub use lab::{LabError, LabFuture, LabListener, LabNode, LabRequest, LabRoutes, RedisBalancer};
 pub use log_queue::{LineKind, LogQueue};
 pub use nacos_console::NacosConsoleError;
 pub use peer::PeerCertificates;
 pub use platform::raise_open_files_limit;
 pub use purge::set_purge_thread;
+pub use resp::NodesFileInMemory;
 pub use server::{RunningServer, SettingsSource, StartError, new_password, start};
 pub use settings::{
     Auth, Flags, Listen, LogFormat, LogLevel, Settings, SettingsError,

@@ -23,6 +23,7 @@ mod task;
 mod turn_meter;
 
 pub(crate) use bus::NODES_FILE;
+pub use bus::NodesFileInMemory;
 pub(crate) use metrics::CacheMetrics;
 pub(crate) use operators::pass_operator_requests;
 pub(crate) use socket::TLS_HANDSHAKE;

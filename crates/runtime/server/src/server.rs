@@ -455,13 +455,17 @@ impl RunningServer {
         &self.span
     }
 
-    /// This node, for a `LabListener`.
+    /// This node, for a `LabListener` or a `RedisBalancer`.
     ///
     /// # Panics
     /// Never, because the start has created the state.
     #[must_use]
     pub fn lab_node(&self) -> LabNode {
-        LabNode { shared: self.shared.clone().expect("set by the start"), api: self.api }
+        LabNode {
+            shared: self.shared.clone().expect("set by the start"),
+            api: self.api,
+            redis_primary: self.redis_primary,
+        }
     }
 
     /// Whether the node serves clients.

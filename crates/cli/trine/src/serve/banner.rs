@@ -1,10 +1,12 @@
 //! Messages on standard output when a node is ready.
 
+use super::dev::{FAILOVER_NODES_MIN, OwnAddresses};
 use base::Engine;
 use serde_json::json;
-use server::{Auth, RunningServer, Settings};
+use server::{Auth, CacheCluster, RunningServer, Settings};
 use std::{
     io::Write,
+    iter::once,
     net::{Ipv4Addr, SocketAddr},
     path::Path,
     sync::atomic::Ordering,
@@ -24,14 +26,15 @@ pub(super) fn dev(
     settings: &[Settings],
     nodes: &[&RunningServer],
     shared_password: Option<&str>,
-    lab: SocketAddr,
+    own: OwnAddresses,
+    has_demo: bool,
     elapsed: Duration,
 ) {
     let (first, version) = (&settings[0], env!("CARGO_PKG_VERSION"));
     let generated = nodes[0].take_generated_password();
     let password = shared_password.or(generated.as_deref()).filter(|_| needs_password(first));
     if super::IS_JSON.load(Ordering::Relaxed) {
-        return print_json(nodes, password, Some(lab));
+        return print_json(nodes, password, Some(own));
     }
     if let [_] = nodes {
         print_line!("\n  trine {version}  one node, {}\n", data_location(first.data.as_deref()));
@@ -40,12 +43,23 @@ pub(super) fn dev(
         print_line!("\n  trine {version}  {} nodes in this process, {data}\n", nodes.len());
     }
     let url = nodes[0].api.map(|api| format!("{}://{api}", scheme(first)));
-    if let Some(url) = &url {
-        print_line!("  console   {url}/");
+    match &url {
+        // The lab's port outlives every node, but has no TLS.
+        Some(url) if first.tls.is_some() => print_line!("  console   {url}/"),
+        Some(_) => print_line!("  console   http://{}/", own.lab),
+        None => {}
     }
-    print_line!("  lab       {}   (watch Raft, Distro and gossip, and break them)", lab_page(lab));
+    print_line!(
+        "  lab       {}   (watch Raft, Distro and gossip, and break them)",
+        lab_page(own.lab)
+    );
     print_addresses("nacos", nodes.iter().filter_map(|node| node.api), "Nacos clients");
-    print_addresses("redis", nodes.iter().filter_map(|node| node.redis()), "Redis clients");
+    let stores = nodes.iter().filter_map(|node| node.redis());
+    match (own.redis, first.cache.cluster) {
+        (Some(redis), _) => print_addresses("redis", once(redis), "Redis clients"),
+        (None, CacheCluster::Single) => print_addresses("redis", stores, "Redis clients"),
+        (None, _) => print_addresses("redis", stores, "Redis Cluster clients"),
+    }
     print_addresses("dns", nodes.iter().filter_map(|node| node.dns), "resolvers");
     print_addresses("metrics", nodes.iter().filter_map(|node| node.metrics), "Prometheus");
     if nodes[0].engine() != Engine::Raft {
@@ -62,6 +76,31 @@ pub(super) fn dev(
         print_line!("  note      commands go to {servers}: use --server, or `trine logout`");
     }
     print_line!("\n  ready in {} ms. Press Ctrl-C to stop.\n", elapsed.as_millis());
+    if has_demo && nodes.len() >= FAILOVER_NODES_MIN.into() {
+        print_experiments(nodes[0], own.lab);
+    }
+}
+
+/// Suggests one experiment for each protocol, as commands that can be pasted in this order.
+fn print_experiments(first: &RunningServer, lab: SocketAddr) {
+    // After `cargo run`, the program is not on the `PATH`.
+    let mut trine = std::env::args_os().next().unwrap_or_default().display().to_string();
+    if !first.api.is_some_and(cli::is_implicit_server) {
+        trine += &format!(" --server {lab}");
+    }
+    let node = first.name();
+    print_line!("  Try these in another terminal, and watch the console:\n");
+    print_line!(
+        "  # {}: without {node}, the majority still accepts a config",
+        first.engine().title()
+    );
+    print_line!("  {trine} lab kill {node}");
+    print_line!("  {trine} config put hello --content world\n");
+    print_line!("  # Gossip: the others suspect {node}, and then agree that it is down");
+    print_line!("  {trine} cluster members\n");
+    print_line!("  # Distro: {node} returns, and gets the live instances from its peers");
+    print_line!("  {trine} lab start {node}");
+    print_line!("  {trine} instance list orders\n");
 }
 
 fn print_addresses(label: &str, addresses: impl Iterator<Item = SocketAddr>, users: &str) {
@@ -125,7 +164,7 @@ fn lab_page(address: SocketAddr) -> String {
 }
 
 /// Prints the start message for `-o json`, on one line.
-fn print_json(nodes: &[&RunningServer], password: Option<&str>, lab: Option<SocketAddr>) {
+fn print_json(nodes: &[&RunningServer], password: Option<&str>, own: Option<OwnAddresses>) {
     let describe = |node: &&RunningServer| {
         json!({
             "node": node.name(),
@@ -138,11 +177,12 @@ fn print_json(nodes: &[&RunningServer], password: Option<&str>, lab: Option<Sock
             "redis": node.store_addresses().collect::<Vec<_>>(),
         })
     };
-    let nodes: Vec<_> = nodes.iter().map(describe).collect();
+    let described: Vec<_> = nodes.iter().map(describe).collect();
     let version = env!("CARGO_PKG_VERSION");
-    let mut message = json!({ "version": version, "nodes": nodes, "admin_password": password });
-    if let Some(lab) = lab {
-        message["lab"] = json!(lab);
+    let mut message = json!({ "version": version, "nodes": described, "admin_password": password });
+    if let Some(own) = own {
+        message["lab"] = json!(own.lab);
+        message["redis"] = json!(own.redis.or_else(|| nodes[0].redis()));
     }
     print_line!("{message}");
 }

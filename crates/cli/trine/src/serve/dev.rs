@@ -6,6 +6,7 @@
 mod faults;
 mod network;
 mod nodes;
+mod redis_cluster;
 
 pub use faults::FaultControl;
 
@@ -14,8 +15,8 @@ use crate::platform::Signals;
 use api_types::LAB_PORT_OFFSET;
 use nodes::Nodes;
 use server::{
-    Auth, BoundServer, CacheCluster, Flags, LabListener, Listen, RunningServer, Settings,
-    StartError,
+    Auth, BoundServer, CacheCluster, Flags, LabListener, Listen, ListenerKind, RedisBalancer,
+    RunningServer, Settings, StartError,
 };
 use std::{net::SocketAddr, process::ExitCode};
 use tokio::sync::Notify;
@@ -24,15 +25,30 @@ use tokio::sync::Notify;
 const PORT_DISTANCE: u16 = 10;
 /// Default name of the first node. The others are `n2`, `n3` and so on.
 const FIRST_NAME: &str = "n1";
+/// The smallest cluster that survives the loss of a node.
+pub(super) const FAILOVER_NODES_MIN: u16 = 3;
 
-/// Sets the defaults of `trine dev`. The help of `Dev` describes them. `cache` is the default mode
-/// of the cache.
-pub(super) fn with_defaults(mut flags: Flags, cache: CacheCluster) -> Flags {
+/// The addresses that belong to the process, and so stay open while nodes are down.
+#[derive(Clone, Copy)]
+pub(super) struct OwnAddresses {
+    pub(super) lab: SocketAddr,
+    /// Only for a replicated cache in `single` mode.
+    pub(super) redis: Option<SocketAddr>,
+}
+
+/// Sets the defaults of `trine dev`. The help of `Dev` describes them.
+pub(super) fn with_defaults(mut flags: Flags, nodes: u16) -> Flags {
     flags.memory.get_or_insert(flags.data.is_none());
     flags.listen_api.get_or_insert_with(|| "127.0.0.1:8848".to_owned());
     flags.listen_peer.get_or_insert_with(|| "127.0.0.1:7848".to_owned());
-    if *flags.cache_cluster.get_or_insert(cache) != CacheCluster::Off {
+    let mode = *flags.cache_cluster.get_or_insert(CacheCluster::Single);
+    if mode != CacheCluster::Off {
         flags.listen_redis.get_or_insert_with(|| "127.0.0.1:6379".to_owned());
+    }
+    // A linearizable cache has a higher default, and a replica of another server can have none.
+    let has_own_replication = flags.is_cache_linearizable() || flags.cache_replica_of.is_some();
+    if mode == CacheCluster::Single && nodes >= FAILOVER_NODES_MIN && !has_own_replication {
+        flags.cache_replicas.get_or_insert(1);
     }
     flags.name.get_or_insert_with(|| FIRST_NAME.to_owned());
     flags.auth.get_or_insert(Auth::Off);
@@ -57,6 +73,9 @@ pub(super) fn check_consistency(flags: &Flags, nodes: u16) -> Result<(), &'stati
 /// # Errors
 /// A message for the user, if some settings cannot be combined.
 pub(super) fn node_settings(base: &Settings, nodes: u16) -> Result<Vec<Settings>, String> {
+    if base.cache.cluster == CacheCluster::Manual {
+        redis_cluster::check(base, nodes.into())?;
+    }
     if nodes == 1 {
         return Ok(vec![base.clone()]);
     }
@@ -78,15 +97,16 @@ fn settings_of_node(base: &Settings, node: u16) -> Result<Settings, String> {
     let Listen { api, grpc, peer, metrics, console, dns } = &mut settings.listen;
     let addresses = [api, grpc, peer, metrics, console, dns];
     for address in addresses.into_iter().flatten() {
-        *address = shift_port(*address, node * PORT_DISTANCE)?;
+        address.set_port(shift_port(address.port(), node * PORT_DISTANCE)?);
     }
     if node > 0 {
         let cache = &mut settings.cache;
-        if cache.has_map() {
+        if cache.has_map() || cache.cluster == CacheCluster::Manual {
             let distance = PORT_DISTANCE.max(cache.stores);
             for address in [&mut cache.listen, &mut cache.listen_primary].into_iter().flatten() {
-                *address = shift_port(*address, node * distance)?;
+                address.set_port(shift_port(address.port(), node * distance)?);
             }
+            cache.bus.port = shift_port(cache.bus.port, node * distance)?;
         } else {
             cache.cluster = CacheCluster::Off;
         }
@@ -101,14 +121,13 @@ fn settings_of_node(base: &Settings, node: u16) -> Result<Settings, String> {
     Ok(settings)
 }
 
-fn shift_port(address: SocketAddr, by: u16) -> Result<SocketAddr, String> {
-    if address.port() == 0 {
-        return Ok(address);
+fn shift_port(port: u16, by: u16) -> Result<u16, String> {
+    if port == 0 {
+        return Ok(0);
     }
-    let port = address.port().checked_add(by).ok_or_else(|| {
-        format!("port {} + {by} for another node is above 65535: use a lower port", address.port())
-    })?;
-    Ok(SocketAddr::new(address.ip(), port))
+    port.checked_add(by).ok_or_else(|| {
+        format!("port {port} + {by} for another node is above 65535: use a lower port")
+    })
 }
 
 /// Runs the nodes until a stop signal.
@@ -121,7 +140,7 @@ pub(super) async fn serve(mut settings: Vec<Settings>, has_demo: bool) -> ExitCo
             return fail(NOT_STARTED, "signal handlers cannot be installed", &error.to_string());
         }
     };
-    let (mut nodes, lab, password) = match start(&mut settings).await {
+    let (mut nodes, own, password) = match start(&mut settings).await {
         Ok(started) => started,
         Err(code) => return code,
     };
@@ -130,7 +149,7 @@ pub(super) async fn serve(mut settings: Vec<Settings>, has_demo: bool) -> ExitCo
         nodes.ready().await.map_err(|halt| fail_halted(&halt))?;
         let running: Vec<_> = nodes.running().collect();
         let _demo = if has_demo { Some(start_demo(&running).await?) } else { None };
-        banner::dev(&settings, &running, password.as_deref(), lab, started.elapsed());
+        banner::dev(&settings, &running, password.as_deref(), own, has_demo, started.elapsed());
         nodes.run_orders(&hangup).await.map_err(|halt| fail_halted(&halt))
     };
     tokio::select! {
@@ -176,20 +195,51 @@ async fn bind(settings: &mut [Settings]) -> Result<(Vec<BoundServer>, Option<Str
     Ok((server::bind_cluster(settings.to_vec()).await?, password))
 }
 
-/// Starts the nodes and the lab. Also returns the lab's address, and a generated password that no
+/// Starts the nodes, and serves the process's own ports. Also returns a generated password that no
 /// node will report.
-async fn start(settings: &mut [Settings]) -> Result<(Nodes, SocketAddr, Option<String>), ExitCode> {
+async fn start(
+    settings: &mut [Settings],
+) -> Result<(Nodes, OwnAddresses, Option<String>), ExitCode> {
     let failed =
         |error: StartError| fail(NOT_STARTED, "the nodes did not start", &with_advice(&error));
+    let balancer = open_balancer(settings).await.map_err(failed)?;
     let (mut bound, shared_password) = Box::pin(bind(settings)).await.map_err(failed)?;
     let lab = open_lab(bound[0].settings_with_ports().listen.api).await.map_err(|error| {
         failed(StartError::System { resource: "a port for the lab", problem: error.to_string() })
     })?;
     let password = import::prepare_dev(&mut bound).await?.or(shared_password);
-    let address = lab.address;
-    let nodes = Box::pin(Nodes::start(bound, address)).await.map_err(failed)?;
+    let own = OwnAddresses { lab: lab.address, redis: balancer.as_ref().map(|it| it.address) };
+    let nodes = Box::pin(Nodes::start(bound, own.lab)).await.map_err(failed)?;
     tokio::spawn(lab.serve(nodes.routes.clone(), Some(nodes.front())));
-    Ok((nodes, address, password))
+    if let Some(balancer) = balancer {
+        tokio::spawn(balancer.serve(nodes.backends(), settings[0].limits.clone()));
+    }
+    Ok((nodes, own, password))
+}
+
+/// Takes the Redis port from the first node if the cache is one store with replicas, because its
+/// clients know only one address. The stores and their primary endpoints get free ports.
+async fn open_balancer(nodes: &mut [Settings]) -> Result<Option<RedisBalancer>, StartError> {
+    let cache = &nodes[0].cache;
+    let is_needed = cache.cluster == CacheCluster::Single && cache.has_map();
+    let Some(address) = cache.listen.filter(|_| is_needed) else { return Ok(None) };
+    let free_port = SocketAddr::new(address.ip(), 0);
+    let opened = match RedisBalancer::bind(address).await {
+        Err(error) if cache.is_optional => {
+            tracing::warn!(%address, %error, "the cache uses another port");
+            RedisBalancer::bind(free_port).await
+        }
+        opened => opened,
+    };
+    for Settings { cache, .. } in nodes {
+        cache.listen = Some(free_port);
+        cache.listen_primary.get_or_insert(free_port);
+    }
+    opened.map(Some).map_err(|source| StartError::Listen {
+        address,
+        kind: ListenerKind::Redis,
+        source,
+    })
 }
 
 /// Opens the lab's port beside the API of the first node, where the command line looks for it, or
@@ -209,7 +259,7 @@ mod tests {
     use std::path::Path;
 
     fn base(flags: Flags) -> Settings {
-        Settings::resolve(with_defaults(flags, CacheCluster::Single), None).expect("valid")
+        Settings::resolve(with_defaults(flags, 3), None).expect("valid")
     }
 
     #[test]
@@ -240,15 +290,18 @@ mod tests {
     }
 
     #[test]
-    fn only_a_replicated_cache_has_stores_on_every_node() {
-        let ports = |mode| {
-            let base = base(Flags { cache_cluster: Some(mode), ..Flags::default() });
+    fn only_a_replicated_or_sharded_cache_has_stores_on_every_node() {
+        let ports = |mode, cache_replicas| {
+            let base =
+                base(Flags { cache_cluster: Some(mode), cache_replicas, ..Flags::default() });
             let caches = node_settings(&base, 3).expect("valid").into_iter().map(|node| node.cache);
             let running = caches.filter(|cache| cache.cluster == mode);
             running.map(|cache| cache.listen.expect("open").port()).collect::<Vec<_>>()
         };
-        assert_eq!(ports(CacheCluster::Single), [6379]);
-        assert_eq!(ports(CacheCluster::Auto), [6379, 6389, 6399]);
+        assert_eq!(ports(CacheCluster::Single, Some(0)), [6379]);
+        assert_eq!(ports(CacheCluster::Single, None).len(), 3);
+        assert_eq!(ports(CacheCluster::Auto, None), [6379, 6389, 6399]);
+        assert_eq!(ports(CacheCluster::Manual, None), [6379, 6389, 6399]);
     }
 
     #[test]
@@ -260,8 +313,8 @@ mod tests {
 
     #[test]
     fn port_shift_keeps_port_0_and_rejects_overflow() {
-        assert_eq!(shift_port(SocketAddr::from(([127, 0, 0, 1], 0)), 20).map(|a| a.port()), Ok(0));
-        let error = shift_port(SocketAddr::from(([127, 0, 0, 1], 65_530)), 10).expect_err("none");
+        assert_eq!(shift_port(0, 20), Ok(0));
+        let error = shift_port(65_530, 10).expect_err("none");
         assert!(error.contains("65530 + 10"), "{error}");
     }
 

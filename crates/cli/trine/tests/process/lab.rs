@@ -1,5 +1,6 @@
 //! The routes under `/v1/lab/`: where they exist, and who may use them.
 
+mod cache;
 mod demo;
 mod faults;
 mod stories;

@@ -6,7 +6,7 @@ use crate::harness::{Home, Server, wait_until};
 /// Starts three nodes in one process. The password of the administrator is in the file `first`.
 fn start(home: &Home) -> Server {
     home.write("first", "first-Pa55");
-    let listen = "--listen-api 127.0.0.1:0 --listen-peer 127.0.0.1:0";
+    let listen = "--listen-api 127.0.0.1:0 --listen-peer 127.0.0.1:0 --cache-cluster off";
     Server::start(home, &format!("dev --auth on --data data --admin-password-file first {listen}"))
 }
 

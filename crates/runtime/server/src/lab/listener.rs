@@ -42,6 +42,7 @@ pub struct LabListener {
 pub struct LabNode {
     pub(crate) shared: watch::Receiver<SharedState>,
     pub(crate) api: Option<SocketAddr>,
+    pub(crate) redis_primary: Option<SocketAddr>,
 }
 
 /// State shared by all connections.

@@ -5,6 +5,7 @@ mod nodes_file;
 
 pub(crate) use nodes_file::NODES_FILE;
 pub(super) use nodes_file::NodesFileError;
+pub use nodes_file::NodesFileInMemory;
 
 use super::{Mailbox, notices::NoticeLog};
 use crate::{BusSettings, Dialer, accept::FailureLog, clock::Clock, phase::Phase, spawn::spawn_in};
@@ -36,6 +37,7 @@ pub(super) struct BusTask {
     commanded: Arc<Notify>,
     links: Links,
     nodes_file: Option<NodesFileOnDisk>,
+    in_memory: Option<NodesFileInMemory>,
     /// The running lookup of the nodes' addresses.
     lookup: JoinSet<Vec<IpAddr>>,
     store: Mailbox,
@@ -49,6 +51,7 @@ pub(super) struct PreparedBus {
     listener: std::net::TcpListener,
     commanded: Arc<Notify>,
     nodes_file: Option<NodesFileOnDisk>,
+    in_memory: Option<NodesFileInMemory>,
 }
 
 impl PreparedBus {
@@ -57,7 +60,7 @@ impl PreparedBus {
         self.bus.shared()
     }
 
-    /// Reads the nodes file in `directory`, if there is one.
+    /// Reads the nodes file in `directory`, or else the one `in_memory`, if there is one.
     ///
     /// # Errors
     /// If the file is damaged or cannot be read.
@@ -66,11 +69,13 @@ impl PreparedBus {
         client_port: u16,
         settings: &BusSettings,
         directory: Option<&Path>,
+        in_memory: Option<NodesFileInMemory>,
         clock: Clock,
         rng: Rng,
     ) -> Result<Self, NodesFileError> {
         let nodes_file = directory.map(NodesFileOnDisk::open).transpose()?;
-        let content = nodes_file.as_ref().and_then(|file| file.content.as_ref());
+        let on_disk = nodes_file.as_ref().and_then(|file| file.content.clone());
+        let content = on_disk.or_else(|| in_memory.as_ref().map(NodesFileInMemory::read));
         let own_port = listener.local_addr().map_or(0, |address| address.port());
         let announce = NodeAddress {
             ip: settings.announced_ip,
@@ -83,11 +88,11 @@ impl PreparedBus {
             announce_hostname: settings.announced_hostname.clone(),
             ..slots::Settings::new(announce)
         };
-        let bus = Bus::new(bus, content, clock.now(), rng);
+        let bus = Bus::new(bus, content.as_ref(), clock.now(), rng);
         tracing::info!(id = %bus.id(), port = own_port, "cluster bus opened");
         let (commanded, waker) = crate::waker::notify_one();
         let bus = BusHost::new(clock.instant(), bus, settings.allow.clone(), waker);
-        Ok(Self { bus, listener, commanded, nodes_file })
+        Ok(Self { bus, listener, commanded, nodes_file, in_memory })
     }
 
     /// # Errors
@@ -107,6 +112,7 @@ impl PreparedBus {
             listener: TcpListener::from_std(self.listener)?,
             commanded: self.commanded,
             nodes_file: self.nodes_file,
+            in_memory: self.in_memory,
             lookup: JoinSet::new(),
             store,
             rejected: FailureLog::default(),
@@ -167,6 +173,8 @@ impl BusTask {
             BusOutput::Save { text, sync } => {
                 if let Some(file) = &mut self.nodes_file {
                     file.replace(text, sync).await;
+                } else if let Some(file) = &self.in_memory {
+                    file.replace(&text);
                 }
                 self.bus.step(self.clock.now(), BusInput::Saved);
             }

@@ -12,8 +12,8 @@ mod slow_clients;
 mod stop;
 
 use super::{
-    CacheState, Mail, Mailbox, StoreSettings, connection::Connection, metrics::CacheMetrics,
-    node_mail::NodeMail, primary::PrimarySocket, turn_meter::TurnMeter,
+    CacheState, Mail, Mailbox, NodesFileInMemory, StoreSettings, connection::Connection,
+    metrics::CacheMetrics, node_mail::NodeMail, primary::PrimarySocket, turn_meter::TurnMeter,
 };
 use crate::{
     CachePersist, Dialer,
@@ -59,6 +59,8 @@ pub(crate) struct CacheListener {
     pub(crate) address: SocketAddr,
     /// Listener for other stores of a Redis Cluster.
     pub(super) bus: Option<std::net::TcpListener>,
+    /// See [`crate::BoundServer::set_nodes_file`].
+    pub(crate) nodes_file: Option<NodesFileInMemory>,
 }
 
 impl CacheListener {
@@ -72,7 +74,11 @@ impl CacheListener {
         socket.set_nonblocking(true)?;
         crate::bind::configure_listener(&socket)?;
         let address = socket.local_addr()?;
-        Ok(Self { socket, address, bus: None })
+        Ok(Self { socket, address, bus: None, nodes_file: None })
+    }
+
+    pub(crate) fn bus_address(&self) -> Option<SocketAddr> {
+        self.bus.as_ref()?.local_addr().ok()
     }
 
     /// Also opens the port of the cluster bus.

@@ -2,7 +2,8 @@
 //! another node runs the cache. Also reports a store that is stuck, and restarts it on request.
 
 use super::{
-    CacheListener, Mail, Mailbox, StoreContext, StoreSettings, StoreThread, accounts,
+    CacheListener, Mail, Mailbox, NodesFileInMemory, StoreContext, StoreSettings, StoreThread,
+    accounts,
     bus::PreparedBus,
     disk_space::{self, Shares},
     migrations,
@@ -68,6 +69,7 @@ pub(crate) struct CacheTask {
     /// other nodes.
     is_member: bool,
     has_bus: bool,
+    nodes_file: Option<NodesFileInMemory>,
     /// The way to the stores of other nodes, if the map has the cache or can adopt it.
     peers: Option<PeerContext>,
     store: Option<RunningStore>,
@@ -94,6 +96,7 @@ impl CacheTask {
         peers: Option<PeerContext>,
     ) -> (Self, StoreAccess) {
         let (address, has_bus) = (listener.address, listener.bus.is_some());
+        let nodes_file = listener.nodes_file.clone();
         let listener = Some(listener);
         let mailbox = watch::Sender::new(None);
         let (sender, restarts) = mpsc::channel(1);
@@ -109,6 +112,7 @@ impl CacheTask {
             bus,
             is_member: has_bus || peers.is_some(),
             has_bus,
+            nodes_file,
             peers,
             store: None,
             mailbox,
@@ -240,13 +244,25 @@ impl CacheTask {
     }
 
     fn prepare_bus(&mut self, listener: std::net::TcpListener) -> std::io::Result<PreparedBus> {
-        tracing::warn!(
-            allowed = self.bus.allow.iter().map(ToString::to_string).collect::<Vec<_>>().join(","),
-            "the cluster bus has no authentication: every process at these addresses can join the cluster of the cache"
-        );
+        // Otherwise the bus admits only local processes, which have full access anyway.
+        if self.settings.borrow().store.login || !self.address.ip().is_loopback() {
+            tracing::warn!(
+                allowed =
+                    self.bus.allow.iter().map(ToString::to_string).collect::<Vec<_>>().join(","),
+                "the cluster bus has no authentication: every process at these addresses can join the cluster of the cache"
+            );
+        }
         let directory = self.context.files.as_ref().map(|files| files.directory.as_path());
         let (clock, rng) = (self.context.clock, self.context.rng.fork());
-        let bus = PreparedBus::new(listener, self.address.port(), &self.bus, directory, clock, rng);
+        let bus = PreparedBus::new(
+            listener,
+            self.address.port(),
+            &self.bus,
+            directory,
+            self.nodes_file.clone(),
+            clock,
+            rng,
+        );
         bus.map_err(std::io::Error::other)
     }
 

@@ -17,7 +17,7 @@ use crate::{
     spawn::spawn,
     tls::acceptor::ClientTls,
 };
-use shards::StoreName;
+use shards::{Shard, StoreName};
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 use store::Facts;
 use tokio::{net::TcpListener, sync::watch, task::JoinHandle};
@@ -162,6 +162,30 @@ impl RunningServer {
     pub fn store_addresses(&self) -> impl Iterator<Item = SocketAddr> {
         let open = self.stores.iter().filter(|store| *store.state.borrow() != CacheState::Closed);
         open.map(|store| store.address)
+    }
+
+    /// Waits until the stores of a replicated or sharded cache accept commands, and the replicas
+    /// have their copies.
+    pub async fn cache_serving(&self) {
+        while self.host.stores.are_announced() && !self.is_cache_serving() {
+            tokio::time::sleep(store::endpoint::PROBE_INTERVAL).await;
+        }
+    }
+
+    fn is_cache_serving(&self) -> bool {
+        let view = self.host.views.shards();
+        // A map knows which replicas are in sync. It also has spares, which follow no primary.
+        let has_map = !view.map.shards.is_empty();
+        let is_serving = |store: &StoreHandle| {
+            let status = store.metrics.status();
+            // A store that has not reported yet has no `lease_end`.
+            status.lease_end.is_some()
+                && !status.is_cluster_down
+                && (status.slots == 0 || status.has_lease(self.clock.instant()))
+                && (has_map || status.is_link_up != Some(false))
+        };
+        let is_in_sync = |shard: &Arc<Shard>| shard.in_sync.len() + 1 == shard.stores.len();
+        self.stores.iter().all(is_serving) && view.map.shards.values().all(is_in_sync)
     }
 
     /// Waits until each store has read its files, or has found them unusable.

@@ -27,8 +27,8 @@ pub(super) type Cuts = BTreeSet<(usize, usize)>;
 pub(super) struct RelayDialer {
     /// Position of the node that dials.
     pub(super) node: usize,
-    /// Peer port of each node.
-    pub(super) ports: Vec<Option<u16>>,
+    /// The ports of each node.
+    pub(super) ports: Vec<Vec<u16>>,
     pub(super) cuts: watch::Receiver<Cuts>,
 }
 
@@ -41,10 +41,10 @@ struct Direction {
 impl Dialer for RelayDialer {
     fn connect(&self, from: Option<IpAddr>, address: SocketAddr) -> DialFuture<'_> {
         Box::pin(async move {
-            let peer = self.ports.iter().position(|port| *port == Some(address.port()));
+            let peer = self.ports.iter().position(|ports| ports.contains(&address.port()));
             match peer.filter(|_| address.ip().is_loopback()) {
                 Some(peer) => self.connect_by_relay(peer, from, address).await,
-                // A node of another process has joined the cluster.
+                // A node or a store of another process.
                 None => TcpDialer.connect(from, address).await,
             }
         })
@@ -154,7 +154,7 @@ mod tests {
         let address = listener.local_addr()?;
         let (cuts, receiver) = watch::channel(Cuts::new());
         let dialer =
-            RelayDialer { node: 0, ports: vec![None, Some(address.port())], cuts: receiver };
+            RelayDialer { node: 0, ports: vec![vec![], vec![address.port()]], cuts: receiver };
         let (mut near, (mut far, _)) =
             tokio::try_join!(dialer.connect(None, address), listener.accept())?;
         cuts.send_replace(Cuts::from([(0, 1)]));

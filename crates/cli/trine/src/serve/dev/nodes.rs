@@ -3,20 +3,26 @@
 use super::{
     faults::FaultControl,
     network::{Cuts, RelayDialer},
+    redis_cluster,
 };
 use crate::{lab::Routes, platform};
 use api_types::{DevNode, RunState};
-use server::{BoundServer, LabError, LabNode, Listen, RunningServer, Settings, StartError};
+use server::{
+    BoundServer, LabError, LabNode, Listen, NodesFileInMemory, RunningServer, Settings, StartError,
+};
 use std::{convert::Infallible, net::SocketAddr, sync::Arc, task::Poll, time::Duration};
 use storage::Location;
 use tokio::{
     net::TcpSocket,
     sync::{Notify, mpsc, oneshot, watch},
+    time::timeout,
 };
 
 /// Longest time that a start waits until the node serves. A node without a majority may need
 /// longer.
 const READY_TIMEOUT: Duration = Duration::from_secs(5);
+/// Interval between warnings while the first start waits for the cache.
+const CACHE_PATIENCE: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Transition {
@@ -37,6 +43,7 @@ struct Machine {
     /// Settings with the ports that the first start has received.
     settings: Settings,
     disk: Location,
+    nodes_file: Option<NodesFileInMemory>,
     dialer: Arc<RelayDialer>,
     server: Option<RunningServer>,
     /// While the node is down: sockets that refuse connections, and keep the system from giving the
@@ -52,6 +59,8 @@ pub(super) struct Nodes {
     pub(super) routes: Arc<Routes>,
     /// The node behind the lab's port, and its position. It changes only if that node is down.
     front: (watch::Sender<LabNode>, usize),
+    /// The nodes behind the Redis port.
+    backends: watch::Sender<Vec<LabNode>>,
 }
 
 impl Nodes {
@@ -62,7 +71,8 @@ impl Nodes {
     ) -> Result<Self, StartError> {
         let states = watch::Sender::new(bound.iter().map(describe).collect());
         let (cuts, (sender, orders)) = (watch::Sender::new(Cuts::new()), mpsc::channel(1));
-        let ports: Vec<_> = bound.iter().map(|node| node.peer().map(|peer| peer.port())).collect();
+        let ports: Vec<_> = bound.iter().map(ports).collect();
+        let nodes_files = redis_cluster::nodes_files(&bound);
         let control =
             FaultControl { lab, nodes: states.subscribe(), cuts: cuts.clone(), orders: sender };
         let routes = Arc::new(Routes::new(Some(control)));
@@ -71,6 +81,7 @@ impl Nodes {
             let mut machine = Machine {
                 settings: bound.settings_with_ports(),
                 disk: bound.disk.clone(),
+                nodes_file: nodes_files[node].clone(),
                 dialer: Arc::new(RelayDialer {
                     node,
                     ports: ports.clone(),
@@ -84,7 +95,10 @@ impl Nodes {
         }
         let first = machines[0].server.as_ref().expect("just started");
         let front = (watch::Sender::new(first.lab_node()), 0);
-        Ok(Self { machines, states, orders, routes, front })
+        let nodes =
+            Self { machines, states, orders, routes, front, backends: watch::Sender::default() };
+        nodes.publish_backends();
+        Ok(nodes)
     }
 
     pub(super) fn running(&self) -> impl Iterator<Item = &RunningServer> {
@@ -95,12 +109,23 @@ impl Nodes {
         self.front.0.subscribe()
     }
 
+    pub(super) fn backends(&self) -> watch::Receiver<Vec<LabNode>> {
+        self.backends.subscribe()
+    }
+
+    fn publish_backends(&self) {
+        self.backends.send_replace(self.running().map(RunningServer::lab_node).collect());
+    }
+
     /// Waits until all nodes serve, or one halts by itself.
     pub(super) async fn ready(&self) -> Result<(), host::Halt> {
         let all_ready = async {
             for server in self.running() {
                 server.readiness_probe_passed().await;
                 tokio::join!(server.cache_decided(), server.named());
+                while timeout(CACHE_PATIENCE, server.cache_serving()).await.is_err() {
+                    tracing::warn!("the start waits for the cache: see `trine cache info`");
+                }
             }
         };
         tokio::select! {
@@ -175,7 +200,12 @@ impl Nodes {
             return Err(LabError::new(409, "conflict", "the node did not start", why, next));
         }
         let server = machine.server.as_ref().expect("just started");
-        let _ = tokio::time::timeout(READY_TIMEOUT, server.ready()).await;
+        // Until then, the loss of another node could cost the cache its keys.
+        let caught_up = async {
+            server.readiness_probe_passed().await;
+            server.cache_serving().await;
+        };
+        let _ = timeout(READY_TIMEOUT, caught_up).await;
         self.publish(node, RunState::Running);
         Ok(())
     }
@@ -189,6 +219,7 @@ impl Nodes {
             front.send_replace(server.lab_node());
             *position = at;
         }
+        self.publish_backends();
         self.states.send_modify(|nodes| nodes[node].state = state);
     }
 
@@ -213,6 +244,7 @@ impl Machine {
         routes: &Arc<Routes>,
     ) -> Result<(), StartError> {
         bound.disk = self.disk.clone();
+        bound.set_nodes_file(self.nodes_file.clone());
         bound.dialer = self.dialer.clone();
         bound.lab = Some(routes.clone());
         self.server = Some(Box::pin(bound.start()).await?);
@@ -222,14 +254,27 @@ impl Machine {
     /// A port that cannot be reserved stays free. The next start reports if another program has
     /// taken it.
     fn reserve_ports(&mut self) {
-        let Listen { api, grpc, peer, metrics, console, dns } = self.settings.listen;
-        // Several stores on port 0 take new ports at each start.
-        let first = self.settings.cache.listen.filter(|first| first.port() != 0);
-        let stores = (0..self.settings.cache.stores)
-            .map(|offset| first.map(|first| SocketAddr::new(first.ip(), first.port() + offset)));
-        let addresses = [api, grpc, peer, metrics, console, dns].into_iter().chain(stores);
-        self.reserved = addresses.flatten().filter_map(|it| reserve(it).ok()).collect();
+        self.reserved = addresses(&self.settings).filter_map(|it| reserve(it).ok()).collect();
     }
+}
+
+/// The listen addresses that a node keeps. Several stores on port 0 take new ports at each start.
+fn addresses(settings: &Settings) -> impl Iterator<Item = SocketAddr> {
+    let Listen { api, grpc, peer, metrics, console, dns } = settings.listen;
+    let cache = &settings.cache;
+    let first = cache.listen.filter(|first| first.port() != 0);
+    let stores = (0..cache.stores)
+        .map(move |offset| first.map(|first| SocketAddr::new(first.ip(), first.port() + offset)));
+    let bus =
+        first.filter(|_| cache.bus.port != 0).map(|it| SocketAddr::new(it.ip(), cache.bus.port));
+    [api, grpc, peer, metrics, console, dns, cache.listen_primary, bus]
+        .into_iter()
+        .chain(stores)
+        .flatten()
+}
+
+fn ports(node: &BoundServer) -> Vec<u16> {
+    addresses(&node.settings_with_ports()).map(|address| address.port()).collect()
 }
 
 fn reserve(address: SocketAddr) -> std::io::Result<TcpSocket> {

@@ -1,7 +1,7 @@
 //! `trine dev --demo`.
 
 use super::start_dev;
-use crate::harness::{Home, Server, wait_until};
+use crate::harness::{Home, PROGRAM, Server, wait_until};
 
 /// Waits until the output of a command contains a text.
 fn wait_shown(dev: &Server, line: &str, text: &str) {
@@ -10,7 +10,7 @@ fn wait_shown(dev: &Server, line: &str, text: &str) {
 
 #[test]
 fn demo_fills_every_page_and_survives_faults() {
-    let dev = start_dev("--demo");
+    let dev = start_dev("--demo --cache-cluster auto");
     for (line, text) in [
         ("instance list orders", "192.0.2.23:8080"),
         ("service subscribers stock", "127.0.0.1"),
@@ -34,6 +34,24 @@ fn demo_fills_every_page_and_survives_faults() {
     wait_shown(&dev, "cache get stock:1001", "37");
     wait_shown(&dev, "cache shards", "failover");
     dev.stop();
+}
+
+#[test]
+fn demo_keeps_the_cache_mode_and_its_suggestions_work() {
+    let dev = start_dev("--demo");
+    assert!(dev.run("cache shards").contains("0-16383"));
+    dev.wait_printed("instance list orders\n");
+    let banner = dev.printed();
+    let lines: Vec<_> =
+        banner.lines().filter_map(|line| line.trim().strip_prefix(PROGRAM)).collect();
+    let results = ["killed", "published", "down", "running", "192.0.2.23:8080"];
+    assert_eq!(lines.len(), results.len(), "{banner}");
+    for (line, text) in lines.into_iter().zip(results) {
+        wait_until(&format!("`{line}` shows {text}"), || {
+            let (_, output, messages) = dev.run_with(line.trim(), "");
+            output.contains(text) || messages.starts_with(text)
+        });
+    }
 }
 
 #[test]

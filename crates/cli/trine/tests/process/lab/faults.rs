@@ -1,7 +1,10 @@
 //! Faults in `trine dev`. Each test recovers from one fault, and then causes another.
 
-use super::{send, start_dev};
-use crate::harness::{Home, Server, http::exchange, redis, wait_until};
+use super::{
+    cache::{wait_reply, wait_stored},
+    send, start_dev,
+};
+use crate::harness::{Home, Server, http::exchange, wait_until};
 use serde_json::{Value, json};
 use std::{io::ErrorKind, net::SocketAddr, net::TcpStream};
 
@@ -12,7 +15,7 @@ fn assert_ports_refuse(ports: [SocketAddr; 3]) {
     }
 }
 
-/// A `trine dev`. Its commands go to the address of n1, as they do by default. Nodes have the
+/// A `trine dev`. Its faults go to the address of n1, as they do by default. Nodes have the
 /// numbers of their names.
 struct Dev(Server);
 
@@ -22,7 +25,7 @@ impl Dev {
     }
 
     fn lab(&self, line: &str) -> Value {
-        self.0.json(&format!("lab {line}"))
+        self.0.json(&format!("lab {line} --server {}", self.api(1)))
     }
 
     fn api(&self, node: usize) -> SocketAddr {
@@ -163,8 +166,7 @@ fn kill_and_start(options: &str) -> Dev {
     assert!(status == 200 && body.contains("kept"), "the lab's port has moved on to n2: {body}");
     dev.lab("start n1");
     dev.wait_content(1, "kept");
-    let mut cache = redis::Connection::open(dev.0.address("redis"));
-    wait_until("the cache serves", || cache.ask("SET key value").as_deref() == Some("+OK"));
+    wait_stored(dev.0.address("redis"), "key");
 
     for line in ["kill n1", "kill n2", "kill n3"] {
         dev.lab(line);
@@ -186,14 +188,14 @@ fn killed_node_keeps_its_disk_in_memory() {
 #[test]
 fn killed_node_keeps_its_data_directory() {
     let dev = kill_and_start("--data data");
-    let mut cache = redis::Connection::open(dev.0.address("redis"));
-    wait_until("the key is back", || cache.ask("EXISTS key").as_deref() == Some(":1"));
+    wait_reply(dev.0.address("redis"), "EXISTS key", ":1");
 }
 
 #[test]
 fn only_node_with_logins_restarts_for_its_administrator() {
     let dev = Dev::start("--nodes 1 --auth on");
-    dev.0.log_in();
+    let login = format!("login --also {}", dev.api(1));
+    assert_eq!(dev.0.run_with(&login, dev.0.password()).0, 0);
     dev.0.run("config put a --content kept");
     for fault in ["kill n1", "stop n1"] {
         dev.lab(fault);
@@ -220,7 +222,7 @@ fn advice_for_nodes_that_require_tls_works() {
     for fault in ["kill n1", "start n1"] {
         let errors = dev.0.fails(4, &format!("lab {fault}"));
         assert!(errors.contains(&options), "{errors}");
-        dev.lab(&format!("{fault} {options}"));
+        dev.0.run(&format!("lab {fault} {options}"));
     }
 }
 

@@ -7,6 +7,7 @@ use std::{
     path::{Path, PathBuf},
     time::Duration,
 };
+use tokio::sync::watch;
 
 /// File name within the directory of the store, the same as in Redis.
 pub(crate) const NODES_FILE: &str = "nodes.conf";
@@ -28,6 +29,26 @@ pub(in crate::resp) enum NodesFileError {
         path.display()
     )]
     Lost { path: PathBuf },
+}
+
+/// A nodes file that outlives its server. Clones share the content.
+#[derive(Clone)]
+pub struct NodesFileInMemory(watch::Sender<NodesFile>);
+
+impl NodesFileInMemory {
+    /// Creates the file with which a store starts for the first time.
+    #[must_use]
+    pub fn new(content: NodesFile) -> Self {
+        Self(watch::Sender::new(content))
+    }
+
+    pub(super) fn read(&self) -> NodesFile {
+        self.0.borrow().clone()
+    }
+
+    pub(super) fn replace(&self, text: &str) {
+        self.0.send_replace(NodesFile::parse(text.as_bytes()).expect("the bus writes valid files"));
+    }
 }
 
 pub(super) struct NodesFileOnDisk {

@@ -25,6 +25,7 @@ const PAGES: &[&str] = &[
     "crates/runtime/README.md",
     "docs/contributing/dependencies.md",
     "docs/contributing/invariants.md",
+    "docs/get-started/tour.md",
 ];
 
 pub fn check(workspace: &Workspace) -> Vec<Finding> {

@@ -24,6 +24,7 @@ const TREES: &[&str] = &[
     "SECURITY.md",
     "tests/applications/README.md",
     "tests/conformance/README.md",
+    "tests/platforms/README.md",
     "crates/edges/nacos/apis.txt",
     "crates/lab/lab/comparison.json",
     "crates/lab/lab/stories",

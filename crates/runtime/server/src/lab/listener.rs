@@ -37,7 +37,7 @@ pub struct LabListener {
 }
 
 /// The node behind a [`LabListener`]. Its users and its rules for web pages apply to the lab, even
-/// after it has stopped. It answers the rest of `/v1`.
+/// after it has stopped. It answers all other requests.
 #[derive(Clone)]
 pub struct LabNode {
     pub(crate) shared: watch::Receiver<SharedState>,
@@ -114,9 +114,7 @@ impl LabService {
         let error = if super::serves(head.uri.path()) {
             let shared = node.map(|node| node.shared.borrow().clone());
             return self.serve_lab(shared.as_ref(), client, &head, body).await.map(Either::Left);
-        } else if let Some(api) = node.and_then(|node| node.api)
-            && api::serves(head.uri.path())
-        {
+        } else if let Some(api) = node.and_then(|node| node.api) {
             match forward(api, Request::from_parts(head.clone(), body)).await {
                 Ok(response) => return response.map(Either::Right),
                 Err(error) => {

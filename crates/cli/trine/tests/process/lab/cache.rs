@@ -40,7 +40,9 @@ fn printed_addresses_survive_each_loss_of_the_primary() {
     let primary = replicated_primary(&dev);
     dev.run(&format!("lab kill {primary}"));
     wait_reply(redis, "EXISTS first", ":1");
-    assert_eq!(send(dev.address("console"), "GET", "/v1/status", "", "").0, 200);
+    for target in ["/v1/status", "/nacos/v1/ns/instance/list?serviceName=web"] {
+        assert_eq!(send(dev.address("console"), "GET", target, "", "").0, 200, "{target}");
+    }
     dev.run(&format!("lab start {primary}"));
 
     wait_stored(redis, "second");

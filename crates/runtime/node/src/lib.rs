@@ -307,7 +307,12 @@ impl Node {
         if self.outbox.is_empty() && !self.lifecycle.is_halted() {
             self.pump();
         }
-        self.outbox.pop().map(|output| self.stamp(output))
+        let output = self.outbox.pop()?;
+        if matches!(output, Output::Halt(Halt { kind: HaltKind::Permanent, .. })) {
+            // The step has gone on, and its rows would mark a refused entry as applied.
+            self.outbox.clear();
+        }
+        Some(self.stamp(output))
     }
 
     /// Time at which the node needs `Input::Wake`, if nothing else happens before.

@@ -2,7 +2,8 @@
 
 use super::OneNode;
 use crate::{DataAge, Input, OfflineState};
-use base::{LogIndex, Row};
+use base::{LogIndex, ProposalId, Row};
+use testkit::Subject;
 
 // Entries from `tests/formats/log-entries.txt`.
 const INITIALIZE: &[u8] = &[2, 1, 2, 3, 1, 0, 1, 4, 1, 2, b't', b'5', 6];
@@ -40,4 +41,20 @@ fn rows_of_an_outdated_cluster_halt_the_node() {
     one.node.step(one.now, Input::restore(rows_after(&[INITIALIZE])));
     one.node.step(one.now, Input::Restored);
     assert!(one.output().contains(REFUSAL));
+}
+
+#[test]
+fn refused_entry_is_not_stored_as_applied() {
+    for (entry, reason) in [(INITIALIZE, REFUSAL), (&[99], "halt: log entry of version 99")] {
+        let mut one = OneNode::new();
+        for step in ["start", "fsync", "fsync"] {
+            one.run_step(&[step]);
+        }
+        let applied = one.tables.0;
+        let data = entry.to_vec().into();
+        one.node.step_consensus(consensus::Input::Propose { id: ProposalId(99), data });
+        let output = one.output() + &one.run_step(&["fsync"]);
+        assert!(output.contains(reason), "{output}");
+        assert_eq!(one.tables.0, applied);
+    }
 }

@@ -42,7 +42,7 @@
     {/if}
     {#if !config.encrypted}{@render diff()}{/if}
   {:else if config.keys.length > 0}
-    <PromotedKeys {config} {from} {to} {selection} canMark={plan.can_mark} />
+    <PromotedKeys {config} {from} {to} {selection} />
     {#if change}<Fold title={t('promote.result', { to })}>{@render diff()}</Fold>{/if}
   {:else if !obstacle}<p class="quiet">{keyText('keys.same')}</p>
   {:else if !config.encrypted}{@render diff()}{/if}

@@ -12,12 +12,11 @@
     from: string
     to: string
     selection: Selection
-    canMark: boolean
   }
-  let { config, from, to, selection, canMark }: Props = $props()
+  let { config, from, to, selection }: Props = $props()
 
   const isFolded = ({ own, secret, kind }: PromotedKey) => (own || secret) && kind !== 'added'
-  const isMarkable = (change: PromotedKey) => canMark && change.kind !== 'added' && !isFolded(change)
+  const isMarkable = (change: PromotedKey) => change.kind !== 'added' && !isFolded(change)
 
   const waiting = $derived(config.keys.filter((change) => !isFolded(change)))
   const folded = $derived(config.keys.filter(isFolded))

@@ -71,7 +71,6 @@
 <InNamespace id={to} />
 <p class="lead">{t('promote.why', { to })}</p>
 {#if plan.data}
-  {#if !plan.data.can_mark}<p class="notice">{t('promote.cannot_mark')}</p>{/if}
   {#each plan.data.configs as config (nameOf(config))}
     <PromotedConfig {config} plan={plan.data} {from} {to} {selection} />
   {/each}

@@ -66,10 +66,6 @@ export const texts = {
   'promote.removes': ['Will be removed from {to}', '将从 {to} 中删除'],
   'promote.stays_missing': ['Left out: {to} will have no value', '未选择：{to} 中将没有此键'],
   'promote.mark': ['Remember as an own key of {to}', '记为 {to} 的专属键'],
-  'promote.cannot_mark': [
-    'Keys that you leave out are not remembered until the cluster upgrade is finalized.',
-    '在集群升级最终确认之前，不会记住你取消勾选的键。',
-  ],
   'promote.own': ['{to} keeps {n} {n|own key or secret|own keys and secrets}', '{to} 保留 {n} 个专属键或敏感值'],
   'promote.own_taken': [
     'Own keys and secrets: {taken} of {n} will be overwritten',

@@ -18,7 +18,9 @@ const CLUSTER_SETTLE_MS = 15_000
 
 const binary = process.env.TRINE_BIN ?? join(process.env.CARGO_TARGET_DIR ?? '../target', 'debug/trine')
 const browser = await chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium' })
-const dev = spawn(binary, ['dev', '--demo', '--cache-cluster=auto', '-o', 'json'], { stdio: ['ignore', 'pipe', 'ignore'] })
+const dev = spawn(binary, ['dev', '--demo', '--cache-cluster=auto', '-o', 'json'], {
+  stdio: ['ignore', 'pipe', 'ignore'],
+})
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
 
 async function capture(name, route, prepare) {

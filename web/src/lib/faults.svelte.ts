@@ -40,6 +40,8 @@ class DevCluster {
   exists = $derived(this.#loader?.data !== undefined)
   /** The node whose port has served this page. The lab's port has none. */
   ownNode = $derived(this.#loader?.data?.nodes.find(({ api }) => portOf(api) === location.port)?.node)
+  /** The nodes' addresses. SDKs need these, because the lab's port has no gRPC. */
+  apis = $derived(this.#loader?.data?.nodes.flatMap(({ api }) => api ?? []))
 
   /** Reads once for each login. Must be called while a component starts. */
   start() {

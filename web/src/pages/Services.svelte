@@ -20,6 +20,7 @@
   import Tabs from '../components/Tabs.svelte'
   import { clock } from '../lib/clock.svelte'
   import { showCommand } from '../lib/command.svelte'
+  import { devCluster } from '../lib/faults.svelte'
   import { ago, count } from '../lib/format'
   import { rights } from '../lib/me.svelte'
   import { listCommand } from '../lib/page_commands'
@@ -104,7 +105,7 @@
     </Empty>
   {:else if list.latest?.count === 0}
     <Empty title={t('services.empty')} why={t('services.empty_why')}>
-      <CodeBlock text="spring.cloud.nacos.server-addr={location.host}" />
+      <CodeBlock text="spring.cloud.nacos.server-addr={devCluster.apis?.join(',') ?? location.host}" />
     </Empty>
   {:else}
     <Table

@@ -256,6 +256,11 @@ impl Client {
         Self { token, ..self.with_only(address.into()) }
     }
 
+    /// A client without a token, for a port that any local user may have opened.
+    pub(crate) fn anonymous_at(&self, address: SocketAddr) -> Self {
+        Self { token: None, ..self.with_only(address.into()) }
+    }
+
     /// The same client, with its token and its scheme, for the API of another node.
     pub(crate) fn with_node_at(&self, address: &str) -> Option<Self> {
         let mut server: Server = address.parse().ok()?;

@@ -76,13 +76,17 @@ impl FaultVerb {
 
 /// Makes the change, and prints the faults after it.
 pub(crate) async fn run(client: &Client, format: Format, verb: FaultVerb) -> Result<(), Failure> {
-    let mut faults = find_lab(client).await?;
+    let (mut faults, client) = find_lab(client).await?;
     if let Some(change) = verb.change() {
         // Not through a node, which could not report its own end.
         let address = faults.lab;
         let lab = client.with_server_at(address);
         let changed = lab.call::<Faults>(Call::new(Method::POST, &PATH).json(&change)).await;
-        faults = changed.map_err(|failure| with_token_advice(failure, client, address))?;
+        faults = changed.map_err(|failure| match failure.exit {
+            Exit::Denied if client.uses_tls() => with_token_advice(failure, address)
+                .with_detail("the lab's port has no TLS, so the token was not sent"),
+            _ => failure,
+        })?;
         // The server limits the time of a stop.
         while matches!(change, FaultChange::Stop { .. })
             && faults.nodes.iter().any(|node| node.state == RunState::Stopping)
@@ -96,10 +100,10 @@ pub(crate) async fn run(client: &Client, format: Format, verb: FaultVerb) -> Res
 }
 
 /// Reads the faults from a named server, or from the lab's port if that server is a first node that
-/// is down.
-async fn find_lab(client: &Client) -> Result<Faults, Failure> {
+/// is down. Also returns the client to go on with, which in the second case has no token.
+async fn find_lab(client: &Client) -> Result<(Faults, Client), Failure> {
     let failure = match client.call(Call::get(&PATH)).await {
-        Ok(faults) => return Ok(faults),
+        Ok(faults) => return Ok((faults, client.clone())),
         Err(failure) if failure.code() == "unreachable" => failure,
         Err(failure) if failure.code() == "not-found" => {
             return Err(failure.with_next("only `trine dev` has faults: name it with --server"));
@@ -112,13 +116,15 @@ async fn find_lab(client: &Client) -> Result<Faults, Failure> {
     };
     for api in client.servers().iter().filter_map(Server::loopback_address) {
         let lab = SocketAddr::new(api.ip(), api.port().saturating_sub(LAB_PORT_OFFSET));
-        match client.with_server_at(lab).call::<Faults>(Call::get(&PATH)).await {
+        let anonymous = client.anonymous_at(lab);
+        match anonymous.call::<Faults>(Call::get(&PATH)).await {
             // The port may belong to another `trine dev`.
             Ok(faults) if faults.nodes.iter().any(|node| node.api == Some(api)) => {
-                return Ok(faults);
+                return Ok((faults, anonymous));
             }
             Err(denied) if denied.exit == Exit::Denied => {
-                return Err(with_token_advice(denied, client, lab));
+                let why = "the node is down, and its token goes to no other port";
+                return Err(with_token_advice(denied, lab).with_detail(why));
             }
             Ok(_) | Err(_) => {}
         }
@@ -126,16 +132,12 @@ async fn find_lab(client: &Client) -> Result<Faults, Failure> {
     Err(failure.with_next("start `trine dev`, or name a running node or its lab with --server"))
 }
 
-/// A client with TLS withholds its token from the lab's port. A login there is no remedy if the
-/// nodes require TLS.
-fn with_token_advice(failure: Failure, client: &Client, lab: SocketAddr) -> Failure {
-    if failure.exit != Exit::Denied || !client.uses_tls() {
-        return failure;
-    }
+/// A login on the lab's port is no remedy if the nodes require TLS, or are all down.
+fn with_token_advice(failure: Failure, lab: SocketAddr) -> Failure {
     let next = format!(
         "save the `token` from `trine login -o json` in a file, and use `--server http://{lab} --token-file FILE`"
     );
-    failure.with_detail("the lab's port has no TLS, so the token was not sent").with_next(&next)
+    failure.with_next(&next)
 }
 
 fn rows(faults: &Faults) -> Rows {

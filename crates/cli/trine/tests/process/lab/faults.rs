@@ -194,14 +194,20 @@ fn killed_node_keeps_its_data_directory() {
 #[test]
 fn only_node_with_logins_restarts_for_its_administrator() {
     let dev = Dev::start("--nodes 1 --auth on");
-    let login = format!("login --also {}", dev.api(1));
-    assert_eq!(dev.0.run_with(&login, dev.0.password()).0, 0);
+    let login = format!("login --also {} -o json", dev.api(1));
+    let login = dev.0.run_with(&login, dev.0.password()).1;
+    let login: Value = serde_json::from_str(&login).expect("JSON");
+    dev.0.home.write("FILE", login["token"].as_str().expect("a token"));
+    let options = format!("--server http://{} --token-file FILE", dev.0.address("lab"));
     dev.0.run("config put a --content kept");
     for fault in ["kill n1", "stop n1"] {
         dev.lab(fault);
         let start = r#"{"action": "start", "node": "n1"}"#;
         assert_eq!(send(dev.0.address("lab"), "POST", "/v1/lab/faults", "", start).0, 401);
-        dev.lab("start n1");
+        // The user has not named the lab's port, so it does not get the token.
+        let errors = dev.0.fails(4, &format!("lab start n1 --server {}", dev.api(1)));
+        assert!(errors.contains(&options), "{errors}");
+        dev.0.run(&format!("lab start n1 {options}"));
         wait_until("n1 serves", || dev.0.run_with("config get a", "").1.trim() == "kept");
     }
 }

@@ -18,7 +18,11 @@ use server::{
     Auth, BoundServer, CacheCluster, Flags, LabListener, Listen, ListenerKind, RedisBalancer,
     RunningServer, Settings, StartError,
 };
-use std::{net::SocketAddr, process::ExitCode};
+use std::{
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    process::ExitCode,
+};
 use tokio::sync::Notify;
 
 /// Distance between the ports of two successive nodes.
@@ -47,7 +51,9 @@ pub(super) fn with_defaults(mut flags: Flags, nodes: u16) -> Flags {
     }
     // A linearizable cache has a higher default, and a replica of another server can have none.
     let has_own_replication = flags.is_cache_linearizable() || flags.cache_replica_of.is_some();
-    if mode == CacheCluster::Single && nodes >= FAILOVER_NODES_MIN && !has_own_replication {
+    let can_fail_over =
+        nodes >= FAILOVER_NODES_MIN && !flags.data.as_deref().is_some_and(has_unreplicated_cache);
+    if mode == CacheCluster::Single && can_fail_over && !has_own_replication {
         flags.cache_replicas.get_or_insert(1);
     }
     flags.name.get_or_insert_with(|| FIRST_NAME.to_owned());
@@ -116,9 +122,19 @@ fn settings_of_node(base: &Settings, node: u16) -> Result<Settings, String> {
         };
         settings.cluster.name = Some(format!("{prefix}{}", node + 1).into());
     }
-    settings.data =
-        base.data.as_ref().map(|directory| directory.join(format!("node-{}", node + 1)));
+    settings.data = base.data.as_ref().map(|data| node_directory(data, node.into()));
     Ok(settings)
+}
+
+/// The directory of one of several nodes, which are counted from 0.
+fn node_directory(data: &Path, node: usize) -> PathBuf {
+    data.join(format!("node-{}", node + 1))
+}
+
+/// Whether an earlier start ran the cache on the first node alone, so that it cannot get replicas.
+fn has_unreplicated_cache(data: &Path) -> bool {
+    let [first, second] = [0, 1].map(|node| node_directory(data, node));
+    first.join("cache").exists() && second.exists() && !second.join("cache").exists()
 }
 
 fn shift_port(port: u16, by: u16) -> Result<u16, String> {

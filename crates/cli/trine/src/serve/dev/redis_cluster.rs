@@ -1,6 +1,7 @@
 //! The Redis Cluster of `trine dev --cache-cluster manual`. Its stores start with the nodes files
 //! that `redis-cli --cluster create` would leave behind. From then on, gossip decides.
 
+use super::node_directory;
 use server::{Auth, BoundServer, NodesFileInMemory, Settings};
 use slots::{NodeAddress, NodeDescription, NodeFlags, NodesFile, SLOTS, SlotSet, StoreId};
 use std::{collections::BTreeMap, net::SocketAddr};
@@ -20,6 +21,19 @@ pub(super) fn check(settings: &Settings, nodes: usize) -> Result<(), &'static st
     if has_replicas && settings.auth != Auth::Off && settings.cache.primary_login.is_none() {
         return Err("in manual mode, replicas need an account: leave out --auth, or add \
              `--admin-password-file FILE --cache-primary-user nacos --cache-primary-password-file FILE`");
+    }
+    let Some(data) = settings.data.as_ref().filter(|_| nodes > 1) else { return Ok(()) };
+    // Stored and new nodes files would describe two clusters that both serve the same slots.
+    let is_stored = |node| node_directory(data, node).join("cache/nodes.conf").exists();
+    if (1..nodes).any(|node| is_stored(node) != is_stored(0)) {
+        return Err(
+            "the data directory has a Redis Cluster of other nodes: use the former --nodes, or another --data",
+        );
+    }
+    if is_stored(0) && settings.cache.listen.is_some_and(|address| address.port() == 0) {
+        return Err(
+            "a stored Redis Cluster finds its stores by their ports: use a fixed --listen-redis from the first start on",
+        );
     }
     Ok(())
 }

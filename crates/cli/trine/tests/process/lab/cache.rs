@@ -91,3 +91,27 @@ fn manual_mode_rejects_what_it_cannot_form() {
         assert!(code == 2 && errors.contains(advice), "{options}: {errors}");
     }
 }
+
+#[test]
+fn directory_without_replicas_starts_without_options() {
+    let home = Home::new();
+    let data = format!("--data {}", home.path("data").display());
+    let dev = start_dev(&format!("{data} --cache-replicas 0"));
+    wait_reply(dev.address("redis"), "SET key value", "+OK");
+    dev.stop();
+    let dev = start_dev(&data);
+    wait_reply(dev.address("redis"), "EXISTS key", ":1");
+}
+
+#[test]
+fn stored_cluster_is_refused_with_other_nodes_or_ports() {
+    let home = Home::new();
+    for (node, reason) in [(1, "of other nodes"), (2, "by their ports")] {
+        let directory = format!("data/node-{node}/cache");
+        std::fs::create_dir_all(home.path(&directory)).expect("a directory");
+        home.write(&format!("{directory}/nodes.conf"), "");
+        let (code, _, errors) =
+            home.run("dev --nodes 2 --data data --cache-cluster manual --listen-redis 127.0.0.1:0");
+        assert!(code == 2 && errors.contains(reason), "{errors}");
+    }
+}

@@ -43,7 +43,10 @@ class Row:
 
 def settings() -> list[Row]:
     """Options of `trine server`, without limits, which have a page of their own, and options of all commands."""
-    text = subprocess.run([trine_binary(), "server", "-h"], capture_output=True, text=True, check=True).stdout
+    # Without a terminal, the help wraps at `COLUMNS`.
+    text = subprocess.run(
+        [trine_binary(), "server", "-h"], input="", env={"COLUMNS": "10000"}, capture_output=True, text=True, check=True
+    ).stdout
     rows = []
     for flag, description in OPTION.findall(text[: text.index("\nServer connection:")]):
         if "[env:" not in description:

@@ -31,7 +31,10 @@ pub(crate) use instances::ORPHAN_TIME;
 pub(crate) use persistent::uncertain_instances;
 pub(crate) use readiness::{NodeSample, ReadinessChecker};
 
-use crate::history::{ClientEvent, Event, History};
+use crate::{
+    history::{ClientEvent, Event, History},
+    world::Lifetimes,
+};
 use base::Instant;
 
 #[derive(Debug)]
@@ -47,9 +50,14 @@ impl Findings {
     }
 }
 
+/// Checks the history of nodes with the default lifetimes.
 #[must_use]
 pub fn check(history: &History) -> Vec<Findings> {
-    let instances = instances::InstanceHistory::read(history);
+    check_with(history, Lifetimes::default())
+}
+
+pub(crate) fn check_with(history: &History, lifetimes: Lifetimes) -> Vec<Findings> {
+    let instances = instances::InstanceHistory::read(history).with_lifetimes(lifetimes);
     vec![
         sound(history),
         linear::check(history),

@@ -7,6 +7,7 @@ mod lock;
 mod naming;
 pub(crate) mod payload;
 mod persistent;
+mod placement;
 mod reader;
 mod servers;
 mod udp;
@@ -18,6 +19,7 @@ pub(crate) use self::{
     grpc_connection::{ClientInput, ClientOutput},
     lock::LockClient,
     naming::{NamingClient, parse_list},
+    placement::{STAGING, service_query},
     reader::Reader,
     servers::Servers,
     udp::UDP_PORT,

@@ -17,7 +17,7 @@ pub(crate) use profile::{FAULT_PHASE, Profile};
 
 use crate::{
     clients::{Client, ClientInput},
-    history::Event,
+    history::{ClientEvent, Event, Instance, InstanceEnd},
     world::{MachineEvent, QueuedEvent, World},
 };
 use base::Duration;
@@ -33,6 +33,8 @@ const BOOT_TIME: Duration = Duration::from_secs(5);
 pub enum Fault {
     /// The process shuts down normally and starts again.
     Stop,
+    /// Like `Stop`, but the process stays down for this time.
+    StopFor(Duration),
     /// The process dies (`kill -9`). Written data stays, durable or not. Clients notice at once.
     Kill,
     /// The power fails. `Survivors` selects the non-durable data that remains. Connections are not
@@ -77,6 +79,10 @@ pub enum Fault {
         /// Whether its connection stays open, but carries no more messages.
         silent: bool,
     },
+    /// Providers of another service get the addresses with which a dead client has ended.
+    AddressesReused {
+        client: usize,
+    },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -105,6 +111,13 @@ impl World {
                 self.machines[machine].stop();
                 self.kill_process(machine);
             }
+            Fault::StopFor(duration) => {
+                self.stay_down(machine);
+                self.inject(machine, Fault::Stop);
+                self.machines[machine].stays_down = false;
+                self.start_at(machine, self.now.after(duration));
+            }
+            Fault::AddressesReused { client } => self.reuse_addresses(client),
             Fault::Kill => self.kill_process(machine),
             Fault::PowerLoss(survivors) => self.crash(machine, survivors, false),
             Fault::PowerLossAfter(operations, survivors) => {
@@ -162,6 +175,22 @@ impl World {
                 self.with_client(client, |client, _| Client::die(client, silent));
                 self.clients[client].alive = false;
             }
+        }
+    }
+
+    fn reuse_addresses(&mut self, dead: usize) {
+        let mut addresses = Vec::new();
+        for (_, event) in self.history() {
+            if let Event::Client { client, event: ClientEvent::Ended(instance, end), .. } = event
+                && *client == dead
+                && *end != InstanceEnd::Deregistered
+            {
+                addresses.push(instance.address.clone());
+            }
+        }
+        for address in addresses {
+            let machines = (0..self.machines.len()).collect();
+            self.start_provider(machines, Instance { service: "newcomer".to_owned(), address });
         }
     }
 

@@ -138,6 +138,6 @@ pub use operator::{Disk, Gate, Operator, ProcedureResult, Rollout};
 pub use run::{Report, RunSettings, run, run_cluster};
 pub use timeline::timeline;
 pub use world::{
-    CLOSED_PORT, CheckFailure, Endpoint, EventQueue, HttpReply, NodeStatus, OpenWatch, Tapped,
-    TappedMessage, Trace, World, WorldSettings, host_settings, seeded,
+    CLOSED_PORT, CheckFailure, Endpoint, EventQueue, HttpReply, Lifetimes, NodeStatus, OpenWatch,
+    Tapped, TappedMessage, Trace, World, WorldSettings, host_settings, seeded,
 };

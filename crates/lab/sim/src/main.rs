@@ -6,7 +6,7 @@
 use sim::{Drill, PlantedBug, Report, RunSettings};
 use std::process::ExitCode;
 
-const USAGE: &str = "usage: sim [[--seed] SEED] [--seeds COUNT] [--nodes COUNT] [--consensus raft|paxos|zab] [--drill crashes|partitions|lost-fsyncs|bit-flips|locks|reads|gray|silence|no-faults|bootstrap] [--timeline] [--trace] [--planted BUG]
+const USAGE: &str = "usage: sim [[--seed] SEED] [--seeds COUNT] [--nodes COUNT] [--consensus raft|paxos|zab] [--drill crashes|partitions|lost-fsyncs|bit-flips|locks|reads|gray|silence|lifetimes|no-faults|bootstrap] [--timeline] [--trace] [--planted BUG]
   a drill needs several nodes";
 
 struct Options {

@@ -1,18 +1,15 @@
 //! One run: a phase with faults, a calm phase, and the check that everything recovers.
 
 use crate::{
-    check::{Coverage, ORPHAN_TIME, check, uncertain_instances},
+    check::{Coverage, ORPHAN_TIME, check_with, uncertain_instances},
     clients::Client,
     faults::{ClusterProfile, Drill, FAULT_PHASE, PlantedBug, Profile},
     history::{Event, Instance},
     timeline::timeline,
-    world::{Trace, World, WorldSettings, seeded},
+    world::{Lifetimes, Trace, World, WorldSettings, seeded},
 };
 use base::{Duration, Engine, Instant};
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    fmt,
-};
+use std::{collections::BTreeSet, fmt};
 use storage::SimDisk;
 
 /// Length of the calm phase. It is long enough to detect a silent client. It also covers the time
@@ -196,6 +193,7 @@ impl RunSettings {
         WorldSettings {
             engine: self.engine,
             planted: self.bug,
+            lifetimes: Lifetimes::SHORT,
             work_per_wake,
             ..profile.settings.clone()
         }
@@ -267,16 +265,16 @@ fn run_phases(
     for instance in uncertain_instances(world.history(), world.now()) {
         world.repeat_persistent_request(&instance);
     }
-    world.delete_fallbacks();
-    let recovered = world.run_until(LIVENESS_LIMIT, |world| world.unrecovered().is_none());
-    let stuck = if recovered { None } else { world.unrecovered() };
+    let stuck = world.await_recovery();
     world.scan_without_orphans();
-    if recovered && let Some(purged) = &purged {
+    if stuck.is_none()
+        && let Some(purged) = &purged
+    {
         world.check_histories(purged);
     }
     let mut violations = world.violations().to_vec();
     let mut coverage = Coverage::default();
-    for findings in check(world.history()) {
+    for findings in check_with(world.history(), Lifetimes::SHORT) {
         let name = findings.checker;
         coverage.add(name, findings.counts);
         violations.extend(findings.violations.into_iter().map(|what| format!("{name}: {what}")));
@@ -287,6 +285,15 @@ fn run_phases(
 }
 
 impl World {
+    /// Returns what has not recovered in time. Only the lists get longer, if they show fallbacks.
+    fn await_recovery(&mut self) -> Option<String> {
+        if self.run_until(LIVENESS_LIMIT, |world| world.unserved().is_none()) {
+            self.await_end_of_fallbacks();
+            self.run_until(LIVENESS_LIMIT, |world| world.unrecovered().is_none());
+        }
+        self.unrecovered()
+    }
+
     /// Scans all machines, once the orphans that a restarted host lists from its warm-start
     /// snapshot have expired.
     pub fn scan_without_orphans(&mut self) {
@@ -339,34 +346,41 @@ impl World {
     /// Something that has not recovered after the faults; `None` if everything has.
     #[must_use]
     pub fn unrecovered(&self) -> Option<String> {
+        self.unserved().or_else(|| self.outdated_list())
+    }
+
+    fn live_clients(&self) -> impl Iterator<Item = &Client> {
+        self.clients.iter().filter(|entry| entry.alive).map(|entry| &entry.client)
+    }
+
+    /// A machine that does not serve, a client that still waits, or configs that differ.
+    fn unserved(&self) -> Option<String> {
         let unready = (0..self.machines.len()).find(|machine| !self.serves(*machine));
         if let Some(machine) = unready {
             return Some(self.describe_machine(machine));
         }
-        let active = || self.clients.iter().filter(|entry| entry.alive).map(|entry| &entry.client);
-        if let Some(reason) = active().find_map(Client::unrecovered) {
+        if let Some(reason) = self.live_clients().find_map(Client::unrecovered) {
             return Some(reason);
         }
+        let mut copies = self.live_clients().filter_map(|client| {
+            if let Client::Config(client) = client { Some(client.copies()) } else { None }
+        });
+        let first = copies.next()?;
+        let other = copies.find(|other| *other != first)?;
+        Some(format!("copies differ: {first:?} and {other:?}"))
+    }
+
+    /// A subscriber's list that differs from the registered instances.
+    fn outdated_list(&self) -> Option<String> {
         let mut instances: BTreeSet<&Instance> = BTreeSet::new();
-        let mut copies: Option<&BTreeMap<String, String>> = None;
-        for client in active() {
+        for client in self.live_clients() {
             match client {
                 Client::Naming(client) => instances.extend(client.acknowledged_instances()),
                 Client::Beat(client) => instances.extend(client.acknowledged_instances()),
-                Client::Lock(_) | Client::Reader(_) => {}
-                Client::Config(client) => match copies {
-                    None => copies = Some(client.copies()),
-                    Some(copies) if copies == client.copies() => {}
-                    Some(copies) => {
-                        return Some(format!(
-                            "copies differ: {copies:?} and {:?}",
-                            client.copies()
-                        ));
-                    }
-                },
+                Client::Config(_) | Client::Lock(_) | Client::Reader(_) => {}
             }
         }
-        active().find_map(|client| match client {
+        self.live_clients().find_map(|client| match client {
             Client::Config(_) | Client::Beat(_) | Client::Lock(_) | Client::Reader(_) => None,
             Client::Naming(client) => client.lists().values().find_map(|list| {
                 let expected: BTreeSet<String> = instances

@@ -24,7 +24,7 @@ pub use health_checks::{CLOSED_PORT, CheckFailure};
 pub use network::Endpoint;
 pub use queue::EventQueue;
 pub use scan::HttpReply;
-pub use settings::{WorldSettings, host_settings, seeded};
+pub use settings::{Lifetimes, WorldSettings, host_settings, seeded};
 pub use status::NodeStatus;
 pub use tap::{Tapped, TappedMessage};
 pub use trace::Trace;

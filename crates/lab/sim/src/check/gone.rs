@@ -8,11 +8,8 @@ pub(crate) fn check(instances: &InstanceHistory) -> Findings {
     let mut findings = Findings::of("gone");
     for observed in &instances.lists {
         let is_allowed = |instance: &Instance| {
-            let events = &instances.instances[instance];
-            instances.may_contain(events, observed)
-                || instances.may_be_preserved(events, observed)
-                || instances.may_be_fallback(events, observed)
-                || instances.may_seem_moved(instance, observed)
+            instances.may_be_in_all_lists(instance, observed)
+                || instances.may_be_fallback(instance, observed)
         };
         let mut ended = instances.ended_before(observed).peekable();
         if ended.peek().is_some() {
@@ -93,6 +90,24 @@ mod tests {
             client_event(50, ClientEvent::Registered(other)),
         ];
         assert_eq!(found(&[ends(InstanceEnd::Disconnected, 2), live, shown(52)]), 1, "not needed");
+    }
+
+    #[test]
+    fn fallback_is_not_excused_after_a_replacement_or_a_reuse() {
+        let after = |other: &Instance, left| {
+            let lost = [1, 2].map(|client| (at(10), Event::ConnectionLost { client, machine: 0 }));
+            let rest = vec![
+                client_event(10, ClientEvent::Ended(instance(), InstanceEnd::Disconnected)),
+                client_event(50, ClientEvent::RegisterSent(other.clone())),
+                client_event(50, ClientEvent::Registered(other.clone())),
+                client_event(left, ClientEvent::Ended(other.clone(), InstanceEnd::Deregistered)),
+                listed(100, &["a:1"]),
+            ];
+            found(&[registered(1), lost.to_vec(), rest])
+        };
+        let sibling = Instance { address: "b:2".to_owned(), ..instance() };
+        assert_eq!([after(&sibling, 60), after(&sibling, 70)], [0, 1]);
+        assert_eq!(after(&Instance { service: "t".to_owned(), ..instance() }, 60), 1);
     }
 
     /// Machine 0 is cut off from 5 s until `healed`. The instance ends at 20 s.

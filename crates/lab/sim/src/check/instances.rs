@@ -10,7 +10,7 @@
 //!   time limit depends on how the instance ended, and on restarts and pauses of the host.
 //! * A restarted machine may list an ended instance again as an orphan, if its warm-start snapshot
 //!   is older than the end. If no running node knew about the end, all other machines may list the
-//!   instance again, too.
+//!   instance again, too. Neither applies after an outage that is longer than the hold time.
 //! * While a machine is silent, a list must contain the live instances of the other side for the
 //!   hold time. The module `preserved` says which ended ones it may contain, and `fallbacks` which
 //!   ones it may contain for lack of others.
@@ -24,7 +24,7 @@ use super::{
 };
 use crate::{
     history::{ClientEvent, Event, Instance, InstanceEnd, ServiceList},
-    world::Endpoint,
+    world::{Endpoint, Lifetimes},
 };
 use base::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,9 +43,9 @@ const SILENCE_TIME: Duration = Duration::from_secs(28);
 const NO_BEATS_TIME: Duration = Duration::from_secs(34);
 /// Maximum time until a change reaches the lists of another node, if both are healthy.
 const SPREAD_TIME: Duration = Duration::from_secs(2);
-/// Minimum time that a node lists an instance of which it hears nothing while a peer is silent: the
-/// hold time, less one interval between heartbeats and a margin.
-const HOLD_TIME_MIN: Duration = Duration::from_secs(170);
+/// Time by which a hold can seem shorter or longer than the hold time: the time to notice a
+/// silence, or one interval between heartbeats and a margin.
+const HOLD_MARGIN: Duration = Duration::from_secs(10);
 /// Minimum time that a node lists the records of a node that has ended.
 const UNREACHABLE_OWNER_TIME_MIN: Duration = Duration::from_secs(9);
 /// Maximum time that a node lists the records of an unreachable node: the lifetime of an orphan and
@@ -86,6 +86,7 @@ pub(crate) struct InstanceHistory {
     /// When the client of an instance was asked to use another node, and by which machine.
     moves: BTreeMap<Instance, Vec<(Instant, usize)>>,
     faults: FaultPeriods,
+    lifetimes: Lifetimes,
     outages: BTreeMap<usize, Vec<Outage>>,
     pauses: BTreeMap<usize, Vec<(Instant, Duration)>>,
     /// Machines with a damaged warm-start snapshot. After a restart, the host writes a new
@@ -194,6 +195,14 @@ impl InstanceHistory {
         let persistent = std::mem::take(&mut instances.persistent);
         instances.lists.retain(|observed| !persistent.contains(&observed.list.service));
         instances
+    }
+
+    pub(crate) fn with_lifetimes(self, lifetimes: Lifetimes) -> Self {
+        Self { lifetimes, ..self }
+    }
+
+    fn hold_time_max(&self) -> Duration {
+        self.lifetimes.hold_time + HOLD_MARGIN
     }
 
     fn asked_to_move(&mut self, at: Instant, client: usize, machine: usize) {
@@ -406,10 +415,22 @@ impl InstanceHistory {
 
     /// Minimum time that a list keeps a live instance after a fault between these moments.
     fn kept_time_min(&self, from: Instant, to: Instant) -> Duration {
-        if self.faults.all_ran(from, to) { HOLD_TIME_MIN } else { UNREACHABLE_OWNER_TIME_MIN }
+        if self.faults.all_ran(from, to) {
+            self.lifetimes.hold_time - HOLD_MARGIN
+        } else {
+            UNREACHABLE_OWNER_TIME_MIN
+        }
     }
 
-    pub(crate) fn may_contain(&self, events: &[InstanceEvent], observed: &ObservedList) -> bool {
+    /// Whether the instance may be live or held, as far as the listing machine can know.
+    pub(crate) fn may_be_in_all_lists(&self, instance: &Instance, observed: &ObservedList) -> bool {
+        let events = &self.instances[instance];
+        self.may_contain(events, observed)
+            || self.may_be_held(events, observed)
+            || self.may_seem_moved(instance, observed)
+    }
+
+    fn may_contain(&self, events: &[InstanceEvent], observed: &ObservedList) -> bool {
         let mut end: Option<(InstanceEvent, InstanceEnd)> = None;
         let mut known = false;
         for event in events.iter().filter(|event| event.at <= observed.to) {
@@ -475,6 +496,10 @@ impl InstanceHistory {
             let all = all.iter().enumerate();
             outages.extend(all.filter_map(|(at, outage)| Some((*machine, outage, ready(at)?))));
         }
+        // After a longer outage, the snapshot yields only fallbacks.
+        outages.retain(|(_, outage, ready)| {
+            ready.since(outage.from) <= self.hold_time_max() + ORPHAN_TIME
+        });
         outages.sort_by_key(|(_, outage, _)| outage.from);
         let mut until = removed_at;
         // A restart shortly before the end of the instance also counts. The instance stays listed

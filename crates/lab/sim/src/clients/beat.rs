@@ -5,6 +5,7 @@ use crate::{
         grpc_connection::{CALL_TIMEOUT, ClientInput, ClientOutput},
         naming::parse_list,
         persistent::DesiredState,
+        placement::{cluster_name_of, ip_and_port, service_query},
         servers::Servers,
         udp::UDP_PORT,
     },
@@ -63,6 +64,7 @@ enum State {
 pub(crate) struct BeatClient {
     servers: Servers,
     pub(crate) ip: String,
+    cluster_name: &'static str,
     pub(crate) rng: Rng,
     pub(crate) workload: BeatWorkload,
     state: State,
@@ -93,6 +95,7 @@ impl BeatClient {
         Self {
             servers,
             ip: format!("10.0.{index}.1"),
+            cluster_name: cluster_name_of(index),
             rng,
             workload,
             state: State::Down { retry: now },
@@ -298,8 +301,9 @@ impl BeatClient {
         self.instances.get_mut(&instance).expect("only registered instances have beats").1 =
             now.after(BEAT_INTERVAL);
         self.events.push_back(ClientEvent::RegisterSent(instance.clone()));
+        let (ip, port) = ip_and_port(&instance);
         let beat = json!({
-            "cluster": "DEFAULT", "ip": self.ip, "port": port(&instance), "metadata": {},
+            "cluster": self.cluster_name, "ip": ip, "port": port, "metadata": {},
             "scheduled": false, "serviceName": format!("DEFAULT_GROUP@@{}", instance.service),
             "weight": 1,
         });
@@ -310,7 +314,8 @@ impl BeatClient {
 
     fn request_list(&mut self, now: Instant, service: String) {
         let query = format!(
-            "serviceName=DEFAULT_GROUP@@{service}&healthyOnly=false&udpPort={UDP_PORT}&clientIP={}",
+            "{}&healthyOnly=false&udpPort={UDP_PORT}&clientIP={}",
+            service_query(&service),
             self.ip
         );
         let op = Op::List { service, requested: now };
@@ -318,8 +323,9 @@ impl BeatClient {
     }
 
     pub(crate) fn instance_query(&self, instance: &Instance) -> String {
-        let (ip, port, service) = (&self.ip, port(instance), &instance.service);
-        format!("serviceName=DEFAULT_GROUP@@{service}&ip={ip}&port={port}")
+        let (ip, port) = ip_and_port(instance);
+        let service = service_query(&instance.service);
+        format!("{service}&ip={ip}&port={port}&clusterName={}", self.cluster_name)
     }
 
     pub(crate) fn request(
@@ -383,9 +389,4 @@ impl BeatClient {
             self.events.push_back(ClientEvent::Registered(instance));
         }
     }
-}
-
-fn port(instance: &Instance) -> u16 {
-    let port = instance.address.rsplit(':').next().and_then(|port| port.parse().ok());
-    port.expect("made by `register`")
 }

@@ -5,6 +5,7 @@ use crate::{
     clients::{
         grpc_connection::{ClientInput, ClientOutput, ConnectionEvent, GrpcConnection},
         payload::{json, kind, text},
+        placement::{cluster_name_of, ip_and_port, namespace_of},
         servers::Servers,
     },
     history::{ClientEvent, Instance, InstanceEnd, ServiceList},
@@ -41,6 +42,7 @@ pub struct NamingWorkload {
 #[derive(Debug)]
 pub(crate) struct NamingClient {
     ip: String,
+    cluster_name: &'static str,
     rng: Rng,
     connection: GrpcConnection,
     workload: NamingWorkload,
@@ -67,6 +69,7 @@ impl NamingClient {
         let connection = GrpcConnection::new(format!("naming{index}"), now, rng.fork(), servers);
         Self {
             ip: format!("10.0.{index}.1"),
+            cluster_name: if workload.manual { "DEFAULT" } else { cluster_name_of(index) },
             rng,
             connection,
             workload,
@@ -134,7 +137,10 @@ impl NamingClient {
     pub(crate) fn register(&mut self, now: Instant, service: &str) {
         self.next_port += 1;
         let address = format!("{}:{}", self.ip, self.next_port);
-        let instance = Instance { service: service.to_owned(), address };
+        self.register_instance(now, Instance { service: service.to_owned(), address });
+    }
+
+    pub(crate) fn register_instance(&mut self, now: Instant, instance: Instance) {
         self.instances.insert(instance.clone(), false);
         if self.connection.is_up() {
             self.send_registration(now, instance);
@@ -233,18 +239,13 @@ impl NamingClient {
     }
 
     fn instance_request(&self, instance: &Instance, kind: &str) -> Value {
-        let port: u16 = instance
-            .address
-            .rsplit(':')
-            .next()
-            .and_then(|port| port.parse().ok())
-            .expect("made by `register`");
+        let (ip, port) = ip_and_port(instance);
         json!({
-            "namespace": "", "serviceName": instance.service, "groupName": "DEFAULT_GROUP",
-            "type": kind,
+            "namespace": namespace_of(&instance.service), "serviceName": instance.service,
+            "groupName": "DEFAULT_GROUP", "type": kind,
             "instance": {
-                "ip": self.ip, "port": port, "weight": 1.0, "healthy": true, "enabled": true,
-                "ephemeral": true, "clusterName": "DEFAULT", "metadata": {},
+                "ip": ip, "port": port, "weight": 1.0, "healthy": true, "enabled": true,
+                "ephemeral": true, "clusterName": self.cluster_name, "metadata": {},
             },
         })
     }
@@ -255,8 +256,8 @@ impl NamingClient {
             return;
         }
         let body = json!({
-            "namespace": "", "serviceName": service, "groupName": "DEFAULT_GROUP",
-            "clusters": "", "subscribe": true,
+            "namespace": namespace_of(&service), "serviceName": service,
+            "groupName": "DEFAULT_GROUP", "clusters": "", "subscribe": true,
         });
         let call = self.connection.request(now, "SubscribeServiceRequest", body);
         self.in_flight.insert(call, Op::Subscribe { service, requested: now });
@@ -264,8 +265,8 @@ impl NamingClient {
 
     pub(crate) fn request_list(&mut self, now: Instant, service: String) {
         let body = json!({
-            "namespace": "", "serviceName": service, "groupName": "DEFAULT_GROUP",
-            "cluster": "", "healthyOnly": false, "udpPort": 0,
+            "namespace": namespace_of(&service), "serviceName": service,
+            "groupName": "DEFAULT_GROUP", "cluster": "", "healthyOnly": false, "udpPort": 0,
         });
         let call = self.connection.request(now, "ServiceQueryRequest", body);
         self.in_flight.insert(call, Op::List { service, requested: now });

@@ -3,9 +3,13 @@
 //! off from each other, but both still reach the others.
 
 use crate::{
+    clients::NamingWorkload,
     faults::{
         Fault, NetworkFault,
-        profile::{FAULT_PHASE, Profile, random_bit_flip, random_lost_fsyncs, random_survivors},
+        profile::{
+            FAULT_PHASE, Profile, random_bit_flip, random_lost_fsyncs, random_survivors,
+            service_names,
+        },
     },
     world::{Endpoint, World},
 };
@@ -88,10 +92,14 @@ impl Drill {
     /// and die.
     pub const SILENCE: Self = Self {
         from_secs: 20,
-        phase_secs: 270,
+        phase_secs: 180,
         calm_secs: 40,
         ..Self::of("silence", &["client-ends"], 1)
     };
+    /// A zone of providers dies, and other applications get some of its addresses. One machine
+    /// stops for longer than tombstones last.
+    pub const LIFETIMES: Self =
+        Self { from_secs: 60, phase_secs: 760, ..Self::of("lifetimes", &["client-ends"], 1) };
     /// Disks and links keep working badly, or only in part.
     pub const GRAY: Self = Self { phase_secs: 45, ..Self::of("gray", &GRAY_KINDS, 4) };
 
@@ -108,7 +116,7 @@ impl Drill {
         }
     }
 
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::CRASHES,
         Self::PARTITIONS,
         Self::LOST_FSYNCS,
@@ -118,6 +126,7 @@ impl Drill {
         Self::READS,
         Self::GRAY,
         Self::SILENCE,
+        Self::LIFETIMES,
         Self::BOOTSTRAP,
     ];
 
@@ -201,6 +210,8 @@ impl ClusterProfile {
         let from = Duration::from_secs(drill.from_secs);
         if drill.name == Drill::SILENCE.name {
             profile.add_lasting_partition(Instant::START.after(from), rng);
+        } else if drill.name == Drill::LIFETIMES.name {
+            profile.add_dying_zone(Instant::START.after(from), rng);
         }
         profile.add_faults(rng, drill.faults, (from, drill.phase() - Duration::from_secs(5)));
         profile
@@ -214,6 +225,30 @@ impl ClusterProfile {
             workload.pause = Duration::from_secs(2 + rng.below(10));
         }
         self.base.naming.extend_from_within(..);
+    }
+
+    /// The clients with odd numbers die together. They share two services with the others, and have
+    /// two of their own.
+    fn add_dying_zone(&mut self, at: Instant, rng: &mut Rng) {
+        let secs = Duration::from_secs;
+        let workload = |services, pause| NamingWorkload {
+            services: service_names(services),
+            watched: service_names(4),
+            pause: secs(pause),
+            manual: false,
+        };
+        self.base.naming = (0..5).flat_map(|_| [workload(2, 15), workload(4, 2)]).collect();
+        self.base.beat[0].pause = secs(15);
+        self.base.operators[0].pause = secs(15);
+        self.base.config.iter_mut().for_each(|it| it.requests_max = 10);
+        let mut plan = |at, machine, it| self.faults.push((at, PlannedFault::Machine(machine, it)));
+        let silent = rng.below(2) == 0;
+        for client in (1..10).step_by(2) {
+            plan(at, 0, Fault::ClientDies { client, silent });
+            plan(at.after(secs(1 + rng.below(200))), 0, Fault::AddressesReused { client });
+        }
+        let machine = rng.below(self.machines as u64) as usize;
+        plan(at.after(secs(rng.below(40))), machine, Fault::StopFor(secs(660)));
     }
 
     /// Adds one kind of disk damage. Lost fsyncs may lose acknowledged data. The cluster tolerates

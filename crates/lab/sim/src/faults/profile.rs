@@ -1,7 +1,7 @@
 //! Plan of a run, derived from its seed: clients, delays, and faults with their times.
 
 use crate::{
-    clients::{BeatWorkload, ConfigWorkload, LockWorkload, NamingWorkload},
+    clients::{BeatWorkload, ConfigWorkload, LockWorkload, NamingWorkload, STAGING},
     faults::{DiskFile, Fault},
     world::{World, WorldSettings},
 };
@@ -52,7 +52,7 @@ impl Profile {
             disk: (Duration::from_micros(50), disk_max),
             ..WorldSettings::default()
         };
-        let services = names("service", 1 + rng.below(5));
+        let services = service_names(1 + rng.below(5));
         let persistent = names("fixed", rng.below(3));
         let keys = names("key", 1 + rng.below(3));
         let naming: Vec<NamingWorkload> = (0..2 + rng.below(3))
@@ -100,7 +100,7 @@ impl Profile {
     /// Creates a profile with a few clients that send requests at short intervals.
     pub(crate) fn with_busy_clients() -> Self {
         let millis = Duration::from_millis;
-        let services = names("service", 2);
+        let services = service_names(2);
         let persistent = names("fixed", 2);
         let naming = vec![
             NamingWorkload {
@@ -192,6 +192,12 @@ impl Profile {
             self.settings.disk.1,
         )
     }
+}
+
+/// Every second service is in the second namespace.
+pub(crate) fn service_names(count: u64) -> Vec<String> {
+    let prefixes = ["service", STAGING].into_iter().cycle();
+    prefixes.zip(0..count).map(|(prefix, number)| format!("{prefix}{number}")).collect()
 }
 
 fn names(prefix: &str, count: u64) -> Vec<String> {

@@ -2,7 +2,7 @@
 //! configs and service lists that a host serves at one moment.
 
 use crate::{
-    clients::parse_list,
+    clients::{parse_list, service_query},
     history::{Event, ServiceList},
     world::{World, host_io::machine_address},
 };
@@ -88,26 +88,18 @@ impl World {
         self.record(Event::Scanned { machine, configs, lists });
     }
 
-    /// Deletes the fallbacks of dead providers as the runbook says, instead of waiting for an hour.
-    /// A scan comes first, so that the checker `gone` judges whether each of them was allowed.
-    pub(crate) fn delete_fallbacks(&mut self) {
+    /// Waits until no machine lists a fallback, at most for the silence limit. The scans meanwhile
+    /// let the checker `gone` judge whether each one ends in time.
+    pub(crate) fn await_end_of_fallbacks(&mut self) {
+        let limit = self.now.after(self.settings.lifetimes.silence_limit);
         for machine in 0..self.machines.len() {
-            let Some(host) = self.machines[machine].host().cloned() else { continue };
-            let mut paths = Vec::new();
-            for view in host.views.services(None, &|_| true, 0, self.services.len()).items {
-                let fallbacks = view.instances.iter().filter(|it| view.instances.is_fallback(it));
-                paths.extend(fallbacks.map(|it| {
-                    format!("/v1/services/{}/instances/{}:{}", view.key.name, it.ip, it.port)
-                }));
+            while self.now < limit
+                && let Some(host) = self.machines[machine].host().cloned()
+                && lists_fallback(&host, self.services.len())
+            {
+                self.scan(machine, &host);
+                self.run(Duration::from_secs(2));
             }
-            if paths.is_empty() {
-                continue;
-            }
-            self.scan(machine, &host);
-            for path in paths {
-                self.request(machine, Method::DELETE, &path, Duration::from_secs(5));
-            }
-            self.run(Duration::from_secs(1));
         }
     }
 
@@ -280,6 +272,11 @@ fn config_path(key: &str) -> String {
     format!("/nacos/v1/cs/configs?dataId={key}&group=DEFAULT_GROUP")
 }
 
-fn list_path(service: &str) -> String {
-    format!("/nacos/v1/ns/instance/list?serviceName=DEFAULT_GROUP@@{service}&healthyOnly=false")
+pub(super) fn list_path(service: &str) -> String {
+    format!("/nacos/v1/ns/instance/list?{}&healthyOnly=false", service_query(service))
+}
+
+fn lists_fallback(host: &Host, services: usize) -> bool {
+    let views = host.views.services(None, &|_| true, 0, services).items;
+    views.iter().any(|view| view.instances.iter().any(|it| view.instances.is_fallback(it)))
 }

@@ -6,8 +6,8 @@ use crate::{
         Client, ConfigClient, ConfigWorkload, NamingClient, NamingWorkload, Servers, parse_list,
     },
     faults::{Fault, NetworkFault},
-    history::Event,
-    world::{World, network::Endpoint},
+    history::{Event, Instance},
+    world::{World, network::Endpoint, scan::list_path},
 };
 use base::Duration;
 use http::{Method, StatusCode};
@@ -64,6 +64,16 @@ impl World {
         });
     }
 
+    /// Starts a manual client that registers this instance, and knows these machines.
+    pub fn start_provider(&mut self, machines: Vec<usize>, instance: Instance) -> usize {
+        let index = self.add_manual_client(machines, &[&instance.service]);
+        self.with_client(index, |client, now| {
+            let Client::Naming(client) = client else { unreachable!("it was just added") };
+            client.register_instance(now, instance);
+        });
+        index
+    }
+
     /// Deregisters all instances of a manual client, if it is connected.
     pub fn deregister(&mut self, client: usize) {
         self.with_client(client, |client, now| match client {
@@ -86,10 +96,7 @@ impl World {
 
     /// Addresses that a machine lists for a service; `None` if it does not answer.
     pub fn listed(&mut self, machine: usize, service: &str) -> Option<BTreeSet<String>> {
-        let path = format!(
-            "/nacos/v1/ns/instance/list?serviceName=DEFAULT_GROUP@@{service}&healthyOnly=false"
-        );
-        let reply = self.request(machine, Method::GET, &path, REPLY_TIMEOUT)?;
+        let reply = self.request(machine, Method::GET, &list_path(service), REPLY_TIMEOUT)?;
         if reply.status != StatusCode::OK {
             return None;
         }

@@ -7,6 +7,26 @@ use crate::{
 use base::{Duration, Engine, Lane, Rng};
 use host::Settings;
 
+/// The two times of the registry's self-preservation, as in [`naming::Settings`].
+#[derive(Clone, Copy, Debug)]
+pub struct Lifetimes {
+    pub hold_time: Duration,
+    pub silence_limit: Duration,
+}
+
+impl Lifetimes {
+    /// Short enough that a run can wait until its fallbacks end by themselves.
+    pub const SHORT: Self =
+        Self { hold_time: Duration::from_secs(90), silence_limit: Duration::from_secs(180) };
+}
+
+impl Default for Lifetimes {
+    fn default() -> Self {
+        let naming::Settings { hold_time, silence_limit, .. } = naming::Settings::default();
+        Self { hold_time, silence_limit }
+    }
+}
+
 /// Settings of a simulated world: its engine, its delays, the planted bug, and whether requests
 /// need a login.
 #[derive(Clone, Debug)]
@@ -31,6 +51,7 @@ pub struct WorldSettings {
     /// Number of items of background work, such as notifications, that a plane processes for each
     /// wake-up.
     pub work_per_wake: usize,
+    pub lifetimes: Lifetimes,
     pub planted: Option<PlantedBug>,
     /// Whether `World::request` and its variants need a login. Simulated clients and `World::scan`
     /// never need a login.
@@ -52,6 +73,7 @@ impl Default for WorldSettings {
             work: (micros(10_000), micros(60_000)),
             restart: (micros(200_000), micros(3_000_000)),
             work_per_wake: naming::Settings::default().work_per_wake,
+            lifetimes: Lifetimes::default(),
             planted: None,
             login: false,
             webhooks: webhook::Subscriptions::new(),
@@ -72,6 +94,8 @@ impl WorldSettings {
         let mut settings = host_settings();
         settings.webhooks.clone_from(&self.webhooks);
         settings.naming.work_per_wake = self.work_per_wake;
+        settings.naming.hold_time = self.lifetimes.hold_time;
+        settings.naming.silence_limit = self.lifetimes.silence_limit;
         settings.limits.config.work_per_wake = self.work_per_wake;
         match self.planted {
             Some(PlantedBug::SilenceTakenForDeath) => settings.naming.hold_time = Duration::ZERO,

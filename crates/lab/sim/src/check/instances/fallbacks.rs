@@ -1,45 +1,59 @@
-//! The price of doubting a loss: an instance that has ended without a deregistration may be a
-//! fallback.
-//!
-//! It is excused only if a machine was silent, or several clients were lost at about the same time,
-//! and only in a list whose live instances, if it has any, have just returned.
+//! An instance that has ended without a deregistration may be a fallback. This module checks rules
+//! 3 to 5 of `docs/reference/instance-lifetimes.md`.
 
 use super::{
     CONVERGE_TIME, Change, InstanceEvent, InstanceHistory, NO_BEATS_TIME, ORPHAN_TIME,
-    ObservedList, instant_before,
+    ObservedList, SPREAD_TIME, instant_before, none_during,
 };
-use crate::history::InstanceEnd;
+use crate::history::{Instance, InstanceEnd};
 use base::{Duration, Instant};
 use std::collections::BTreeSet;
 
 /// Smallest number of clients in a mass loss.
 const CLIENTS_MIN: usize = 3;
-/// The silence limit, and the time to notice a loss.
-const FALLBACK_TIME_MAX: Duration = Duration::from_secs(3640);
+/// Time within which a fallback ends after another application has registered its address.
+const REUSE_TIME: Duration = Duration::from_secs(2);
 
 impl InstanceHistory {
-    pub(crate) fn may_be_fallback(
-        &self,
-        events: &[InstanceEvent],
-        observed: &ObservedList,
-    ) -> bool {
+    pub(crate) fn may_be_fallback(&self, instance: &Instance, observed: &ObservedList) -> bool {
+        let events = &self.instances[instance];
         let events = &events[..events.partition_point(|event| event.at <= observed.to)];
         let is_end = |event: &&InstanceEvent| matches!(event.change, Change::Ended(_));
         let Some(end) = events.iter().rfind(is_end) else { return false };
-        let is_lost = match end.change {
-            // The listing machine may have lost the client, which then deregistered elsewhere.
-            Change::Ended(InstanceEnd::Deregistered) => {
-                events.iter().any(|event| event.machine != observed.machine)
-                    && !self.was_end_seen(events, end, observed)
-            }
-            _ => true,
-        };
-        let silences = self.unbroken_silences(observed, CONVERGE_TIME + ORPHAN_TIME);
-        let was_silence = silences.last().is_some_and(|it| it.from <= end.at.after(NO_BEATS_TIME));
-        is_lost
-            && (was_silence || self.clients_lost_around(end.at) >= CLIENTS_MIN)
-            && observed.from < end.at.after(FALLBACK_TIME_MAX)
+        if self.has_just_read_old_snapshot(observed) {
+            return self.required_in(observed).next().is_none();
+        }
+        self.may_have_left_fallback(events, end, observed)
             && self.has_only_returning(observed)
+            && !self.was_ended_by_other(instance, end.at, observed)
+    }
+
+    /// Rule 3: it was lost together with many others, or during a silence or the hold time after
+    /// one.
+    fn may_have_left_fallback(
+        &self,
+        events: &[InstanceEvent],
+        end: &InstanceEvent,
+        observed: &ObservedList,
+    ) -> bool {
+        let silences = self.unbroken_silences(observed, CONVERGE_TIME + self.hold_time_max());
+        let was_silence = silences.last().is_some_and(|oldest| {
+            self.may_contain(events, &ObservedList { from: oldest.from, ..observed.clone() })
+        });
+        let was_mass_loss = self.clients_lost_around(end.at) >= CLIENTS_MIN
+            && observed.from < end.at.after(NO_BEATS_TIME + self.lifetimes.silence_limit);
+        let is_deregistered = end.change == Change::Ended(InstanceEnd::Deregistered);
+        (was_silence || was_mass_loss)
+            && !(is_deregistered && self.was_end_seen(events, end, observed))
+    }
+
+    /// Rule 5: the machine was down for longer than the hold time, but not than the silence limit.
+    fn has_just_read_old_snapshot(&self, observed: &ObservedList) -> bool {
+        let lengths = self.lifetimes.hold_time..self.lifetimes.silence_limit + ORPHAN_TIME;
+        self.faults.outages_of(observed.machine).any(|outage| {
+            outage.overlaps(instant_before(observed.from, ORPHAN_TIME), observed.to)
+                && outage.to.is_some_and(|ready| lengths.contains(&ready.since(outage.from)))
+        })
     }
 
     fn clients_lost_around(&self, at: Instant) -> usize {
@@ -48,15 +62,38 @@ impl InstanceHistory {
         lost.map(|(_, client)| client).collect::<BTreeSet<_>>().len()
     }
 
-    /// Whether the list needs no instance, or one of its clients has registered again a moment ago.
+    /// Rule 4: the list needs no instance, or another fallback may have returned a moment ago. It
+    /// does so by registering again, or with the end of a silence.
     fn has_only_returning(&self, observed: &ObservedList) -> bool {
         let recent = instant_before(observed.from, ORPHAN_TIME)..=observed.to;
-        let mut of_service = self.last_changes(observed);
+        let healed = instant_before(*recent.start(), CONVERGE_TIME)..=observed.to;
         self.required_in(observed).next().is_none()
-            || of_service.any(|(instance, _)| {
+            || self.faults.silences().iter().any(|it| it.to.is_some_and(|at| healed.contains(&at)))
+            || self.last_changes(observed).any(|(instance, _)| {
                 let events = &self.instances[instance];
                 let sent = events.iter().filter(|it| it.change == Change::RegisterSent);
                 sent.skip(1).any(|it| recent.contains(&it.at))
             })
+    }
+
+    /// Rules 4 and 5: after the machine had lost the instance, it has listed a live one of the same
+    /// service for 15 s, or another service at the same address.
+    fn was_ended_by_other(&self, lost: &Instance, ended: Instant, observed: &ObservedList) -> bool {
+        let mut faults = self.faults.silences();
+        faults.extend(self.faults.of(observed.machine));
+        let was_live_for = |events: &[InstanceEvent], time: Duration| {
+            let starts = (0..).map(|step| instant_before(observed.from, time + SPREAD_TIME * step));
+            starts.take_while(|from| *from > ended).any(|from| {
+                let window = ObservedList { from, to: from.after(time), ..observed.clone() };
+                // During a fault, the other one may only be held. After one, this one may be back.
+                none_during(&faults, instant_before(from, CONVERGE_TIME), observed.to)
+                    && self.must_contain(events, &window)
+                    && !self.may_be_in_all_lists(lost, &window)
+            })
+        };
+        self.instances.iter().filter(|(other, _)| *other != lost).any(|(other, events)| {
+            (other.service == lost.service && was_live_for(events, ORPHAN_TIME))
+                || (other.address == lost.address && was_live_for(events, REUSE_TIME))
+        })
     }
 }

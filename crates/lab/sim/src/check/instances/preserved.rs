@@ -1,8 +1,7 @@
 //! The price of self-preservation: an ended instance may stay listed if a silence hides its end.
 //!
 //! It is excused only if it could still be listed when the silence began, and its end was not plain
-//! to see from the machine that lists it. After the hold time, it is excused only as a fallback: in
-//! a list without a required instance.
+//! to see from the machine that lists it. The excuse ends with the hold time.
 //!
 //! A minority also hides an end from itself when it asks the client to move.
 
@@ -13,8 +12,6 @@ use super::{
 use crate::history::{Instance, InstanceEnd};
 use base::Duration;
 
-/// The hold time, and the time to notice a silence.
-const HOLD_TIME_MAX: Duration = Duration::from_secs(190);
 /// Time from the end of the preservation until an instance without heartbeats expires: two
 /// heartbeats, and the next check.
 const BEATS_GRACE: Duration = Duration::from_secs(15);
@@ -29,11 +26,7 @@ fn has_sent_beat(events: &[InstanceEvent]) -> bool {
 }
 
 impl InstanceHistory {
-    pub(crate) fn may_be_preserved(
-        &self,
-        events: &[InstanceEvent],
-        observed: &ObservedList,
-    ) -> bool {
+    pub(super) fn may_be_held(&self, events: &[InstanceEvent], observed: &ObservedList) -> bool {
         let events = &events[..events.partition_point(|event| event.at <= observed.to)];
         let is_end = |event: &&InstanceEvent| matches!(event.change, Change::Ended(_));
         let Some(end) = events.iter().rfind(is_end) else { return false };
@@ -44,13 +37,9 @@ impl InstanceHistory {
         let silences = self.unbroken_silences(observed, release_time);
         let Some((newest, oldest)) = silences.first().zip(silences.last()) else { return false };
         let at_start = ObservedList { from: oldest.from, ..observed.clone() };
-        if !self.may_contain(events, &at_start)
-            || !lacks_beats && self.was_end_seen(events, end, observed)
-        {
-            return false;
-        }
-        let is_held = observed.from < newest.from.max(end.at).after(HOLD_TIME_MAX);
-        is_held || self.required_in(observed).next().is_none()
+        observed.from < newest.from.max(end.at).after(self.hold_time_max())
+            && self.may_contain(events, &at_start)
+            && (lacks_beats || !self.was_end_seen(events, end, observed))
     }
 
     /// Whether a minority has sent the client away before it could notice the client's death. It
@@ -74,7 +63,7 @@ impl InstanceHistory {
         self.moves.get(instance).into_iter().flatten().any(|&(asked, machine)| {
             registered.is_none_or(|at| at <= asked)
                 && asked <= noticed.min(observed.to)
-                && observed.from < asked.after(HOLD_TIME_MAX)
+                && observed.from < asked.after(self.hold_time_max())
                 && self.faults.stayed_leaderless(observed.machine, asked, cut_off_until.max(asked))
                 && self.faults.stayed_leaderless(machine, asked, asked)
                 && !none_during(&self.faults.silences(), asked, asked)

@@ -7,7 +7,7 @@ use crate::{
     metadata_pool::MetadataPool,
     nodes::Nodes,
     peers::PeerBody,
-    preservation::{absences::Absences, mass_loss::MassLoss},
+    preservation::{mass_loss::MassLoss, silences::Silences},
     service_ref::ServiceRef,
     time::Time,
 };
@@ -28,7 +28,7 @@ pub(crate) struct Context {
     pub(crate) switches: Switches,
     pub(crate) time: Time,
     pub(crate) nodes: Nodes,
-    pub(crate) absences: Absences,
+    pub(crate) silences: Silences,
     pub(crate) mass_loss: MassLoss,
     pub(crate) pool: MetadataPool,
     pub(crate) budget: WorkBudget,
@@ -55,7 +55,7 @@ impl Context {
     pub(crate) fn new(settings: Settings, now: Now, node: NodeId) -> Self {
         Self {
             budget: WorkBudget::new(settings.work_per_wake),
-            absences: Absences::new(&settings),
+            silences: Silences::new(&settings),
             mass_loss: MassLoss::new(&settings),
             settings,
             switches: Switches::default(),

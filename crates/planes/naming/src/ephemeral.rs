@@ -1,16 +1,40 @@
-//! Ephemeral instances: the registrations of clients, and their removal.
+//! Ephemeral instances: the registrations of clients, and how long each is listed.
 //!
-//! `distro::Distro` stores and replicates the registrations. This module writes the registrations
-//! of this node's clients. It also tracks these clients: connections, and HTTP clients with their
-//! beats.
+//! A node that stops hearing a client cannot tell whether the client has died or the network has
+//! failed. Listing a dead instance costs a caller a retry, but dropping all live ones is an outage.
+//! So an instance ends at once only if the network is an unlikely cause:
+//!
+//! ```text
+//!         its node stops, falls silent,
+//!         or asks it to move
+//!  LIVE ───────────────────────────► HELD      live and held instances are in all lists
+//!    │ its connection or               │ the hold ends
+//!    │ heartbeats end                  │
+//!    └────────────► LOST ◄─────────────┘
+//!                    ├── alone ─────────────────────────────────────────► removed
+//!                    └── with many others, or in a silence ─► FALLBACK ─► removed
+//! ```
+//!
+//! A registration or a heartbeat makes an instance live again. Five rules decide the rest:
+//!
+//! 1. A deregistration removes an instance at once ([`register`]).
+//! 2. A hold lasts 15 s, or the hold time if the node is silent ([`closed`], [`beat`], and Distro,
+//!    which calls a held record without an owner an orphan).
+//! 3. A lone loss removes an instance. A mass loss leaves fallbacks, and so does every loss during
+//!    a silence and for the hold time after it ([`losses`]).
+//! 4. Fallbacks are listed only while their service has no other instance, and end 15 s after it
+//!    has a live one ([`preserved`]).
+//! 5. A new application at the same address ends a hold or a fallback ([`reuse`]). After the hold
+//!    time, a restart brings an instance back only as a fallback ([`crate::warm_start`]).
+//!
+//! `distro::Distro` replicates the registrations. Each node keeps its lost ones to itself.
 
 mod beat;
 mod closed;
 mod connection;
-mod healing;
 mod index;
 pub(crate) mod key;
-mod lost;
+mod losses;
 mod preserved;
 mod register;
 pub(crate) mod registration;
@@ -21,27 +45,23 @@ pub(crate) use beat::{beat_interval, default_beat_interval};
 
 use crate::{
     ClientId, Instance, InstanceAddress, ServiceKey, Size,
-    content::PersistentContent,
     context::Context,
     peers::PeerBody,
     preservation::{
-        deletions::Deletions,
-        fallbacks::Fallbacks,
-        listing::{Scope, reconnect_time},
-        overdue::Overdue,
+        deletions::Deletions, listing::reconnect_time, lost::LostRecords,
+        silent_providers::SilentProviders,
     },
     service_ref::ServiceRef,
 };
 use base::{ConnectionId, Duration, HybridClock, HybridTime, Instant, NodeId, Now};
 use closed::ClosedConnections;
 use connection::Connection;
-use distro::{Change, Distro, Entry, Incarnation, Input, Output, Record, RecordState};
-use healing::Healing;
+use distro::{Change, Distro, Entry, Incarnation, Input, Output, Reason, Record, RecordState};
 use index::{ClientIndex, Counted};
 use journal::Kind;
 use key::RegistrationKey;
 use registration::Registration;
-use reuse::Newcomers;
+use reuse::Reuse;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -57,11 +77,10 @@ pub(crate) struct Ephemeral {
     by_client: ClientIndex,
     connections: BTreeMap<ConnectionId, Connection>,
     closed: ClosedConnections,
-    fallbacks: Fallbacks,
+    lost: LostRecords,
     deletions: Deletions,
-    healing: Healing,
-    overdue: Overdue,
-    newcomers: Newcomers,
+    silent_providers: SilentProviders,
+    reuse: Reuse,
     /// Times at which the beats of instances are checked, on the activity clock.
     beat_checks: BTreeSet<(Instant, RegistrationKey)>,
     /// The forwarded request that this node is executing for a peer.
@@ -85,11 +104,10 @@ impl Ephemeral {
             by_client: ClientIndex::default(),
             connections: BTreeMap::new(),
             closed: ClosedConnections::default(),
-            fallbacks: Fallbacks::default(),
+            lost: LostRecords::default(),
             deletions: Deletions::default(),
-            healing: Healing::default(),
-            overdue: Overdue::default(),
-            newcomers: Newcomers::default(),
+            silent_providers: SilentProviders::default(),
+            reuse: Reuse::default(),
             beat_checks: BTreeSet::new(),
             forwarded: None,
         }
@@ -117,13 +135,12 @@ impl Ephemeral {
             self.beat_checks.first().map(|(at, _)| *at),
             self.registrations.deadline(),
             self.closed.deadline(context.time.activity().instant),
-            self.overdue.deadline(),
-            self.reuse_deadline(context),
+            self.silent_providers.deadline(),
         ];
         let next = on_activity_clock.into_iter().flatten().min();
         let next = next.map(|at| context.time.on_real_clock(at));
         let report = self.has_losses_to_report().then(|| context.mass_loss.next_report().max(now));
-        [next, self.fallbacks.deadline(now), self.healing.deadline(now), report]
+        [next, self.lost.deadline(now), self.reuse.deadline(now), report]
             .into_iter()
             .flatten()
             .min()
@@ -140,6 +157,19 @@ impl Ephemeral {
         self.forwarded.take().map_or_else(Vec::new, |forwarded| forwarded.changed)
     }
 
+    fn note_forwarded(&mut self, key: &RegistrationKey) {
+        if let Some(forwarded) = &mut self.forwarded {
+            forwarded.changed.push(key.clone());
+        }
+    }
+
+    /// Time since an incarnation began, by the hybrid clock.
+    fn age_of(&mut self, incarnation: Incarnation) -> Duration {
+        Duration::from_millis(
+            self.clock().last().unix_ms().saturating_sub(incarnation.at.unix_ms()),
+        )
+    }
+
     /// Passes an input to Distro and processes the registrations that it changes.
     pub(crate) fn step(
         &mut self,
@@ -154,20 +184,14 @@ impl Ephemeral {
         while let Some(output) = self.registrations.poll() {
             match output {
                 Output::Changed { key, change } => {
-                    if is_from_peer && change == Change::Written {
-                        // For a connection of this node, Distro has rejected a deletion.
-                        self.closed.dispute(context, &key);
-                    }
                     superseded.extend(self.changed(context, &key, change));
                     context.registration_changed(key);
                 }
-                Output::Tombstone { key, version, .. }
-                    if is_from_peer && self.has_later_fallback(&key, version) => {}
-                Output::Tombstone { key, version, former } => {
-                    self.deleted(context, &key, version, former);
-                    if is_from_peer {
-                        self.follow_deregistration(context, &key, version);
-                        deregistered.extend(self.closed_ended_by(&key, version));
+                Output::Tombstone { key, deletion, former } => {
+                    self.note_forwarded(&key);
+                    self.deleted(context, &key, deletion, former);
+                    if is_from_peer && deletion.reason == Reason::Deregistered {
+                        deregistered.extend(self.moving_before(&key, deletion.version.incarnation));
                     }
                 }
                 Output::Send { to, message } => context.send(to, PeerBody::Registrations(message)),
@@ -175,10 +199,10 @@ impl Ephemeral {
             }
         }
         for key in deregistered {
-            self.remove(context, key, Kind::Deregistered);
+            self.remove(context, key, Reason::Deregistered);
         }
         for key in superseded {
-            self.remove(context, key, Kind::Adopted);
+            self.remove(context, key, Reason::Replaced);
         }
     }
 
@@ -190,14 +214,10 @@ impl Ephemeral {
         key: &RegistrationKey,
         change: Change,
     ) -> Vec<RegistrationKey> {
-        if let Some(forwarded) = &mut self.forwarded {
-            forwarded.changed.push(key.clone());
-        }
-        let former = self.update_index(key);
-        if change == Change::Written && former.is_none() {
-            self.note_newcomer(context, key);
-        }
-        self.update_fallbacks(context, key, change, former.is_some_and(|it| it.is_listed));
+        self.note_forwarded(key);
+        let was_listed = self.update_index(key).is_some_and(|former| former.is_listed);
+        self.update_reuse(context, key, change, was_listed);
+        self.update_lost(context, key, change, was_listed);
         match change {
             Change::Written => return self.closed_superseded_by(key),
             Change::Orphaned => {
@@ -209,8 +229,7 @@ impl Ephemeral {
             Change::Hidden => {
                 context.instance_event(Kind::OrphanHidden, &key.service, &key.address)
             }
-            Change::Deleted | Change::Dropped => self.closed.forget_dispute(key),
-            Change::Reclaimed => {}
+            Change::Deleted | Change::Dropped | Change::Reclaimed => {}
         }
         Vec::new()
     }
@@ -255,30 +274,35 @@ impl Ephemeral {
         self.watch_beats(context, key);
     }
 
-    /// Deletes a registration, which another node may own, and adds the event `kind` to the
-    /// journal.
-    fn remove(&mut self, context: &mut Context, key: RegistrationKey, kind: Kind) {
-        let is_adopted = kind == Kind::Adopted;
-        if is_adopted {
-            self.closed.count_arrival(context.time.activity().instant, &key.client);
-        }
-        let is_requested = matches!(kind, Kind::Deregistered);
-        let has_reconnected = is_adopted && matches!(*key.client, ClientId::Connection(_));
+    /// Deletes a registration, which another node may own, and adds an event to the journal.
+    fn remove(&mut self, context: &mut Context, key: RegistrationKey, mut reason: Reason) {
+        let has_connection = matches!(*key.client, ClientId::Connection(_));
+        let kind = match reason {
+            Reason::Deregistered => Kind::Deregistered,
+            Reason::Replaced => Kind::Adopted,
+            Reason::Lost | Reason::Moved if has_connection => Kind::ConnectionLost,
+            Reason::Lost | Reason::Moved => Kind::Expired,
+        };
         context.instance_event(kind, &key.service, &key.address);
-        let input = if is_requested || self.forwarded.is_some() {
-            self.requested(key, None)
-        } else if has_reconnected && context.absences.is_cut_off() {
+        if reason == Reason::Replaced {
+            self.closed.count_arrival(context.time.activity().instant, &key.client);
             // This node will ask the client to move on, so a returning peer may find no successor.
-            Input::Expire { key, why: distro::Expiry::Moved }
-        } else if is_adopted && let Some(at) = self.http_replaced_at(context, &key) {
-            Input::ForwardedDelete { key, at }
-        } else {
-            Input::Delete { key }
+            if has_connection && context.silences.is_cut_off() && self.forwarded.is_none() {
+                reason = Reason::Moved;
+            }
+        }
+        self.delete(context, key, reason);
+    }
+
+    fn delete(&mut self, context: &mut Context, key: RegistrationKey, reason: Reason) {
+        let input = match &self.forwarded {
+            Some(forwarded) => Input::ForwardedDelete { key, reason, at: forwarded.at },
+            None => Input::Delete { key, reason },
         };
         self.step(context, input);
     }
 
-    /// The input for a change that a client has requested; without a value, a deletion.
+    /// The input for a write that a client has requested.
     ///
     /// An HTTP client may have been served by another node since this one became the owner, and the
     /// record from there may not have arrived. So each of its changes gets an incarnation with the
@@ -286,16 +310,12 @@ impl Ephemeral {
     fn requested(
         &self,
         key: RegistrationKey,
-        value: Option<Registration>,
+        value: Registration,
     ) -> Input<RegistrationKey, Registration> {
-        let forwarded_at = self.forwarded.as_ref().map(|forwarded| forwarded.at);
-        match (forwarded_at, &*key.client, value) {
-            (Some(at), _, Some(value)) => Input::ForwardedWrite { key, value, at },
-            (Some(at), _, None) => Input::ForwardedDelete { key, at },
-            (None, ClientId::Address { .. }, Some(value)) => Input::Claim { key, value },
-            (None, ClientId::Address { .. }, None) => Input::Revoke { key },
-            (None, ClientId::Connection(_), Some(value)) => Input::Write { key, value },
-            (None, ClientId::Connection(_), None) => Input::Delete { key },
+        match (&self.forwarded, &*key.client) {
+            (Some(forwarded), _) => Input::ForwardedWrite { key, value, at: forwarded.at },
+            (None, ClientId::Address { .. }) => Input::Claim { key, value },
+            (None, ClientId::Connection(_)) => Input::Write { key, value },
         }
     }
 
@@ -335,7 +355,7 @@ impl Ephemeral {
         former
     }
 
-    /// All registrations at one address of a service, including hidden ones.
+    /// All registrations at one address of a service, including unlisted ones.
     pub(crate) fn at_address(
         &self,
         service: &ServiceRef,
@@ -352,28 +372,7 @@ impl Ephemeral {
         address: &Arc<InstanceAddress>,
     ) -> Option<&Entry<Registration>> {
         let listed = shown(self.at_address(service, address)).map(|(_, entry)| entry);
-        listed.or_else(|| self.fallbacks.listed_at(service, address).map(|it| &it.entry))
-    }
-
-    /// Listed instances of a service, as their clients registered them.
-    pub(crate) fn list(
-        &self,
-        persistent: PersistentContent<'_>,
-        service: &ServiceRef,
-    ) -> Vec<Arc<Instance>> {
-        let needed = self.clusters_in_need(persistent, service);
-        let fallbacks = self
-            .fallbacks
-            .in_service(service, InstanceAddress::first())
-            .filter_map(|(key, _)| self.fallbacks.at(service, &key.address))
-            .filter(|(key, it)| {
-                it.listing.scope == Scope::Held || needed.contains(&key.address.cluster_name)
-            })
-            .map(|(key, it)| (key, &it.entry));
-        let listed = self.shown_from(service, InstanceAddress::first()).filter_map(|(_, it)| it);
-        let all: BTreeMap<_, _> =
-            fallbacks.chain(listed).map(|(key, entry)| (&key.address, entry)).collect();
-        all.into_values().map(|entry| entry.value.instance.clone()).collect()
+        listed.or_else(|| self.lost.listed_at(service, address).map(|it| &it.entry))
     }
 
     /// The addresses with registrations in a service, from `first` on, each with the registration
@@ -394,7 +393,7 @@ impl Ephemeral {
         })
     }
 
-    /// The registrations of a service from a key on, including hidden ones.
+    /// The registrations of a service from a key on, including unlisted ones.
     pub(crate) fn in_service_from(
         &self,
         first: RegistrationKey,

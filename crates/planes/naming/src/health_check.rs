@@ -361,7 +361,7 @@ impl HealthChecks {
     fn delete_status(&mut self, context: &mut Context, key: CheckKey) {
         self.local_statuses.remove(&key);
         if self.statuses.get(&key).is_some_and(|entry| self.statuses.owns(entry)) {
-            self.step(context, Input::Delete { key });
+            self.step(context, Input::Delete { key, reason: distro::Reason::Lost });
         }
     }
 }

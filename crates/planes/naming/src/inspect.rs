@@ -79,7 +79,7 @@ impl PeerMessage {
             | PeerBody::VerifyRequest(_)
             | PeerBody::VerifyReply(_)
             | PeerBody::ConnectionClosed(_)
-            | PeerBody::Absences(_)
+            | PeerBody::Silences(_)
             | PeerBody::Losses(_)
             | PeerBody::RebuildViews => return None,
         };

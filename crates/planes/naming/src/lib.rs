@@ -53,8 +53,8 @@
 //!   does not come back in time. A registration or deregistration at the same address ends the
 //!   orphan for good. For an HTTP client, any beat adopts it.
 //!
-//! The last three reasons can also have their cause in the network. `preservation::listing` decides
-//! whether such an instance stays listed, why, and until when.
+//! The last three reasons can also have their cause in the network. The module `ephemeral` states
+//! the five rules that decide how long such an instance stays listed.
 //!
 //! # Several nodes
 //!

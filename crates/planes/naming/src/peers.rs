@@ -14,7 +14,7 @@ use crate::{
     Naming, Registration,
     ephemeral::key::RegistrationKey,
     health_check::{CheckKey, Opinion, OpinionRequest},
-    preservation::{absences::Absence, mass_loss::LossReport},
+    preservation::{mass_loss::LossReport, silences::SilenceReport},
 };
 use base::{ConnectionId, HybridTime, Instant, NodeId};
 use catch_up::CatchUpProgress;
@@ -54,7 +54,7 @@ pub(crate) enum PeerBody {
     /// operator's next comparison still shows the difference.
     RebuildViews,
     /// The members that the sender cannot reach. It is repeated for as long as there are any.
-    Absences(Vec<Absence>),
+    Silences(Vec<SilenceReport>),
     /// Asks for a second opinion after a failed health check. If lost, the sender concludes without
     /// it.
     OpinionRequest(OpinionRequest),
@@ -94,7 +94,7 @@ impl PeerMessage {
             | PeerBody::HandoffBatch(_)
             | PeerBody::HandoffAck
             | PeerBody::ConnectionClosed(_)
-            | PeerBody::Absences(_)
+            | PeerBody::Silences(_)
             | PeerBody::Losses(_)
             | PeerBody::RebuildViews => false,
         }
@@ -131,7 +131,7 @@ impl Peers {
 impl Naming {
     pub(crate) fn peer_up(&mut self, peer: NodeId) {
         self.context.nodes.linked.insert(peer);
-        self.context.absences.linked(self.context.time.instant(), peer);
+        self.context.silences.linked(self.context.time.instant(), peer);
         self.peers.forwarding.mark_responsive(peer);
         // The peer must know of a mass loss before it receives the tombstones.
         self.report_losses();
@@ -180,8 +180,8 @@ impl Naming {
 
     pub(crate) fn receive(&mut self, from: NodeId, PeerMessage(body): PeerMessage) {
         self.note_exchange(from);
-        self.context.absences.record_activity(self.context.time.instant(), from);
-        self.review_absences();
+        self.context.silences.record_activity(self.context.time.instant(), from);
+        self.review_silences();
         match body {
             PeerBody::Registrations(mut message) => {
                 if let distro::Message::DeltaAck { .. } = message {
@@ -191,9 +191,6 @@ impl Naming {
                     self.peers.catch_up.advance(self.context.time.instant());
                 }
                 self.ephemeral.share_texts(&mut self.context, &mut self.views, &mut message);
-                if let distro::Message::Delta { records, .. } = &message {
-                    self.ephemeral.renew_tombstones(&mut self.context, records);
-                }
                 self.ephemeral.step(&mut self.context, Input::Received { from, message });
             }
             PeerBody::HealthStatuses(message) => {
@@ -233,8 +230,8 @@ impl Naming {
                 self.ephemeral.receive_loss_report(&mut self.context, from, report)
             }
             PeerBody::RebuildViews => self.begin_rebuild(),
-            PeerBody::Absences(report) => {
-                self.context.absences.receive(self.context.time.instant(), &report);
+            PeerBody::Silences(report) => {
+                self.context.silences.receive(self.context.time.instant(), &report);
             }
         }
     }

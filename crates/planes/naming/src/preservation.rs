@@ -1,33 +1,26 @@
 //! Self-preservation: not hearing a client is no proof that it has died. The name is Eureka's.
 //!
-//! A stale instance costs a caller a retry, but a missing one is an outage. So while there is a
-//! reason for [`Doubt`], an instance that would end passes through one or two stages instead:
+//! [`crate::ephemeral`] draws the states of an instance, and states the five rules. This module has
+//! the evidence and the decisions that the rules need.
 //!
 //! ```text
-//! listed ──no sign of life──► held ──────────► fallback ──────────► removed
-//!                             in every list    only in a list without another instance that takes traffic
+//! silences    evidence: which peers are silent
+//! mass_loss   evidence: whether many providers are lost together, with `silent_providers`
+//! listing     the decision: held or fallback, why, and until when
+//! lost        the records of lost clients, among them the fallbacks
+//! deletions   the tombstones of a silence, which must survive a restart
 //! ```
-//!
-//! ```text
-//! absences    evidence: which peers are silent
-//! mass_loss   evidence: whether many providers are lost together, with the help of `overdue`
-//! listing     the decision: which stage, why, and until when
-//! fallbacks   local copies of lost registrations; they are in no digest, and are sent to no peer
-//! deletions   tombstones of a silence: they survive a restart, and go to the peers that return
-//! ```
-//!
-//! Evidence ends both stages: a deregistration, a new registration of the address, or another
-//! application at the same IP address and port (`ephemeral::reuse`).
 
-pub(crate) mod absences;
 pub(crate) mod deletions;
-pub(crate) mod fallbacks;
+pub(crate) mod endpoints;
 pub(crate) mod listing;
+pub(crate) mod lost;
 pub(crate) mod mass_loss;
-pub(crate) mod overdue;
+pub(crate) mod silences;
+pub(crate) mod silent_providers;
 
-pub use absences::{Member, Presence, Silence};
 pub use listing::{Doubt, SLOW_ORPHAN_LISTED_TIME};
+pub use silences::{Member, Presence, Silence};
 
 use crate::{InstanceAddress, Naming, Refusal, Reply, ServiceKey, peers::PeerBody};
 use base::{Duration, NodeId};
@@ -36,8 +29,8 @@ use std::sync::Arc;
 /// Why an instance without a recent sign of life is still known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Preserved {
-    /// Whether it is listed only while no other instance of its service and cluster name takes
-    /// traffic. If not, it is in all lists, in its last known state.
+    /// Whether it is listed only while no other instance of its service takes traffic. If not, it
+    /// is in all lists, in its last known state.
     pub is_fallback: bool,
     /// The reason to believe that it is alive.
     pub doubt: Doubt,
@@ -58,16 +51,13 @@ impl Naming {
     /// The listed fallbacks of a mass loss.
     #[must_use]
     pub fn lost_instances(&self) -> LostInstances {
-        let groups = self.ephemeral.fallbacks().groups();
-        let now = self.context.time.instant();
-        let left = groups.listed_lost_until().map_or(Duration::ZERO, |end| end.since(now));
-        LostInstances { count: groups.listed_lost(), left }
+        self.ephemeral.lost().listed_mass_loss(self.context.time.instant())
     }
 
     /// The peers because of which this node preserves instances.
     #[must_use]
     pub fn silences(&self) -> Vec<Silence> {
-        self.context.absences.silences(self.context.time.instant())
+        self.context.silences.lasting(self.context.time.instant())
     }
 
     pub(crate) fn preserved(&self, service: &ServiceKey, address: InstanceAddress) -> Reply {
@@ -77,7 +67,7 @@ impl Naming {
 
     /// Takes an operator's word that a silent node is dead. The reachable peers follow.
     pub(crate) fn declare_dead(&mut self, node: NodeId) -> Result<Reply, Refusal> {
-        let is_accepted = self.context.absences.declare_dead(node);
+        let is_accepted = self.context.silences.declare_dead(node);
         if is_accepted { Ok(Reply::Done) } else { Err(Refusal::NotSilent) }
     }
 
@@ -104,19 +94,19 @@ impl Naming {
 
     /// Ends the silences that are over, and passes all changes on: to Distro, the snapshot and the
     /// peers.
-    pub(crate) fn review_absences(&mut self) {
+    pub(crate) fn review_silences(&mut self) {
         let context = &mut self.context;
         let now = context.time.instant();
-        context.absences.review(now, |peer| {
+        context.silences.review(now, |peer| {
             Some(context.time.on_real_clock(self.ephemeral.registrations().covered_at(peer)?))
         });
-        if context.absences.take_change(now) {
-            self.ephemeral.absences_changed(context);
-            self.warm_start.mark_absences_outdated(context);
+        if context.silences.take_change(now) {
+            self.ephemeral.silences_changed(context);
+            self.warm_start.mark_silences_outdated(context);
         }
-        if let Some(report) = context.absences.take_report(now) {
+        if let Some(report) = context.silences.take_report(now) {
             for peer in context.nodes.linked.clone() {
-                context.send(peer, PeerBody::Absences(report.clone()));
+                context.send(peer, PeerBody::Silences(report.clone()));
             }
         }
     }

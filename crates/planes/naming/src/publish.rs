@@ -16,7 +16,12 @@ impl Naming {
         while let Some(key) = self.context.next_changed() {
             let persistent = PersistentContent::new(self.replicated.state(), &self.health_checks);
             let mut changes = self.context.take_changes(&key);
-            self.ephemeral.choose_fallbacks(persistent, &key, &mut changes);
+            self.ephemeral.choose_fallbacks(
+                self.context.time.instant(),
+                persistent,
+                &key,
+                &mut changes,
+            );
             changes.addresses.sort_unstable();
             changes.addresses.dedup();
             let key = self.views.intern(self.context.time.now(), self.ephemeral.clock(), &key);
@@ -34,7 +39,11 @@ impl Naming {
         let can_expire = instance_override.is_some_and(|change| !change.is_lasting);
         let is_unused = can_expire
             && self.instance_at(service, address).is_none()
-            && self.ephemeral.fallbacks().at(service, address).is_none();
+            && !self
+                .ephemeral
+                .lost()
+                .all_at(service, address)
+                .any(|(_, it)| it.listing.keeps_override());
         self.health_checks.review(&mut self.context, state, service, address);
         let now = self.context.time.instant();
         self.replicated.set_override_unused(now, service, address, is_unused);
@@ -74,7 +83,8 @@ impl Naming {
     /// registration whose ownership began last.
     pub(crate) fn instances(&self, service: &ServiceRef) -> Vec<Arc<Instance>> {
         let persistent = PersistentContent::new(self.replicated.state(), &self.health_checks);
-        persistent.list(service, self.ephemeral.list(persistent, service))
+        persistent
+            .list(service, self.ephemeral.list(self.context.time.instant(), persistent, service))
     }
 
     /// Like `instance_at`, with metadata from the pool.

@@ -109,7 +109,7 @@ impl Naming {
         let owned = listed.map(|it| InstanceAddress::of(it)).chain(persistent.cloned());
         let mut all: BTreeSet<_> =
             owned.map(Arc::new).chain(registered.map(|(at, _)| at)).collect();
-        all.extend(self.ephemeral.fallbacks().addresses_from(service, first.clone()).take(count));
+        all.extend(self.ephemeral.lost().addresses_from(service, first.clone()).take(count));
         let mut addresses = all.into_iter();
         let piece: Vec<_> = addresses.by_ref().take(self.context.budget.left()).collect();
         self.context.budget.spend(piece.len());
@@ -129,7 +129,7 @@ impl Naming {
         let registered = self.ephemeral.registrations().after(None);
         let mut keys: BTreeSet<ServiceRef> =
             registered.map(|(key, _)| key.service.clone()).collect();
-        keys.extend(self.ephemeral.fallbacks().groups().services().cloned());
+        keys.extend(self.ephemeral.lost().services().cloned());
         keys.extend(state.services_after(None).map(|(key, _)| key.clone().into()));
         let services = keys.iter().filter_map(|key| {
             let metadata = state.get(key).and_then(|service| service.metadata.clone());

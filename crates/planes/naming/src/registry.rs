@@ -83,8 +83,8 @@ impl Naming {
             Input::PeerUp(peer) => self.peer_up(peer),
             Input::PeerServes(peer) => self.peer_serves(peer),
             Input::PeerDown(peer) => self.peer_down(peer),
-            Input::PeerEnded(peer) => self.context.absences.ended(peer),
-            Input::Members(members) => self.context.absences.set_members(now.instant, &members),
+            Input::PeerEnded(peer) => self.context.silences.ended(peer),
+            Input::Members(members) => self.context.silences.set_members(now.instant, &members),
             Input::Voters(voters) => self.context.nodes.voters = voters,
             Input::Peer { from, message } => self.receive(from, message),
             Input::NodeAlive { node, generation } => self.node_alive(node, generation),
@@ -95,7 +95,7 @@ impl Naming {
             Input::Leave => self.leave(),
             Input::Wake => self.wake(),
         }
-        self.review_absences();
+        self.review_silences();
         self.review_losses();
         self.publish_changed();
         self.review_catch_up();
@@ -122,7 +122,7 @@ impl Naming {
             self.views.deadline(context),
             push,
             self.peers.deadline(),
-            context.absences.deadline(),
+            context.silences.deadline(),
             self.warm_start.deadline(context),
             is_busy.then(|| context.time.instant()),
         ];
@@ -266,7 +266,7 @@ impl Naming {
         if !self.is_restoring() {
             self.ephemeral.clock().raise(high_water);
             self.health_checks.clock().raise(high_water);
-            self.warm_start.begin_restore(&mut self.context, pieces, high_water);
+            self.warm_start.begin_restore(&mut self.context, pieces);
             self.warm_start.restore_piece(&mut self.context, &mut self.views, &mut self.ephemeral);
         }
     }

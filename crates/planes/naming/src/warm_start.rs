@@ -1,6 +1,10 @@
 //! The warm-start snapshot: the listed registrations on disk. A restarted node shows them until its
 //! clients are back.
 //!
+//! After a long stop, many of them have deregistered, and the peers have forgotten the tombstones.
+//! So a snapshot that is older than the hold time yields only fallbacks, which reach no peer. One
+//! that is older than the silence limit yields nothing.
+//!
 //! ```text
 //! snapshot = piece, piece, …           each is written once and never changed; the first ones list everything
 //! piece    = TRH3 | checksum of the rest, 8 bytes | high water of the clock | section, section, … | [+]      (postcard)
@@ -15,10 +19,10 @@
 //! A piece ends with `+` if its last service goes on in the next one. If a crash has lost that one,
 //! the older pieces apply.
 //!
-//! While a peer is absent, each piece is followed by an *annex*: a piece that begins with `TRP1`,
-//! has the absences and recent deletions before its sections, and contains the fallbacks of the
-//! same services. After a mass loss there is an annex, too. It begins with `TRP2`, and also has the
-//! remaining time of the fallbacks.
+//! Each piece is followed by an *annex*: a piece that begins with `TRP1`, has the time, the
+//! silences and recent deletions before its sections, and contains the fallbacks of the same
+//! services. After a mass loss, it begins with `TRP2`, and also has the remaining time of that.
+//! 0.2.0 writes an annex only during a fault.
 //!
 //! A piece and its annex count only together. Such a piece begins with an empty section of a
 //! nameless service. If a crash has lost the annex, the piece is ignored.
@@ -30,6 +34,8 @@ mod piece;
 mod restore;
 mod write;
 
+#[cfg(test)]
+pub(crate) use piece::has_services;
 pub use piece::warm_start_high_water;
 
 use restore::Restore;

@@ -6,7 +6,7 @@
 //! time of the request is too far ahead for the hybrid clock, the request is refused, and the
 //! forwarding node writes the record itself.
 
-use crate::{Distro, Incarnation, Key, Version};
+use crate::{Deletion, Distro, Incarnation, Key, Reason, Version};
 use base::{HybridTime, Now};
 
 impl<K: Key, V: Clone> Distro<K, V> {
@@ -17,11 +17,10 @@ impl<K: Key, V: Clone> Distro<K, V> {
         }
     }
 
-    pub(crate) fn forwarded_delete(&mut self, now: Now, key: K, at: HybridTime) {
+    pub(crate) fn forwarded_delete(&mut self, now: Now, key: K, reason: Reason, at: HybridTime) {
         if let Some(version) = self.forwarded_version(now, &key, at) {
             self.clock.observe(now, at);
-            self.mark_deleted(now, key.clone(), version);
-            self.broadcast(&key);
+            self.write_deletion(now, key, Deletion { version, reason });
         }
     }
 

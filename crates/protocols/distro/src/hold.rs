@@ -1,7 +1,7 @@
 //! Self-preservation: while a node is silent, orphans stay listed for longer. Their clients may
 //! still be connected to that node, or may have moved there.
 
-use crate::{Distro, Key, Record, RecordState, orphan::Sweep};
+use crate::{Distro, Key, Reason, Record, RecordState, format, orphan::Sweep};
 use alloc::collections::BTreeMap;
 use base::{Duration, Instant, NodeId};
 
@@ -46,9 +46,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
     /// not remove it on the other.
     pub(crate) fn is_foreign_expiry(&self, record: &Record<K, V>) -> bool {
         let is_healing = !self.holds.ends.is_empty() || self.stepped < self.healing_until;
-        // A deletion that a client has requested begins a new incarnation.
         let is_expiry = record.value.is_none()
-            && record.version.seq > 1
+            && format::decode(&record.key, record.version).reason != Reason::Deregistered
             && record.key.connected_node().is_none();
         is_healing
             && is_expiry

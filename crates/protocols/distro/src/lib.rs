@@ -30,8 +30,8 @@
 //!
 //! So an owner may have been replaced without knowing it, and the next `seq` of its incarnation
 //! then loses. That is right for its own conclusions, such as an expiry. What a client requests
-//! must win against all that the client did before, on whichever node: `Claim` and `Revoke` always
-//! issue a new incarnation.
+//! must win against all that the client did before, on whichever node: `Claim` and deregistrations
+//! always issue a new incarnation.
 //!
 //! The hybrid clock ignores incarnations that are more than a day ahead, which come from a node
 //! with a wrong wall clock. Their records are stored all the same. To take over such a record, a
@@ -147,8 +147,10 @@ extern crate alloc;
 #[cfg(test)]
 extern crate std;
 
+mod deletion;
 mod digest;
 mod exchange;
+pub mod format;
 mod forward;
 mod hold;
 mod key;
@@ -167,6 +169,7 @@ mod tests;
 mod tombstone;
 mod version;
 
+pub use deletion::{Deletion, Reason};
 pub use digest::{BUCKETS_COUNT, BucketSet, Summary};
 pub use exchange::EXCHANGE_TIMEOUT;
 pub use hold::Holds;
@@ -181,7 +184,7 @@ pub use responsible::{rendezvous_hash, responsible};
 pub use storm::{STORM_LISTED_TIME_MAX, STORM_RETURNS_MIN, STORM_WINDOW, Storm};
 pub use surface::{Change, Input, Output};
 pub use tombstone::{TOMBSTONE_KEEP_TIME, TOMBSTONES_MAX};
-pub use version::{Expiry, Incarnation, Version};
+pub use version::{Incarnation, Version};
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque, btree_map};
 use base::{Duration, HybridClock, HybridTime, Instant, NodeId, Now};
@@ -276,16 +279,14 @@ impl<K: Key, V: Clone> Distro<K, V> {
                 self.write(now, key, version, value);
             }
             Input::Amend { key, value } => self.amend(key, value),
-            Input::Delete { key } => self.delete(now, key),
-            Input::Expire { key, why } => self.expire(now, key, why),
-            Input::Revoke { key } => self.revoke(now, key),
-            Input::Retract { key } => self.retract(now, key),
+            Input::Delete { key, reason } => self.delete(now, key, reason),
             Input::TakeOver { key, last_seen } => self.take_over(now, key, last_seen),
             Input::ForwardedWrite { key, value, at } => self.forwarded_write(now, key, value, at),
-            Input::ForwardedDelete { key, at } => self.forwarded_delete(now, key, at),
+            Input::ForwardedDelete { key, reason, at } => {
+                self.forwarded_delete(now, key, reason, at)
+            }
             Input::Merge { from, record } => self.merge(now, from, record),
             Input::Flush => self.reset_paces(),
-            Input::Resend { peer, key } => self.resend(peer, key),
             Input::Repair { peer } => self.repair(now.instant, peer),
             Input::Activity { key } => self.record_activity(now, key),
             Input::Received { from, message } => self.received(now, from, message),
@@ -441,30 +442,6 @@ impl<K: Key, V: Clone> Distro<K, V> {
         }
     }
 
-    fn delete(&mut self, now: Now, key: K) {
-        let Some(version) = self.next_version(now, &key) else { return };
-        self.mark_deleted(now, key.clone(), version);
-        self.broadcast(&key);
-    }
-
-    fn expire(&mut self, now: Now, key: K, why: Expiry) {
-        let Some(version) = self.next_version(now, &key) else { return };
-        self.mark_deleted(now, key.clone(), version.expired(why));
-        self.broadcast(&key);
-    }
-
-    fn revoke(&mut self, now: Now, key: K) {
-        let version = self.issue(now, self.known_version(&key));
-        self.mark_deleted(now, key.clone(), version);
-        self.broadcast(&key);
-    }
-
-    fn retract(&mut self, now: Now, key: K) {
-        let version = self.issue(now, self.known_version(&key)).next();
-        self.mark_deleted(now, key.clone(), version);
-        self.broadcast(&key);
-    }
-
     fn record_activity(&mut self, now: Now, key: K) {
         let Some(entry) = self.entries.get_mut(&key) else { return };
         entry.last_seen = now.instant;
@@ -511,7 +488,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
         let former = self.entries.remove(&key);
         self.outputs.push_back(Output::Tombstone {
             key: key.clone(),
-            version,
+            deletion: format::decode(&key, version),
             former: former.clone(),
         });
         if let Some(former) = former {

@@ -1,6 +1,6 @@
 //! Merges states from other nodes and from the warm-start snapshot.
 
-use crate::{Change, Distro, Entry, Key, Record, RecordState, Version};
+use crate::{Change, Deletion, Distro, Entry, Key, Reason, Record, RecordState, Version};
 use base::{HybridTime, Instant, NodeId, Now};
 use core::cmp::Ordering;
 
@@ -97,10 +97,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
                 self.broadcast(&key);
                 self.notify(key, Change::Written);
             }
-            None => {
-                self.mark_deleted(now, key.clone(), version);
-                self.broadcast(&key);
-            }
+            // This node has forgotten the reason, so it gives the one that claims least.
+            None => self.write_deletion(now, key, Deletion { version, reason: Reason::Lost }),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Inputs and outputs of the core.
 
-use crate::{Entry, Expiry, Holds, Malformed, Message, Record, Version};
+use crate::{Deletion, Entry, Holds, Malformed, Message, Reason, Record};
 use base::{HybridTime, Instant, NodeId};
 
 /// Event that the state machine handles in one step.
@@ -30,31 +30,17 @@ pub enum Input<K, V> {
         /// The new value.
         value: V,
     },
-    /// Deletes a record, because its client requested this or is gone. Ignored if the record is
-    /// unknown.
+    /// Deletes a record.
+    ///
+    /// `Deregistered` and `Replaced` follow from the request of a client. They issue a new
+    /// incarnation, and leave a tombstone even if the record is unknown. So they also win against
+    /// earlier writes of other nodes that have not arrived here. With the other reasons, an unknown
+    /// record is ignored.
     Delete {
         /// Key of the record.
         key: K,
-    },
-    /// Like `Delete`, with a tombstone which tells all nodes that the client did not ask for it.
-    Expire {
-        /// Key of the record.
-        key: K,
-        /// The reason, which [`Version::expiry`] returns.
-        why: Expiry,
-    },
-    /// Like `Delete`, but always issues a new incarnation, and leaves a tombstone even if the
-    /// record is unknown. So it also wins against earlier writes of other nodes that have not
-    /// arrived here.
-    Revoke {
-        /// Key of the record.
-        key: K,
-    },
-    /// Has the effect of `Claim` and then `Delete`, but no node ever sees a value. Unlike that of
-    /// `Revoke`, the tombstone shows that the owner has deleted its own record.
-    Retract {
-        /// Key of the record.
-        key: K,
+        /// All nodes learn it from the tombstone.
+        reason: Reason,
     },
     /// Like `Claim`, for a request that another node forwarded at `at`. That node may have timed
     /// out and written the record itself in the meantime. So the new incarnation has the time of
@@ -68,11 +54,13 @@ pub enum Input<K, V> {
         /// Time of the request, by the hybrid clock of the forwarding node.
         at: HybridTime,
     },
-    /// Like `Revoke`, for a request that another node forwarded, with the rules of
+    /// Like `Delete`, for a request that another node forwarded, with the rules of
     /// `ForwardedWrite`.
     ForwardedDelete {
         /// Key of the record.
         key: K,
+        /// All nodes learn it from the tombstone.
+        reason: Reason,
         /// Time of the request, by the hybrid clock of the forwarding node.
         at: HybridTime,
     },
@@ -94,14 +82,6 @@ pub enum Input<K, V> {
     /// Sends the changes that only wait for `DELTA_INTERVAL`, so that the next message of the
     /// caller does not overtake them.
     Flush,
-    /// Sends the state of a record to a peer. No digest reveals a missed tombstone of a record that
-    /// the peer does not list. Ignored without a link.
-    Resend {
-        /// The receiving peer.
-        peer: NodeId,
-        /// Key of the record.
-        key: K,
-    },
     /// Compares all records with a peer now, even if the digests match. Ignored without a link.
     Repair {
         /// The peer to compare with.
@@ -167,8 +147,8 @@ pub enum Output<K, V> {
     Tombstone {
         /// Key of the record.
         key: K,
-        /// Version of the deletion.
-        version: Version,
+        /// Its version and reason.
+        deletion: Deletion,
         /// The deleted state, if this node had one.
         former: Option<Entry<V>>,
     },

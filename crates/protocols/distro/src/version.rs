@@ -35,39 +35,7 @@ pub struct Version {
     pub seq: u64,
 }
 
-/// Why a node has deleted a record although its client did not ask for that.
-///
-/// A deletion is the last state of its incarnation, so any greater sequence number will do for it.
-/// The two greatest ones name the reason, which thus reaches every node that gets the tombstone.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Expiry {
-    /// The owner has lost the client.
-    Lost,
-    /// The client has gone to another node, whose record may not arrive with this tombstone.
-    Moved,
-}
-
-impl Expiry {
-    const fn seq(self) -> u64 {
-        match self {
-            Self::Lost => u64::MAX,
-            Self::Moved => u64::MAX - 1,
-        }
-    }
-}
-
 impl Version {
-    /// The last version of this incarnation, for a tombstone with a reason.
-    pub(crate) const fn expired(self, why: Expiry) -> Self {
-        Self { incarnation: self.incarnation, seq: why.seq() }
-    }
-
-    /// The reason, if this is the version of a tombstone from `Input::Expire`.
-    #[must_use]
-    pub fn expiry(self) -> Option<Expiry> {
-        [Expiry::Lost, Expiry::Moved].into_iter().find(|why| why.seq() == self.seq)
-    }
-
     /// Version of the owner's next state.
     #[must_use]
     pub const fn next(self) -> Self {

@@ -17,7 +17,7 @@ use crate::{
     preservation::listing::{Case, decide},
 };
 use base::{Duration, Instant};
-use distro::{Entry, Input, RecordState};
+use distro::{Entry, Input, Reason, RecordState};
 use journal::Kind;
 
 /// Result of checking the beats of an instance.
@@ -88,7 +88,7 @@ fn missing_beats(context: &Context, entry: &Entry<Registration>) -> Case {
 }
 
 /// The case of an instance that would have turned unhealthy without a hold.
-pub(super) fn overdue_beats(context: &Context, entry: &Entry<Registration>) -> Option<Case> {
+pub(super) fn held_without_beats(context: &Context, entry: &Entry<Registration>) -> Option<Case> {
     let silent = context.time.activity().instant.since(entry.last_seen);
     (silent >= unhealthy_after(context, &entry.value.instance))
         .then(|| missing_beats(context, entry))
@@ -135,7 +135,7 @@ impl Ephemeral {
     /// A beat also brings back a fallback, because not every client registers again when asked to.
     fn find_for_beat(&self, key: &RegistrationKey) -> Option<KeyedEntry<'_>> {
         self.find(key).or_else(|| match *key.client {
-            ClientId::Address { .. } => self.fallbacks.get(key).map(|(key, it)| (key, &it.entry)),
+            ClientId::Address { .. } => self.lost.get(key).map(|(key, it)| (key, &it.entry)),
             ClientId::Connection(_) => None,
         })
     }
@@ -147,7 +147,7 @@ impl Ephemeral {
         {
             // By default, the timeout is three intervals.
             let interval = unhealthy_after(context, &entry.value.instance) / 3;
-            self.overdue.heard(context.time.activity().instant, &key.client, interval);
+            self.silent_providers.heard(context.time.activity().instant, &key.client, interval);
         }
     }
 
@@ -185,7 +185,7 @@ impl Ephemeral {
         };
         self.step(context, input);
         self.note_beat(context, &key);
-        self.remove_orphans(context, &key, &Kind::Adopted);
+        self.remove_held(context, &key, Reason::Replaced);
         self.watch_beats(context, key);
         Some(interval)
     }
@@ -229,6 +229,9 @@ impl Ephemeral {
         let usual = check_beats(now, last_seen, instance.healthy, unhealthy_after, removed_after);
         match with_preservation(context, usual, entry) {
             BeatCheck::Wait(at) => {
+                if !matches!(usual, BeatCheck::Wait(_)) {
+                    self.reuse.note_held(context, (&key, entry));
+                }
                 self.beat_checks.insert((at, key));
             }
             BeatCheck::Unhealthy => {
@@ -237,7 +240,7 @@ impl Ephemeral {
                 self.step(context, Input::Amend { key: key.clone(), value });
                 self.beat_checks.insert((last_seen.after(removed_after), key));
             }
-            BeatCheck::Remove => self.remove(context, key, Kind::Expired),
+            BeatCheck::Remove => self.remove(context, key, Reason::Lost),
         }
     }
 }

@@ -1,28 +1,23 @@
 //! Removes the registrations of closed connections.
 //!
-//! Their tombstones say that the client was lost, so every node can keep them as fallbacks. If the
-//! client was asked to move, this node keeps owning them until it has arrived.
+//! A client that was asked to move closes its connection before it has registered at the next node,
+//! which would leave a gap in all lists. So this node holds its registrations until it has arrived.
 
 use super::{
     Ephemeral,
     key::{ClientOrderedKey, RegistrationKey},
-    lost::cause_of,
 };
 use crate::{
     ClientId, Registration,
     context::Context,
     preservation::listing::{Case, decide},
 };
-use base::{ConnectionId, Duration, Instant};
-use distro::{Entry, Expiry, Incarnation, Input, Storm, Version};
-use journal::Kind;
+use base::{ConnectionId, Instant};
+use distro::{Entry, Incarnation, Reason, Storm};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     sync::Arc,
 };
-
-/// Time within which a connection ends after its client has abandoned it.
-const DISPUTE_TIME: Duration = Duration::from_secs(30);
 
 /// Connections that closed recently. All times are on the activity clock, which stops while the
 /// node is paused or overloaded.
@@ -34,11 +29,8 @@ pub(super) struct ClosedConnections {
     moving: BTreeMap<ConnectionId, Move>,
     /// Time at which a connection is removed, unless its client is still on its way.
     reviews: BTreeSet<(Instant, ConnectionId)>,
-    /// Arrivals of these clients. In a storm, the others stay listed for longer, like orphans.
+    /// Arrivals of these clients. In a storm, the others are held for longer.
     arrivals: Storm,
-    /// Registrations of this node's connections whose clients seem to have gone on elsewhere, and
-    /// may have deregistered there. If the connection ends soon, they leave no fallback.
-    disputed: BTreeMap<RegistrationKey, Instant>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -61,7 +53,7 @@ struct Removal {
 pub(super) enum RemovalScope {
     /// Those that the client has replaced on another node, because it was asked to move there.
     Superseded,
-    All(Expiry),
+    All(Reason),
 }
 
 impl ClosedConnections {
@@ -93,7 +85,7 @@ impl ClosedConnections {
             self.reviews.insert((context.time.on_activity_clock(listing.until), id));
         } else {
             self.moving.remove(&id);
-            self.begin_removal(id, RemovalScope::All(Expiry::Lost));
+            self.begin_removal(id, RemovalScope::All(Reason::Lost));
         }
     }
 
@@ -106,21 +98,6 @@ impl ClosedConnections {
 
     pub(super) fn begin_removal(&mut self, id: ConnectionId, scope: RemovalScope) {
         self.removals.push_back(Removal { id, scope, after: None });
-    }
-
-    /// Notes that a peer or a later connection has contradicted a registration.
-    pub(super) fn dispute(&mut self, context: &Context, key: &RegistrationKey) {
-        if distro::Key::connected_node(key) == Some(context.nodes.this) {
-            self.disputed.insert(key.clone(), context.time.activity().instant);
-        }
-    }
-
-    pub(super) fn forget_dispute(&mut self, key: &RegistrationKey) {
-        self.disputed.remove(key);
-    }
-
-    fn is_disputed(&self, now: Instant, key: &RegistrationKey) -> bool {
-        self.disputed.get(key).is_some_and(|at| now.since(*at) < DISPUTE_TIME)
     }
 }
 
@@ -160,53 +137,30 @@ impl Ephemeral {
         }
         for key in keys.into_iter().map(RegistrationKey::from) {
             match scope {
-                RemovalScope::All(why) => self.remove_lost(context, key, why),
-                RemovalScope::Superseded if self.is_superseded(&key) => {
-                    self.remove(context, key, Kind::Adopted);
+                RemovalScope::All(reason) => {
+                    self.remove_predecessors(context, &key, Reason::Replaced);
+                    self.remove(context, key, reason);
                 }
-                RemovalScope::Superseded => {}
+                RemovalScope::Superseded if self.is_superseded(&key) => {
+                    self.remove(context, key, Reason::Replaced);
+                }
+                RemovalScope::Superseded => self.reuse.note_moving(&key),
             }
         }
     }
 
-    fn remove_lost(&mut self, context: &mut Context, key: RegistrationKey, why: Expiry) {
-        self.remove_predecessors(context, &key, &Kind::Adopted);
-        context.instance_event(Kind::ConnectionLost, &key.service, &key.address);
-        if self.closed.is_disputed(context.time.activity().instant, &key) {
-            self.step(context, Input::Revoke { key });
-        } else {
-            self.step(context, Input::Expire { key, why });
-        }
-    }
-
-    /// Disputes the registrations at the address of a deregistered one that are older than it.
-    pub(super) fn dispute_earlier(
-        &mut self,
-        context: &Context,
-        key: &RegistrationKey,
-        since: Incarnation,
-    ) {
-        let others = self.at_address(&key.service, &key.address);
-        let earlier = others.filter(|(_, entry)| entry.version.incarnation < since);
-        for other in earlier.map(|(other, _)| other.clone()).collect::<Vec<_>>() {
-            self.closed.dispute(context, &other);
-        }
-    }
-
-    /// Registrations of moving clients that a later connection has deregistered on another node.
-    pub(super) fn closed_ended_by(
+    /// The registrations of moving clients at an address that are older than this incarnation.
+    pub(super) fn moving_before(
         &self,
         key: &RegistrationKey,
-        deletion: Version,
+        until: Incarnation,
     ) -> Vec<RegistrationKey> {
-        // A tombstone that begins an incarnation may only have cleaned up an orphan.
-        if self.closed.moving.is_empty() || deletion.seq == 1 || cause_of(key, deletion).is_some() {
+        if self.closed.moving.is_empty() {
             return Vec::new();
         }
         self.at_address(&key.service, &key.address)
             .filter(|(other, entry)| {
-                entry.version.incarnation < deletion.incarnation
-                    && self.is_closed_here(other, entry)
+                entry.version.incarnation < until && self.is_closed_here(other, entry)
             })
             .map(|(other, _)| other.clone())
             .collect()

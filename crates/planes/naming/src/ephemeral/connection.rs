@@ -2,13 +2,11 @@
 
 use super::{Ephemeral, closed::RemovalScope, key::RegistrationKey};
 use crate::{
-    ClientId, ConnectionItem, InstanceAddress, Refusal,
-    context::Context,
-    model::share,
-    preservation::{listing::Cause, overdue::CONNECTION_INTERVAL_MIN},
+    ClientId, ConnectionItem, InstanceAddress, Refusal, context::Context, model::share,
+    preservation::silent_providers::CONNECTION_INTERVAL_MIN,
 };
 use base::{ConnectionId, Duration, Instant};
-use distro::{Expiry, ORPHAN_LISTED_TIME, RecordState};
+use distro::{ORPHAN_LISTED_TIME, Reason, RecordState};
 use std::sync::Arc;
 
 /// Time within which a second search for a node ends. The Python SDK waits 3 s for each dead node.
@@ -84,23 +82,22 @@ impl Ephemeral {
     /// Whether an instance at this address has lost its node, or its path to the cluster. A move
     /// does not count, or each restart of a crashing application would excuse the next one.
     fn is_preserved_after_fault(&self, context: &Context, key: &RegistrationKey) -> bool {
-        let ended = context.absences.ended_peers();
+        let ended = context.silences.ended_peers();
         let has_lost_node = self.at_address(&key.service, &key.address).any(|(_, entry)| {
             let owner = entry.version.incarnation.node;
             entry.state != RecordState::Living
                 || ended.contains(&owner)
-                || context.absences.is_unreachable(owner)
+                || context.silences.is_unreachable(owner)
         });
-        let fallback = self.fallbacks.listed_at(&key.service, &key.address);
-        has_lost_node
-            || fallback.is_some_and(|it| it.listing.is_lasting() && it.loss.cause != Cause::Moved)
+        let fallback = self.lost.listed_at(&key.service, &key.address);
+        has_lost_node || fallback.is_some_and(|it| it.listing.is_lasting() && !it.loss.has_moved())
     }
 
     /// Notes data on a connection. The session closes a silent one, and until then it stays listed.
     pub(crate) fn record_activity(&mut self, context: &Context, id: ConnectionId) {
         if let Some(provider) = self.connections.get(&id).filter(|it| it.registrations_count > 0) {
             let now = context.time.activity().instant;
-            self.overdue.heard(now, &provider.client, CONNECTION_INTERVAL_MIN);
+            self.silent_providers.heard(now, &provider.client, CONNECTION_INTERVAL_MIN);
         }
     }
 
@@ -109,12 +106,12 @@ impl Ephemeral {
         let now = context.time.activity().instant;
         if connection.moving_until.is_none_or(|until| until < now) {
             let is_returning = connection.returning_until.is_some_and(|until| now <= until);
-            let why = if is_returning { Expiry::Moved } else { Expiry::Lost };
+            let why = if is_returning { Reason::Moved } else { Reason::Lost };
             self.closed.begin_removal(id, RemovalScope::All(why));
-        } else if context.absences.is_cut_off() {
+        } else if context.silences.is_cut_off() {
             // This node will not see the client arrive. As the owner, it would defend the records
             // after healing, even if the client has deregistered on the other side.
-            self.closed.begin_removal(id, RemovalScope::All(Expiry::Moved));
+            self.closed.begin_removal(id, RemovalScope::All(Reason::Moved));
         } else {
             self.closed.await_move(context, id, connection.is_slow);
         }

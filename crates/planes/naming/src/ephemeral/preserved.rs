@@ -1,27 +1,28 @@
-//! Shows preserved instances in lists and explanations. [`crate::preservation`] has the rules.
+//! Shows held instances and fallbacks in lists and explanations.
 
-use super::{Ephemeral, KeyedEntry, beat::overdue_beats, shown};
+use super::{Ephemeral, KeyedEntry, beat::held_without_beats, shown};
 use crate::{
-    ClientId, Doubt, InstanceAddress, Preserved,
+    ClientId, Doubt, Instance, InstanceAddress, Preserved,
     content::PersistentContent,
     context::{Context, ServiceChanges},
     preservation::{
         deletions::Deletions,
-        fallbacks::Fallbacks,
         listing::{Case, Listing, Scope, decide},
+        lost::{LostRecords, Others},
     },
     service_ref::ServiceRef,
 };
+use base::Instant;
 use distro::RecordState;
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc};
 
 /// Number of fallbacks that one step lists or hides. An empty list cannot wait for a later step, so
 /// these do not use the work budget.
 const SWITCHED_AT_ONCE_MAX: usize = 1_000;
 
 impl Ephemeral {
-    pub(crate) fn fallbacks(&self) -> &Fallbacks {
-        &self.fallbacks
+    pub(crate) fn lost(&self) -> &LostRecords {
+        &self.lost
     }
 
     pub(crate) fn deletions(&self) -> &Deletions {
@@ -31,16 +32,15 @@ impl Ephemeral {
     /// Lists or hides the fallbacks of a changed service, and adds their addresses to `changes`.
     pub(crate) fn choose_fallbacks(
         &mut self,
+        now: Instant,
         persistent: PersistentContent<'_>,
         service: &ServiceRef,
         changes: &mut ServiceChanges,
     ) {
-        if self.fallbacks.is_empty() {
-            return;
-        }
-        let needed = self.clusters_in_need(persistent, service);
-        if self.fallbacks.list_only(service, &needed) {
-            let mut addresses = self.fallbacks.addresses_from(service, InstanceAddress::first());
+        if self.lost.service(service).has_fallbacks()
+            && self.lost.set_others(service, self.others(now, persistent, service))
+        {
+            let mut addresses = self.lost.addresses_from(service, InstanceAddress::first());
             changes.addresses.extend(addresses.by_ref().take(SWITCHED_AT_ONCE_MAX));
             if addresses.next().is_some() {
                 changes.rebuild_from = Some(InstanceAddress::first());
@@ -48,40 +48,51 @@ impl Ephemeral {
         }
     }
 
-    /// The cluster names of a service whose fallbacks must be listed, usually because no other
-    /// instance takes traffic.
-    pub(super) fn clusters_in_need(
+    /// Finds the best instance of a service that takes traffic and is no fallback.
+    fn others(
         &self,
+        now: Instant,
         persistent: PersistentContent<'_>,
         service: &ServiceRef,
-    ) -> BTreeSet<Arc<str>> {
-        let groups = self.fallbacks.groups();
-        let mut names = groups.cluster_names(service);
-        let copies = self.fallbacks.in_service(service, InstanceAddress::first());
-        let held = groups.has_held(service).then_some(copies).into_iter().flatten();
-        let held = held.filter(|(_, it)| it.listing.scope == Scope::Held);
-        let registered = self.shown_from(service, InstanceAddress::first());
-        let mut others =
-            registered.filter_map(|(_, it)| it).chain(held.map(|(key, it)| (key, &it.entry)));
-        while !names.is_empty()
-            && let Some((key, entry)) = others.next()
-        {
-            let registered = || Some(entry.value.instance.clone());
-            // A node that returns during a mass loss brings orphans that are older than the
-            // fallbacks.
-            let is_as_doubtful = entry.state == RecordState::Orphan
-                && groups.lists_lost(service, &key.address.cluster_name);
-            if names.contains(&key.address.cluster_name)
-                && !is_as_doubtful
-                && persistent
+    ) -> Others {
+        let lost = self.lost.in_service(service, InstanceAddress::first());
+        let lost = self.lost.service(service).has_held().then_some(lost).into_iter().flatten();
+        let moved = lost.filter(|(_, it)| it.listing.scope == Scope::Held);
+        let registered =
+            self.shown_from(service, InstanceAddress::first()).filter_map(|(_, it)| it);
+        let mut found = Others::None;
+        for (key, entry) in registered.chain(moved.map(|(key, it)| (key, &it.entry))) {
+            let takes_traffic = || {
+                let registered = || Some(entry.value.instance.clone());
+                persistent
                     .instance_at(service, &key.address, registered)
                     .is_some_and(|it| it.takes_traffic())
-            {
-                names.remove(&key.address.cluster_name);
+            };
+            if entry.state == RecordState::Living && takes_traffic() {
+                return Others::Live { since: now };
+            } else if found == Others::None && takes_traffic() {
+                found = Others::Held;
             }
         }
-        names.extend(groups.pinned_names(service));
-        names
+        found
+    }
+
+    /// Builds the list of a service from scratch, with the instances as they were registered.
+    pub(crate) fn list(
+        &self,
+        now: Instant,
+        persistent: PersistentContent<'_>,
+        service: &ServiceRef,
+    ) -> Vec<Arc<Instance>> {
+        let mut state = self.lost.service(service);
+        state.set_others(self.others(now, persistent, service));
+        let addresses = self.lost.addresses_from(service, InstanceAddress::first());
+        let lost = addresses.filter_map(|address| self.lost.at(service, &address));
+        let lost = lost.filter(|(_, it)| state.lists(it)).map(|(key, it)| (key, &it.entry));
+        let listed = self.shown_from(service, InstanceAddress::first()).filter_map(|(_, it)| it);
+        let all: BTreeMap<_, _> =
+            lost.chain(listed).map(|(key, entry)| (&key.address, entry)).collect();
+        all.into_values().map(|entry| entry.value.instance.clone()).collect()
     }
 
     /// Whether the list shows a fallback at this address, for more than a moment.
@@ -90,7 +101,7 @@ impl Ephemeral {
         service: &ServiceRef,
         address: &Arc<InstanceAddress>,
     ) -> bool {
-        let listing = self.fallbacks.listed_at(service, address).map(|it| it.listing);
+        let listing = self.lost.listed_at(service, address).map(|it| it.listing);
         listing.is_some_and(|it| it.scope == Scope::Fallback && it.is_lasting())
             && shown(self.at_address(service, address)).is_none()
     }
@@ -104,7 +115,7 @@ impl Ephemeral {
     ) -> Option<Preserved> {
         let Listing { scope, doubt, until } = match shown(self.at_address(service, address)) {
             Some(registration) => self.listing_of(context, registration)?,
-            None => self.listing_of_copy(service, address)?,
+            None => self.listing_of_lost(service, address)?,
         };
         let left = until.since(context.time.instant());
         Some(Preserved { is_fallback: scope == Scope::Fallback, doubt, left })
@@ -124,24 +135,21 @@ impl Ephemeral {
             }
             _ if !self.registrations.owns(entry) => return None,
             ClientId::Connection(id) => self.closed.case_of(context, *id)?,
-            ClientId::Address { .. } => overdue_beats(context, entry)?,
+            ClientId::Address { .. } => held_without_beats(context, entry)?,
         };
         decide(context, case)
     }
 
-    fn listing_of_copy(
+    fn listing_of_lost(
         &self,
         service: &ServiceRef,
         address: &Arc<InstanceAddress>,
     ) -> Option<Listing> {
-        let listing = self.fallbacks.at(service, address)?.1.listing;
-        let pin = self.fallbacks.groups().get(service, &address.cluster_name)?.pinned_until();
-        Some(match pin.filter(|_| listing.scope == Scope::Fallback) {
-            Some(until) => {
-                let until = until.min(listing.until);
-                Listing { scope: Scope::Held, doubt: Doubt::Reconnecting, until }
-            }
-            None => listing,
-        })
+        let (_, record) = self.lost.at(service, address)?;
+        let (state, listing) = (self.lost.service(service), record.listing);
+        if listing.scope == Scope::Fallback && state.live_since().is_some() && state.lists(record) {
+            return Some(Listing { scope: Scope::Held, doubt: Doubt::Reconnecting, ..listing });
+        }
+        Some(listing)
     }
 }

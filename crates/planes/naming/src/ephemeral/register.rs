@@ -5,7 +5,7 @@ use crate::{
     ClientId, Instance, InstanceAddress, Refusal, Registration, Settings, context::Context,
     service_ref::ServiceRef,
 };
-use distro::{Input, Key, RecordState};
+use distro::{Input, Key, Reason, RecordState};
 use journal::Kind;
 use plane::Usage;
 use std::{collections::BTreeSet, sync::Arc};
@@ -65,7 +65,7 @@ impl Ephemeral {
             .filter_map(|key| Some(&*self.registrations.get(key)?.value.instance))
             .collect();
         if self.check_quotas(context, service, &instances, &replaced).is_err() {
-            // Otherwise the clients of a lost node would be refused because of their own orphans.
+            // Otherwise the clients of a lost node would be refused because of their own records.
             replaced.extend(new_addresses.filter_map(|address| self.left_at(service, address)));
             self.check_quotas(context, service, &instances, &replaced)?;
         }
@@ -113,8 +113,8 @@ impl Ephemeral {
     ) {
         let changes_addresses = !removed.is_empty() && !instances.is_empty();
         for key in removed {
-            self.remove_predecessors(context, &key, &Kind::Deregistered);
-            self.remove(context, key, Kind::Deregistered);
+            self.remove_predecessors(context, &key, Reason::Deregistered);
+            self.remove(context, key, Reason::Deregistered);
         }
         for (instance, address) in instances.into_iter().zip(addresses) {
             let (service, client) = (service.clone(), client.clone());
@@ -151,38 +151,28 @@ impl Ephemeral {
             other.is_of(&key.service) && other.address.ip == *ip && other.address.port == *port
         };
         let registered = self.registrations.from(&first).map(|(other, _)| other);
-        let preserved = self.fallbacks.from(&first).map(|(other, _)| other);
+        let preserved = self.lost.from(&first).map(|(other, _)| other);
         let found = registered.take_while(is_there).chain(preserved.take_while(is_there));
         let found = found.map(|other| other.address.clone());
         found.filter(|other| *other != key.address).collect()
     }
 
     fn deregister_exactly(&mut self, context: &mut Context, key: &RegistrationKey) {
-        self.remove_predecessors(context, key, &Kind::Deregistered);
+        self.remove_predecessors(context, key, Reason::Deregistered);
         let known = self.find(key).map(|(known, _)| known.clone());
-        let is_unknown = known.is_none();
+        if known.as_ref() != Some(key) {
+            if self.lost.at(&key.service, &key.address).is_some() {
+                context.instance_event(Kind::Deregistered, &key.service, &key.address);
+            }
+            // Other nodes may have a registration or a fallback here that this one does not know.
+            self.delete(context, key.clone(), Reason::Deregistered);
+        }
         if let Some(known) = known {
-            self.remove(context, known, Kind::Deregistered);
-        } else {
-            // The registration may be on its way from another node.
-            self.step(context, self.requested(key.clone(), None));
+            self.remove(context, known, Reason::Deregistered);
         }
-        // A client has a new id after it reconnects. If it deregisters without having registered
-        // again, the orphan under its old id must be removed, too.
-        self.remove_orphans(context, key, &Kind::Deregistered);
-        self.revoke_fallbacks(context, key);
-        if is_unknown && self.may_have_moved_here(context, key) {
-            // Only the former node knows whether that connection has closed.
-            self.step(context, Input::Retract { key: key.clone() });
-        }
-    }
-
-    /// Whether this is a local connection, and one on another node has registered its address.
-    fn may_have_moved_here(&self, context: &Context, key: &RegistrationKey) -> bool {
-        let this = context.nodes.this;
-        let mut there = self.at_address(&key.service, &key.address);
-        key.connected_node() == Some(this)
-            && there.any(|(other, _)| other.connected_node().is_some_and(|node| node != this))
+        // A client has a new id after it reconnects, and may deregister without having registered
+        // again.
+        self.remove_held(context, key, Reason::Deregistered);
     }
 
     /// Registers one instance, independent of the client's other registrations.
@@ -212,7 +202,7 @@ impl Ephemeral {
                 ClientId::Connection(_) => Input::Activity { key: key.clone() },
                 // The client may have changed or deregistered the instance on another node
                 // meanwhile.
-                ClientId::Address { .. } => self.requested(key.clone(), Some(entry.value.clone())),
+                ClientId::Address { .. } => self.requested(key.clone(), entry.value.clone()),
             };
             self.step(context, input);
             // Some HTTP clients repeat their registration instead of sending heartbeats.
@@ -228,26 +218,26 @@ impl Ephemeral {
             let input = if is_covered && self.forwarded.is_none() {
                 Input::Claim { key, value }
             } else {
-                self.requested(key, Some(value))
+                self.requested(key, value)
             };
             self.step(context, input);
         }
         if has_others {
-            self.remove_orphans(context, &key, &Kind::Adopted);
+            self.remove_held(context, &key, Reason::Replaced);
         }
         self.watch_beats(context, key);
     }
 
     /// Before a registration ends, deletes the older ones at its address whose connections have
-    /// ended with their nodes. They become orphans only when gossip reports those nodes as down,
+    /// ended with their nodes. They are held only when gossip reports those nodes as down,
     /// and would then find no successor that supersedes them.
     pub(super) fn remove_predecessors(
         &mut self,
         context: &mut Context,
         key: &RegistrationKey,
-        kind: &Kind,
+        reason: Reason,
     ) {
-        let ended = context.absences.ended_peers();
+        let ended = context.silences.ended_peers();
         if ended.is_empty() {
             return;
         }
@@ -262,31 +252,30 @@ impl Ephemeral {
             .map(|(other, _)| other.clone())
             .collect();
         for key in predecessors {
-            self.remove(context, key, kind.clone());
+            self.remove(context, key, reason);
         }
     }
 
-    /// Deletes registrations of other clients at the same address if their owners are absent or
-    /// their connections are closed. The deletion is final, so an orphan cannot reappear after a
-    /// later deregistration.
-    pub(super) fn remove_orphans(
+    /// Deletes what is held for other clients at the same address. It would otherwise reappear
+    /// after a deregistration.
+    pub(super) fn remove_held(
         &mut self,
         context: &mut Context,
         key: &RegistrationKey,
-        kind: &Kind,
+        reason: Reason,
     ) {
-        let orphans: Vec<RegistrationKey> = self
+        let held: Vec<RegistrationKey> = self
             .at_address(&key.service, &key.address)
             .filter(|(other, entry)| {
-                let is_orphan = entry.state != RecordState::Living
+                let is_held = entry.state != RecordState::Living
                     || self.is_closed_here(other, entry)
-                    || context.absences.is_unreachable(entry.version.incarnation.node);
-                is_orphan && other.client != key.client
+                    || context.silences.is_unreachable(entry.version.incarnation.node);
+                is_held && other.client != key.client
             })
             .map(|(other, _)| other.clone())
             .collect();
-        for key in orphans {
-            self.remove(context, key, kind.clone());
+        for key in held {
+            self.remove(context, key, reason);
         }
     }
 }

@@ -1,170 +1,226 @@
-//! Ends the preservation of an instance whose address another application has taken.
+//! Rule 5: a new pod can get the IP address of a dead one, and must not receive its calls.
 //!
-//! A new pod can get the IP address of a dead one, and must not receive its calls. A registration
-//! at an address that is new to its service is a *newcomer*. It ends every preserved instance at
-//! its IP address and port in that namespace that has not been heard since.
+//! A registration at an address that is new to its service is a *newcomer*. It displaces the
+//! fallbacks of all namespaces at its IP address and port, and the held instances of its own. A
+//! process that returns is no newcomer, so it does not displace its other services.
 //!
-//! Records are not indexed by IP address, because that would cost memory on every day without a
-//! fault. A scan finds them instead, and runs only while something is preserved.
+//! The newcomer can arrive before the dead pod is missed, or after it. So this module indexes both
+//! the recent newcomers and the held records, and each looks for the other.
 
 use super::{Ephemeral, KeyedEntry, key::RegistrationKey};
-use crate::{ClientId, InstanceAddress, context::Context};
+use crate::{
+    ClientId,
+    context::Context,
+    preservation::{
+        endpoints::{Endpoint, EndpointIndex, endpoint},
+        listing::{Cause, Scope},
+    },
+};
 use base::{Duration, Instant};
-use distro::{Incarnation, Input, RecordState};
+use distro::{Change, Incarnation, Reason, Version};
 use journal::Kind;
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     sync::Arc,
 };
 
-/// Time in which the newcomer's process can register its other services, as Dubbo does one by one.
-const WAIT_TIME: Duration = Duration::from_secs(10);
-/// Time for which a newcomer is remembered. The client before it times out within this time.
-const KEEP_TIME: Duration = Duration::from_secs(40);
-/// Time within which one HTTP client registers several services.
+/// Time within which one process registers its services.
 const STARTUP_TIME: Duration = Duration::from_secs(1);
-const SCAN_INTERVAL: Duration = Duration::from_secs(5);
+/// An older registration is new only to this node, which is catching up.
+const AGE_MAX: Duration = Duration::from_secs(10);
 /// Beyond this number, the oldest newcomer is forgotten.
 const NEWCOMERS_MAX: usize = 4096;
 
-/// Namespace, IP address and port: one listening process, in whichever service.
-type Endpoint = (Arc<str>, Arc<str>, u16);
+/// An endpoint in a namespace.
+type Place = (Endpoint, Arc<str>);
 
-fn endpoint(key: &RegistrationKey) -> Endpoint {
-    (key.service.namespace.clone(), key.address.ip.clone(), key.address.port)
+fn place(key: &RegistrationKey) -> Place {
+    (endpoint(key), key.service.namespace.clone())
 }
 
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 struct Newcomer {
-    key: RegistrationKey,
+    client: Arc<ClientId>,
+    /// Its arrival, on the activity clock.
     at: Instant,
     since: Incarnation,
 }
 
 impl Newcomer {
+    fn has_connection_of(&self, key: &RegistrationKey) -> bool {
+        self.client == key.client && matches!(*key.client, ClientId::Connection(_))
+    }
+
     fn displaces(&self, (key, entry): KeyedEntry<'_>) -> bool {
-        let margin = if key.client == self.key.client { STARTUP_TIME } else { Duration::ZERO };
-        entry.version.incarnation < self.since && entry.last_seen.after(margin) < self.at
+        entry.version.incarnation < self.since && !self.has_connection_of(key)
+    }
+
+    /// Like `displaces`, for a record that seemed live when this newcomer arrived.
+    fn has_outlived(&self, (key, entry): KeyedEntry<'_>) -> bool {
+        self.displaces((key, entry)) && entry.last_seen.after(STARTUP_TIME) < self.at
     }
 }
 
-#[derive(Debug)]
-struct Scan {
-    newcomers: BTreeMap<Endpoint, Newcomer>,
-    next_registration: Option<RegistrationKey>,
-    next_fallback: Option<RegistrationKey>,
-}
-
-/// The recent newcomers. All times are on the activity clock.
+/// Records that end unless their clients write them again first.
 #[derive(Debug, Default)]
-pub(super) struct Newcomers {
-    recent: VecDeque<Newcomer>,
-    /// Their connections and addresses. A process with many services needs only one entry.
-    connections: BTreeSet<(Arc<ClientId>, Arc<InstanceAddress>)>,
-    scan: Option<Scan>,
-    next_scan: Instant,
+struct Displaced {
+    versions: BTreeMap<RegistrationKey, (Instant, Version)>,
+    due: BTreeSet<(Instant, RegistrationKey)>,
 }
 
-impl Newcomers {
-    fn forget_old(&mut self, now: Instant) {
-        while self.recent.len() > NEWCOMERS_MAX
-            || self.recent.front().is_some_and(|it| now.since(it.at) > KEEP_TIME)
-        {
-            let Newcomer { key, .. } = self.recent.pop_front().expect("it is not empty");
-            self.connections.remove(&(key.client, key.address));
+impl Displaced {
+    fn insert(&mut self, mut at: Instant, (key, entry): KeyedEntry<'_>) {
+        if let Some((former, _)) = self.versions.get(key) {
+            self.due.remove(&(*former, key.clone()));
+            at = at.min(*former);
+        }
+        self.versions.insert(key.clone(), (at, entry.version));
+        self.due.insert((at, key.clone()));
+    }
+
+    fn pop_due(&mut self, now: Instant) -> Option<(RegistrationKey, Version)> {
+        self.due.first().filter(|(at, _)| *at <= now)?;
+        let (_, key) = self.due.pop_first()?;
+        self.versions.remove(&key).map(|(_, version)| (key, version))
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Reuse {
+    /// The last newcomer at each place.
+    newcomers: BTreeMap<Place, Newcomer>,
+    arrivals: VecDeque<(Place, Incarnation)>,
+    /// The records in Distro that have been held since their last change.
+    held: EndpointIndex,
+    displaced: Displaced,
+}
+
+impl Reuse {
+    /// Time of the next `end_displaced`.
+    pub(super) fn deadline(&self, now: Instant) -> Option<Instant> {
+        self.displaced.due.first().map(|(at, _)| now.max(*at))
+    }
+
+    /// Its client was heard a moment ago, so only later newcomers count.
+    pub(super) fn note_moving(&mut self, key: &RegistrationKey) {
+        self.held.insert(key);
+    }
+
+    pub(super) fn note_held(&mut self, context: &Context, record @ (key, _): KeyedEntry<'_>) {
+        self.held.insert(key);
+        if self.newcomers.get(&place(key)).is_some_and(|it| it.has_outlived(record)) {
+            self.displaced.insert(context.time.instant(), record);
         }
     }
 
-    fn begin_scan(&mut self, now: Instant) -> Option<Scan> {
-        self.forget_old(now);
-        self.next_scan = now.after(SCAN_INTERVAL);
-        let settled = self.recent.iter().take_while(|it| now.since(it.at) >= WAIT_TIME);
-        let newcomers: BTreeMap<_, _> = settled.map(|it| (endpoint(&it.key), it.clone())).collect();
-        (!newcomers.is_empty()).then(|| Scan {
-            newcomers,
-            next_registration: Some(RegistrationKey::first()),
-            next_fallback: Some(RegistrationKey::first()),
-        })
+    pub(super) fn note_lost(&mut self, context: &Context, record @ (key, _): KeyedEntry<'_>) {
+        let endpoint = endpoint(key);
+        let rest = self.newcomers.range((endpoint.clone(), Arc::default())..);
+        let mut there = rest.take_while(|((other, _), _)| *other == endpoint);
+        if there.any(|(_, it)| it.has_outlived(record)) {
+            self.displaced.insert(context.time.instant(), record);
+        }
+    }
+
+    fn remember(&mut self, place: Place, newcomer: Newcomer) {
+        self.arrivals.push_back((place.clone(), newcomer.since));
+        self.newcomers.insert(place, newcomer);
+        if self.arrivals.len() > NEWCOMERS_MAX
+            && let Some((place, since)) = self.arrivals.pop_front()
+            && self.newcomers.get(&place).is_some_and(|it| it.since == since)
+        {
+            self.newcomers.remove(&place);
+        }
     }
 }
 
 impl Ephemeral {
-    /// Notes a record that this node did not have. Its fallbacks must still be there.
-    pub(super) fn note_newcomer(&mut self, context: &Context, key: &RegistrationKey) {
-        let origin = (key.client.clone(), key.address.clone());
-        if self.newcomers.connections.contains(&origin) {
-            return;
+    /// Follows a change of a record. The lost records at its address must still be there.
+    pub(super) fn update_reuse(
+        &mut self,
+        context: &Context,
+        key: &RegistrationKey,
+        change: Change,
+        was_listed: bool,
+    ) {
+        if change != Change::Orphaned {
+            self.reuse.held.remove(key);
+        } else if let Some(entry) = self.registrations.get(key) {
+            self.reuse.note_held(context, (key, entry));
         }
-        let mut there = self.at_address(&key.service, &key.address);
-        let (Some((_, entry)), None) = (there.next(), there.next()) else { return };
-        let since = entry.version.incarnation;
-        drop(there);
-        // A node that catches up receives records that are new only to itself.
-        let age_ms = self.clock().last().unix_ms().saturating_sub(since.at.unix_ms());
-        if Duration::from_millis(age_ms) < WAIT_TIME
-            && self.fallbacks.all_at(&key.service, &key.address).next().is_none()
+        if !was_listed
+            && matches!(change, Change::Written | Change::Orphaned)
+            && let Some(newcomer) = self.newcomer(context, key)
         {
-            let at = context.time.activity().instant;
-            self.newcomers.recent.push_back(Newcomer { key: key.clone(), at, since });
-            if let ClientId::Connection(_) = *key.client {
-                self.newcomers.connections.insert(origin);
+            self.displace_lost(context, key, &newcomer);
+            // Ending a hold affects all nodes, and this one may be about to learn that it is wrong.
+            if change == Change::Written && self.age_of(newcomer.since) < AGE_MAX {
+                self.displace_held(context, key, &newcomer);
+                self.reuse.remember(place(key), newcomer);
             }
-            self.newcomers.forget_old(at);
         }
     }
 
-    /// Time of the next `end_displaced`, on the activity clock.
-    pub(super) fn reuse_deadline(&self, context: &Context) -> Option<Instant> {
-        let now = context.time.activity().instant;
-        if self.newcomers.scan.is_some() {
-            return Some(now);
+    /// `None` if the service knows the address, or the connection has been a newcomer there already.
+    fn newcomer(&self, context: &Context, key: &RegistrationKey) -> Option<Newcomer> {
+        if self.reuse.newcomers.get(&place(key)).is_some_and(|it| it.has_connection_of(key))
+            || self.lost.all_at(&key.service, &key.address).next().is_some()
+        {
+            return None;
         }
-        let settled_at = self.newcomers.recent.front()?.at.after(WAIT_TIME);
-        let is_needed = context.absences.is_preserving()
-            || !self.fallbacks.mass_loss_left(context.time.instant()).is_zero();
-        is_needed.then(|| settled_at.max(self.newcomers.next_scan).max(now))
+        let mut there = self.at_address(&key.service, &key.address).filter(|(_, it)| it.listed());
+        let (Some((_, entry)), None) = (there.next(), there.next()) else { return None };
+        let at = context.time.activity().instant;
+        Some(Newcomer { client: key.client.clone(), at, since: entry.version.incarnation })
     }
 
-    /// Begins or continues a scan, as far as the budget allows.
+    fn displace_lost(&mut self, context: &Context, key: &RegistrationKey, newcomer: &Newcomer) {
+        let soon = context.time.instant().after(STARTUP_TIME);
+        for (other, record) in self.lost.at_endpoint(endpoint(key)) {
+            if newcomer.displaces((other, &record.entry)) {
+                let is_foreign = other.service.namespace != key.service.namespace;
+                let stays_held = is_foreign && record.listing.scope == Scope::Held;
+                let at = if stays_held { record.listing.until } else { soon };
+                self.reuse.displaced.insert(at, (other, &record.entry));
+            }
+        }
+    }
+
+    fn displace_held(&mut self, context: &Context, key: &RegistrationKey, newcomer: &Newcomer) {
+        let soon = context.time.instant().after(STARTUP_TIME);
+        for other in self.reuse.held.at(endpoint(key)) {
+            if other.service.namespace == key.service.namespace
+                && let Some(entry) = self.registrations.get(other)
+                && newcomer.displaces((other, entry))
+            {
+                self.reuse.displaced.insert(soon, (other, entry));
+            }
+        }
+    }
+
+    /// Ends the displaced records that are due, as far as the budget allows.
     pub(crate) fn end_displaced(&mut self, context: &mut Context) {
-        let now = context.time.activity().instant;
-        if self.reuse_deadline(context) != Some(now) {
-            return;
-        }
-        let scan = self.newcomers.scan.take().or_else(|| self.newcomers.begin_scan(now));
-        let Some(mut scan) = scan else { return };
-        for key in self.scan_piece(context, &mut scan) {
-            context.instance_event(Kind::Expired, &key.service, &key.address);
-            // Only some nodes know when the client was last heard. The others follow the tombstone.
-            self.step(context, Input::Revoke { key });
-        }
-        self.newcomers.scan = scan.next_fallback.is_some().then_some(scan);
-    }
-
-    /// Returns the displaced ones among the next records.
-    fn scan_piece(&self, context: &mut Context, scan: &mut Scan) -> Vec<RegistrationKey> {
-        let room = context.budget.left();
-        let mut piece: Vec<KeyedEntry<'_>> = Vec::new();
-        if let Some(first) = &scan.next_registration {
-            piece.extend(self.registrations.from(first).take(room + 1));
-            scan.next_registration = piece.get(room).map(|(key, _)| (*key).clone());
-        } else if let Some(first) = &scan.next_fallback {
-            let fallbacks = self.fallbacks.from(first).map(|(key, it)| (key, &it.entry));
-            piece.extend(fallbacks.take(room + 1));
-            scan.next_fallback = piece.get(room).map(|(key, _)| (*key).clone());
-        }
-        piece.truncate(room);
-        context.budget.spend(piece.len());
-        piece.retain(|&(key, entry)| {
-            scan.newcomers.get(&endpoint(key)).is_some_and(|it| it.displaces((key, entry)))
-                && match (entry.state, &*key.client) {
-                    (RecordState::Orphan | RecordState::Hidden, _) => true,
-                    (RecordState::Living, ClientId::Connection(_)) => false,
-                    (RecordState::Living, ClientId::Address { .. }) => {
-                        self.listing_of(context, (key, entry)).is_some()
-                    }
+        while context.budget.has_room()
+            && let Some((key, version)) = self.reuse.displaced.pop_due(context.time.instant())
+        {
+            context.budget.spend(1);
+            if let Some((_, lost)) =
+                self.lost.get(&key).filter(|(_, it)| it.entry.version == version)
+            {
+                // Only the last owner knows when the client was heard, so it tells the other nodes.
+                let was_owner = version.incarnation.node == context.nodes.this
+                    && matches!(lost.loss.cause, Cause::Closed | Cause::NoBeats);
+                self.lost.remove(context, &key);
+                if was_owner {
+                    self.delete(context, key, Reason::Replaced);
                 }
-        });
-        piece.into_iter().map(|(key, _)| key.clone()).collect()
+            } else if let Some(entry) =
+                self.registrations.get(&key).filter(|it| it.version == version)
+                && self.listing_of(context, (&key, entry)).is_some()
+            {
+                context.instance_event(Kind::Expired, &key.service, &key.address);
+                self.delete(context, key, Reason::Replaced);
+            }
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! The deregistrations during a silence, for the warm-start snapshot and for returning peers.
+//! The deregistrations during a silence, for the warm-start snapshot.
 //!
 //! The other side of a partition still holds these instances. If all nodes of this side restarted
 //! without their tombstones, healing would list the instances again.
@@ -12,19 +12,19 @@ use std::collections::VecDeque;
 const DELETIONS_MAX: usize = 50_000;
 
 /// A registration, and the version of its tombstone.
-pub(crate) type Deletion = (RegistrationKey, Version);
+pub(crate) type Tombstone = (RegistrationKey, Version);
 
 /// Deletions are numbered in the order of their arrival, so that the snapshot can continue where it
 /// has stopped.
 #[derive(Debug, Default)]
 pub(crate) struct Deletions {
-    newest: VecDeque<Deletion>,
+    newest: VecDeque<Tombstone>,
     /// Number of the next one.
     end: usize,
 }
 
 impl Deletions {
-    pub(crate) fn push(&mut self, deletion: Deletion) {
+    pub(crate) fn push(&mut self, deletion: Tombstone) {
         if self.newest.back() == Some(&deletion) {
             return;
         }
@@ -40,7 +40,7 @@ impl Deletions {
     }
 
     /// The deletions from this number on, each with its number.
-    pub(crate) fn since(&self, number: usize) -> impl Iterator<Item = (usize, &Deletion)> {
+    pub(crate) fn since(&self, number: usize) -> impl Iterator<Item = (usize, &Tombstone)> {
         let first = self.end - self.newest.len();
         let start = number.max(first);
         (start..).zip(self.newest.range(start - first..))

@@ -5,8 +5,8 @@
 
 use super::mass_loss::CLOSES_WINDOW;
 use crate::{context::Context, ephemeral::default_beat_interval};
-use base::{Duration, Instant, NodeId};
-use distro::{Holds, ORPHAN_LISTED_TIME, Version};
+use base::{Duration, Instant};
+use distro::{Holds, ORPHAN_LISTED_TIME};
 
 /// Time for which the orphans of a slow client stay listed, see [`crate::Input::SlowClient`].
 pub const SLOW_ORPHAN_LISTED_TIME: Duration = Duration::from_secs(45);
@@ -34,9 +34,9 @@ pub enum Doubt {
 pub(crate) enum Scope {
     /// All lists.
     Held,
-    /// Those in which no other instance of its cluster name takes traffic.
+    /// Those in which no other instance of its service takes traffic.
     Fallback,
-    /// None. It is only remembered, because its loss may turn out to be the first of many.
+    /// None. Its loss may turn out to be the first of many, or it only keeps its override.
     Unlisted,
 }
 
@@ -54,6 +54,10 @@ impl Listing {
     pub(crate) fn is_lasting(self) -> bool {
         self.doubt != Doubt::Reconnecting
     }
+
+    pub(crate) fn keeps_override(self) -> bool {
+        self.scope != Scope::Unlisted || self.is_lasting()
+    }
 }
 
 /// How a registration has left Distro without a deregistration.
@@ -65,36 +69,47 @@ pub(crate) enum Cause {
     Moved,
     /// Its heartbeats have stopped.
     NoBeats,
-    /// It has expired as an orphan. `silent_owner` is the node of its connection, if that is
-    /// silent. `has_beats` is set for an HTTP client.
-    Orphaned { silent_owner: Option<NodeId>, has_beats: bool },
+    /// Its hold has ended.
+    HoldEnded,
+    /// It comes from the warm-start snapshot, as a fallback or because that is too old for a hold.
+    Restored { has_moved: bool },
 }
 
 /// What this node knows about a registration that has left Distro.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Loss {
     pub(crate) cause: Cause,
-    /// Version of its deletion; `None` for an orphan.
-    pub(crate) tombstone: Option<Version>,
     /// Time at which this node learned of it.
     pub(crate) at: Instant,
     /// Whether this node saw it happen. If not, it may be older, and part of an earlier mass loss.
     pub(crate) is_witnessed: bool,
     /// Set once the loss has turned out to be part of a mass loss.
     pub(crate) mass_loss_until: Option<Instant>,
+    /// Whether live instances have ended the fallback.
+    pub(crate) is_replaced: bool,
+}
+
+impl Loss {
+    pub(crate) fn has_moved(self) -> bool {
+        matches!(self.cause, Cause::Moved | Cause::Restored { has_moved: true })
+    }
+
+    pub(crate) fn is_restored(self) -> bool {
+        matches!(self.cause, Cause::Restored { .. })
+    }
 }
 
 /// An instance without a sign of life. All times are on the monotonic clock.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Case {
-    /// Its owner is absent or has restarted. This includes the warm-start snapshot.
+    /// Its owner is unreachable or has restarted. This includes the warm-start snapshot.
     Orphan { hidden_at: Instant },
     /// This node still owns it for a client that is on its way to another node.
     Moving { closed_at: Instant, is_slow: bool, storm_until: Instant },
     /// This node owns it, and misses its heartbeats. `short_hold` applies if it is probably dead.
     MissingBeats { last_beat: Instant, interval: Duration, short_hold: Duration },
-    /// It has left Distro, and this node has a copy.
-    Lost { loss: Loss, is_slow: bool },
+    /// It has left Distro.
+    Lost { loss: Loss, is_slow: bool, storm_until: Instant },
 }
 
 /// Returns the first row for the case that has not ended. Without one, the instance ends as it
@@ -102,7 +117,7 @@ pub(crate) enum Case {
 pub(crate) fn decide(context: &Context, case: Case) -> Option<Listing> {
     use Doubt::{ClientsLost, Moving, NodeEnded, NodeSilent, Reconnecting};
     use Scope::{Fallback, Held, Unlisted};
-    let is_silence = context.absences.is_preserving();
+    let is_silence = context.silences.is_any_silent();
     let rows: &[(Scope, Doubt, Option<Instant>)] = match case {
         Case::Orphan { hidden_at } => &[
             (Held, NodeSilent, is_silence.then_some(hidden_at)),
@@ -115,20 +130,24 @@ pub(crate) fn decide(context: &Context, case: Case) -> Option<Listing> {
         Case::MissingBeats { last_beat, interval, short_hold } => {
             &[(Held, NodeSilent, end_of_beat_hold(context, last_beat, interval, short_hold))]
         }
-        Case::Lost { loss, is_slow } => {
+        Case::Lost { loss, is_slow, storm_until } => {
             let lasts = |applies: bool, time| applies.then(|| loss.at.after(time));
             // The move of a slow client may be a guess. Held alone, it would get all the traffic.
             let is_one_of_many = is_slow && loss.mass_loss_until.is_some();
-            let has_moved = loss.cause == Cause::Moved;
-            // A copy from the warm-start snapshot has no tombstone, and its move is long over.
-            let is_on_its_way = has_moved && loss.tombstone.is_some() && !is_one_of_many;
+            let is_on_its_way = loss.cause == Cause::Moved && !is_one_of_many;
             // While a partition heals, the new owner may be the last peer to synchronize.
-            let is_cut_off = context.absences.is_cut_off() || context.absences.is_healing();
+            let is_cut_off = context.silences.is_cut_off() || context.silences.is_healing();
             &[
-                (Held, NodeSilent, lasts(has_moved && is_cut_off, context.settings.hold_time)),
+                (
+                    Held,
+                    NodeSilent,
+                    lasts(loss.has_moved() && is_cut_off, context.settings.hold_time),
+                ),
                 (Held, Moving, lasts(is_on_its_way, reconnect_time(is_slow))),
                 (Fallback, ClientsLost, loss.mass_loss_until),
-                (Fallback, NodeSilent, end_of_silence(context, loss, is_slow)),
+                (Fallback, NodeSilent, Some(end_of_silence(context, loss))),
+                (Fallback, NodeEnded, lasts(loss.is_restored(), reconnect_time(is_slow))),
+                (Fallback, NodeEnded, loss.is_restored().then_some(storm_until)),
                 (Fallback, Reconnecting, lasts(loss.cause == Cause::Closed, CLOSE_GRACE)),
                 (Unlisted, Reconnecting, lasts(loss.cause == Cause::Closed, CLOSES_WINDOW)),
             ]
@@ -148,7 +167,7 @@ pub(crate) fn reconnect_time(is_slow: bool) -> Duration {
 /// The holds of orphans, on the activity clock.
 pub(crate) fn holds(context: &Context) -> Holds {
     let now = context.time.activity().instant;
-    let silences = context.absences.all_silences(context.time.instant());
+    let silences = context.silences.all(context.time.instant());
     let ends = silences.map(|silence| (silence.node, now.after(silence.hold_left))).collect();
     let adoption_until = end_of_adoption(context).map(|at| context.time.on_activity_clock(at));
     Holds { time: context.settings.hold_time, ends, adoption_until }
@@ -157,7 +176,7 @@ pub(crate) fn holds(context: &Context) -> Holds {
 /// Time after a silence by which a heartbeat has adopted each orphan of a live HTTP client, see
 /// [`Holds::adoption_until`].
 fn end_of_adoption(context: &Context) -> Option<Instant> {
-    let healed_at = context.absences.last_healed_at()?;
+    let healed_at = context.silences.last_healed_at()?;
     Some(healed_at.after(default_beat_interval(context).saturating_mul(2)))
 }
 
@@ -170,33 +189,19 @@ fn end_of_beat_hold(
     short_hold: Duration,
 ) -> Option<Instant> {
     let now = context.time.instant();
-    let absences = &context.absences;
-    if !absences.was_preserving(now, interval.saturating_mul(2)) {
+    let silences = &context.silences;
+    if !silences.was_any_silent(now, interval.saturating_mul(2)) {
         return None;
     }
     let hold_time = context.settings.hold_time;
     // A client that has reached the majority during the silence would probably reach it again.
-    let newest_silence = absences.all_silences(now).map(|silence| silence.age).min();
-    let knows_the_way = absences.has_majority() && newest_silence > Some(now.since(last_beat));
+    let newest_silence = silences.all(now).map(|silence| silence.age).min();
+    let knows_the_way = silences.has_majority() && newest_silence > Some(now.since(last_beat));
     Some(last_beat.after(if knows_the_way { short_hold.min(hold_time) } else { hold_time }))
 }
 
 /// Time until which a silent peer may explain a loss.
-fn end_of_silence(context: &Context, loss: Loss, is_slow: bool) -> Option<Instant> {
-    let now = context.time.instant();
-    let ends = context.absences.all_silences(now).map(|it| (it.node, now.after(it.fallback_left)));
-    let end_of = |owner: Option<NodeId>| {
-        let relevant = ends.filter(|(node, _)| owner.is_none_or(|owner| owner == *node));
-        relevant.map(|(_, end)| end).max()
-    };
-    let end = match loss.cause {
-        Cause::Orphaned { silent_owner, has_beats: false } => end_of(silent_owner),
-        Cause::Orphaned { has_beats: true, .. } => end_of(None).max(end_of_adoption(context)),
-        // The same fault may have cut off the client, which returns later than the peer does.
-        Cause::Closed | Cause::Moved | Cause::NoBeats => end_of(None).or_else(|| {
-            let healed_at = context.absences.last_silent_at().filter(|at| loss.at <= *at)?;
-            Some(healed_at.after(reconnect_time(is_slow)))
-        }),
-    };
-    Some(end?.min(loss.at.after(context.settings.silence_limit)))
+fn end_of_silence(context: &Context, loss: Loss) -> Instant {
+    let end = context.silences.fallbacks_until(context.time.instant());
+    end.min(loss.at.after(context.settings.silence_limit))
 }

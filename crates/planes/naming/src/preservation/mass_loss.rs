@@ -3,8 +3,8 @@
 //!
 //! Every node counts closed connections by itself, from their tombstones. Timeouts cannot be
 //! counted like that: they fire one by one, and the first would empty its service. So nodes report
-//! their [overdue](super::overdue) providers to each other, which reveals the loss before any
-//! timeout.
+//! their [silent providers](super::silent_providers) to each other, which reveals the loss before
+//! any timeout.
 
 use super::listing::Loss;
 use crate::{ClientId, InstanceAddress, RegistrationKey, Settings};
@@ -23,7 +23,7 @@ const ADDRESSES_MIN: usize = 3;
 const SAMPLED_MAX: usize = 64;
 /// Time within which connections count as closed together. SDKs use theirs at least this often.
 pub(super) const CLOSES_WINDOW: Duration = Duration::from_secs(5);
-/// Time within which an overdue provider times out.
+/// Time within which a silent provider times out.
 const TIMEOUTS_WINDOW: Duration = Duration::from_secs(20);
 /// Interval of reports, while there is something to report.
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
@@ -71,7 +71,7 @@ impl Providers {
 /// What a node tells its peers about missing providers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct LossReport {
-    pub(crate) overdue: Providers,
+    pub(crate) silent: Providers,
     /// Remaining time for which the sender lists fallbacks of a mass loss.
     pub(crate) left_ms: u64,
 }
@@ -93,12 +93,14 @@ pub(crate) struct MassLoss {
     /// One registration of each connection that closed within `CLOSES_WINDOW`, oldest first.
     closes: VecDeque<(Instant, RegistrationKey)>,
     closed_clients: BTreeSet<Arc<ClientId>>,
-    /// The overdue providers of each node, with the time of its report.
-    overdue: BTreeMap<NodeId, (Instant, Providers)>,
+    /// The silent providers of each node, with the time of its report.
+    silent: BTreeMap<NodeId, (Instant, Providers)>,
     /// Losses before these times are part of a mass loss.
     closing_until: Instant,
     timing_out_until: Instant,
     ongoing: Option<Ongoing>,
+    /// End of the mass loss that an earlier run of this node has seen.
+    restored_until: Instant,
     has_begun: bool,
     next_report: Instant,
 }
@@ -121,55 +123,35 @@ impl MassLoss {
         registered_at: Instant,
         total: usize,
     ) {
-        let Some(closed) = self.add_close(now, key, registered_at) else { return };
+        let outdated = self.closes.partition_point(|(at, _)| now.since(*at) >= CLOSES_WINDOW);
+        for (_, key) in self.closes.drain(..outdated) {
+            self.closed_clients.remove(&key.client);
+        }
+        if !self.closed_clients.insert(key.client.clone()) {
+            return;
+        }
+        self.closes.push_back((now, key.clone()));
+        // This client got through after the earlier closes, so they had another cause.
+        let earlier = self.closes.partition_point(|(at, _)| *at < registered_at);
+        let closed = Providers::at(self.closes.range(earlier..).map(|(_, key)| &key.address));
         if closed.are_many_of(total + closed.count.saturating_sub(1)) {
             self.has_begun |= self.closing_until <= now;
             self.closing_until = now.after(CLOSES_WINDOW);
         }
     }
 
-    /// Counts a provider that was lost during a silence, and is still missing after healing. One
-    /// fault may have broken all paths, and those of the nodes may be the first to return.
-    pub(crate) fn count_unreturned(&mut self, now: Instant, key: &RegistrationKey, others: usize) {
-        let Some(missing) = self.add_close(now, key, Instant::START) else { return };
-        if missing.are_many_of(others + missing.count) {
-            self.note_ongoing(now, self.kept_after_closes);
-        }
-    }
-
-    /// Returns the providers that were lost together with this one; `None` if it is counted
-    /// already.
-    fn add_close(
-        &mut self,
-        now: Instant,
-        key: &RegistrationKey,
-        registered_at: Instant,
-    ) -> Option<Providers> {
-        let outdated = self.closes.partition_point(|(at, _)| now.since(*at) >= CLOSES_WINDOW);
-        for (_, key) in self.closes.drain(..outdated) {
-            self.closed_clients.remove(&key.client);
-        }
-        if !self.closed_clients.insert(key.client.clone()) {
-            return None;
-        }
-        self.closes.push_back((now, key.clone()));
-        // This client got through after the earlier closes, so they had another cause.
-        let earlier = self.closes.partition_point(|(at, _)| *at < registered_at);
-        Some(Providers::at(self.closes.range(earlier..).map(|(_, key)| &key.address)))
-    }
-
-    /// Replaces the overdue providers of a node. `total` is the number of all providers.
-    pub(crate) fn count_overdue(
+    /// Replaces the silent providers of a node. `total` is the number of all providers.
+    pub(crate) fn count_silent(
         &mut self,
         now: Instant,
         node: NodeId,
-        overdue: Providers,
+        silent: Providers,
         total: usize,
     ) {
-        self.overdue.retain(|_, (at, _)| now.since(*at) < REPORT_LIFETIME);
-        self.overdue.insert(node, (now, overdue));
+        self.silent.retain(|_, (at, _)| now.since(*at) < REPORT_LIFETIME);
+        self.silent.insert(node, (now, silent));
         let mut all = Providers::default();
-        for (_, providers) in self.overdue.values() {
+        for (_, providers) in self.silent.values() {
             all.add(providers);
         }
         if all.are_many_of(total) && !self.kept_after_timeouts.is_zero() {
@@ -178,7 +160,7 @@ impl MassLoss {
         }
     }
 
-    /// Notes that a node, or an earlier run of this one, keeps fallbacks for the time `left`.
+    /// Notes that a node keeps fallbacks for the time `left`.
     pub(crate) fn note_ongoing(&mut self, now: Instant, left: Duration) {
         let left = left.min(self.kept_after_timeouts);
         if !left.is_zero() {
@@ -187,8 +169,19 @@ impl MassLoss {
         }
     }
 
+    /// Continues the mass loss of a warm-start snapshot.
+    pub(crate) fn restore(&mut self, now: Instant, left: Duration) {
+        self.note_ongoing(now, left);
+        self.restored_until = now.after(left);
+    }
+
+    /// Whether a mass loss may include instances of which this node has no record.
+    pub(crate) fn may_have_unknown_part(&self, now: Instant) -> bool {
+        now < self.restored_until || self.ongoing_until(now).is_some()
+    }
+
     /// The end of the fallbacks that some node lists because of a mass loss.
-    pub(crate) fn ongoing_until(&self, now: Instant) -> Option<Instant> {
+    fn ongoing_until(&self, now: Instant) -> Option<Instant> {
         self.ongoing.filter(|it| now.since(it.reported_at) < ONGOING_TIME).map(|it| it.until)
     }
 

@@ -64,11 +64,11 @@ impl Replicated {
         }
         let now = context.time.instant();
         // The instance may be alive on the other side, and the command would commit after healing.
-        // Or it may be a fallback on the other nodes, if this one has started after a mass loss.
-        let absences = &context.absences;
-        let sees_all = absences.has_majority()
-            && !absences.was_preserving(now, OVERRIDE_KEEP_TIME)
-            && context.mass_loss.ongoing_until(now).is_none();
+        // Or it may belong to a mass loss from before the start of this node.
+        let silences = &context.silences;
+        let sees_all = silences.has_majority()
+            && !silences.was_any_silent(now, OVERRIDE_KEEP_TIME)
+            && !context.mass_loss.may_have_unknown_part(now);
         let mut unused: BTreeMap<ServiceKey, Vec<(InstanceAddress, Revision)>> = BTreeMap::new();
         while context.budget.has_room() {
             let next = self.override_expiry.due.first().filter(|(at, ..)| *at <= now);

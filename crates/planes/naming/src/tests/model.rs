@@ -9,11 +9,11 @@ use std::{
     sync::Arc,
 };
 
-const SERVICES: [&str; 2] = ["db", "web"];
+/// They are in different namespaces, so that neither ends the holds of the other.
+const SERVICES: [&str; 2] = ["staging/db", "web"];
 const UNHEALTHY_AFTER: u64 = 15;
 const REMOVED_AFTER: u64 = 30;
 const HIDDEN_AFTER: u64 = 15;
-const DISPUTED_FOR: u64 = 30;
 
 #[derive(Clone, Copy, Debug)]
 enum Op {
@@ -144,8 +144,6 @@ struct Registration {
     last_seen: u64,
     orphan: bool,
     hidden: bool,
-    /// Time at which a later connection deregistered the same address.
-    disputed_at: Option<u64>,
 }
 
 #[derive(Debug, Default)]
@@ -157,21 +155,16 @@ struct Model {
     registrations: Vec<Registration>,
     /// Registrations that ended with their connections a moment ago, and are fallbacks.
     ended: Vec<Registration>,
-    /// Services and cluster names whose fallbacks stay listed, because one of their clients is
-    /// back.
-    pinned: BTreeSet<(usize, usize)>,
-    /// Services and cluster names whose fallbacks were listed after the previous operation. An
-    /// operation is atomic, so a list that is empty only in the middle of one does not count.
-    showing_fallbacks: BTreeSet<(usize, usize)>,
+    /// Services whose fallbacks stay listed, because one of their clients is back.
+    pinned: BTreeSet<usize>,
+    /// Services whose fallbacks were listed after the previous operation. An operation is atomic,
+    /// so a list that is empty only in the middle of one does not count.
+    showing_fallbacks: BTreeSet<usize>,
     subscriptions: BTreeSet<(u64, usize)>,
 }
 
 fn is_same_address(a: &Registration, b: &Registration) -> bool {
     a.service == b.service && a.address == b.address
-}
-
-fn list_of(registration: &Registration) -> (usize, usize) {
-    (registration.service, registration.address % 2)
 }
 
 /// Whether the list of `of` has a usable instance.
@@ -184,7 +177,7 @@ fn has_usable(registrations: &[Registration], of: &Registration) -> bool {
             .max_by_key(|registration| registration.since)
             .is_some_and(|registration| registration.healthy)
     };
-    let same_list = |a: &Registration| a.service == of.service && a.address % 2 == of.address % 2;
+    let same_list = |a: &Registration| a.service == of.service;
     registrations
         .iter()
         .any(|registration| !registration.hidden && same_list(registration) && shown(registration))
@@ -245,9 +238,13 @@ impl Model {
             Op::Wait(seconds) => self.wait(seconds),
             Op::Restart => self.restart(),
         }
-        self.pinned.retain(|list| self.ended.iter().any(|it| list_of(it) == *list));
+        self.pinned.retain(|service| {
+            self.ended
+                .iter()
+                .any(|it| it.service == *service && has_usable(&self.registrations, it))
+        });
         self.showing_fallbacks =
-            self.ended.iter().filter(|it| self.is_needed(it)).map(list_of).collect();
+            self.ended.iter().filter(|it| self.is_needed(it)).map(|it| it.service).collect();
     }
 
     fn close(&mut self, owner: &Owner) {
@@ -256,28 +253,20 @@ impl Model {
             let is_successor = |other: &Registration| {
                 is_same_address(other, &ended) && !other.orphan && other.since > ended.since
             };
-            let is_disputed = ended.disputed_at.is_some_and(|at| self.now - at < DISPUTED_FOR);
-            if !is_disputed && !self.registrations.iter().any(is_successor) {
+            if !self.registrations.iter().any(is_successor) {
                 self.ended.push(ended);
             }
         }
     }
 
     fn is_needed(&self, ended: &Registration) -> bool {
-        self.pinned.contains(&list_of(ended)) || !has_usable(&self.registrations, ended)
+        self.pinned.contains(&ended.service) || !has_usable(&self.registrations, ended)
     }
 
-    /// Deletes registrations. Earlier connections then leave no fallback at the same addresses.
+    /// Deletes registrations, and the fallbacks at their addresses.
     fn remove(&mut self, is_removed: impl Fn(&Registration) -> bool) {
-        let mut removed: Vec<_> = self.registrations.extract_if(.., |it| is_removed(it)).collect();
-        removed.retain(|it| !it.orphan && matches!(it.owner, Owner::Connection { .. }));
-        for removed in removed {
-            let is_earlier =
-                |it: &Registration| is_same_address(it, &removed) && it.since < removed.since;
-            self.ended.retain(|ended| !is_earlier(ended));
-            for earlier in self.registrations.iter_mut().filter(|it| is_earlier(it)) {
-                earlier.disputed_at = Some(self.now);
-            }
+        for removed in self.registrations.extract_if(.., |it| is_removed(it)) {
+            self.ended.retain(|ended| !is_same_address(ended, &removed));
         }
     }
 
@@ -287,8 +276,6 @@ impl Model {
                 && registration.service == service
                 && registration.address == address
         };
-        let disputed_at =
-            self.registrations.iter().find(|it| is_it(it)).and_then(|it| it.disputed_at);
         self.ownerships += 1;
         let covering = |since: u64| {
             self.registrations.iter().any(|registration| {
@@ -324,14 +311,13 @@ impl Model {
             last_seen,
             orphan: false,
             hidden: false,
-            disputed_at,
         });
     }
 
     /// A registration ends the fallbacks of earlier clients at its address, but not of later ones.
     fn replace_fallbacks(&mut self, service: usize, address: usize, since: u64) {
         let is_there = |it: &Registration| it.service == service && it.address == address;
-        let list = self.ended.iter().find(|it| is_there(it)).map(list_of);
+        let list = self.ended.iter().find(|it| is_there(it)).map(|it| it.service);
         self.pinned.extend(list.filter(|list| self.showing_fallbacks.contains(list)));
         self.ended.retain(|it| !is_there(it) || it.since > since);
     }

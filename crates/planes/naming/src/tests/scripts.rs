@@ -31,9 +31,11 @@ fn naming(now: Now, clock: HybridClock) -> Naming {
     Naming::new(Settings::default(), now, NodeId(1), clock)
 }
 
+/// Parses `[namespace/][group@]name`.
 pub(super) fn service(name: &str) -> ServiceKey {
+    let (namespace, name) = name.split_once('/').unwrap_or(("public", name));
     let (group, name) = name.split_once('@').unwrap_or(("g", name));
-    ServiceKey { namespace: "public".into(), group: group.into(), name: name.into() }
+    ServiceKey { namespace: namespace.into(), group: group.into(), name: name.into() }
 }
 
 /// Parses words of the form `key=value`.
@@ -537,7 +539,11 @@ impl Conversation {
                 Output::Effect(Effect::Left) => "left".to_owned(),
                 Output::Effect(Effect::Compare(_)) => unreachable!("scripts have no peers"),
                 Output::Effect(Effect::WarmStart(piece)) => {
+                    let is_shown = piece.begins || warm_start::has_services(&piece.bytes);
                     self.store(piece);
+                    if !is_shown {
+                        continue;
+                    }
                     "snapshot".into()
                 }
                 Output::Event(..) if !self.events => continue,

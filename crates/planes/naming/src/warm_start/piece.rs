@@ -3,11 +3,11 @@
 use crate::{
     ClientId, Instance, Registration, ServiceKey,
     ephemeral::{Ephemeral, KeyedEntry, key::RegistrationKey},
-    preservation::{absences::Absence, deletions::Deletion},
+    preservation::{deletions::Tombstone, lost::LostRecord, silences::SilenceReport},
     service_ref::ServiceRef,
 };
 use base::HybridTime;
-use distro::Version;
+use distro::{Deletion, Reason, Version, format};
 use plane::WorkBudget;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::sync::Arc;
@@ -42,20 +42,20 @@ impl StoredRegistration<ClientId, Instance> {
     }
 }
 
-/// The absent peers at one moment.
+/// The head of an annex.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(super) struct StoredAbsences {
+pub(super) struct StoredSilences {
     /// Wall clock, in milliseconds since 1970.
     pub(super) at_ms: u64,
-    pub(super) absences: Vec<Absence>,
+    pub(super) silences: Vec<SilenceReport>,
     /// The deletions that the earlier annexes of this snapshot lack.
-    pub(super) deletions: Vec<Deletion>,
+    pub(super) deletions: Vec<Tombstone>,
     /// Remaining time of the fallbacks of a mass loss. It follows the other fields, unless it is 0.
     #[serde(skip)]
     pub(super) mass_loss_left_ms: u64,
 }
 
-impl StoredAbsences {
+impl StoredSilences {
     fn magic(&self) -> &'static [u8; 4] {
         if self.mass_loss_left_ms > 0 { MAGIC_ANNEX_2 } else { MAGIC_ANNEX }
     }
@@ -101,14 +101,19 @@ impl Encoder {
         self.0 = postcard::to_extend(value, bytes).expect("a Vec takes any number of bytes");
     }
 
-    fn put_section(&mut self, service: &ServiceRef, begins: bool, records: &[KeyedEntry<'_>]) {
+    fn put_section<'a>(
+        &mut self,
+        service: &ServiceRef,
+        begins: bool,
+        records: impl IntoIterator<Item = (KeyedEntry<'a>, Version)>,
+    ) {
         self.put(service);
         self.put(&begins);
         let length_at = self.0.len();
         self.0.extend([0; LENGTH_BYTES]);
         let content_at = self.0.len();
-        for (key, entry) in records {
-            let (client, version) = (&*key.client, entry.version);
+        for ((key, entry), version) in records {
+            let client = &*key.client;
             let (instance, is_slow) = (&*entry.value.instance, entry.value.is_slow);
             self.put(&StoredRegistration { client, version, instance, is_slow });
         }
@@ -127,28 +132,23 @@ impl Encoder {
 /// A piece that is being written.
 pub(super) struct PieceBuilder {
     piece: Encoder,
-    annex: Option<Encoder>,
+    annex: Encoder,
     /// Number of visited registrations. A service without any counts as one.
     len: usize,
     len_max: usize,
 }
 
 impl PieceBuilder {
-    pub(super) fn new(high_water: HybridTime, stored: &StoredAbsences, len_max: usize) -> Self {
-        let annex = (stored.mass_loss_left_ms > 0 || !stored.absences.is_empty()).then(|| {
-            let mut annex = Encoder::new(stored.magic(), high_water);
-            stored.write(&mut annex);
-            annex
-        });
+    pub(super) fn new(high_water: HybridTime, stored: &StoredSilences, len_max: usize) -> Self {
+        let mut annex = Encoder::new(stored.magic(), high_water);
+        stored.write(&mut annex);
         let mut piece = Encoder::new(MAGIC, high_water);
-        if annex.is_some() {
-            piece.put_section(&annex_marker().into(), false, &[]);
-        }
+        piece.put_section(&annex_marker().into(), false, []);
         Self { piece, annex, len: 0, len_max }
     }
 
     pub(super) fn size(&self) -> usize {
-        self.piece.0.len() + self.annex.as_ref().map_or(0, |annex| annex.0.len())
+        self.piece.0.len() + self.annex.0.len()
     }
 
     pub(super) fn is_full(&self) -> bool {
@@ -172,38 +172,50 @@ impl PieceBuilder {
         let is_new = |(key, _): &KeyedEntry<'_>| **key != after;
         let mut records: Vec<_> =
             ephemeral.in_service_from(after.clone()).filter(is_new).take(room + 1).collect();
-        let mut fallbacks: Vec<_> = ephemeral
-            .fallbacks()
-            .lasting_from(after.clone())
-            .filter(is_new)
-            .take(room + 1)
-            .collect();
+        let lost = ephemeral.lost().from(&after).take_while(|(key, _)| key.is_of(service));
+        let mut fallbacks: Vec<_> = lost.filter(|(key, _)| **key != after).take(room + 1).collect();
         self.len += records.len().max(fallbacks.len()).clamp(1, room);
-        let overflowing = [&records, &fallbacks].into_iter().filter(|all| all.len() > room);
-        let last = overflowing.map(|all| all[room - 1].0).min();
+        let last_record = (records.len() > room).then(|| records[room - 1].0);
+        let last_fallback = (fallbacks.len() > room).then(|| fallbacks[room - 1].0);
+        let last = last_record.into_iter().chain(last_fallback).min();
         let fits = |key| last.is_none_or(|last| key <= last);
         records.retain(|(key, entry)| fits(*key) && entry.listed());
-        fallbacks.retain(|(key, _)| fits(*key));
+        fallbacks.retain(|(key, it)| fits(*key) && it.listing.is_lasting() && !it.loss.is_replaced);
         let is_empty = begins && last.is_none() && records.is_empty() && fallbacks.is_empty();
         if !(only_listed && is_empty) {
-            self.piece.put_section(service, begins, &records);
+            self.piece.put_section(service, begins, records.iter().map(|it| (*it, it.1.version)));
         }
         if last.is_some() {
             self.piece.0.extend(CONTINUED);
         }
-        if let Some(annex) = &mut self.annex
-            && !fallbacks.is_empty()
-        {
-            annex.put_section(service, false, &fallbacks);
+        if !fallbacks.is_empty() {
+            let stored =
+                fallbacks.iter().map(|(key, it)| ((*key, &it.entry), stored_version(key, it)));
+            self.annex.put_section(service, false, stored);
         }
         last.cloned()
     }
 
     /// Returns the piece and its annex.
-    pub(super) fn finish(self, budget: &mut WorkBudget) -> (Vec<u8>, Option<Vec<u8>>) {
+    pub(super) fn finish(self, budget: &mut WorkBudget) -> (Vec<u8>, Vec<u8>) {
         budget.spend(self.len);
-        (self.piece.finish(), self.annex.map(Encoder::finish))
+        (self.piece.finish(), self.annex.finish())
     }
+}
+
+/// The record of a client that has moved is stored with the version of such a deletion.
+fn stored_version(key: &RegistrationKey, record: &LostRecord) -> Version {
+    let version = record.entry.version;
+    if record.loss.has_moved() {
+        format::encode(key, Deletion { version, reason: Reason::Moved })
+    } else {
+        version
+    }
+}
+
+/// Reads what `stored_version` has written.
+pub(super) fn has_moved(key: &RegistrationKey, stored: Version) -> bool {
+    format::decode(key, stored).reason == Reason::Moved
 }
 
 impl Section {
@@ -246,19 +258,25 @@ pub(super) fn sections(
     std::iter::from_fn(move || section(piece, bytes, at.as_mut()?))
 }
 
-/// Returns the absences of an annex, and the position of its first section; `None` for any other
+/// Returns the silences of an annex, and the position of its first section; `None` for any other
 /// piece.
-pub(super) fn open_annex(bytes: &[u8]) -> Option<(StoredAbsences, usize)> {
+pub(super) fn open_annex(bytes: &[u8]) -> Option<(StoredSilences, usize)> {
     if !is_annex(bytes) {
         return None;
     }
     let (_, mut at) = open(bytes)?;
-    Some((StoredAbsences::read(bytes, &mut at)?, at))
+    Some((StoredSilences::read(bytes, &mut at)?, at))
 }
 
 /// Whether a piece is incomplete without the annex that follows it.
 pub(super) fn needs_annex(bytes: &[u8]) -> bool {
     sections(0, bytes).next().is_some_and(|(service, ..)| service == annex_marker())
+}
+
+/// False for an annex, and for a piece that only shows that the node still runs.
+#[cfg(test)]
+pub(crate) fn has_services(bytes: &[u8]) -> bool {
+    !is_annex(bytes) && sections(0, bytes).count() > 1
 }
 
 /// The service whose section announces an annex.
@@ -335,7 +353,7 @@ mod tests {
 
     #[test]
     fn annex_keeps_its_encoding() {
-        let format: Format<StoredAbsences> = Format {
+        let format: Format<StoredSilences> = Format {
             name: "warm-start-annex",
             version_at: MAGIC_ANNEX.len() - 1,
             encode: |stored| {
@@ -344,12 +362,12 @@ mod tests {
                 annex.0
             },
             decode: |bytes| {
-                StoredAbsences::read(bytes, &mut MAGIC_ANNEX.len())
+                StoredSilences::read(bytes, &mut MAGIC_ANNEX.len())
                     .ok_or_else(|| "unreadable".to_owned())
             },
         };
         let mut all = samples();
-        all.push(StoredAbsences { mass_loss_left_ms: 7, ..StoredAbsences::default() });
+        all.push(StoredSilences { mass_loss_left_ms: 7, ..StoredSilences::default() });
         format.check(env!("CARGO_MANIFEST_DIR"), &all);
     }
 

@@ -3,17 +3,17 @@
 
 use super::{
     WarmStart,
-    piece::{Section, StoredAbsences, needs_annex, open_annex, sections},
+    piece::{Section, StoredSilences, has_moved, needs_annex, open_annex, sections},
 };
 use crate::{
     InstanceAddress, ServiceKey,
     context::Context,
     ephemeral::{Ephemeral, key::RegistrationKey},
-    preservation::deletions::Deletion,
+    preservation::deletions::Tombstone,
     service_ref::ServiceRef,
     view::Views,
 };
-use base::{Duration, HybridTime};
+use base::Duration;
 use distro::{Input, Record};
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -24,7 +24,9 @@ use std::{
 #[derive(Debug)]
 pub(super) struct Restore {
     pieces: Vec<Vec<u8>>,
-    deletions: VecDeque<Deletion>,
+    /// Whether the node was down for longer than the hold time.
+    is_old: bool,
+    deletions: VecDeque<Tombstone>,
     /// Positions of the newest sections of each service.
     services: BTreeMap<ServiceKey, Vec<Section>>,
     /// The service that is being restored, and its remaining sections.
@@ -32,11 +34,11 @@ pub(super) struct Restore {
 }
 
 impl Restore {
-    fn new(pieces: Vec<Vec<u8>>) -> Self {
+    fn new(pieces: Vec<Vec<u8>>, is_old: bool) -> Self {
         let services = newest_sections(&pieces);
         let annexes = pieces.iter().filter_map(|piece| open_annex(piece));
         let deletions = annexes.flat_map(|(stored, _)| stored.deletions).collect();
-        Self { pieces, deletions, services, service: None }
+        Self { pieces, is_old, deletions, services, service: None }
     }
 }
 
@@ -71,25 +73,25 @@ impl WarmStart {
         self.restore.is_some()
     }
 
-    pub(crate) fn begin_restore(
-        &mut self,
-        context: &mut Context,
-        mut pieces: Vec<Vec<u8>>,
-        high_water: HybridTime,
-    ) {
+    pub(crate) fn begin_restore(&mut self, context: &mut Context, mut pieces: Vec<Vec<u8>>) {
         if pieces.last().is_some_and(|piece| needs_annex(piece)) {
             pieces.pop();
         }
+        let now = context.time.now();
         let stored = match pieces.last().and_then(|piece| open_annex(piece)) {
             Some((stored, _)) => stored,
-            None => StoredAbsences { at_ms: high_water.unix_ms(), ..StoredAbsences::default() },
+            // 0.2.0 does not record the time. It has usually just stopped, for the upgrade.
+            None => StoredSilences { at_ms: now.unix_ms, ..StoredSilences::default() },
         };
-        let now = context.time.now();
         let elapsed = Duration::from_millis(now.unix_ms.saturating_sub(stored.at_ms));
-        context.absences.restore(now.instant, &stored.absences, elapsed);
+        context.silences.restore(now.instant, &stored.silences, elapsed);
         let left = Duration::from_millis(stored.mass_loss_left_ms).saturating_sub(elapsed);
-        context.mass_loss.note_ongoing(now.instant, left);
-        self.restore = Some(Restore::new(pieces));
+        context.mass_loss.restore(now.instant, left);
+        // The node may have run for one more interval after its last piece.
+        let downtime = elapsed.saturating_sub(context.settings.warm_start_interval);
+        if downtime <= context.settings.silence_limit {
+            self.restore = Some(Restore::new(pieces, downtime > context.settings.hold_time));
+        }
     }
 
     /// Restores the next registrations, as far as the budget allows.
@@ -127,8 +129,9 @@ impl WarmStart {
             let mut key = RegistrationKey { service: service.clone(), address, client };
             ephemeral.share_key(context, &mut key, None);
             instance.ip = key.address.ip.clone();
-            if section.has_fallbacks(&restore.pieces) {
-                ephemeral.restore_fallback(context, &key, version, value);
+            if restore.is_old || section.has_fallbacks(&restore.pieces) {
+                let has_moved = !restore.is_old && has_moved(&key, version);
+                ephemeral.restore_lost(context, &key, (version, value), has_moved);
                 // Publishing removes the service again if the fallback was not kept.
                 context.changes_of(key.service);
             } else {

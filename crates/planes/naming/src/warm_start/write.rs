@@ -2,7 +2,7 @@
 
 use super::{
     WarmStart, WarmStartPiece,
-    piece::{PieceBuilder, StoredAbsences},
+    piece::{PieceBuilder, StoredSilences},
 };
 use crate::{
     Effect,
@@ -19,18 +19,15 @@ use std::collections::VecDeque;
 const CHANGES_BYTES_MIN: usize = 1 << 20;
 /// Maximum number of deletions in one annex.
 const DELETIONS_PER_PIECE: usize = 2048;
-/// A snapshot that is older than the silence limit is not preserved, so its age must be known more
-/// precisely than that.
-const REFRESHES_PER_SILENCE_LIMIT: u32 = 12;
 
 /// Schedule and progress of writing.
 #[derive(Debug)]
 pub(super) struct SnapshotWriter {
     due: Option<Instant>,
-    /// Time at which a cluster node writes a piece even without changes. After a restart, it shows
-    /// how long the node was down.
+    /// Time at which a piece is written even without changes. After a restart, it shows how long
+    /// the node was down.
     refresh_due: Option<Instant>,
-    are_absences_outdated: bool,
+    are_silences_outdated: bool,
     /// Number of the first deletion that the snapshot lacks.
     next_deletion: usize,
     /// Services that have changed since they were last written to the snapshot, without duplicates.
@@ -74,7 +71,7 @@ impl Default for SnapshotWriter {
         Self {
             due: None,
             refresh_due: None,
-            are_absences_outdated: false,
+            are_silences_outdated: false,
             next_deletion: 0,
             changed: VecDeque::new(),
             round: 1,
@@ -100,7 +97,7 @@ impl SnapshotWriter {
     }
 
     fn has_changes(&self) -> bool {
-        self.are_absences_outdated || !self.changed.is_empty()
+        self.are_silences_outdated || !self.changed.is_empty()
     }
 
     /// Schedules a write of the changed services, unless there are none or a write is already
@@ -182,11 +179,8 @@ impl SnapshotWriter {
 fn emit(context: &mut Context, piece: PieceBuilder, begins: bool, completes: bool) -> usize {
     let size = piece.size();
     let (bytes, annex) = piece.finish(&mut context.budget);
-    let piece = WarmStartPiece { begins, bytes, completes: completes && annex.is_none() };
-    context.effect(Effect::WarmStart(piece));
-    if let Some(bytes) = annex {
-        context.effect(Effect::WarmStart(WarmStartPiece { begins: false, bytes, completes }));
-    }
+    context.effect(Effect::WarmStart(WarmStartPiece { begins, bytes, completes: false }));
+    context.effect(Effect::WarmStart(WarmStartPiece { begins: false, bytes: annex, completes }));
     size
 }
 
@@ -219,8 +213,8 @@ impl WarmStart {
         }
     }
 
-    pub(crate) fn mark_absences_outdated(&mut self, context: &Context) {
-        self.writer.are_absences_outdated = true;
+    pub(crate) fn mark_silences_outdated(&mut self, context: &Context) {
+        self.writer.are_silences_outdated = true;
         self.writer.schedule(context);
     }
 
@@ -257,10 +251,6 @@ impl WarmStart {
         }
         let Some(progress) = writer.progress.take() else { return };
         let now = context.time.now();
-        let refresh_interval = (context.settings.silence_limit / REFRESHES_PER_SILENCE_LIMIT)
-            .max(context.settings.warm_start_interval);
-        writer.refresh_due =
-            context.absences.has_peers().then(|| now.instant.after(refresh_interval));
         let mut deletions = Vec::new();
         for (number, deletion) in
             ephemeral.deletions().since(writer.next_deletion).take(DELETIONS_PER_PIECE)
@@ -268,11 +258,15 @@ impl WarmStart {
             deletions.push(deletion.clone());
             writer.next_deletion = number + 1;
         }
-        writer.are_absences_outdated = deletions.len() == DELETIONS_PER_PIECE;
-        let absences = context.absences.report(now.instant);
-        let mass_loss_left_ms =
-            ephemeral.fallbacks().mass_loss_left(now.instant).as_millis() as u64;
-        let stored = StoredAbsences { at_ms: now.unix_ms, absences, deletions, mass_loss_left_ms };
+        writer.are_silences_outdated = deletions.len() == DELETIONS_PER_PIECE;
+        let silences = context.silences.report(now.instant);
+        let can_age = !silences.is_empty()
+            || !ephemeral.registrations().is_empty()
+            || !ephemeral.lost().is_empty();
+        writer.refresh_due =
+            can_age.then(|| now.instant.after(context.settings.warm_start_interval));
+        let mass_loss_left_ms = ephemeral.lost().mass_loss_left(now.instant).as_millis() as u64;
+        let stored = StoredSilences { at_ms: now.unix_ms, silences, deletions, mass_loss_left_ms };
         let piece = PieceBuilder::new(high_water, &stored, context.budget.left());
         writer.progress = match progress {
             WriteProgress::All(progress) => {

@@ -35,7 +35,7 @@ fn record_from_future_clock_can_be_taken_over() {
     learn(&mut ahead_node, ahead, 7, &normal);
     let owns = |core: &Core| core.owns(core.get(&7).expect("it is there"));
     assert_eq!((owns(&normal), owns(&ahead_node)), (true, false));
-    normal.step(now, Input::Delete { key: 7 });
+    normal.step(now, Input::Delete { key: 7, reason: Reason::Lost });
     learn(&mut ahead_node, ahead, 7, &normal);
     assert_eq!((normal.len(), ahead_node.len()), (0, 0));
     // New records still get their times from the local wall clock.

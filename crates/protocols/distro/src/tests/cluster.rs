@@ -65,7 +65,9 @@ impl Subject for Network {
                     self.step(node(id), input);
                 }
             }
-            ["delete", id, key] => self.step(node(id), Input::Delete { key: string(key) }),
+            ["delete", id, key] => {
+                self.step(node(id), Input::Delete { key: string(key), reason: Reason::Lost })
+            }
             ["cut", a, b] => self.cut(node(a), node(b)),
             ["link", a, b] => self.link(node(a), node(b)),
             ["lose", a, b, count] => {

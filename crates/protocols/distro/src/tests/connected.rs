@@ -45,7 +45,7 @@ fn deleted_by_mistake() -> (Now, Core, Core) {
     send_state(&mut other, now, &owner);
     let now = now.after(Duration::from_secs(10));
     other.step(now, Input::OwnerGone { owner: NodeId(1), last_seen: now.instant });
-    other.step(now, Input::Delete { key: KEY });
+    other.step(now, Input::Delete { key: KEY, reason: Reason::Replaced });
     (now, owner, other)
 }
 
@@ -59,7 +59,7 @@ fn record_deleted_while_owner_was_cut_off_is_restored() {
     }
     assert!(owner.owns(owner.get(&KEY).expect("it is there")));
     // The owner can still delete the record.
-    owner.step(now, Input::Delete { key: KEY });
+    owner.step(now, Input::Delete { key: KEY, reason: Reason::Lost });
     send_state(&mut other, now, &owner);
     assert_eq!((owner.len(), other.len()), (0, 0));
 }
@@ -67,7 +67,7 @@ fn record_deleted_while_owner_was_cut_off_is_restored() {
 #[test]
 fn record_deleted_by_owner_and_peer_stays_deleted() {
     let (now, mut owner, mut other) = deleted_by_mistake();
-    owner.step(now, Input::Delete { key: KEY });
+    owner.step(now, Input::Delete { key: KEY, reason: Reason::Lost });
     send_state(&mut owner, now, &other);
     send_state(&mut other, now, &owner);
     assert_eq!((owner.len(), other.len()), (0, 0));
@@ -79,4 +79,18 @@ fn restarted_owner_accepts_deletion_by_other_node() {
     let mut owner = core(now, 1);
     send_state(&mut owner, now, &other);
     assert_eq!((owner.len(), other.len()), (0, 0));
+}
+
+#[test]
+fn reason_reaches_the_peer_in_the_encoding_of_0_2_0() {
+    use Reason::{Deregistered, Lost, Moved, Replaced};
+    for (reason, seq) in [(Replaced, 1), (Deregistered, 2), (Moved, u64::MAX - 1), (Lost, u64::MAX)]
+    {
+        let now = Now::START.after(Duration::from_secs(1000));
+        let (mut owner, mut other) = (core(now, 1), core(now, 2));
+        owner.step(now, Input::Write { key: KEY, value: "value" });
+        owner.step(now, Input::Delete { key: KEY, reason });
+        send_state(&mut other, now, &owner);
+        assert_eq!(other.deletion(&KEY).map(|it| (it.reason, it.version.seq)), Some((reason, seq)));
+    }
 }

@@ -50,7 +50,10 @@ fn run(count: u64, actions: &[Action]) -> Network {
                 network.step(NodeId(node), Input::Write { key, value });
             }
             Action::Delete(node, key) => {
-                network.step(NodeId(node), Input::Delete { key: key.to_string() });
+                network.step(
+                    NodeId(node),
+                    Input::Delete { key: key.to_string(), reason: Reason::Lost },
+                );
             }
             Action::Cut(a, b) => network.cut(NodeId(a), NodeId(b)),
             Action::Link(a, b) => {

@@ -54,7 +54,7 @@ fn delayed_forwarded_write_loses_to_later_local_write() {
         let (_, asked) = at(10);
         let (given_up, _) = at(310);
         asker.step(given_up, Input::Write { key: KEY, value: 1 });
-        asker.step(given_up, Input::Delete { key: KEY });
+        asker.step(given_up, Input::Delete { key: KEY, reason: Reason::Deregistered });
         let (now, _) = at(late_ms);
         responsible.step(now, Input::ForwardedWrite { key: KEY, value: 1, at: asked });
         assert_eq!(value(&responsible), Some(1), "nothing speaks against it yet");
@@ -83,7 +83,7 @@ fn forwarded_write_older_than_deletion_is_ignored() {
     let (now, _) = at(5);
     core.step(now, Input::Write { key: KEY, value: 1 });
     let (now, asked) = at(30);
-    core.step(now, Input::ForwardedDelete { key: KEY, at: asked });
+    core.step(now, Input::ForwardedDelete { key: KEY, at: asked, reason: Reason::Deregistered });
     assert_eq!(value(&core), None);
     let (_, earlier) = at(20);
     assert!(core.is_outdated(now, &KEY, earlier));
@@ -100,7 +100,10 @@ fn forwarded_write_from_before_start_or_junk_time_is_ignored() {
     for junk in [at(50).1, HybridTime(u64::MAX)] {
         assert!(core.is_outdated(at(200).0, &KEY, junk));
         core.step(at(200).0, Input::ForwardedWrite { key: KEY, value: 2, at: junk });
-        core.step(at(200).0, Input::ForwardedDelete { key: KEY, at: junk });
+        core.step(
+            at(200).0,
+            Input::ForwardedDelete { key: KEY, at: junk, reason: Reason::Deregistered },
+        );
         assert!(core.state(&KEY).is_none());
     }
     assert!(core.clock().last() < at(1000).1);

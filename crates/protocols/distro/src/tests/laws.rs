@@ -138,7 +138,7 @@ proptest! {
         for (value, (node, key, delete, talk)) in writes.into_iter().enumerate() {
             now = now.after(Duration::from_millis(1));
             let input = if delete {
-                Input::Delete { key }
+                Input::Delete { key, reason: Reason::Lost }
             } else {
                 Input::Write { key, value: value as u64 }
             };

@@ -22,7 +22,7 @@ fn write(key: &str, value: u32) -> Input<String, u32> {
 }
 
 fn delete(key: &str) -> Input<String, u32> {
-    Input::Delete { key: key.to_string() }
+    Input::Delete { key: key.to_string(), reason: Reason::Lost }
 }
 
 /// Three linked nodes that know record `a`, and the messages they send after concurrent writes.

@@ -26,7 +26,9 @@ fn deletion_brings_its_replacement_over_a_congested_link() {
         core.step(now, Input::Write { key, value: () });
     }
     core.step(now, Input::PeerUp { peer });
-    (1..=addresses).for_each(|address| core.step(now, Input::Delete { key: (address, 1) }));
+    (1..=addresses).for_each(|address| {
+        core.step(now, Input::Delete { key: (address, 1), reason: Reason::Replaced })
+    });
     // Moves the end of a delta into a pair.
     core.step(now, Input::Write { key: (0, 0), value: () });
     let mut deletions = 0;

@@ -69,7 +69,7 @@ impl Subject for OneNode {
             ["take-over", key] => {
                 Input::TakeOver { key: key.to_string(), last_seen: Instant::START }
             }
-            ["delete", key] => Input::Delete { key: key.to_string() },
+            ["delete", key] => Input::Delete { key: key.to_string(), reason: Reason::Lost },
             ["activity", key] => Input::Activity { key: key.to_string() },
             ["merge", key, version, value] => {
                 let records = Vec::from([record(key, version, value)]);

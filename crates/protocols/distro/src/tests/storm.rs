@@ -30,7 +30,10 @@ fn listed_seconds(rate: u64, seconds: u64, comes_back: fn(u64) -> Input<u64, ()>
 
 #[test]
 fn storm_keeps_orphans_of_its_owner_for_at_most_120_s() {
-    for comes_back in [|key| Input::Write { key, value: () }, |key| Input::Delete { key }] {
+    for comes_back in [
+        |key| Input::Write { key, value: () },
+        |key| Input::Delete { key, reason: Reason::Replaced },
+    ] {
         assert_eq!(listed_seconds(20, 40, comes_back), [49, 15]);
         assert_eq!(listed_seconds(20, 140, comes_back), [120, 15]);
     }
@@ -38,8 +41,14 @@ fn storm_keeps_orphans_of_its_owner_for_at_most_120_s() {
 
 #[test]
 fn few_or_quick_returns_delay_no_expiry() {
-    assert_eq!(listed_seconds(9, 100, |key| Input::Delete { key }), [15, 15]);
-    assert_eq!(listed_seconds(500, 5, |key| Input::Delete { key }), [15, 15]);
+    assert_eq!(
+        listed_seconds(9, 100, |key| Input::Delete { key, reason: Reason::Replaced }),
+        [15, 15]
+    );
+    assert_eq!(
+        listed_seconds(500, 5, |key| Input::Delete { key, reason: Reason::Replaced }),
+        [15, 15]
+    );
 }
 
 #[test]

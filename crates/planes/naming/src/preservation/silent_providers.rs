@@ -14,9 +14,9 @@ use std::{
 
 /// Shortest interval that is expected on a connection. Idle SDKs check theirs every 5 to 10 s.
 pub(crate) const CONNECTION_INTERVAL_MIN: Duration = Duration::from_secs(7);
-/// Time for which a provider counts as overdue, even if its own timeout is longer.
-const OVERDUE_TIME_MAX: Duration = Duration::from_secs(20);
-/// Interval at which an overdue provider is checked again, because it may have left this node.
+/// Time for which a provider counts as silent, even if its own timeout is longer.
+const SILENT_TIME_MAX: Duration = Duration::from_secs(20);
+/// Interval at which a silent provider is checked again, because it may have left this node.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// Checks are rounded up to this many nanoseconds, so that they share a wake-up.
 const CHECK_GRAIN_NANOS: u64 = 500_000_000;
@@ -28,39 +28,39 @@ struct Rhythm {
 }
 
 impl Rhythm {
-    fn overdue_at(self) -> Instant {
+    fn silent_at(self) -> Instant {
         self.heard_at.after(self.interval.saturating_add(self.interval / 2))
     }
 }
 
 /// All times are on the activity clock.
 #[derive(Debug, Default)]
-pub(crate) struct Overdue {
+pub(crate) struct SilentProviders {
     rhythms: BTreeMap<Arc<ClientId>, Rhythm>,
     /// Exactly one entry for each of `rhythms`.
     checks: BTreeSet<(Instant, Arc<ClientId>)>,
-    overdue: BTreeMap<Arc<ClientId>, Arc<InstanceAddress>>,
+    silent: BTreeMap<Arc<ClientId>, Arc<InstanceAddress>>,
 }
 
-impl Overdue {
+impl SilentProviders {
     /// Notes a sign of life of a provider. An interval above `interval_min` is learned, and slowly
-    /// forgotten, because a client with a slow rhythm would otherwise look overdue again and again.
+    /// forgotten, because a client with a slow rhythm would otherwise look silent again and again.
     pub(crate) fn heard(&mut self, now: Instant, client: &Arc<ClientId>, interval_min: Duration) {
         let learned = self.rhythms.get(client).map_or(Duration::ZERO, |known| {
             let gap = now.since(known.heard_at);
             gap.max(known.interval.saturating_sub(gap / 10))
         });
         let rhythm = Rhythm { heard_at: now, interval: learned.max(interval_min) };
-        self.overdue.remove(client);
+        self.silent.remove(client);
         if self.rhythms.insert(client.clone(), rhythm).is_none() {
-            self.schedule(now, rhythm.overdue_at(), client.clone());
+            self.schedule(now, rhythm.silent_at(), client.clone());
         }
     }
 
     /// A client can choose any interval, and must not be remembered for that long after it has
     /// left.
     fn schedule(&mut self, now: Instant, at: Instant, client: Arc<ClientId>) {
-        let at = at.min(now.after(OVERDUE_TIME_MAX)).as_nanos().next_multiple_of(CHECK_GRAIN_NANOS);
+        let at = at.min(now.after(SILENT_TIME_MAX)).as_nanos().next_multiple_of(CHECK_GRAIN_NANOS);
         self.checks.insert((Instant::from_nanos(at), client));
     }
 
@@ -79,15 +79,15 @@ impl Overdue {
         while budget.has_room() && self.deadline().is_some_and(|at| at <= now) {
             budget.spend(1);
             let (_, client) = self.checks.pop_first().expect("it has a deadline");
-            let overdue_at = self.rhythms[&client].overdue_at();
-            match address_of(&client).filter(|_| now.since(overdue_at) < OVERDUE_TIME_MAX) {
+            let silent_at = self.rhythms[&client].silent_at();
+            match address_of(&client).filter(|_| now.since(silent_at) < SILENT_TIME_MAX) {
                 None => {
                     self.rhythms.remove(&client);
-                    self.overdue.remove(&client);
+                    self.silent.remove(&client);
                 }
-                Some(_) if now < overdue_at => self.schedule(now, overdue_at, client),
+                Some(_) if now < silent_at => self.schedule(now, silent_at, client),
                 Some(address) => {
-                    self.overdue.insert(client.clone(), address);
+                    self.silent.insert(client.clone(), address);
                     self.schedule(now, now.after(RECHECK_INTERVAL), client);
                 }
             }
@@ -99,10 +99,10 @@ impl Overdue {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.overdue.is_empty()
+        self.silent.is_empty()
     }
 
     pub(crate) fn providers(&self) -> Providers {
-        Providers::at(self.overdue.values())
+        Providers::at(self.silent.values())
     }
 }

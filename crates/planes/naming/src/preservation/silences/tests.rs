@@ -6,22 +6,22 @@ fn at(seconds: u64) -> Instant {
     Instant::START.after(Duration::from_secs(seconds))
 }
 
-/// The absences of a node that has seen the peer in these states, each from the given second on.
-fn seen(states: &[(u64, Presence)]) -> Absences {
-    let mut absences = Absences::new(&Settings::default());
+/// The silences of a node that has seen the peer in these states, each from the given second on.
+fn seen(states: &[(u64, Presence)]) -> Silences {
+    let mut silences = Silences::new(&Settings::default());
     for &(second, presence) in states {
         let member = Member { generation: Some(HybridTime(1)), presence };
-        absences.set_members(at(second), &[(PEER, member)].into());
+        silences.set_members(at(second), &[(PEER, member)].into());
     }
-    absences
+    silences
 }
 
-fn silent_since(second: u64) -> Absences {
+fn silent_since(second: u64) -> Silences {
     seen(&[(0, Presence::Alive), (second, Presence::Unreachable)])
 }
 
-fn age(absences: &Absences, second: u64) -> Option<u64> {
-    absences.all_silences(at(second)).next().map(|silence| silence.age.as_secs())
+fn age(silences: &Silences, second: u64) -> Option<u64> {
+    silences.all(at(second)).next().map(|silence| silence.age.as_secs())
 }
 
 #[test]
@@ -29,9 +29,9 @@ fn timeout_of_another_node_ends_only_an_unwitnessed_silence() {
     let mut other = silent_since(1);
     other.review(at(4000), |_| None);
     let started = seen(&[(3990, Presence::Unreachable)]);
-    for (mut absences, expected) in [(silent_since(3990), Some(10)), (started, None)] {
-        absences.receive(at(4000), &other.report(at(4000)));
-        assert_eq!(age(&absences, 4000), expected);
+    for (mut silences, expected) in [(silent_since(3990), Some(10)), (started, None)] {
+        silences.receive(at(4000), &other.report(at(4000)));
+        assert_eq!(age(&silences, 4000), expected);
     }
 }
 
@@ -46,7 +46,7 @@ fn new_node_adopts_the_age_of_a_silence() {
 
 #[test]
 fn brief_return_begins_a_new_silence() {
-    let absences =
+    let silences =
         seen(&[(0, Presence::Unreachable), (300, Presence::Alive), (301, Presence::Unreachable)]);
-    assert_eq!(age(&absences, 310), Some(9));
+    assert_eq!(age(&silences, 310), Some(9));
 }

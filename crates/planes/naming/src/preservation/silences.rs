@@ -7,7 +7,7 @@
 //! ```
 //!
 //! A returning peer still counts as silent, because its instances have not arrived yet. Nodes
-//! report absences to each other and store them in the warm-start snapshot, so a restart does not
+//! report silences to each other and store them in the warm-start snapshot, so a restart does not
 //! renew a silence.
 
 #[cfg(test)]
@@ -59,16 +59,16 @@ pub struct Silence {
     pub fallback_left: Duration,
 }
 
-/// An absent peer, in a message or in the warm-start snapshot.
+/// A silent or gone peer, in a message or in the warm-start snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Absence {
+pub(crate) struct SilenceReport {
     node: NodeId,
     generation: Option<HybridTime>,
-    kind: AbsenceKind,
+    kind: ReportedState,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-enum AbsenceKind {
+enum ReportedState {
     Silent { age_ms: u64, is_witnessed: bool },
     Gone(Reason),
 }
@@ -82,9 +82,6 @@ enum Reason {
     Declared,
     /// It was silent up to the limit. Another node may have heard it since.
     TimedOut,
-    /// This node was down for longer than the limit. That says nothing about the peer, so it is not
-    /// reported.
-    Outdated,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -113,6 +110,13 @@ struct SilentState {
     is_heard: bool,
 }
 
+impl SilentState {
+    /// Every start of a node, and every false suspicion, is a silence of a few seconds.
+    fn is_lasting(self, now: Instant, limit: Duration) -> bool {
+        self.gone_at.since(now) + DETECTION_TIME <= limit
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Peer {
     generation: Option<HybridTime>,
@@ -121,20 +125,20 @@ struct Peer {
 
 /// The state of each other member. All times are on the monotonic clock.
 #[derive(Debug, Default)]
-pub(crate) struct Absences {
+pub(crate) struct Silences {
     hold_time: Duration,
     limit: Duration,
     peers: BTreeMap<NodeId, Peer>,
     /// `peers` at the last `take_change`.
     previous: BTreeMap<NodeId, Peer>,
-    /// Whether this node was down for longer than the limit, and has not learned the members since.
-    is_outdated: bool,
     last_silent_at: Option<Instant>,
     last_healed_at: Option<Instant>,
+    /// The hold time after the return from the last lasting silence.
+    aftermath_until: Instant,
     next_review: Instant,
 }
 
-impl Absences {
+impl Silences {
     pub(crate) fn new(settings: &Settings) -> Self {
         Self {
             hold_time: settings.hold_time,
@@ -143,17 +147,16 @@ impl Absences {
         }
     }
 
-    /// Restores the absences of an earlier run. `elapsed` is the time since they were stored.
-    pub(crate) fn restore(&mut self, now: Instant, stored: &[Absence], elapsed: Duration) {
-        self.is_outdated = elapsed >= self.limit;
-        if self.is_outdated {
+    /// Restores the silences of an earlier run. `elapsed` is the time since they were stored.
+    pub(crate) fn restore(&mut self, now: Instant, stored: &[SilenceReport], elapsed: Duration) {
+        if elapsed >= self.limit {
             return;
         }
-        for Absence { node, generation, kind } in stored.iter().copied() {
+        for SilenceReport { node, generation, kind } in stored.iter().copied() {
             let state = match kind {
                 // It may have started again while this node was down. If not, a reachable peer says
                 // so.
-                AbsenceKind::Gone(Reason::Ended) => self.silent(now, Duration::ZERO, false),
+                ReportedState::Gone(Reason::Ended) => self.silent(now, Duration::ZERO, false),
                 kind => self.state_of(now, kind, elapsed),
             };
             self.peers.insert(node, Peer { generation, state });
@@ -168,7 +171,6 @@ impl Absences {
             (*node, Peer { generation, state: self.next_state(now, known, *member) })
         };
         self.peers = members.iter().map(next).collect();
-        self.is_outdated = false;
     }
 
     fn next_state(&self, now: Instant, known: Option<Peer>, member: Member) -> State {
@@ -182,7 +184,6 @@ impl Absences {
             }),
             (Presence::Alive, Some(present @ State::Present { .. })) if !has_restarted => present,
             (Presence::Alive, _) => PRESENT,
-            (Presence::Unreachable, None) if self.is_outdated => State::Gone(Reason::Outdated),
             (Presence::Unreachable, None) => self.silent(now, Duration::ZERO, false),
             (Presence::Unreachable, _) if has_restarted => self.silent(now, Duration::ZERO, false),
             (Presence::Unreachable, Some(state)) => match state {
@@ -201,12 +202,12 @@ impl Absences {
         State::Silent(SilentState { gone_at, is_witnessed, returned_at: None, is_heard: false })
     }
 
-    fn state_of(&self, now: Instant, kind: AbsenceKind, elapsed: Duration) -> State {
+    fn state_of(&self, now: Instant, kind: ReportedState, elapsed: Duration) -> State {
         match kind {
-            AbsenceKind::Silent { age_ms, is_witnessed } => {
+            ReportedState::Silent { age_ms, is_witnessed } => {
                 self.silent(now, Duration::from_millis(age_ms) + elapsed, is_witnessed)
             }
-            AbsenceKind::Gone(reason) => State::Gone(reason),
+            ReportedState::Gone(reason) => State::Gone(reason),
         }
     }
 
@@ -232,7 +233,7 @@ impl Absences {
     /// Notes a message of a peer. At the start of a silence, it may only have been delayed.
     pub(crate) fn record_activity(&mut self, now: Instant, node: NodeId) {
         if let Some(Peer { state: State::Silent(silent), .. }) = self.peers.get_mut(&node) {
-            silent.is_heard |= silent.gone_at.since(now) + DETECTION_TIME <= self.limit;
+            silent.is_heard |= silent.is_lasting(now, self.limit);
         }
     }
 
@@ -246,8 +247,8 @@ impl Absences {
     }
 
     /// Adopts a peer's better knowledge about nodes that are silent here.
-    pub(crate) fn receive(&mut self, now: Instant, report: &[Absence]) {
-        for Absence { node, generation, kind } in report.iter().copied() {
+    pub(crate) fn receive(&mut self, now: Instant, report: &[SilenceReport]) {
+        for SilenceReport { node, generation, kind } in report.iter().copied() {
             let state = self.state_of(now, kind, Duration::ZERO);
             if let Some(peer) = self.peers.get_mut(&node)
                 && generation >= peer.generation
@@ -269,6 +270,9 @@ impl Absences {
                 Some(at) if covered_at(*node) >= Some(at) || now.since(at) >= RETURN_TIME_MAX => {
                     peer.state = PRESENT;
                     self.last_healed_at = Some(now);
+                    if silent.is_lasting(at, self.limit) {
+                        self.aftermath_until = now.after(self.hold_time);
+                    }
                 }
                 None if silent.gone_at <= now => peer.state = State::Gone(Reason::TimedOut),
                 Some(_) | None => {}
@@ -287,7 +291,7 @@ impl Absences {
     }
 
     /// The report for the peers, if one is due.
-    pub(crate) fn take_report(&mut self, now: Instant) -> Option<Vec<Absence>> {
+    pub(crate) fn take_report(&mut self, now: Instant) -> Option<Vec<SilenceReport>> {
         if self.deadline()? > now {
             return None;
         }
@@ -295,34 +299,28 @@ impl Absences {
         Some(self.report(now)).filter(|report| !report.is_empty())
     }
 
-    /// The absent peers. It is empty if preservation is off, because this node then takes silence
-    /// for an end.
-    pub(crate) fn report(&self, now: Instant) -> Vec<Absence> {
-        let absence = |(node, peer): (&NodeId, &Peer)| {
+    /// The silent and gone peers. It is empty if preservation is off, because this node then takes
+    /// silence for an end.
+    pub(crate) fn report(&self, now: Instant) -> Vec<SilenceReport> {
+        let report = |(node, peer): (&NodeId, &Peer)| {
             let kind = match peer.state {
                 State::Silent(silent) if silent.returned_at.is_none() => {
                     let age_ms = self.silence(now, *node, silent).age.as_millis() as u64;
-                    AbsenceKind::Silent { age_ms, is_witnessed: silent.is_witnessed }
+                    ReportedState::Silent { age_ms, is_witnessed: silent.is_witnessed }
                 }
-                State::Gone(reason) if reason != Reason::Outdated && !self.limit.is_zero() => {
-                    AbsenceKind::Gone(reason)
-                }
+                State::Gone(reason) if !self.limit.is_zero() => ReportedState::Gone(reason),
                 State::Gone(_) | State::Silent(_) | State::Present { .. } => {
                     return None;
                 }
             };
-            Some(Absence { node: *node, generation: peer.generation, kind })
+            Some(SilenceReport { node: *node, generation: peer.generation, kind })
         };
-        self.peers.iter().filter_map(absence).collect()
+        self.peers.iter().filter_map(report).collect()
     }
 
     pub(crate) fn deadline(&self) -> Option<Instant> {
         let is_absent = |peer: &Peer| !matches!(peer.state, State::Present { .. });
         self.peers.values().any(is_absent).then_some(self.next_review)
-    }
-
-    pub(crate) fn has_peers(&self) -> bool {
-        !self.peers.is_empty()
     }
 
     pub(crate) fn is_silent(&self, node: NodeId) -> bool {
@@ -344,7 +342,7 @@ impl Absences {
     }
 
     /// Whether any peer is silent.
-    pub(crate) fn is_preserving(&self) -> bool {
+    pub(crate) fn is_any_silent(&self) -> bool {
         self.peers.values().any(|peer| matches!(peer.state, State::Silent(_)))
     }
 
@@ -354,19 +352,16 @@ impl Absences {
         2 * (present.count() + 1) > self.peers.len() + 1
     }
 
-    pub(crate) fn are_all_present(&self) -> bool {
-        self.peers.values().all(|peer| matches!(peer.state, State::Present { .. }))
-    }
-
     /// Whether the cluster may be working without this node. Its own network is then the likely
     /// reason for losing clients.
     pub(crate) fn is_cut_off(&self) -> bool {
-        self.is_preserving() && !self.has_majority()
+        self.is_any_silent() && !self.has_majority()
     }
 
-    /// The last time at which a peer was silent.
-    pub(crate) fn last_silent_at(&self) -> Option<Instant> {
-        self.last_silent_at
+    /// Until this time, every loss leaves a fallback. The fault behind a silence may have cut off
+    /// clients too, and they can return later than the peer does.
+    pub(crate) fn fallbacks_until(&self, now: Instant) -> Instant {
+        self.all(now).map(|it| now.after(it.fallback_left)).fold(self.aftermath_until, Instant::max)
     }
 
     /// The last time at which a silence ended because the peer was back.
@@ -381,12 +376,12 @@ impl Absences {
     }
 
     /// Whether any peer is silent, or was within this time.
-    pub(crate) fn was_preserving(&self, now: Instant, within: Duration) -> bool {
-        self.is_preserving() || self.last_silent_at.is_some_and(|at| now.since(at) < within)
+    pub(crate) fn was_any_silent(&self, now: Instant, within: Duration) -> bool {
+        self.is_any_silent() || self.last_silent_at.is_some_and(|at| now.since(at) < within)
     }
 
     /// All silent peers.
-    pub(crate) fn all_silences(&self, now: Instant) -> impl Iterator<Item = Silence> {
+    pub(crate) fn all(&self, now: Instant) -> impl Iterator<Item = Silence> {
         self.peers.iter().filter_map(move |(node, peer)| match peer.state {
             State::Silent(silent) => Some(self.silence(now, *node, silent)),
             State::Present { .. } | State::Gone(_) => None,
@@ -394,8 +389,8 @@ impl Absences {
     }
 
     /// The silences that are long enough to concern an operator.
-    pub(crate) fn silences(&self, now: Instant) -> Vec<Silence> {
-        self.all_silences(now).filter(|silence| silence.age >= DETECTION_TIME).collect()
+    pub(crate) fn lasting(&self, now: Instant) -> Vec<Silence> {
+        self.all(now).filter(|silence| silence.age >= DETECTION_TIME).collect()
     }
 
     fn silence(&self, now: Instant, node: NodeId, silent: SilentState) -> Silence {
@@ -408,7 +403,6 @@ impl Absences {
 /// Whether a reported state is better evidence than this node's own.
 fn is_better(reported: State, own: State) -> bool {
     let own = match own {
-        State::Gone(Reason::Outdated) => return true,
         State::Silent(own) if own.returned_at.is_none() => own,
         State::Silent(_) | State::Present { .. } | State::Gone(_) => return false,
     };

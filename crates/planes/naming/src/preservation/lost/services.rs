@@ -1,0 +1,106 @@
+//! Rule 4: the other instances of a service decide whether its fallbacks are listed.
+
+use super::LostRecord;
+use crate::preservation::listing::{Doubt, Listing, Scope};
+use base::Instant;
+
+/// The best instance of a service that takes traffic and is no fallback.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Others {
+    None,
+    /// It hides the fallbacks, but does not end them, because it may be dead as well.
+    #[default]
+    Held,
+    Live {
+        since: Instant,
+    },
+}
+
+/// A service with lost records.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct LostService {
+    records: usize,
+    held: usize,
+    fallbacks: usize,
+    /// Number of the fallbacks that are due to a mass loss, and a time by which they have ended.
+    of_mass_loss: usize,
+    mass_loss_until: Instant,
+    others: Others,
+    /// Whether the client of a listed fallback is back. It would get all the traffic if the other
+    /// fallbacks were hidden now, although their clients are probably about to return.
+    has_returned: bool,
+}
+
+impl LostService {
+    /// Follows a change of a record's listing.
+    pub(super) fn count(&mut self, before: Option<Listing>, after: Option<Listing>) {
+        let recount = |count: &mut usize, matches: fn(Listing) -> bool| {
+            *count += usize::from(after.is_some_and(matches));
+            *count -= usize::from(before.is_some_and(matches));
+        };
+        let is_of_mass_loss =
+            |it: Listing| it.scope == Scope::Fallback && it.doubt == Doubt::ClientsLost;
+        recount(&mut self.records, |_| true);
+        recount(&mut self.held, |it| it.scope == Scope::Held);
+        recount(&mut self.fallbacks, |it| it.scope == Scope::Fallback);
+        recount(&mut self.of_mass_loss, is_of_mass_loss);
+        if self.fallbacks == 0 {
+            *self = Self { records: self.records, held: self.held, ..Self::default() };
+        } else if let Some(listing) = after.filter(|it| is_of_mass_loss(*it)) {
+            self.mass_loss_until = self.mass_loss_until.max(listing.until);
+        }
+    }
+
+    pub(super) fn note_return(&mut self) {
+        self.has_returned |= self.others == Others::None;
+    }
+
+    /// Takes the present instances of the service. Returns whether that is a change.
+    pub(crate) fn set_others(&mut self, found: Others) -> bool {
+        let former = self.others;
+        self.has_returned &= found != Others::None;
+        self.others = match (former, found) {
+            (Others::Live { .. }, Others::Live { .. }) => former,
+            // A node that returns can bring held instances, which are no better than the fallbacks.
+            (_, Others::Held) if self.has_returned || self.listed_of_mass_loss() > 0 => {
+                Others::None
+            }
+            _ => found,
+        };
+        self.others != former
+    }
+
+    pub(crate) fn lists(&self, record: &LostRecord) -> bool {
+        match (record.listing.scope, self.others) {
+            (Scope::Held, _) | (Scope::Fallback, Others::None) => true,
+            (Scope::Fallback, Others::Live { since }) => {
+                self.has_returned && record.loss.at <= since
+            }
+            (Scope::Fallback, Others::Held) | (Scope::Unlisted, _) => false,
+        }
+    }
+
+    pub(crate) fn live_since(&self) -> Option<Instant> {
+        if let Others::Live { since } = self.others { Some(since) } else { None }
+    }
+
+    pub(super) fn listed_of_mass_loss(&self) -> usize {
+        if self.others == Others::None || self.has_returned { self.of_mass_loss } else { 0 }
+    }
+
+    pub(super) fn listed_mass_loss_until(&self) -> Option<Instant> {
+        (self.listed_of_mass_loss() > 0).then_some(self.mass_loss_until)
+    }
+
+    pub(crate) fn has_fallbacks(&self) -> bool {
+        self.fallbacks > 0
+    }
+
+    pub(crate) fn has_held(&self) -> bool {
+        self.held > 0
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.records == 0
+    }
+}

@@ -349,7 +349,7 @@ impl Warning {
         let mut found = Vec::new();
         for &stranger in view.strangers.values().collect::<BTreeSet<_>>() {
             let kind = match stranger {
-                Stranger::OtherCluster => "other-cluster",
+                Stranger::OtherCluster | Stranger::OtherLabel => "other-cluster",
                 Stranger::RefusesKey => "key-refused",
                 Stranger::CertificateExpired => "peer-certificate-expired",
                 Stranger::ExpectsMember => "member-expected",

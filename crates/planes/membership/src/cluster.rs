@@ -325,6 +325,7 @@ impl Cluster {
             LinkRefusal::OtherCluster => {
                 self.record_stranger(address.as_str(), Stranger::OtherCluster);
             }
+            LinkRefusal::OtherLabel => self.record_stranger(address.as_str(), Stranger::OtherLabel),
             LinkRefusal::UnknownKey => {
                 self.record_stranger(address.as_str(), Stranger::RefusesKey);
             }

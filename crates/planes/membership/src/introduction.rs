@@ -65,6 +65,11 @@ pub enum LinkRefusal {
         "one node runs the consensus engine {0}, the other {1}: all nodes of a cluster need the same --consensus"
     )]
     OtherEngine(Engine, Engine),
+    /// The nodes' [`crate::LabelClaim`]s do not match.
+    #[error(
+        "the nodes have different cluster labels: unless one is a copy, give both the same --cluster-label"
+    )]
+    OtherLabel,
 }
 
 /// The text of [`LinkRefusal::Outdated`].

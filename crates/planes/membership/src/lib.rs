@@ -23,6 +23,7 @@
 //! | `replicated_state` | store join tokens, removed ids, protocol version and cache owner | applied from the Raft log |
 //! | `protocol` | keep members of different versions compatible | protocol versions; has its own essay |
 //! | `duplicate_identity` | detect copied data directories | the node that started later stops |
+//! | `label` | keep a copied cluster apart from the original | a setting that is never stored |
 //! | `strangers` | detect nodes that formed a cluster of their own by mistake | refused links |
 //! | `time` | keep one wrong clock from deleting data | the median of the members' clocks |
 //! | `balance` | plan which clients move to other nodes | a pure function of the client counts |
@@ -103,6 +104,7 @@ mod error;
 mod formation;
 mod identity;
 mod introduction;
+mod label;
 mod links;
 mod liveness;
 mod membership;
@@ -133,6 +135,7 @@ pub use formation::{ClusterId, Formation, Founder};
 pub use gossip::{Address, Protocols, State};
 pub use identity::{IDENTITY_BYTES_MAX, Identity};
 pub use introduction::{INTRODUCTION_BYTES_MAX, Introduction, LinkRefusal};
+pub use label::{ClusterLabel, LabelClaim};
 pub use links::LINKS_MAX;
 pub use liveness::ANNOUNCEMENT_BYTES_MAX;
 pub use membership::VOTERS_MAX;

@@ -24,6 +24,8 @@ const STRANGERS_MAX: usize = 32;
 pub enum Stranger {
     /// Both nodes have the same secret, but belong to different clusters.
     OtherCluster,
+    /// The dialed node has the same secret, but another cluster label.
+    OtherLabel,
     /// The other node does not know this node's secret or join token.
     RefusesKey,
     /// The other node expects a member of its cluster at the address of this one. Not
@@ -83,6 +85,10 @@ impl Stranger {
             Self::OtherCluster => format!(
                 "{this} and {addresses} belong to different clusters: stop the node whose data is not needed, empty \
                  its data directory, and start it with `join`"
+            ),
+            Self::OtherLabel => format!(
+                "{this} and {addresses} have different cluster labels: unless one side is a copy, start both with \
+                 the same --cluster-label"
             ),
             Self::RefusesKey => format!(
                 "{addresses} does not know the secret or join token of {this}: compare the secrets, or create a new \

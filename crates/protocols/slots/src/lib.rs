@@ -112,7 +112,7 @@ pub use bus::{
 pub use key_slot::{SLOTS, slot};
 pub use message::{
     Body, Extension, FRAME_BYTES_MAX, FrameReader, Gossip, GossipEntry, HEADER_BYTES, Header,
-    Message, MessageError, MessageFlags, PUBLISH_BYTES_MAX, Publication, SlotUpdate,
+    Message, MessageError, MessageFlags, PUBLISH_BYTES_MAX, Publication, SlotUpdate, with_label,
 };
 pub use node_address::NodeAddress;
 pub use node_description::NodeDescription;

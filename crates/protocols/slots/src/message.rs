@@ -16,7 +16,7 @@ pub use body::{Body, Publication, SlotUpdate};
 pub use error::MessageError;
 pub use extension::Extension;
 pub(crate) use extension::is_valid_name;
-pub use frame::{FRAME_BYTES_MAX, FrameReader, PUBLISH_BYTES_MAX};
+pub use frame::{FRAME_BYTES_MAX, FrameReader, PUBLISH_BYTES_MAX, with_label};
 pub use gossip::{Gossip, GossipEntry};
 pub use header::{HEADER_BYTES, Header, MessageFlags};
 

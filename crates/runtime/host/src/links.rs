@@ -22,6 +22,7 @@
 //!   with the peer. Complete each dial with the host's `link_opened`, `link_refused`,
 //!   `link_port_closed` or `link_closed`. Close the links that [`Links::take_hangups`] returns.
 //!   [`Links::signal`] is raised when `take_dials` or `take_hangups` has new items.
+//! * Close every connection whose peer does not match [`Links::label_claim`].
 //! * Write the frames that [`Links::take_frame`] returns, in order, on each lane. `listen_link`
 //!   registers a waker that is called when there is a new frame.
 //! * Pass every frame of an accepted connection to `Host::peer_frame`, in order. After
@@ -64,7 +65,7 @@ use dialer::Dialer;
 use frame::Frame;
 use inbound::Inbounds;
 use incoming_snapshot::IncomingSnapshot;
-use membership::{Address, Introduction, JoinToken, Secret, TokenId};
+use membership::{Address, ClusterLabel, Introduction, JoinToken, Secret, TokenId};
 use node::{Input, Notice, PeerMessage, PeerPayload};
 use outbox::{Outbox, Overflow, QueuedFrame};
 use outgoing_snapshots::OutgoingSnapshots;
@@ -330,6 +331,7 @@ pub struct Links {
     inbounds_paused: AtomicBool,
     token: Option<JoinToken>,
     next_secret: Option<Secret>,
+    label: Option<ClusterLabel>,
     /// Raised when there is an address to dial or a link to close, and when the view of the cluster
     /// changes.
     pub signal: Signal,
@@ -358,6 +360,7 @@ impl Links {
             inbounds_paused: AtomicBool::default(),
             token: settings.cluster.token.clone(),
             next_secret: settings.cluster.next_secret.clone(),
+            label: settings.cluster.label,
             signal: Signal::default(),
             disk: Arc::clone(disk),
             lifecycle: Arc::clone(&shared.lifecycle),

@@ -62,6 +62,8 @@ pub struct ClusterSettings {
     /// Secret that will replace the cluster secret. Until then, both are valid. It is never stored
     /// or sent.
     pub next_secret: Option<Secret>,
+    /// Label that peers must share. It is never stored.
+    pub label: Option<membership::ClusterLabel>,
     /// Join token with which this node authenticates until it has received the cluster secret.
     pub token: Option<JoinToken>,
     /// Whether this node may run the Redis-compatible cache. It does so only if no other node
@@ -93,6 +95,7 @@ impl ClusterSettings {
             founding: Founding::default(),
             secret: None,
             next_secret: None,
+            label: None,
             token: None,
             cache: false,
             stores: false,

@@ -169,7 +169,7 @@ impl Node {
     }
 
     pub(crate) fn peer_refused(&mut self, address: Address, why: LinkRefusal) {
-        if why == LinkRefusal::UnknownKey {
+        if matches!(why, LinkRefusal::UnknownKey | LinkRefusal::OtherLabel) {
             self.rejections.record(self.now.instant, address.clone());
         }
         self.step_membership(membership::Input::PeerRefused { address, why });

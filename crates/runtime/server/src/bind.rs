@@ -306,6 +306,7 @@ impl BoundServer {
             founding: settings.founding,
             secret: settings.secret.clone(),
             next_secret: settings.next_secret.clone(),
+            label: settings.label,
             token: settings.token.clone(),
             cache: self.settings.cache.cluster == CacheCluster::Single
                 && !self.cache.is_empty()

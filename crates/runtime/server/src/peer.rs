@@ -14,6 +14,7 @@
 //!    ◄── hello: the same, its own nonce ─────
 //!    ── proof ──────────────────────────────►   the dialer proves the key first
 //!    ◄────────────────────────────── proof ──
+//!    ◄─ cluster labels ─────────────────────►   unless one side runs 0.2.0
 //!    ── introduction ───────────────────────►
 //!    ◄── reply: accepted or refused, cluster secret after a join token, introduction
 //!    ══ frames ═════════════════════════════►
@@ -36,7 +37,7 @@
 //! the dialer has proved. As a dialer, it connects again with the next secret if the current one is
 //! refused.
 //!
-//! A replica of the cache reaches its primary through the same handshake, up to the proofs
+//! A replica of the cache reaches its primary through the same handshake, up to the labels
 //! (`stores.rs`). So does a client of the primary endpoint (`relay.rs`).
 //!
 //! # Not included
@@ -45,6 +46,7 @@
 mod frames;
 mod hello;
 mod introduction;
+mod label;
 pub(crate) mod links;
 pub(crate) mod listener;
 mod log;
@@ -206,6 +208,8 @@ pub(crate) enum PeerError {
     NoSecret,
     #[error("the other node has another secret, or the connection is intercepted")]
     InvalidProof,
+    #[error("{}", LinkRefusal::OtherLabel)]
+    OtherLabel,
     #[error("invalid introduction: {0}")]
     InvalidIntroduction(String),
     /// One of the nodes was refused after its introduction.
@@ -259,6 +263,7 @@ impl PeerError {
             Self::Tls(_) => "tls",
             Self::Io { .. } | Self::ClosedByPeer => "broken_off",
             Self::KeyRefused | Self::UnknownKey | Self::NoSecret | Self::InvalidProof => "proof",
+            Self::OtherLabel => "label",
             Self::Displaced => "crowded",
             Self::Timeout(_) => "timeout",
             Self::InvalidHello | Self::VersionMismatch { .. } | Self::HelloMismatch => "hello",

@@ -125,6 +125,12 @@ impl ClusterBus {
         self.allowed.iter().any(|network| network.contains(address.to_canonical()))
     }
 
+    /// See [`Bus::is_primary_unheard`].
+    #[must_use]
+    pub fn is_primary_unheard(&self) -> bool {
+        self.read(Bus::is_primary_unheard)
+    }
+
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -143,6 +143,7 @@ pub(super) fn cluster_settings(machine: usize, machines: usize) -> host::Cluster
         founding: membership::Founding::default(),
         secret: Some(membership::Secret::new(&[7; 32]).expect("32 bytes are enough")),
         next_secret: None,
+        label: None,
         token: None,
         cache: false,
         stores: false,

@@ -94,6 +94,12 @@ impl Bus {
         me.flags.set(NodeFlags::NO_FAILOVER, settings.replica_no_failover);
     }
 
+    /// Whether this store is a replica whose primary has sent it no message since the start.
+    #[must_use]
+    pub fn is_primary_unheard(&self) -> bool {
+        self.members.me().primary.is_some_and(|id| self.members[id].data_received.is_none())
+    }
+
     /// Outputs the primary that the store must replicate, if its address is known.
     pub(super) fn follow_primary(&mut self) {
         let primary = self.members.me().primary.map(|primary| &self.members[primary]);

@@ -12,6 +12,17 @@ pub const PUBLISH_BYTES_MAX: usize = 16 << 20;
 /// Number of bytes at the start of a frame that are needed to read its length and its type.
 const HEAD_BYTES: usize = 14;
 
+/// Position and size of the sender's cluster label in a header. It is in the middle of the unused
+/// bytes, which other implementations ignore and fill with zeros.
+const LABEL_OFFSET: usize = 2226;
+const LABEL_BYTES: usize = 9;
+
+/// Returns a copy of an encoded message with this cluster label.
+#[must_use]
+pub fn with_label(frame: &[u8], label: [u8; LABEL_BYTES]) -> Vec<u8> {
+    [&frame[..LABEL_OFFSET], &label, &frame[LABEL_OFFSET + LABEL_BYTES..]].concat()
+}
+
 /// Buffer for the received bytes of one connection. Its size depends only on the bytes received,
 /// not on the length that a frame declares.
 #[derive(Clone, Debug, Default)]
@@ -27,6 +38,12 @@ impl FrameReader {
         self.buffer.drain(..self.consumed);
         self.consumed = 0;
         self.buffer.extend_from_slice(bytes);
+    }
+
+    /// Cluster label of the next message, once it has arrived.
+    #[must_use]
+    pub fn next_label(&self) -> Option<[u8; LABEL_BYTES]> {
+        self.buffer.get(self.consumed + LABEL_OFFSET..)?.first_chunk().copied()
     }
 
     /// Returns the next complete message.

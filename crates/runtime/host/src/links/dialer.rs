@@ -195,10 +195,13 @@ impl Dialer {
                 }
                 // These refusals can end soon: a joining node receives the cluster secret, a new
                 // node restarts with the right engine, and a member's name stops resolving to this
-                // node. An address that really is this node's own is no longer wanted.
+                // node or to a copy. An address that really is this node's own is no longer wanted.
                 let is_temporary = matches!(
                     why,
-                    LinkRefusal::UnknownKey | LinkRefusal::OtherEngine(..) | LinkRefusal::Itself
+                    LinkRefusal::UnknownKey
+                        | LinkRefusal::OtherEngine(..)
+                        | LinkRefusal::OtherLabel
+                        | LinkRefusal::Itself
                 );
                 let retry = if is_temporary { Retry::AfterBackoff } else { Retry::Late };
                 self.gone(now, link, format!("refused: {why}"), retry);

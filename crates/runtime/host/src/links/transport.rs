@@ -8,7 +8,7 @@ use super::{
 use crate::{mutex::lock, timers::Timer};
 use base::{Lane, NodeId, Now};
 use bytes::Bytes;
-use membership::{Admission, Introduction, LinkRefusal, Secret};
+use membership::{Admission, Introduction, LabelClaim, LinkRefusal, Secret};
 use node::Input;
 use std::{net::IpAddr, sync::atomic::Ordering, task::Waker};
 
@@ -52,6 +52,13 @@ impl Links {
         let Some(current) = self.peer_key(now, name) else { return Vec::new() };
         let next = self.next_secret.clone().filter(|_| name == KeyName::Cluster);
         std::iter::once(current).chain(next).collect()
+    }
+
+    /// What this node states about its label. It changes when the upgrade is finalized.
+    #[must_use]
+    pub fn label_claim(&self) -> LabelClaim {
+        let protocol = self.views.cluster().map_or(0, |view| view.protocol);
+        LabelClaim { label: self.label, is_strict: protocol >= LabelClaim::PROTOCOL }
     }
 
     /// Decides whether a dialed link is used, closed, or dialed again with the secret in `welcome`.

@@ -95,7 +95,7 @@ fn open_startup_checks(evidence: &Evidence) -> Option<Vec<HealthCheck>> {
     }
     if startup.is_secret_rejected {
         let problem =
-            "most members reject the cluster secret of this node: restart it with their secret";
+            "most members reject the cluster secret or label of this node: restart it with theirs";
         checks.insert(0, check("secret", "accepted", Some(problem)));
         return Some(checks);
     }

@@ -1,4 +1,4 @@
-//! Detects that this node has started with a wrong cluster secret.
+//! Detects that this node has started with a wrong cluster secret or label.
 //!
 //! An isolated node becomes ready after a minute, because the other nodes may be dead. Members that
 //! reject its proof are running, so it must not take clients from them. Only the node's own dials

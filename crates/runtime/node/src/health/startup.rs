@@ -17,7 +17,7 @@ pub(super) struct Startup {
     pub(super) is_member: bool,
     /// Reason why the node belongs to no cluster, once it has read its disk.
     pub(super) obstacle: Option<&'static str>,
-    /// Whether most members reject its cluster secret, and it has authenticated no peer.
+    /// Whether most members reject its cluster secret or label, and it has authenticated no peer.
     pub(super) is_secret_rejected: bool,
     /// Whether it turns clients away, because its peer certificate has expired.
     pub(super) is_certificate_expired: bool,
@@ -104,6 +104,8 @@ fn obstacle(view: &View) -> &'static str {
          token with `trine cluster join-token`"
     } else if strangers().any(|stranger| matches!(stranger, Stranger::OtherEngine { .. })) {
         "another node runs another consensus engine: compare --consensus"
+    } else if strangers().any(|stranger| *stranger == Stranger::OtherLabel) {
+        "another node has another cluster label: compare --cluster-label"
     } else {
         match view.founding.data {
             InitialData::Empty => "waits for other nodes to form a cluster with",

@@ -36,7 +36,8 @@ impl Refusal {
     /// the values are control characters.
     fn encode(&self) -> Vec<u8> {
         let kind: &[u8] = match self.kind {
-            None => &[0],
+            // Each side compares the labels itself, before the introductions.
+            None | Some(LinkRefusal::OtherLabel) => &[0],
             Some(LinkRefusal::Itself) => &[1],
             Some(LinkRefusal::OtherCluster) => &[2],
             Some(LinkRefusal::Removed) => &[3],

@@ -6,12 +6,12 @@ use super::{
     frames::{FrameReader, FrameWriter},
     hello::Purpose,
     introduction::{self, Refusal, Reply},
-    proof, socket,
+    label, proof, socket,
 };
 use crate::{dialer::connect_to_any, phase::Phase, spawn::spawn_in, waker};
 use base::Lane;
 use host::{Dial, KeyName, LinkId};
-use membership::{Address, Introduction, LinkRefusal, Secret};
+use membership::{Address, Introduction, LabelClaim, LinkRefusal, Secret};
 use std::{
     collections::BTreeMap,
     io::ErrorKind,
@@ -112,6 +112,9 @@ impl Drop for LinkGuard<'_> {
             PeerError::Refused(Refusal { kind: Some(refusal), .. }) => {
                 self.peers.host.link_refused(now, self.link, refusal);
             }
+            PeerError::OtherLabel => {
+                self.peers.host.link_refused(now, self.link, LinkRefusal::OtherLabel);
+            }
             PeerError::KeyRefused => {
                 self.peers.host.link_refused(now, self.link, LinkRefusal::UnknownKey);
             }
@@ -172,7 +175,7 @@ async fn serve(peers: &PeerContext, dial: &Dial, was_open: &mut bool) -> PeerErr
     }
     let mut lanes = JoinSet::new();
     for (lane, stream) in [(Lane::Urgent, urgent.stream), (Lane::Bulk, bulk.stream)] {
-        spawn_in(&mut lanes, send_frames(peers.clone(), dial.link, lane, stream));
+        spawn_in(&mut lanes, send_frames(peers.clone(), dial.link, lane, stream, urgent.claim));
     }
     match lanes.join_next().await {
         Some(Ok(error)) => error,
@@ -184,6 +187,7 @@ async fn serve(peers: &PeerContext, dial: &Dial, was_open: &mut bool) -> PeerErr
 struct PeerConnection {
     stream: Stream,
     peer: Introduction,
+    claim: LabelClaim,
     /// Cluster secret, if this node joined with a token.
     secret: Option<Secret>,
 }
@@ -196,7 +200,7 @@ async fn connect(
 ) -> Result<PeerConnection, PeerError> {
     let mut step = Step::Connect;
     let handshake = async {
-        let mut stream =
+        let (mut stream, claim) =
             authenticate(peers, (&dial.address, dial.ip), dial.key, purpose, &mut step).await?;
         step = Step::Introduction;
         let own = peers.host.views.introduction().ok_or(PeerError::ClosedHere)?;
@@ -209,7 +213,7 @@ async fn connect(
             [] => None,
             bytes => Some(Secret::new(bytes).map_err(PeerError::InvalidIntroduction)?),
         };
-        Ok(PeerConnection { stream, peer, secret })
+        Ok(PeerConnection { stream, peer, claim, secret })
     };
     match tokio::time::timeout_at(deadline, handshake).await {
         Ok(connected) => connected,
@@ -217,15 +221,15 @@ async fn connect(
     }
 }
 
-/// Connects, and exchanges the proofs of a key. `step` shows the progress, for a caller that gives
-/// up.
+/// Connects, and exchanges the proofs of a key and the labels. `step` shows the progress, for a
+/// caller that gives up.
 pub(super) async fn authenticate(
     peers: &PeerContext,
     target: (&Address, Option<IpAddr>),
     key_name: KeyName,
     purpose: Purpose,
     step: &mut Step,
-) -> Result<Stream, PeerError> {
+) -> Result<(Stream, LabelClaim), PeerError> {
     let mut error = None;
     for key in peers.keys(key_name) {
         match authenticate_with(peers, target, key_name, &key, purpose, step).await {
@@ -247,7 +251,7 @@ async fn authenticate_with(
     key: &Secret,
     purpose: Purpose,
     step: &mut Step,
-) -> Result<Stream, PeerError> {
+) -> Result<(Stream, LabelClaim), PeerError> {
     *step = Step::Connect;
     let addresses = resolve(address, ip).await?.into_iter();
     let socket = connect_to_any(&*peers.dialer, addresses, socket::CONNECT_TIMEOUT)
@@ -260,7 +264,8 @@ async fn authenticate_with(
     *step = Step::Proof;
     let nonce = peers.nonce()?;
     proof::dial(&mut stream, binding, purpose, key_name, key.expose(), nonce).await?;
-    Ok(stream)
+    let claim = label::exchange(peers, &mut stream).await?;
+    Ok((stream, claim))
 }
 
 /// The socket addresses to try: `ip` with the port of `address`, or else those of its host.
@@ -280,14 +285,20 @@ fn host_of(address: &Address) -> &str {
 }
 
 /// Sends the frames of one lane of a link until the connection fails.
-async fn send_frames(peers: PeerContext, link: LinkId, lane: Lane, stream: Stream) -> PeerError {
+async fn send_frames(
+    peers: PeerContext,
+    link: LinkId,
+    lane: Lane,
+    stream: Stream,
+    claim: LabelClaim,
+) -> PeerError {
     let (source, sink) = split(stream);
     let (frames_ready, waker) = waker::notify_one();
     peers.host.links.listen_link(link, lane, waker);
     let writer = FrameWriter::new(sink, peers.stall_timeout);
     tokio::select! {
         biased;
-        error = receive_statuses(&peers, link, source) => error,
+        error = receive_statuses(&peers, link, source, claim) => error,
         error = writer.run(&frames_ready, || peers.host.links.take_frame(link, lane)) => error,
     }
 }
@@ -297,6 +308,7 @@ async fn receive_statuses(
     peers: &PeerContext,
     link: LinkId,
     source: ReadHalf<Stream>,
+    claim: LabelClaim,
 ) -> PeerError {
     let mut reader = FrameReader::new(source, STATUS_BYTES_MAX);
     loop {
@@ -305,6 +317,10 @@ async fn receive_statuses(
             Ok(None) => return PeerError::ClosedByPeer,
             Err(error) => return error,
         };
+        // A missing label must show when the upgrade is finalized, and not at some later restart.
+        if let Err(error) = label::check(peers, claim) {
+            return error;
+        }
         if let Err(error) = peers.host.link_status(peers.clock.now(), link, &frame) {
             return PeerError::InvalidFrame(error.to_string());
         }

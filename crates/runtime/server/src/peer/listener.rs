@@ -6,7 +6,7 @@ use super::{
     frames::{FrameReader, FrameWriter},
     hello::Purpose,
     introduction::{self, Refusal, Reply},
-    proof, relay, socket, stores,
+    label, proof, relay, socket, stores,
 };
 use crate::{
     accept::{ACCEPT_BACKOFF, FailureLog},
@@ -253,6 +253,7 @@ async fn authenticate(
         let nonce = peers.nonce()?;
         let find_keys = |name| peers.keys(name).into_iter().map(|key| key.expose().to_vec());
         let (purpose, key) = proof::accept(&mut stream, binding, find_keys, nonce).await?;
+        label::exchange(peers, &mut stream).await?;
         let lane = match purpose {
             Purpose::Urgent => Lane::Urgent,
             Purpose::Bulk => Lane::Bulk,

@@ -117,7 +117,8 @@ pub(super) async fn reach(
     let address =
         address.ok_or_else(|| PeerError::Unresolved(io::Error::other("the node is away")))?;
     let target = (address, peers.host.links.ip_of(node));
-    links::authenticate(peers, target, KeyName::Cluster, purpose, step).await
+    let (stream, _) = links::authenticate(peers, target, KeyName::Cluster, purpose, step).await?;
+    Ok(stream)
 }
 
 async fn introduce(

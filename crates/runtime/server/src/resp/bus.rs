@@ -105,7 +105,7 @@ impl PreparedBus {
         store: Mailbox,
     ) -> std::io::Result<BusTask> {
         Ok(BusTask {
-            links: Links::new(self.shared().clone(), dialer),
+            links: Links::new(self.shared().clone(), host.clone(), dialer),
             bus: self.bus,
             host,
             clock,

@@ -48,6 +48,10 @@ impl PrimarySocket {
         };
         match request {
             LinkRequest::Close => return,
+            LinkRequest::Connect(..) if may_have_other_label(context) => {
+                let why = "it has not answered on the cluster bus: if it is running, compare --cluster-label";
+                report(Err(io::Error::other(why)));
+            }
             LinkRequest::Connect(host, port) => {
                 let dialer = context.dialer.clone();
                 let _runtime = context.runtime.enter();
@@ -111,6 +115,12 @@ impl PrimarySocket {
         }
         Ok(())
     }
+}
+
+/// The replication protocol of Redis has no labels, so the bus must have compared them first.
+fn may_have_other_label(context: &StoreContext) -> bool {
+    context.host.links.label_claim().label.is_some()
+        && context.cluster.as_ref().is_some_and(|bus| bus.is_primary_unheard())
 }
 
 async fn connect(dialer: &dyn Dialer, host: &str, port: u16) -> Opened {

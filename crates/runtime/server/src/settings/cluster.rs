@@ -3,7 +3,7 @@
 
 use crate::{Flags, PeerCertificates, SettingsError};
 use base::Engine;
-use membership::{Address, Founding, InitialData, JoinToken, Secret};
+use membership::{Address, ClusterLabel, Founding, InitialData, JoinToken, Secret};
 use std::{
     collections::BTreeSet,
     net::SocketAddr,
@@ -40,6 +40,8 @@ pub struct ClusterSettings {
     pub secret: Option<Secret>,
     /// Secret that will replace `secret`. Until then, both are valid.
     pub next_secret: Option<Secret>,
+    /// Label that keeps this cluster apart from its copies.
+    pub label: Option<ClusterLabel>,
     /// Join token for an existing cluster.
     pub token: Option<JoinToken>,
     /// Certificates for mutual TLS.
@@ -96,6 +98,7 @@ pub(crate) fn resolve(flags: &Flags, restarted: bool) -> Result<ClusterSettings,
         (None, Some(path)) => Some(read_token(path)),
         (None, None) => None,
     };
+    let label = flags.cluster_label.as_deref().map(str::parse::<ClusterLabel>).transpose();
     let settings = ClusterSettings {
         name: name(flags.name.as_deref())?,
         advertise: flags.advertise.as_deref().map(advertise).transpose()?,
@@ -107,6 +110,7 @@ pub(crate) fn resolve(flags: &Flags, restarted: bool) -> Result<ClusterSettings,
         engine: flags.consensus,
         secret,
         next_secret,
+        label: label.map_err(|problem| invalid("cluster-label", problem.to_owned()))?,
         token: token.transpose().map_err(|problem| invalid(token_setting, problem))?,
         certificates,
     };

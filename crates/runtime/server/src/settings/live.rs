@@ -70,6 +70,7 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "join_epoch" cluster.join_epoch: Restart;
     "consensus" cluster.engine: Restart;
     "token, token_file" cluster.token: FirstStart;
+    "cluster_label" cluster.label: Restart;
     "cluster_secret_file" cluster.secret: Restart;
     "next_cluster_secret_file" cluster.next_secret: Restart;
     "peer_tls_cert, peer_tls_key, peer_tls_ca" cluster.certificates: Restart;
@@ -155,6 +156,7 @@ mod tests {
         other.cluster.founding.data = membership::InitialData::Import;
         other.cluster.import = Some(crate::ImportSettings { file: file(), options: String::new() });
         other.cluster.join_epoch = Some(2);
+        other.cluster.label = "prod".parse().ok();
         other.cluster.engine = Some(base::Engine::Zab);
         other.cluster.secret = Some(membership::Secret::placeholder());
         other.cluster.next_secret = Some(membership::Secret::placeholder());

@@ -152,6 +152,8 @@ settings! {
     consensus: Engine, flag "ENGINE", shown "that of the data directory, or raft";
     /// Elect a new leader after the leader has been silent for this time; use the same value on all nodes
     election_timeout: String = "1s", flag "TIME";
+    /// Refuse nodes with another label, such as a copy of this cluster; the label is not stored
+    cluster_label: String, flag "LABEL";
     /// Read the shared cluster secret from this file; it must have at least 32 bytes
     cluster_secret_file: PathBuf, flag "FILE";
     /// Also accept the cluster secret in this file, during a rotation

@@ -1,6 +1,8 @@
 //! Connections of the cluster bus. Each one has a task.
 
-use crate::{Dialer, spawn::spawn_in};
+use crate::{Dialer, accept::FailureLog, spawn::spawn_in};
+use host::Host;
+use membership::{LabelClaim, LinkRefusal};
 use slots::{FrameReader, LinkId};
 use std::{
     collections::BTreeMap,
@@ -33,19 +35,37 @@ struct Link {
     task: AbortHandle,
 }
 
+/// End of a connection without an error.
+enum Ended {
+    Closed,
+    /// The store at this address has another cluster label.
+    OtherLabel(SocketAddr),
+}
+
 pub(super) struct Links {
     bus: Arc<ClusterBus>,
+    host: Arc<Host>,
     dialer: Arc<dyn Dialer>,
     open: BTreeMap<LinkId, Link>,
-    tasks: JoinSet<()>,
+    tasks: JoinSet<io::Result<Ended>>,
+    refused: FailureLog,
     sender: mpsc::Sender<BusInput>,
     events: mpsc::Receiver<BusInput>,
 }
 
 impl Links {
-    pub(super) fn new(bus: Arc<ClusterBus>, dialer: Arc<dyn Dialer>) -> Self {
+    pub(super) fn new(bus: Arc<ClusterBus>, host: Arc<Host>, dialer: Arc<dyn Dialer>) -> Self {
         let (sender, events) = mpsc::channel(EVENTS_MAX);
-        Self { bus, dialer, open: BTreeMap::new(), tasks: JoinSet::new(), sender, events }
+        Self {
+            bus,
+            host,
+            refused: FailureLog::default(),
+            dialer,
+            open: BTreeMap::new(),
+            tasks: JoinSet::new(),
+            sender,
+            events,
+        }
     }
 
     pub(super) async fn next_event(&mut self) -> BusInput {
@@ -54,8 +74,19 @@ impl Links {
                 biased;
                 // `sender` is never dropped, so the channel never ends.
                 Some(event) = self.events.recv() => return event,
-                Some(_) = self.tasks.join_next() => {}
+                Some(ended) = self.tasks.join_next() => {
+                    if let Ok(Ok(Ended::OtherLabel(peer))) = ended {
+                        self.log_other_label(peer);
+                    }
+                }
             }
+        }
+    }
+
+    fn log_other_label(&mut self, peer: SocketAddr) {
+        if let Some(count) = self.refused.record() {
+            let error = LinkRefusal::OtherLabel;
+            tracing::warn!(%peer, %error, count, "connections to the cluster bus refused");
         }
     }
 
@@ -83,6 +114,7 @@ impl Links {
     ) {
         let (frames, receiver) = mpsc::unbounded_channel();
         let (events, bus) = (self.sender.clone(), self.bus.clone());
+        let host = self.host.clone();
         let task = spawn_in(&mut self.tasks, async move {
             let served = async {
                 let socket = socket.await?;
@@ -93,14 +125,16 @@ impl Links {
                 let (read, write) = socket.into_split();
                 tokio::select! {
                     biased;
-                    ended = receive(id, read, &events) => ended,
-                    ended = send(id, write, receiver, &bus) => ended,
+                    ended = receive(id, read, &events, &host) => ended,
+                    ended = send(id, write, receiver, &bus, &host) => ended,
                 }
             };
-            if let Err(error) = served.await {
+            let ended = served.await;
+            if let Err(error) = &ended {
                 tracing::debug!(link = id.0, %error, "connection of the cluster bus ended");
             }
             let _ = events.send(BusInput::Closed(id)).await;
+            ended
         });
         self.open.insert(id, Link { frames, task });
     }
@@ -122,16 +156,22 @@ async fn receive(
     id: LinkId,
     mut socket: OwnedReadHalf,
     events: &mpsc::Sender<BusInput>,
-) -> io::Result<()> {
+    host: &Host,
+) -> io::Result<Ended> {
     let mut reader = FrameReader::default();
     let mut buffer = vec![0; READ_BYTES];
     loop {
         let length = socket.read(&mut buffer).await?;
         if length == 0 {
-            return Ok(());
+            return Ok(Ended::Closed);
         }
         reader.push(&buffer[..length]);
-        while let Some(message) = reader.next_message().map_err(io::Error::other)? {
+        loop {
+            let claim = reader.next_label().map(LabelClaim::decode).unwrap_or_default();
+            let Some(message) = reader.next_message().map_err(io::Error::other)? else { break };
+            if !host.links.label_claim().matches(claim) {
+                return socket.peer_addr().map(Ended::OtherLabel);
+            }
             let _ = events.send(BusInput::Received(id, message)).await;
         }
     }
@@ -142,10 +182,16 @@ async fn send(
     mut socket: OwnedWriteHalf,
     mut frames: UnboundedReceiver<Arc<[u8]>>,
     bus: &ClusterBus,
-) -> io::Result<()> {
+    host: &Host,
+) -> io::Result<Ended> {
     while let Some(frame) = frames.recv().await {
-        socket.write_all(&frame).await?;
+        let claim = host.links.label_claim();
+        if claim.label.is_some() {
+            socket.write_all(&slots::with_label(&frame, claim.encode())).await?;
+        } else {
+            socket.write_all(&frame).await?;
+        }
         bus.traffic.sent(id, frame.len());
     }
-    Ok(())
+    Ok(Ended::Closed)
 }

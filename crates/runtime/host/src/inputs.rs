@@ -242,7 +242,7 @@ impl Host {
     /// # Errors
     /// If the frame is not a valid status. The caller must close the link.
     pub fn link_status(&self, now: Now, link: LinkId, frame: &[u8]) -> Result<(), BadFrame> {
-        self.links.receive_status(link, frame)?;
+        self.links.receive_status(now, link, frame)?;
         self.driver.run(now);
         Ok(())
     }
@@ -260,7 +260,7 @@ impl Host {
         lane: Lane,
         key: KeyName,
     ) -> Result<InboundId, AcceptError> {
-        let accepted = self.links.accept(peer, lane, key);
+        let accepted = self.links.accept(now, peer, lane, key);
         if accepted.as_ref().is_err_and(AcceptError::is_reported_to_node) {
             self.driver.run(now);
         }

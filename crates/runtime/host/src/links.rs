@@ -37,6 +37,7 @@ mod dialer;
 mod frame;
 mod inbound;
 mod incoming_snapshot;
+mod incumbent;
 mod outbox;
 mod outgoing_snapshots;
 mod status;
@@ -65,6 +66,7 @@ use dialer::Dialer;
 use frame::Frame;
 use inbound::Inbounds;
 use incoming_snapshot::IncomingSnapshot;
+use incumbent::Incumbent;
 use membership::{Address, ClusterLabel, Introduction, JoinToken, Secret, TokenId};
 use node::{Input, Notice, PeerMessage, PeerPayload};
 use outbox::{Outbox, Overflow, QueuedFrame};
@@ -122,6 +124,8 @@ struct LinkTable {
     dialer: Dialer,
     /// Outgoing frames of each link that is up.
     outboxes: BTreeMap<LinkId, Outboxes>,
+    /// Peer of each link that is up.
+    incumbents: BTreeMap<NodeId, Incumbent>,
     inbounds: Inbounds,
     outgoing: OutgoingSnapshots,
     incoming: Option<IncomingSnapshot>,
@@ -159,6 +163,7 @@ impl LinkTable {
         Self {
             dialer: Dialer::new(rng),
             outboxes: BTreeMap::new(),
+            incumbents: BTreeMap::new(),
             inbounds: Inbounds::default(),
             outgoing: OutgoingSnapshots::default(),
             incoming: None,
@@ -202,10 +207,12 @@ impl LinkTable {
                     let urgent = Outbox::new(URGENT_BYTES_MAX);
                     let bulk = Outbox::new(self.bulk_bytes_max);
                     self.outboxes.insert(link, Outboxes { urgent, bulk });
+                    self.incumbents.insert(peer.node, Incumbent::new(now.instant, peer.generation));
                     self.effects.push_back(Effect::Input(Input::PeerUp { address, peer }));
                 }
                 dialer::Output::Down { link, node } => {
                     self.outboxes.remove(&link);
+                    self.incumbents.remove(&node);
                     self.effects.push_back(Effect::Input(Input::PeerDown(node)));
                     self.end_outgoing(link);
                 }
@@ -229,6 +236,7 @@ impl LinkTable {
         }
         self.dials.clear();
         self.outboxes.clear();
+        self.incumbents.clear();
         self.inbounds.end();
         self.outgoing = OutgoingSnapshots::default();
         self.incoming = None;

@@ -196,8 +196,7 @@ fn copy_directory(from: &Path, to: &Path) {
 }
 
 /// Two processes run with the same node id, one of them on a copy of the other's data directory.
-/// One of the two stops and reports the reason, and no write is lost. Only Raft protects against
-/// copies.
+/// The copy stops and reports the reason, and no write is lost.
 #[test]
 fn duplicate_node_stops_and_reports_reason() {
     let mut cluster = Cluster::on_loopback(3).with_engine(Engine::Raft).started();
@@ -212,21 +211,10 @@ fn duplicate_node_stops_and_reports_reason() {
     let duplicate = cluster.start_duplicate(&copy);
     let (stopped, code, log) = cluster.wait_exit(&[2, duplicate]);
     assert_eq!(code, 1, "{log}");
-    // Either reason is valid: before the duplicate id is detected, the leader may notice that the
-    // copy lacks writes which the original has acknowledged.
-    let reasons = ["is a copy of the other", "the data directory is an old copy"];
-    assert!(reasons.iter().any(|reason| log.contains(reason)), "{log}");
+    assert_eq!(stopped, duplicate, "{log}");
+    assert!(log.contains("is a copy of the other"), "{log}");
     load.wait_for(BETWEEN);
     load.stop();
-    assert!([2, duplicate].contains(&stopped));
-    // The remaining process serves, whether it is the original or the duplicate. But if its disk
-    // lacks writes that the stopped process has acknowledged, it must stop as well.
-    let remaining = 2 + duplicate - stopped;
-    let mut nodes = cluster.apis()[..2].to_vec();
-    match cluster.wait_serves_or_ends(remaining) {
-        None => nodes.push(cluster.api(remaining)),
-        Some(log) => assert!(log.contains("the data directory is an old copy"), "{log}"),
-    }
-    read_everything(&history, &nodes);
+    read_everything(&history, &cluster.apis()[..3]);
     history.verify();
 }

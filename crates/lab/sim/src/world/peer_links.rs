@@ -362,6 +362,7 @@ impl World {
                 // Temporary reasons: the dialer tries again.
                 Err(
                     AcceptError::NotRunning
+                    | AcceptError::Occupied
                     | AcceptError::TooMany
                     | AcceptError::Undecided
                     | AcceptError::TokenUsed,

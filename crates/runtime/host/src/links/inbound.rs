@@ -50,6 +50,9 @@ pub enum AcceptError {
     /// Another node used the join token, or the token was revoked.
     #[error("the join token was used or revoked: `trine cluster join-token` makes another one")]
     TokenUsed,
+    /// Another process with the id of the other node still answers.
+    #[error("another process with this node id still answers: if one is a copy, stop it")]
+    Occupied,
     /// There are already `INBOUNDS_LEN_MAX` connections from other nodes.
     #[error("there are {INBOUNDS_LEN_MAX} connections of other nodes")]
     TooMany,

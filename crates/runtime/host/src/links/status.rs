@@ -50,11 +50,18 @@ impl Links {
     }
 
     /// Processes a frame that has come back on a dialed link.
-    pub(crate) fn receive_status(&self, link: LinkId, frame: &[u8]) -> Result<(), BadFrame> {
+    pub(crate) fn receive_status(
+        &self,
+        now: Now,
+        link: LinkId,
+        frame: &[u8],
+    ) -> Result<(), BadFrame> {
         let status =
             frame::decode_status(frame).inspect_err(|_| self.counters.links.bad_frame())?;
         self.with_table(|links| {
             if let Some(from) = links.dialer.node_of(link) {
+                let incumbent = links.incumbents.get_mut(&from).expect("its link is up");
+                incumbent.record_answer(now.instant);
                 links.receive_status(from, &status);
                 links.note_receiver(from, status.is_receiving_snapshot);
             }

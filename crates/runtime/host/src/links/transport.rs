@@ -61,6 +61,20 @@ impl Links {
         LabelClaim { label: self.label, is_strict: protocol >= LabelClaim::PROTOCOL }
     }
 
+    /// Decides whether a peer that has introduced itself may communicate with this node, on a link
+    /// or any other connection.
+    ///
+    /// # Errors
+    /// If the cluster does not admit it, or it would displace a running node.
+    pub fn admit(&self, now: Now, peer: &Introduction) -> Result<(), AcceptError> {
+        let view = self.views.cluster().ok_or(AcceptError::NotRunning)?;
+        view.admits(peer).map_err(AcceptError::Refused)?;
+        match lock(&self.table).incumbents.get_mut(&peer.node) {
+            Some(incumbent) => incumbent.admit(now.instant, peer.generation),
+            None => Ok(()),
+        }
+    }
+
     /// Decides whether a dialed link is used, closed, or dialed again with the secret in `welcome`.
     pub(crate) fn opened(
         &self,
@@ -75,8 +89,13 @@ impl Links {
         };
         let dialed = lock(&self.table).dialer.address_of(link).cloned();
         let is_misdirected = dialed.is_some_and(|dialed| view.is_misdirected(&dialed, &peer));
-        let input = match (view.admits(&peer), welcome) {
-            (Err(why), _) => dialer::Input::Refused { link, why },
+        let input = match (self.admit(now, &peer), welcome) {
+            (Err(AcceptError::Refused(why)), _) if !halts_refused_node(why) => {
+                dialer::Input::Refused { link, why }
+            }
+            (Err(_), _) => {
+                dialer::Input::HangUp { link, why: "the address leads to a copy or a removed node" }
+            }
             (Ok(()), _) if is_misdirected => {
                 dialer::Input::HangUp { link, why: "the address leads to another member" }
             }
@@ -122,16 +141,15 @@ impl Links {
     /// Accepts a connection, if the cluster and the key admit the peer.
     pub(crate) fn accept(
         &self,
-
+        now: Now,
         peer: &Introduction,
         lane: Lane,
         key: KeyName,
     ) -> Result<InboundId, AcceptError> {
         let view = self.views.cluster().filter(|_| self.lifecycle.halted().is_none());
         let view = view.ok_or(AcceptError::NotRunning)?;
-        let accepted = view
-            .admits(peer)
-            .map_err(AcceptError::Refused)
+        let accepted = self
+            .admit(now, peer)
             .and_then(|()| self.check_invitation(&view, peer.node, key))
             .and_then(|()| self.with_table(|links| links.accept(peer, lane)));
         if accepted.as_ref().is_err_and(|why| *why != AcceptError::Undecided) {
@@ -256,6 +274,11 @@ impl AcceptError {
     pub(crate) fn is_reported_to_node(&self) -> bool {
         *self == Self::Undecided || matches!(self, Self::Refused(why) if is_stranger(*why))
     }
+}
+
+/// A node that is told of such a refusal takes it for a verdict on itself.
+fn halts_refused_node(why: LinkRefusal) -> bool {
+    matches!(why, LinkRefusal::Removed | LinkRefusal::DuplicateIdentity)
 }
 
 /// Whether the refused node belongs to another cluster or runs another engine, which operators

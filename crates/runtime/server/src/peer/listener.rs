@@ -307,7 +307,10 @@ fn refusal(not_accepted: &AcceptError) -> Refusal {
     let kind = match not_accepted {
         AcceptError::Refused(refusal) => Some(*refusal),
         AcceptError::TokenUsed => Some(LinkRefusal::UnknownKey),
-        AcceptError::NotRunning | AcceptError::TooMany | AcceptError::Undecided => None,
+        AcceptError::NotRunning
+        | AcceptError::Occupied
+        | AcceptError::TooMany
+        | AcceptError::Undecided => None,
     };
     Refusal { kind, reason: not_accepted.to_string() }
 }

@@ -121,7 +121,7 @@ pub(super) async fn serve(peers: &PeerContext, mut stream: Box<dyn Duplex>, from
     let Ok(Ok(peer)) = timeout(peers.handshake_timeout, receive(&mut stream)).await else { return };
     let Ok(peer) = Introduction::decode(&peer) else { return };
     // A node that is removed meanwhile gets no more answers, and so closes its clients.
-    while peers.host.views.cluster().is_some_and(|view| view.admits(&peer).is_ok()) {
+    while peers.host.links.admit(peers.clock.now(), &peer).is_ok() {
         let answered = timeout(peers.handshake_timeout, answer(peers, &mut stream, from)).await;
         let Ok(Ok(accepted)) = answered else { return };
         if let Some(Accepted { store, permit }) = accepted {

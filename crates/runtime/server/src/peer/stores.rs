@@ -163,7 +163,7 @@ fn accept<'a>(
         names.split_first_chunk::<10>().ok_or("no stores are named")?;
     let peer = Introduction::decode(peer).map_err(|error| error.to_string())?;
     let view = peers.host.views.cluster().ok_or("the node is starting")?;
-    view.admits(&peer).map_err(|refusal| refusal.to_string())?;
+    peers.host.links.admit(peers.clock.now(), &peer).map_err(|refusal| refusal.to_string())?;
     let is_here = NodeId(u64::from_be_bytes(*node)) == view.me.node;
     let mailbox = peers.stores.mailbox(*to).filter(|_| is_here).ok_or("the store is not there")?;
     let permit = peers.stores.connections.try_acquire().map_err(|_| {

@@ -1,6 +1,5 @@
 //! Real processes that form a cluster.
 
-use super::status::is_current;
 use crate::harness::{Home, PROGRAM, Server, engine, wait_for};
 use base::Engine;
 use std::{
@@ -228,18 +227,6 @@ impl Cluster {
         let code = self.server(k).process.exit_code()?;
         self.kill(k);
         Some((k, code, self.log(k)))
-    }
-
-    /// Waits until a node serves linearizable reads, or ends by itself. Returns the log of a node
-    /// that has ended.
-    pub fn wait_serves_or_ends(&mut self, k: usize) -> Option<String> {
-        wait_for("the node serves or ends", || {
-            if is_current(self.api(k)) {
-                Some(None)
-            } else {
-                self.ended(k).map(|(.., log)| Some(log))
-            }
-        })
     }
 
     pub fn wait_ready(&mut self, k: usize) {

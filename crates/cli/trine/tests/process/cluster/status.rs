@@ -22,9 +22,3 @@ pub fn leader(nodes: &[SocketAddr]) -> Option<usize> {
 pub fn wait_leader(nodes: &[SocketAddr]) -> usize {
     wait_for("a node leads", || leader(nodes))
 }
-
-/// Whether this node serves linearizable reads.
-pub fn is_current(node: SocketAddr) -> bool {
-    let answer = exchange(node, "GET", "/nacos/v1/cs/configs?dataId=k0&group=g", "");
-    answer.is_some_and(|answer| answer.header("x-trine-consistency") == Some("linearizable"))
-}

@@ -241,6 +241,30 @@ fn new_peer_connection_replaces_former_one() {
 }
 
 #[test]
+fn copy_displaces_no_node_that_answers() {
+    let mut net = Net::new(3, crate::LOG_BYTES_MAX);
+    net.run_until("they are linked", |net| net.are_linked(0, 1) && net.are_linked(1, 0));
+    let (host, original) = net.inbound(0, 1);
+    let mut copy = net.host(0).views.introduction().expect("it runs");
+    copy.generation.0 += 1;
+    let accepted = host.accept(net.now, &copy, Lane::Bulk, crate::KeyName::Cluster);
+    assert_eq!(accepted, Err(AcceptError::Occupied));
+    assert_eq!(host.links.reading(original), Reading::Go);
+}
+
+#[test]
+fn node_that_dials_a_copy_keeps_running() {
+    let net = three();
+    let host = net.host(0);
+    let mut copy = host.views.introduction().expect("it runs");
+    copy.generation.0 += 1;
+    let link = host.links.states()[0].link.expect("it was dialed");
+    host.link_opened(net.now, link, copy, None);
+    assert!(!host.links.is_up(link));
+    assert!(host.lifecycle.halted().is_none());
+}
+
+#[test]
 fn leaving_leader_transfers_leadership() {
     let mut net = three();
     let leader = net.leader().expect("somebody leads");

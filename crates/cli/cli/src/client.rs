@@ -397,8 +397,9 @@ impl Client {
 
     async fn connect(&self, server: &Server) -> Result<Connection, Failure> {
         let (host, port) = server.address();
-        let tls = self.tls.as_ref().filter(|_| server.uses_tls);
-        Connection::open(host, port, tls).await.map_err(failure_of)
+        let first = self.tls.as_ref().filter(|_| server.uses_tls);
+        let tls = first.map(|first| self.tls_options.renewed(first));
+        Connection::open(host, port, tls.as_ref()).await.map_err(failure_of)
     }
 
     /// Adds `--server` to each `trine` command in an error's advice, unless the command would use

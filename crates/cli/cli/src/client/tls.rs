@@ -47,6 +47,15 @@ impl TlsOptions {
         }
     }
 
+    /// Reads the files again, because a command such as `backup create --follow` outlives
+    /// certificates and their CA. `first` stands in while the files are being replaced.
+    pub(super) fn renewed(&self, first: &TlsClient) -> TlsClient {
+        if *self == Self::default() {
+            return first.clone();
+        }
+        self.client().unwrap_or_else(|_| first.clone())
+    }
+
     pub(super) fn client(&self) -> Result<TlsClient, Failure> {
         let identity = match (&self.client_cert, &self.client_key) {
             (None, None) => None,

@@ -129,6 +129,21 @@ fn replaced_certificate_is_used_without_restart() {
     wait_until("the first certificate is back", || server.run_with("whoami", "").0 == 0);
 }
 
+#[test]
+fn continuous_backup_follows_a_new_authority() {
+    let (server, _) = start("");
+    server.run("login --password-file password --ca-file ca.pem");
+    let _follower = server.spawn_command("backup create saved --follow --interval 200ms");
+    let files = || fs::read_dir(server.home.path("saved")).map_or(0, Iterator::count);
+    wait_until("the first backup", || files() > 0);
+    Authority::new(&server.home.path("ca.pem")).sign("127.0.0.1", &server.home.path("second"));
+    link(&server.home, "second");
+    server.wait_logged("TLS certificate replaced");
+    let before = files();
+    server.run("config put a --content b");
+    wait_until("the next backup", || files() > before);
+}
+
 /// The client refuses a server certificate with `CA:TRUE`, and explains how to create a valid one.
 /// By default, `openssl req -x509` creates certificates with `CA:TRUE`, and curl accepts them.
 #[test]

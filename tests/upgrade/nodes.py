@@ -13,6 +13,8 @@ from launcher import PASSWORD, START_SECONDS_MAX, Process, trine_binary
 OLD = os.path.realpath(os.environ["TRINE_PREVIOUS"])
 NEW = trine_binary()
 USER = "nacos"
+# As with the chart, a node gets its label together with the new release.
+LABEL = "--cluster-label=production"
 REQUEST_SECONDS_MAX = 60
 COMMAND_SECONDS_MAX = 180
 
@@ -38,6 +40,12 @@ class Node(Process):
 
     def install(self, program):
         self.command[0] = program
+
+    def spawn(self):
+        self.command = [word for word in self.command if word != LABEL]
+        if self.program == NEW:
+            self.command.append(LABEL)
+        super().spawn()
 
     def start(self):
         self.spawn()

@@ -1,5 +1,6 @@
 //! Stores of Trine and servers of Redis in one cluster, managed with `redis-cli`.
 
+mod labels;
 mod several_stores;
 mod store;
 

@@ -3,6 +3,7 @@
 
 mod backup;
 mod busy;
+mod copies;
 mod endpoint;
 mod faults;
 mod functions;

@@ -24,6 +24,15 @@ imagePullSecrets: []
 # before the installation; NOTES.txt shows the command. Keep the password up to date, because a scale-in logs in with it.
 secretName: ""
 
+# Nodes refuse peers with another label, such as a copy of this cluster. By default, the namespace in which the pod runs.
+# A change needs a restart of all pods at once; see docs/operate/copies.md.
+clusterLabel: ""
+
+networkPolicy:
+  # Admits only the nodes to the peer port, and everybody to all other ports, even if another policy denies by default.
+  # The network plugin must support `endPort`.
+  enabled: false
+
 # TLS for clients. Traffic between nodes is always encrypted.
 tls:
   # Existing Secret with the keys `tls.crt`, `tls.key` and `ca.crt`. The certificate must cover the names of the Service
@@ -45,6 +54,7 @@ webhookSecretName: ""
 env: {}
 #  TRINE_LOG_LEVEL: debug
 #  TRINE_PRESERVE_HOLD_TIME: 3m  # how long the instances of a silent node stay listed
+envFrom: []
 
 # The cache for Redis clients, on port 6379 of the Service.
 cache:
@@ -103,15 +113,31 @@ backup:
     # Directory on that volume. Choose a new one after a restore or recovery.
     directory: follow
 
+# A pod that restores or recovers the cluster: see docs/operate/restore-kubernetes.md. Only for `helm template`.
+repair:
+  # `backup restore …`, `backup restore-keys …` or `cluster recover …`.
+  command: ""
+  # Number of the node on whose volume it works.
+  node: 0
+  # Existing PersistentVolumeClaim to mount at /backups.
+  claimName: ""
+
+# For each node, and for the repair pod.
 resources:
   requests: { cpu: 100m, memory: 128Mi }
   limits: { memory: 1Gi }
+# For the pods that take backups or scale in.
+jobResources:
+  requests: { cpu: 50m, memory: 64Mi }
+  limits: { memory: 512Mi }
 
 # Family of the pods' addresses, `IPv4` or `IPv6`. In a dual-stack cluster, choose its primary family.
 ipFamily: IPv4
 
 service:
   type: ClusterIP
+  # Node port of the API, which the type `NodePort` requires. gRPC gets this port plus 1000, where the SDKs expect it.
+  nodePort: null
   annotations: {}
 
 metrics:
@@ -121,7 +147,36 @@ metrics:
   serviceMonitor: false
   # Installs the alerts for the targets of that ServiceMonitor.
   prometheusRule: false
+  # Labels by which Prometheus selects both.
+  labels: {}
 
+# For all pods.
 nodeSelector: {}
 tolerations: []
+priorityClassName: ""
+podLabels: {}
+# If the platform assigns the IDs, as OpenShift does, set `runAsUser`, `runAsGroup` and `fsGroup` to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+
+# For the nodes.
 podAnnotations: {}
+affinity: {}
+# By default, the scheduler prefers different zones and hosts. Any entry replaces both preferences.
+# An entry without `labelSelector` selects the nodes of this release.
+topologySpreadConstraints: []
+#  - { topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: DoNotSchedule }
+#  - { topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway }
+
+# For the nodes, and for the repair pod.
+extraVolumes: []
+extraVolumeMounts: []

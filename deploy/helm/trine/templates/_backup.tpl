@@ -11,7 +11,7 @@ containers:
       {{- end }}
     {{- include "trine.container" . | nindent 4 }}
     {{- include "trine.clientEnv" . | nindent 4 }}
-    resources: {{- toYaml .Values.resources | nindent 6 }}
+    {{- include "trine.jobResources" . | nindent 4 }}
     volumeMounts:
       - { name: backups, mountPath: /backups }
       - { name: token, mountPath: /run/secrets/backup, readOnly: true }
@@ -29,12 +29,6 @@ volumes:
       defaultMode: 0440
       items:
         - { key: token, path: token }
-  {{- with .Values.tls.secretName }}
-  - name: tls
-    secret:
-      secretName: {{ quote . }}
-      items:
-        - { key: ca.crt, path: ca.crt }
-  {{- end }}
+  {{- include "trine.caVolume" . | nindent 2 }}
 {{- end }}
 {{- end }}

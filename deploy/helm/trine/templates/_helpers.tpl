@@ -14,9 +14,20 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 
-{{/* Suffix of the host names of the nodes. Clients in other namespaces can resolve them, too. */}}
+{{/* Labels of a pod that the Services must not select. Arguments: `root` and `name`. */}}
+{{- define "trine.jobLabels" -}}
+{{- $own := dict "app.kubernetes.io/name" .name "app.kubernetes.io/instance" .root.Release.Name }}
+{{- merge $own (.root.Values.podLabels | default dict) | toYaml }}
+{{- end }}
+
+{{- define "trine.monitorLabels" -}}
+{{ merge (include "trine.labels" . | fromYaml) (.Values.metrics.labels | default dict) | toYaml }}
+{{- end }}
+
+{{/* Suffix of the host names of the nodes. Clients in other namespaces can resolve them, too. The namespace is that
+of the running pod, so a copy of the manifests neither advertises nor calls the original. */}}
 {{- define "trine.domain" -}}
-{{ include "trine.name" . }}-nodes.{{ .Release.Namespace }}.svc
+{{ include "trine.name" . }}-nodes.$(POD_NAMESPACE).svc
 {{- end }}
 
 {{/* Not empty in `single` mode. After `--reuse-values` from a chart without `cache.mode`, that value is missing. */}}
@@ -24,13 +35,18 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- if and .Values.cache.enabled (eq (.Values.cache.mode | default "auto") "single") }}true{{ end }}
 {{- end }}
 
+{{/* This and the next templates repeat some defaults, which are missing after `--reuse-values` from 0.2.0. */}}
 {{- define "trine.container" -}}
 image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext:
+  {{- with .Values.securityContext }}
+  {{- toYaml . | nindent 2 }}
+  {{- else }}
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: { drop: [ALL] }
+  {{- end }}
 {{- end }}
 
 {{/* Settings that the pods of the nodes share with those of the jobs. */}}
@@ -39,20 +55,57 @@ automountServiceAccountToken: false
 # Kubernetes would add variables such as TRINE_PORT, which look like settings.
 enableServiceLinks: false
 securityContext:
+  {{- with .Values.podSecurityContext }}
+  {{- toYaml . | nindent 2 }}
+  {{- else }}
   runAsNonRoot: true
   runAsUser: 65532
   runAsGroup: 65532
   fsGroup: 65532
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
+  {{- end }}
 {{- with .Values.imagePullSecrets }}
 imagePullSecrets: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
 {{- end }}
 {{- with .Values.nodeSelector }}
 nodeSelector: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- with .Values.tolerations }}
 tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{- define "trine.jobResources" -}}
+resources:
+  {{- with .Values.jobResources }}
+  {{- toYaml . | nindent 2 }}
+  {{- else }}
+  requests: { cpu: 50m, memory: 64Mi }
+  limits: { memory: 512Mi }
+  {{- end }}
+{{- end }}
+
+{{- define "trine.dataClaim" -}}
+accessModes: [ReadWriteOnce]
+{{- with .Values.storage.className }}
+storageClassName: {{ . }}
+{{- end }}
+resources:
+  requests:
+    storage: {{ .Values.storage.size }}
+{{- end }}
+
+{{- define "trine.caVolume" -}}
+{{- with .Values.tls.secretName -}}
+- name: tls
+  secret:
+    secretName: {{ quote . }}
+    items:
+      - { key: ca.crt, path: ca.crt }
 {{- end }}
 {{- end }}
 
@@ -84,6 +137,8 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{/* Environment of a job that runs client commands. */}}
 {{- define "trine.clientEnv" -}}
 env:
+  - name: POD_NAMESPACE
+    valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
   - { name: XDG_CONFIG_HOME, value: /run/login }
   {{- if .Values.tls.secretName }}
   - { name: TRINE_SERVER, value: "https://{{ include "trine.hosts" . | replace "," ",https://" }}" }
@@ -91,4 +146,12 @@ env:
   {{- else }}
   - { name: TRINE_SERVER, value: {{ include "trine.hosts" . | quote }} }
   {{- end }}
+{{- end }}
+
+{{/* A container that logs in, or uses that login. */}}
+{{- define "trine.client" -}}
+{{ include "trine.container" . }}
+{{ include "trine.clientEnv" . }}
+{{ include "trine.jobResources" . }}
+volumeMounts: {{- include "trine.mounts" . | nindent 2 }}
 {{- end }}

@@ -17,10 +17,7 @@ spec:
       app.kubernetes.io/instance: {{ .Release.Name }}
   template:
     metadata:
-      # The Services must not select this pod.
-      labels:
-        app.kubernetes.io/name: trine-backup-follow
-        app.kubernetes.io/instance: {{ .Release.Name }}
+      labels: {{- include "trine.jobLabels" (dict "root" . "name" "trine-backup-follow") | nindent 8 }}
     spec:
       {{- include "trine.pod" . | nindent 6 }}
       affinity:

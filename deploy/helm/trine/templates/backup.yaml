@@ -14,10 +14,7 @@ spec:
       activeDeadlineSeconds: {{ .Values.backup.timeoutSeconds }}
       template:
         metadata:
-          # The Services must not select this pod.
-          labels:
-            app.kubernetes.io/name: trine-backup
-            app.kubernetes.io/instance: {{ .Release.Name }}
+          labels: {{- include "trine.jobLabels" (dict "root" . "name" "trine-backup") | nindent 12 }}
         spec:
           {{- include "trine.pod" . | nindent 10 }}
           restartPolicy: Never

@@ -13,7 +13,7 @@ data:
   {{- range $index := until (int .Values.replicas) }}
   {{- $file := printf "%s-%d.toml" $name $index }}
   {{ $file }}: |
-    join = {{ include "trine.hosts" $ | splitList "," | toJson }}
+    join = {{ include "trine.hosts" $ | replace "$(POD_NAMESPACE)" $.Release.Namespace | splitList "," | toJson }}
     expect = {{ $.Values.replicas }}
     {{ get $installed $file | regexFind "join_epoch = [0-9]+" | default (print "join_epoch = " $.Release.Revision) }}
     {{- if and $.Values.tls.secretName $.Values.cache.enabled }}

@@ -6,6 +6,6 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ include "trine.name" . }}
-  labels: {{- include "trine.labels" . | nindent 4 }}
+  labels: {{- include "trine.monitorLabels" . | nindent 4 }}
 spec: {{- $rules | replace "job=\"trine\"" $job | fromYaml | toYaml | nindent 2 }}
 {{- end }}

@@ -1,11 +1,5 @@
 {{- $name := include "trine.name" . }}
 {{- $installed := (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-nodes")).data | default dict }}
-{{- define "trine.client" -}}
-{{ include "trine.container" . }}
-{{ include "trine.clientEnv" . }}
-resources: {{- toYaml .Values.resources | nindent 2 }}
-volumeMounts: {{- include "trine.mounts" . | nindent 2 }}
-{{- end }}
 # Drains and removes the surplus nodes before their pods are deleted. If that fails, so does the upgrade.
 apiVersion: batch/v1
 kind: Job
@@ -21,10 +15,7 @@ spec:
   activeDeadlineSeconds: {{ .Values.scaleIn.timeoutSeconds }}
   template:
     metadata:
-      # The Services must not select this pod.
-      labels:
-        app.kubernetes.io/name: trine-scale-in
-        app.kubernetes.io/instance: {{ .Release.Name }}
+      labels: {{- include "trine.jobLabels" (dict "root" . "name" "trine-scale-in") | nindent 8 }}
     spec:
       {{- include "trine.pod" . | nindent 6 }}
       restartPolicy: Never
@@ -37,10 +28,4 @@ spec:
           args: [cluster, scale-in, {{ $name }}, --to={{ .Values.replicas }}]
           {{- include "trine.client" . | nindent 10 }}
       volumes: {{- include "trine.volumes" . | nindent 8 }}
-        {{- with .Values.tls.secretName }}
-        - name: tls
-          secret:
-            secretName: {{ quote . }}
-            items:
-              - { key: ca.crt, path: ca.crt }
-        {{- end }}
+        {{- include "trine.caVolume" . | nindent 8 }}

@@ -3,7 +3,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ include "trine.name" . }}
-  labels: {{- include "trine.labels" . | nindent 4 }}
+  labels: {{- include "trine.monitorLabels" . | nindent 4 }}
 spec:
   selector:
     matchLabels: {{- include "trine.selector" . | nindent 6 }}

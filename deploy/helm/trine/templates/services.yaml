@@ -1,3 +1,7 @@
+{{- $nodePort := int .Values.service.nodePort }}
+{{- if and (eq .Values.service.type "NodePort") (not $nodePort) }}
+{{- fail "service.type=NodePort needs service.nodePort, such as 30848, because Nacos SDKs also connect to that port plus 1000" }}
+{{- end }}
 # For clients: any node that is ready.
 apiVersion: v1
 kind: Service
@@ -11,13 +15,14 @@ spec:
   type: {{ .Values.service.type }}
   selector: {{- include "trine.selector" . | nindent 4 }}
   ports:
-    - { name: api, port: 8848, targetPort: api }
-    - { name: grpc, port: 9848, targetPort: grpc }
+    - { name: api, port: 8848, targetPort: api{{ with $nodePort }}, nodePort: {{ . }}{{ end }} }
+    # An SDK's session is its connection, so a service mesh must not balance single gRPC calls.
+    - { name: tcp-sdk, appProtocol: tcp, port: 9848, targetPort: grpc{{ with $nodePort }}, nodePort: {{ add . 1000 }}{{ end }} }
     {{- if include "trine.hasPrimaryEndpoint" . }}
-    - { name: redis, port: 6379, targetPort: redis-primary }
+    - { name: redis, appProtocol: tcp, port: 6379, targetPort: redis-primary }
     {{- else if .Values.cache.enabled }}
     # Clients learn the addresses of all stores here, and then connect to the pods.
-    - { name: redis, port: 6379, targetPort: redis-1 }
+    - { name: redis, appProtocol: tcp, port: 6379, targetPort: redis-1 }
     {{- end }}
 ---
 # Host names of the nodes. They must resolve before a node is ready, because the nodes form the cluster first.
@@ -32,8 +37,8 @@ spec:
   selector: {{- include "trine.selector" . | nindent 4 }}
   ports:
     - { name: api, port: 8848, targetPort: api }
-    - { name: grpc, port: 9848, targetPort: grpc }
-    - { name: peer, port: 7848, targetPort: peer }
+    - { name: tcp-sdk, appProtocol: tcp, port: 9848, targetPort: grpc }
+    - { name: peer, appProtocol: tcp, port: 7848, targetPort: peer }
     {{- if .Values.metrics.enabled }}
     - { name: metrics, port: 9090, targetPort: metrics }
     {{- end }}

@@ -19,7 +19,7 @@ spec:
     matchLabels: {{- include "trine.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "trine.labels" . | nindent 8 }}
+      labels: {{- merge (include "trine.labels" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
       {{- $annotations := deepCopy (.Values.podAnnotations | default dict) }}
       {{- with .Values.webhooks }}
       {{- $_ := set $annotations "checksum/webhooks" (toJson . | sha256sum) }}
@@ -30,12 +30,16 @@ spec:
     spec:
       {{- include "trine.pod" . | nindent 6 }}
       terminationGracePeriodSeconds: {{ add .Values.shutdown.delaySeconds .Values.shutdown.timeoutSeconds 5 }}
+      {{- with .Values.affinity }}
+      affinity: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.topologySpreadConstraints }}
       topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {{- include "trine.selector" . | nindent 14 }}
+        {{- $nodes := dict "matchLabels" (include "trine.selector" $ | fromYaml) }}
+        {{- range . }}
+        - {{ set (deepCopy .) "labelSelector" (.labelSelector | default $nodes) | toJson }}
+        {{- end }}
+      {{- end }}
       containers:
         - name: trine
           {{- include "trine.container" . | nindent 10 }}
@@ -83,6 +87,10 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: POD_NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            # Not a flag, so that 0.2.0 still starts.
+            - { name: TRINE_CLUSTER_LABEL, value: {{ .Values.clusterLabel | default "$(POD_NAMESPACE)" | quote }} }
             {{- if .Values.cache.enabled }}
             - name: POD_IP
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
@@ -100,8 +108,12 @@ spec:
             {{- end }}
             {{- end }}
             {{- range $name, $value := .Values.env }}
-            - { name: {{ $name }}, value: {{ $value | quote }} }
+            {{- /* `quote` alone writes 2000000 as 2e+06. */}}
+            - { name: {{ $name }}, value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }} }
             {{- end }}
+          {{- with .Values.envFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - { name: api, containerPort: 8848 }
             - { name: grpc, containerPort: 9848 }
@@ -117,6 +129,12 @@ spec:
             {{- if .Values.metrics.enabled }}
             - { name: metrics, containerPort: 9090 }
             {{- end }}
+          # After a crash, a node checks all its data. Allow an hour, because a restart would begin that again.
+          startupProbe:
+            httpGet: { path: /livez, port: api }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 1800
           livenessProbe:
             httpGet: { path: /livez, port: api }
             periodSeconds: 10
@@ -140,10 +158,16 @@ spec:
             - { name: import, mountPath: /import, readOnly: true }
             {{- end }}
             {{- include "trine.mounts" . | nindent 12 }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: settings
           configMap: { name: {{ include "trine.name" . }}-nodes }
         {{- include "trine.volumes" . | nindent 8 }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
         {{- with $import.volume }}
         - name: import
           {{- toYaml . | nindent 10 }}
@@ -170,11 +194,4 @@ spec:
   volumeClaimTemplates:
     - metadata:
         name: data
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
-        storageClassName: {{ . }}
-        {{- end }}
-        resources:
-          requests:
-            storage: {{ .Values.storage.size }}
+      spec: {{- include "trine.dataClaim" . | nindent 8 }}

@@ -1,0 +1,22 @@
+{{- if (.Values.networkPolicy).enabled }}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "trine.name" . }}
+  labels: {{- include "trine.labels" . | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels: {{- include "trine.selector" . | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels: {{- include "trine.selector" . | nindent 14 }}
+      ports:
+        - { protocol: TCP, port: 7848 }
+    # Ranges, because `env` can open further ports.
+    - ports:
+        - { protocol: TCP, port: 1, endPort: 7847 }
+        - { protocol: TCP, port: 7849, endPort: 65535 }
+        - { protocol: UDP }
+{{- end }}

@@ -3,24 +3,33 @@
 import asyncio
 import contextlib
 import json
+import re
 import secrets
 import sys
 import time
 from asyncio.subprocess import PIPE
 from collections import namedtuple
+from contextvars import ContextVar
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "launcher"))
-from load import Load, Problem, StandaloneLoad
+from redis.asyncio import Redis
 
-NAMESPACE = "trine-test"
+sys.path.append(str(Path(__file__).resolve().parents[1] / "launcher"))
+from load import USER, Load, Problem, StandaloneLoad
+
+NAMESPACE = ContextVar("namespace")
+PASSWORD = secrets.token_hex(12)
+CLUSTER_SECRET = secrets.token_hex(32)
+SINGLE = "cache.enabled=true,cache.mode=single"
 CHART = Path(__file__).resolve().parents[2] / "deploy/helm/trine"
 # The chart's values and the clients for each mode of the cache.
 MODES = {
     # As in the deployment guide. Its scenarios stop pods gracefully, which may lose no key.
-    "single": ("cache.enabled=true,cache.mode=single", StandaloneLoad),
+    "single": (SINGLE, StandaloneLoad),
     # With `acks = replica`, no failover may lose an acknowledged key.
     "auto": ("cache.enabled=true,cache.acks=replica", Load),
+    # Its scenarios replace the cluster, and check the data themselves.
+    "disaster": (SINGLE, None),
 }
 SCENARIO_S_MAX = 600
 
@@ -42,15 +51,43 @@ def scenario(*tolerated, mode="auto"):
     return register
 
 
-async def run(command, *more):
-    program, *arguments = command.split()
-    process = await asyncio.create_subprocess_exec(
-        program, "--namespace", NAMESPACE, *arguments, *more, stdout=PIPE, stderr=PIPE
-    )
-    output, errors = await process.communicate()
+async def execute(*words, stdin=b""):
+    process = await asyncio.create_subprocess_exec(*words, stdin=PIPE, stdout=PIPE, stderr=PIPE)
+    output, errors = await process.communicate(stdin)
     if process.returncode != 0:
-        raise CommandFailed(f"{command}: {errors.decode()}")
-    return output.decode()
+        raise CommandFailed(f"{words}: {errors.decode()}")
+    return output
+
+
+async def run_binary(command, *more, stdin=b""):
+    program, *arguments = command.split()
+    return await execute(program, "--namespace", NAMESPACE.get(), *arguments, *more, stdin=stdin)
+
+
+async def run(command, *more, stdin=""):
+    return (await run_binary(command, *more, stdin=stdin.encode())).decode()
+
+
+async def field(resource, path):
+    return await run(f"kubectl get {resource} --output jsonpath={{{path}}}")
+
+
+@contextlib.asynccontextmanager
+async def namespace(name):
+    """Runs commands in a new namespace, which has the cluster's Secret."""
+    outer = NAMESPACE.set(name)
+    await run(f"kubectl create namespace {name}")
+    try:
+        await run(f"kubectl label namespace {name} pod-security.kubernetes.io/enforce=restricted")
+        keys = [f"--from-literal=cluster-secret={CLUSTER_SECRET}", f"--from-literal=admin-password={PASSWORD}"]
+        await run("kubectl create secret generic trine", *keys)
+        yield
+    except BaseException:
+        await show_pods()
+        raise
+    finally:
+        await run(f"kubectl delete namespace {name} --timeout={SCENARIO_S_MAX}s")
+        NAMESPACE.reset(outer)
 
 
 async def trine(number, command):
@@ -179,14 +216,151 @@ async def delete_all_pods():
     await run("kubectl delete pod trine-0 trine-1 trine-2")
 
 
-async def install(values, password):
-    await run(f"kubectl label namespace {NAMESPACE} pod-security.kubernetes.io/enforce=restricted")
-    keys = [f"--from-literal=cluster-secret={secrets.token_hex(32)}", f"--from-literal=admin-password={password}"]
-    await run("kubectl create secret generic trine", *keys)
+async def redis(*command):
+    host = await field("service/trine", ".spec.clusterIP")
+    async with Redis(host=host, username=USER, password=PASSWORD, decode_responses=True) as client:
+        return await client.execute_command(*command)
+
+
+async def write_marks(value):
+    await trine(0, f"config put mark --content {value}")
+    await redis("SET", "mark", value)
+
+
+async def read_marks():
+    """The values of the config and of the key."""
+    return (await trine(0, "config get mark"))["content"], await redis("GET", "mark")
+
+
+async def create_claim(name):
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "2Gi"}}}
+    claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name}, "spec": spec}
+    await run("kubectl create --filename -", stdin=json.dumps(claim))
+
+
+async def volume_path(number):
+    claim = f"pvc/data-trine-{number}"
+    await run(f"kubectl wait {claim} --for jsonpath={{.status.phase}}=Bound")
+    return await field("pv/" + await field(claim, ".spec.volumeName"), ".spec.local.path")
+
+
+async def copy_volume(container_id, source, target):
+    """Freezes the node meanwhile, because a snapshot is atomic."""
+    task = container_id.removeprefix("containerd://")
+    await execute("ctr", "--namespace=k8s.io", "task", "pause", task)
+    await execute("cp", "--archive", "--no-target-directory", source, target)
+    await execute("ctr", "--namespace=k8s.io", "task", "resume", task)
+
+
+@scenario(mode="single")
+async def drill():
+    """Copies of the volumes start in another namespace: first with copies of the manifests, then as the manual says."""
+    await write_marks("original")
+    cluster = await cluster_id(3)
+    containers = await container_ids()
+    sources = [await volume_path(number) for number in range(3)]
+    manifests = await run("helm get manifest trine")
+    async with namespace("trine-drill"):
+        for number in range(3):
+            await create_claim(f"data-trine-{number}")
+            await copy_volume(containers[number], sources[number], await volume_path(number))
+        await run("kubectl create --filename -", stdin=manifests)
+        for number in range(3):
+            await run(f"kubectl wait pod/trine-{number} --for create")
+            await leave_phases(f"trine-{number}", "Pending")
+            while "different cluster labels" not in await run(f"kubectl logs trine-{number}"):
+                await asyncio.sleep(2)
+        print("  all three copies were refused")
+        await run("kubectl delete --cascade=foreground --filename -", stdin=manifests)
+        await run(f"helm install trine --set {SINGLE}", CHART)
+        await wait_ready(3)
+        assert await cluster_id(3) == cluster
+        assert await read_marks() == ("original", "original")
+        await write_marks("copy")
+        assert await read_marks() == ("copy", "copy")
+        print("  the copy has the data, and accepts writes")
+    assert await read_marks() == ("original", "original")
+    assert await container_ids() == containers, "a node of the original has stopped"
+
+
+async def leave_phases(pod, *phases):
+    while (phase := await field(f"pod/{pod}", ".status.phase")) in phases:
+        await asyncio.sleep(1)
+    return phase
+
+
+async def repair(command, *values, stdin=None):
+    """Runs the chart's repair pod, as the manual describes it."""
+    settings = ",".join([SINGLE, f"repair.command={command}", *values])
+    manifests = await run("helm template trine --show-only templates/repair.yaml --set", settings, CHART)
+    await run("kubectl create --filename -", stdin=manifests)
+    if stdin:
+        await run("kubectl wait pod/trine-repair --for condition=Ready --timeout=5m")
+        await run_binary("kubectl attach --stdin trine-repair", stdin=stdin)
+    assert await leave_phases("trine-repair", "Pending", "Running") == "Succeeded"
+    await run("kubectl delete pod trine-repair")
+
+
+@contextlib.asynccontextmanager
+async def replacing_cluster():
+    before = await cluster_id(3)
+    await run("kubectl scale statefulset/trine --replicas=0")
+    await wait_ready(0)
+    yield
+    await run("kubectl scale statefulset/trine --replicas=3")
+    await wait_ready(3)
+    assert await cluster_id(3) != before
+
+
+async def run_backup_job():
+    """Returns the path of the file on the claim `trine-backup`."""
+    await trine(0, "whoami")
+    token = await run("kubectl exec trine-0 -- trine token create backup --role backup")
+    await trine(0, "permission grant backup backup rw")
+    await run(f"kubectl create secret generic trine-backup --from-literal=token={token}")
+    await create_claim("trine-backup")
+    await upgrade("backup.enabled=true")
+    await run("kubectl create job first-backup --from=cronjob/trine-backup")
+    await run("kubectl wait job/first-backup --for condition=Complete --timeout=2m")
+    return re.search(r"written to ([^ ]+):", await run("kubectl logs job/first-backup"))[1]
+
+
+@scenario(mode="disaster")
+async def restore():
+    """The state comes from the CronJob's volume, and the keys from a file outside of Kubernetes."""
+    await write_marks("saved")
+    path = await run_backup_job()
+    download = await run_binary("kubectl exec trine-0 -- trine backup create -")
+    await write_marks("unsaved")
+    async with replacing_cluster():
+        for number in range(3):
+            volume = await field(f"pvc/data-trine-{number}", ".spec.volumeName")
+            await run(f"kubectl patch pv {volume} --patch", '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}')
+        await run("kubectl delete pvc --selector app.kubernetes.io/name=trine,app.kubernetes.io/instance=trine")
+        secret = "--cluster-secret-file /run/secrets/trine/cluster-secret"
+        await repair(f"backup restore {path} {secret}", "repair.claimName=trine-backup")
+    assert await read_marks() == ("saved", None)
+    await repair("backup restore-keys -", stdin=download)
+    assert await read_marks() == ("saved", "saved")
+
+
+@scenario(mode="disaster")
+async def recover():
+    await write_marks("survivor")
+    async with replacing_cluster():
+        await repair("cluster recover --dry-run", "repair.node=1")
+        await repair("cluster recover --yes", "repair.node=1")
+        await run("kubectl delete pvc data-trine-0 data-trine-2")
+    config, _ = await read_marks()
+    assert config == "survivor"
+    await write_marks("recovered")
+
+
+async def install(values):
     await run(f"helm install trine --set {values},replicas=1", CHART)
     await wait_ready(1)
     await resize(3)
-    return await run("kubectl get service trine --output jsonpath={.spec.clusterIP}")
+    return await field("service/trine", ".spec.clusterIP")
 
 
 async def play(name, load, cluster):
@@ -210,9 +384,8 @@ async def show_pods():
 
 async def play_all(mode, names):
     values, make_load = MODES[mode]
-    password = secrets.token_hex(12)
     async with asyncio.timeout(SCENARIO_S_MAX):
-        load = make_load([await install(values, password)], password)
+        load = make_load([await install(values)], PASSWORD)
         await load.start()
         cluster = await cluster_id(3)
     failed = 0
@@ -227,15 +400,21 @@ async def play_all(mode, names):
     return failed
 
 
+async def play_without_load(values, names):
+    await asyncio.wait_for(install(values), SCENARIO_S_MAX)
+    for name in names:
+        print(f"--- {name}, at {time.strftime('%T')}")
+        await asyncio.wait_for(SCENARIOS[name].function(), SCENARIO_S_MAX)
+        print(f"  passed, at {time.strftime('%T')}")
+
+
 async def play_in_namespace(mode, names):
-    await run(f"kubectl create namespace {NAMESPACE}")
-    try:
-        return await play_all(mode, names)
-    except Exception:
-        await show_pods()
-        raise
-    finally:
-        await run(f"kubectl delete namespace {NAMESPACE} --timeout={SCENARIO_S_MAX}s")
+    values, make_load = MODES[mode]
+    async with namespace("trine-test"):
+        if make_load:
+            return await play_all(mode, names)
+        await play_without_load(values, names)
+        return 0
 
 
 def main(names):

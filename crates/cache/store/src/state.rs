@@ -31,6 +31,8 @@ use shards::Position;
 pub const READ_ONLY: &str = "READONLY You can't write against a read only replica.";
 pub(crate) const NO_REPLICAS: &str = "NOREPLICAS Not enough good replicas to write.";
 pub(crate) const NO_COMMIT: &str = "NOREPLICAS A linearizable cache needs an in-sync replica on a second node, and this shard has none: see `trine cluster warnings`";
+pub(crate) const AWAITS_REPLICA: &str =
+    "LOADING The primary has no in-sync replica: try again, or see `trine cache shards`";
 
 /// Facts and settings of a store that clients can see.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -148,7 +148,8 @@ impl Session {
                 if reason.starts_with(TOO_MANY_FAILURES) {
                     state.audit.record_failed_login(self, access::Denial::TooManyFailures);
                 }
-                reply.error(&format_args!("ERR the password cannot be checked: {reason}"));
+                // The password may be right, so the client must not give up.
+                reply.error(&format_args!("LOADING the password cannot be checked: {reason}"));
             }
             (AccountReply::Failed(reason), _) => reply.error(&format_args!("ERR {reason}")),
         }

@@ -2,8 +2,8 @@
 
 use super::{ClusterView, Member, PreferredEndpoint, moves::changes_libraries};
 use crate::{
-    session::{Asking, Session},
-    state::{NO_COMMIT, NO_REPLICAS, READ_ONLY, StoreState},
+    session::{Asking, Relayed, Session},
+    state::{AWAITS_REPLICA, NO_COMMIT, NO_REPLICAS, READ_ONLY, StoreState},
 };
 use keyspace::{
     Arguments, CommandError, Database, Keyspace,
@@ -35,6 +35,8 @@ pub(crate) enum Redirect {
     NoReplica,
     /// The same in a linearizable cache, where reads need a replica too.
     NoCommit,
+    /// Either of these, for a client of the primary endpoint.
+    AwaitsReplica,
     /// A read from a replica of a linearizable cache, without `READONLY`.
     ReplicaRead,
     /// The client has selected another database before the cache became sharded.
@@ -63,6 +65,7 @@ impl From<Redirect> for CommandError {
             }
             Redirect::NoReplica => NO_REPLICAS.into(),
             Redirect::NoCommit => NO_COMMIT.into(),
+Redirect::AwaitsReplica => AWAITS_REPLICA.into(),
             Redirect::ReplicaRead => {
                 "MASTERDOWN The cache is linearizable: read from the master, or send READONLY to allow stale reads".into()
             }
@@ -162,9 +165,11 @@ impl Session {
         let is_read = request.uses_keys && !request.access.writes;
         if member.is_standalone {
             let access = (request.uses_keys, request.access.writes);
-            member.check_standalone(client, access, role, now)?;
+            member.check_standalone(client, access, role, now).map_err(|it| self.reword(it))?;
             if is_read {
-                member.admit_read(client, self.reads_replica, role, now)?;
+                member
+                    .admit_read(client, self.reads_replica, role, now)
+                    .map_err(|it| self.reword(it))?;
             }
             return Ok(None);
         }
@@ -196,6 +201,15 @@ impl Session {
             return Err(Redirect::ClusterDown);
         }
         Ok(slot)
+    }
+
+    /// A failover can leave the primary without a replica for a while. Clients of the primary
+    /// endpoint know nothing of replicas, so they get an error after which libraries retry.
+    fn reword(&self, redirect: Redirect) -> Redirect {
+        match (redirect, self.relayed) {
+            (Redirect::NoReplica | Redirect::NoCommit, Relayed::Yes) => Redirect::AwaitsReplica,
+            (other, _) => other,
+        }
     }
 }
 

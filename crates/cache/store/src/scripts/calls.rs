@@ -6,7 +6,7 @@ use crate::{
     limits::SCRIPT_MEMORY,
     pause::REPLICATED,
     session::{Session, Waits},
-    state::{NO_COMMIT, NO_REPLICAS, READ_ONLY, StoreState},
+    state::{AWAITS_REPLICA, NO_COMMIT, NO_REPLICAS, READ_ONLY, StoreState},
 };
 use keyspace::{
     Arguments, CommandError, OwnedArguments, Protocol, ReplyWriter,
@@ -179,6 +179,7 @@ fn check_slot(
         Redirect::Stale | Redirect::ReplicaRead => "ERR Script ran on a store that is no master",
         Redirect::NoReplica => NO_REPLICAS,
         Redirect::NoCommit => NO_COMMIT,
+        Redirect::AwaitsReplica => AWAITS_REPLICA,
         // A client that repeats the script would repeat its writes.
         Redirect::Moving if has_written => "ERR Script attempted to access a slot that is moving",
         Redirect::Moving => "TRYAGAIN Script attempted to access a slot that is moving",

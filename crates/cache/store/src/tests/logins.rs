@@ -34,6 +34,12 @@ fn login_at_starting_node_is_answered_with_loading() {
 }
 
 #[test]
+fn login_that_was_not_checked_is_answered_with_loading() {
+    let reply = reply_to_login(AccountReply::Failed("the node is busy".to_owned()));
+    assert_eq!(reply, "-LOADING the password cannot be checked: the node is busy\r\n");
+}
+
+#[test]
 fn failed_hello_changes_neither_protocol_nor_name() {
     let mut store = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
     let client = store.connect("127.0.0.1:50000", "127.0.0.1:7010");

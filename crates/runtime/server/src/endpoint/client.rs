@@ -130,7 +130,8 @@ impl Endpoint {
                 }
                 Route::Reject => {
                     self.host.counters.reject(limits::PRIMARY_WAIT);
-                    return Err(format!("-MASTERDOWN {}\r\n", self.problem()).into_bytes());
+                    // Libraries retry after `LOADING`. Other errors can end a worker for good.
+                    return Err(format!("-LOADING {}\r\n", self.problem()).into_bytes());
                 }
             };
             let offered = tokio::select! {

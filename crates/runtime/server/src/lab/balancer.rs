@@ -18,7 +18,7 @@ use tokio::{
 };
 
 const NO_PRIMARY: &[u8] =
-    b"-MASTERDOWN No running node has the primary: see `trine lab faults` and `trine cache shards`\r\n";
+    b"-LOADING No running node has the primary: see `trine lab faults` and `trine cache shards`\r\n";
 
 /// An open port that leads Redis clients to the cache's primary.
 pub struct RedisBalancer {

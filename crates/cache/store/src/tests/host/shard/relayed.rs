@@ -4,7 +4,7 @@ use super::{FIRST, Machine, Mode, SECOND, SLOW, view};
 use crate::{Input, tests::first_epoch};
 use base::LogIndex;
 use keyspace::ClientId;
-use shards::{AssignedRole, Leading};
+use shards::{Acks, AssignedRole, Leading};
 
 impl Machine {
     fn relay(&mut self) -> Option<ClientId> {
@@ -96,4 +96,16 @@ fn draining_client_takes_no_element_after_its_close() {
     machine.step(Input::Ended(client));
     machine.assert_closed_silently(client);
     assert_eq!(machine.query("rpush list job\r\nllen list"), ":1 :1");
+}
+
+#[test]
+fn write_without_a_replica_is_answered_with_loading() {
+    let mut machine = Machine::member(Mode::Single, FIRST);
+    let alone = Leading { acks: Acks::Replica, has_replica: false, ..first_epoch() };
+    machine.order(view(Mode::Single, FIRST), AssignedRole::Lead(alone));
+    let client = machine.begin_relayed("ping");
+    for commands in ["brpop list 1", "eval \"redis.call('incr','b')\" 0", "multi\r\nincr b"] {
+        assert!(machine.ask(client, commands).contains("-LOADING"), "{commands}");
+        assert!(machine.query(commands).contains("-NOREPLICAS"), "{commands}");
+    }
 }

@@ -128,7 +128,7 @@ fn silent_primary_is_left_and_a_lone_node_turns_clients_away() {
     cluster.kill(replica);
     wait_until("the endpoint is down", || health(&cluster, spare) == Some(503));
     let reply = Connection::open(address(&cluster, spare)).ask("ping").expect("a reply");
-    assert!(reply.starts_with("-MASTERDOWN This node cannot reach a primary"), "{reply}");
+    assert!(reply.starts_with("-LOADING This node cannot reach a primary"), "{reply}");
     let ready = http::exchange(cluster.api(spare), "GET", "/readyz", "");
     assert_eq!(ready.map(|it| it.status), Some(200));
 }

@@ -10,8 +10,10 @@
 //! * **Liveness is up to the [`Router`].** The relaying node probes the primary in its map. The
 //!   answers decide whether new clients are connected, wait or are rejected, and when a silent
 //!   store's connections are given up.
+//! * **The probes are also heartbeats.** With [`Relays`], the primary's node gives up the clients
+//!   of a silent node. They would take list elements that nobody receives, or write late.
 
-use base::{Duration, Instant, NodeId};
+use base::{Duration, HybridTime, Instant, NodeId};
 use edge::CacheStatus;
 use shards::{Epoch, StoreName, View};
 use std::{
@@ -28,6 +30,11 @@ const FRESH_FOR: Duration = Duration::from_secs(1);
 /// Connections are kept for this long after a confirmation. In that time, a former primary delivers
 /// its last replies.
 const KEPT_FOR: Duration = Duration::from_secs(5);
+/// The primary keeps a node's clients for this long after its last request.
+const SILENCE_MAX: Duration = Duration::from_secs(4);
+// Once their own node has given up, clients write through another. Their old connections must be
+// closed by then.
+const _: () = assert!(SILENCE_MAX.as_millis() < KEPT_FOR.as_millis());
 
 /// One term of a store as the primary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -113,6 +120,43 @@ impl Router {
     }
 }
 
+/// A period in which one process of a relaying node was never silent. A client belongs to one
+/// contact, so a node that returns does not revive it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Contact {
+    node: NodeId,
+    generation: HybridTime,
+    began: Instant,
+}
+
+/// What the primary's node knows about the nodes that relay clients to it.
+#[derive(Debug, Default)]
+pub struct Relays {
+    /// The latest contact of each node, and its end unless another request arrives.
+    contacts: BTreeMap<NodeId, (Contact, Instant)>,
+}
+
+impl Relays {
+    /// Notes a probe or an offer. The `generation` of a node grows with each restart.
+    pub fn hear(&mut self, now: Instant, node: NodeId, generation: HybridTime) -> Contact {
+        self.contacts.retain(|_, (_, until)| now < *until);
+        let contact = match self.contacts.get(&node) {
+            Some((known, _)) if generation <= known.generation => *known,
+            _ => Contact { node, generation, began: now },
+        };
+        self.contacts.insert(node, (contact, now.after(SILENCE_MAX)));
+        contact
+    }
+
+    /// The time at which to ask again about the clients of `contact`. `None` if they must be closed
+    /// now, and none of their input may run.
+    #[must_use]
+    pub fn keeps_until(&self, now: Instant, contact: Contact) -> Option<Instant> {
+        let (latest, until) = *self.contacts.get(&contact.node)?;
+        (latest == contact && now < until).then_some(until)
+    }
+}
+
 /// Answers a probe from the last status of a store, so a slow command does not delay the answer.
 #[must_use]
 pub fn is_serving(status: &CacheStatus, now: Instant) -> bool {
@@ -190,6 +234,26 @@ mod tests {
     #[test]
     fn client_that_the_store_keeps_declining_is_rejected() {
         assert_eq!(router().route(at(20_000), at(10_000)), Route::Reject);
+    }
+
+    #[test]
+    fn silent_node_loses_its_clients_even_if_it_returns() {
+        let mut relays = Relays::default();
+        let [silent, alive] = [1, 2].map(|node| relays.hear(at(0), NodeId(node), HybridTime(1)));
+        relays.hear(at(3_000), NodeId(2), HybridTime(1));
+        assert_eq!(relays.keeps_until(at(3_999), silent), Some(at(4_000)));
+        assert_eq!(relays.keeps_until(at(4_000), silent), None);
+        let returned = relays.hear(at(4_000), NodeId(1), HybridTime(1));
+        let ends = [silent, alive, returned].map(|it| relays.keeps_until(at(4_000), it));
+        assert_eq!(ends, [None, Some(at(7_000)), Some(at(8_000))]);
+    }
+
+    #[test]
+    fn restarted_node_loses_its_former_clients() {
+        let mut relays = Relays::default();
+        let former = relays.hear(at(0), NodeId(1), HybridTime(1));
+        relays.hear(at(1_000), NodeId(1), HybridTime(2));
+        assert_eq!(relays.keeps_until(at(1_000), former), None);
     }
 
     #[test]

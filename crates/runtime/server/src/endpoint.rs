@@ -12,9 +12,11 @@
 mod client;
 mod gate;
 mod pump;
+mod upstream;
 
 pub(crate) use gate::{Addresses, Declined, Gate};
 pub(crate) use pump::Duplex;
+pub(crate) use upstream::Upstream;
 
 use crate::{
     accept::{ACCEPT_BACKOFF, FailureLog},
@@ -206,12 +208,8 @@ impl Endpoint {
         connection.insert(gate).probe().await
     }
 
-    /// Offers a client to a store. Returns the connection on which the store expects its commands.
-    async fn offer(
-        &self,
-        store: StoreName,
-        addresses: Addresses,
-    ) -> Result<Box<dyn Duplex>, Declined> {
+    /// Offers a client to a store.
+    async fn offer(&self, store: StoreName, addresses: Addresses) -> Result<Upstream, Declined> {
         let _turn = self.offers.acquire().await;
         if store.node == self.host.id() {
             return self.peers.gate.open(store, addresses).await;

@@ -40,6 +40,8 @@ pub const PRIMARY_WAIT: Limit = Limit::new("primary_wait");
 /// Time for which the primary endpoint keeps a connection to a store that does not confirm its
 /// role.
 pub const PRIMARY_SILENCE: Limit = Limit::new("primary_silence");
+/// Time for which the primary keeps the relayed clients of a silent node.
+pub const RELAY_SILENCE: Limit = Limit::new("relay_silence");
 /// Time for a client of the primary endpoint to accept more of its replies.
 pub const RELAY_STALL: Limit = Limit::new("relay_stall");
 /// Bytes of a frame between nodes.

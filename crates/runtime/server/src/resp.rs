@@ -32,6 +32,7 @@ pub(crate) use task::{CacheState, CacheTask, StoreAccess};
 
 use crate::{Auth, Plaintext, Settings, endpoint::Addresses, platform::LocalStream};
 use edge::{CacheReply, CacheRequest};
+use keyspace::ClientId;
 use std::{
     net::SocketAddr,
     sync::{Arc, mpsc},
@@ -76,7 +77,9 @@ pub(crate) enum Mail {
     Store(shards::StoreName, SocketAddr, LocalStream),
     /// A client of the primary endpoint. The store confirms that it accepts the client, or drops
     /// the sender.
-    Relayed(Addresses, LocalStream, tokio::sync::oneshot::Sender<()>),
+    Relayed(Addresses, LocalStream, tokio::sync::oneshot::Sender<ClientId>),
+    /// Close the connection of such a client, without reading the rest of its input.
+    Reset(ClientId),
     /// Close all connections and end the thread.
     Stop,
 }

@@ -1,6 +1,6 @@
 //! One client of the primary endpoint, on the node that it has connected to.
 
-use super::{Addresses, Declined, Duplex, Endpoint, pump};
+use super::{Addresses, Declined, Duplex, Endpoint, Upstream, pump};
 use crate::{
     Plaintext, limits,
     resp::{NEEDS_TLS, TLS_HANDSHAKE, TOO_MANY_CLIENTS},
@@ -18,9 +18,9 @@ use store::{
 use tokio::{net::TcpStream, time::sleep};
 
 /// A store that has accepted the client.
-struct Upstream {
+struct Primary {
     target: Target,
-    stream: Box<dyn Duplex>,
+    upstream: Upstream,
 }
 
 impl Endpoint {
@@ -52,12 +52,12 @@ impl Endpoint {
             () = &mut must_leave => None,
             connected = Box::pin(self.connect(socket, addresses, plaintext)) => connected,
         };
-        let Some((client, upstream)) = connected else { return };
-        tokio::select! {
-            biased;
-            () = self.peers.gate.relay(client, upstream.stream, must_leave) => {}
-            () = self.given_up(upstream.target) => self.host.counters.reject(limits::PRIMARY_SILENCE),
-        }
+        let Some((client, Primary { target, upstream })) = connected else { return };
+        let keeps_until = |now| self.router.borrow().keeps_until(now, target);
+        self.peers
+            .gate
+            .relay(client, upstream, must_leave, keeps_until, limits::PRIMARY_SILENCE)
+            .await;
     }
 
     /// Returns both ends of the relay, or turns the client away.
@@ -66,7 +66,7 @@ impl Endpoint {
         socket: TcpStream,
         addresses: Addresses,
         plaintext: Plaintext,
-    ) -> Option<(Box<dyn Duplex>, Upstream)> {
+    ) -> Option<(Box<dyn Duplex>, Primary)> {
         let needs_login = self.needs_login(addresses.remote.ip());
         let client = tokio::select! {
             biased;
@@ -74,7 +74,7 @@ impl Endpoint {
             () = sleep(LOGIN_TIMEOUT), if needs_login => return None,
         };
         match self.find_primary(addresses).await {
-            Ok(upstream) => Some((client, upstream)),
+            Ok(primary) => Some((client, primary)),
             Err(error) => {
                 pump::close(client, &error).await;
                 None
@@ -107,13 +107,13 @@ impl Endpoint {
         if plaintext.accepts(from) {
             return Some(Box::new(socket));
         }
-        pump::close(Box::new(socket), NEEDS_TLS).await;
+        pump::close(socket, NEEDS_TLS).await;
         None
     }
 
     /// Offers the client until a store accepts it, or returns its error reply. No command has been
     /// read yet, so it is safe to abandon or repeat an offer.
-    async fn find_primary(&self, addresses: Addresses) -> Result<Upstream, Vec<u8>> {
+    async fn find_primary(&self, addresses: Addresses) -> Result<Primary, Vec<u8>> {
         let arrived = self.clock.instant();
         let mut router = self.router.subscribe();
         loop {
@@ -140,7 +140,7 @@ impl Endpoint {
                 () = rerouted => continue,
             };
             match offered {
-                Ok(stream) => return Ok(Upstream { target, stream }),
+                Ok(upstream) => return Ok(Primary { target, upstream }),
                 Err(Declined::Full) => return Err(TOO_MANY_CLIENTS.to_vec()),
                 Err(declined) => self.note_obstacle(&declined.to_string()),
             }
@@ -155,15 +155,6 @@ impl Endpoint {
             biased;
             () = self.peers.gate.closing() => {}
             _ = settings.wait_for(|it| it.plaintext != admitted) => {}
-        }
-    }
-
-    /// Completes when the router no longer keeps the connections to `target`.
-    async fn given_up(&self, target: Target) {
-        loop {
-            let now = self.clock.instant();
-            let Some(until) = self.router.borrow().keeps_until(now, target) else { return };
-            sleep(until.since(now)).await;
         }
     }
 }

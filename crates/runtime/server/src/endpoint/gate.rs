@@ -1,7 +1,7 @@
 //! The way of relayed clients into this node's stores. Every node has one, even without an endpoint
 //! of its own.
 
-use super::{Duplex, pump};
+use super::{Duplex, Upstream, pump};
 use crate::{
     accept::{ConnectionPermit, ConnectionPermits},
     clock::Clock,
@@ -13,14 +13,23 @@ use crate::{
     phase::Phase,
     resp::Mail,
 };
+use base::{Instant, Limit};
 use host::Host;
+use membership::Introduction;
 use shards::StoreName;
 use std::{
+    future::poll_fn,
     net::{IpAddr, SocketAddr},
-    sync::Arc,
+    pin::pin,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    task::{Poll, ready},
     time::Duration,
 };
-use tokio::sync::{oneshot, watch};
+use store::endpoint::{Contact, Relays};
+use tokio::{
+    sync::{oneshot, watch},
+    time::sleep,
+};
 
 /// A relayed client needs a TCP socket and a socket pair, and the connection limit exists to save
 /// file descriptors.
@@ -54,6 +63,7 @@ pub(crate) struct Gate {
     clock: Clock,
     stores: Arc<LocalStores>,
     permits: Arc<ConnectionPermits>,
+    relays: Mutex<Relays>,
     /// Whether the node shuts down. Each running relay holds a receiver, so the sender also knows
     /// when all have ended.
     is_closing: watch::Sender<bool>,
@@ -66,7 +76,14 @@ impl Gate {
         stores: Arc<LocalStores>,
         permits: Arc<ConnectionPermits>,
     ) -> Self {
-        Self { host, clock, stores, permits, is_closing: watch::Sender::new(false) }
+        Self {
+            host,
+            clock,
+            stores,
+            permits,
+            relays: Mutex::default(),
+            is_closing: watch::Sender::new(false),
+        }
     }
 
     /// Counts a client against the connection limits of this node.
@@ -90,7 +107,7 @@ impl Gate {
         &self,
         store: StoreName,
         addresses: Addresses,
-    ) -> Result<Box<dyn Duplex>, Declined> {
+    ) -> Result<Upstream, Declined> {
         // Otherwise sockets would pile up in the mailbox of a store that hangs.
         self.probe(store)?;
         if *self.is_closing.borrow() {
@@ -100,21 +117,72 @@ impl Gate {
         let (near, far) = socket_pair().map_err(|_| Declined::Full)?;
         let (accept, accepted) = oneshot::channel();
         mailbox.send(Mail::Relayed(addresses, far, accept));
-        accepted.await.map_err(|_| Declined::NotServing)?;
-        Ok(Box::new(near))
+        let client = accepted.await.map_err(|_| Declined::NotServing)?;
+        Ok(Upstream::Store { socket: near, mailbox, client })
     }
 
-    /// Runs [`pump::run`]. A graceful shutdown waits for it.
-    pub(crate) async fn relay(
+    /// Notes a request of another node's endpoint.
+    pub(crate) fn hear(&self, peer: &Introduction) -> Contact {
+        self.relays().hear(self.clock.instant(), peer.node, peer.generation)
+    }
+
+    fn relays(&self) -> MutexGuard<'_, Relays> {
+        self.relays.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Relays a client of another node's endpoint, for as long as the contact lasts.
+    pub(crate) async fn relay_for_peer(
         &self,
         client: Box<dyn Duplex>,
-        store: Box<dyn Duplex>,
+        store: Upstream,
+        contact: Contact,
+    ) {
+        let keeps_until = |now| self.relays().keeps_until(now, contact);
+        self.relay(client, store, self.closing(), keeps_until, limits::RELAY_SILENCE).await;
+    }
+
+    /// Runs [`pump::run`]. A graceful shutdown waits for it. Gives up once `keeps_until` returns
+    /// `None`, and counts that under `silence`.
+    pub(super) async fn relay(
+        &self,
+        mut client: Box<dyn Duplex>,
+        mut store: Upstream,
         must_leave: impl Future<Output = ()>,
+        keeps_until: impl Fn(Instant) -> Option<Instant>,
+        silence: Limit,
     ) {
         let _running = self.is_closing.subscribe();
-        if pump::run(client, store, must_leave, STALL_TIMEOUT).await.is_err() {
-            self.host.counters.reject(limits::RELAY_STALL);
+        let pump = pump::run(&mut client, store.stream(), must_leave, STALL_TIMEOUT);
+        let ended = tokio::select! {
+            biased;
+            () = self.expired(keeps_until) => Err(silence),
+            ended = pump => ended.map_err(|_| limits::RELAY_STALL),
+        };
+        match ended {
+            Ok(()) => {
+                drop(store);
+                pump::close(client, &[]).await;
+            }
+            Err(limit) => {
+                store.reset();
+                self.host.counters.reject(limit);
+            }
         }
+    }
+
+    /// Completes when `keeps_until` returns `None`. It asks on every poll, because after a pause of
+    /// this process, late input can wake the task before its timer does.
+    async fn expired(&self, keeps_until: impl Fn(Instant) -> Option<Instant>) {
+        let mut timer = pin!(sleep(Duration::ZERO));
+        poll_fn(move |context| {
+            loop {
+                let now = self.clock.instant();
+                let Some(until) = keeps_until(now) else { return Poll::Ready(()) };
+                ready!(timer.as_mut().poll(context));
+                timer.set(sleep(until.since(now)));
+            }
+        })
+        .await;
     }
 
     /// Completes when the node shuts down.

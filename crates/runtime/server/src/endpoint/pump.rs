@@ -26,20 +26,18 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
 /// If the client has accepted no replies for `stall_timeout`. The store's own limits cannot end
 /// such a connection, because its close waits behind those replies.
 pub(super) async fn run(
-    mut client: Box<dyn Duplex>,
-    store: Box<dyn Duplex>,
+    client: impl Duplex,
+    store: impl Duplex,
     must_leave: impl Future<Output = ()>,
     stall_timeout: Duration,
 ) -> Result<(), Elapsed> {
-    let (from_client, to_client) = io::split(&mut client);
+    let (from_client, to_client) = io::split(client);
     let (from_store, to_store) = io::split(store);
     tokio::select! {
         biased;
-        ended = pass_replies(from_store, to_client, stall_timeout) => ended?,
+        ended = pass_replies(from_store, to_client, stall_timeout) => ended,
         never = pass_commands(from_client, to_store, must_leave) => match never {},
     }
-    close(client, &[]).await;
-    Ok(())
 }
 
 async fn pass_commands(
@@ -92,7 +90,7 @@ async fn send(sink: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> io::Result<
 
 /// Closes a connection after `last_reply`. Unread commands would turn the close into a reset, which
 /// destroys replies in transit.
-pub(super) async fn close(mut client: Box<dyn Duplex>, last_reply: &[u8]) {
+pub(super) async fn close(mut client: impl Duplex, last_reply: &[u8]) {
     let linger = async {
         client.write_all(last_reply).await?;
         client.shutdown().await?;
@@ -112,7 +110,7 @@ mod tests {
     ) -> (DuplexStream, DuplexStream, JoinHandle<Result<(), Elapsed>>) {
         let (client, front) = io::duplex(4);
         let (back, store) = io::duplex(64);
-        let relay = run(Box::new(front), Box::new(back), must_leave, Duration::from_secs(10));
+        let relay = run(front, back, must_leave, Duration::from_secs(10));
         (client, store, tokio::spawn(relay))
     }
 

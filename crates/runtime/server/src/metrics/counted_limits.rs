@@ -56,6 +56,7 @@ pub(crate) const COUNTED_LIMITS: &[Limit] = &[
     crate::limits::STORE_CONNECTIONS,
     crate::limits::PRIMARY_WAIT,
     crate::limits::PRIMARY_SILENCE,
+    crate::limits::RELAY_SILENCE,
     crate::limits::RELAY_STALL,
     host::limits::CACHE_PUBLISHED,
     store::limits::SCRIPT_TIME,

@@ -21,14 +21,15 @@ use super::{
 };
 use crate::{
     accept::ConnectionPermit,
-    endpoint::{Addresses, Declined, Duplex},
+    endpoint::{Addresses, Declined, Duplex, Upstream},
 };
 use base::NodeId;
 use membership::Introduction;
 use shards::StoreName;
 use std::{net::IpAddr, time::Duration};
 use store::endpoint::client_address;
-use tokio::time::timeout;
+use tokio::{net::TcpStream, time::timeout};
+use tokio_rustls::TlsStream;
 
 const SERVING: u8 = 0;
 const NOT_SERVING: u8 = 1;
@@ -62,7 +63,7 @@ impl Request {
 
 /// The dialer's end.
 pub(crate) struct RemoteGate {
-    stream: Box<dyn Duplex>,
+    stream: Box<TlsStream<TcpStream>>,
     store: StoreName,
     answer_timeout: Duration,
 }
@@ -89,9 +90,9 @@ impl RemoteGate {
     }
 
     /// Offers a client to the store.
-    pub(crate) async fn open(mut self, client: Addresses) -> Result<Box<dyn Duplex>, Declined> {
+    pub(crate) async fn open(mut self, client: Addresses) -> Result<Upstream, Declined> {
         self.ask(Some(client)).await?;
-        Ok(self.stream)
+        Ok(Upstream::Peer(self.stream))
     }
 
     async fn ask(&mut self, client: Option<Addresses>) -> Result<(), Declined> {
@@ -112,7 +113,7 @@ impl RemoteGate {
 
 /// A client that a store of this node has accepted.
 struct Accepted {
-    store: Box<dyn Duplex>,
+    store: Upstream,
     permit: ConnectionPermit,
 }
 
@@ -124,8 +125,9 @@ pub(super) async fn serve(peers: &PeerContext, mut stream: Box<dyn Duplex>, from
     while peers.host.links.admit(peers.clock.now(), &peer).is_ok() {
         let answered = timeout(peers.handshake_timeout, answer(peers, &mut stream, from)).await;
         let Ok(Ok(accepted)) = answered else { return };
+        let contact = peers.gate.hear(&peer);
         if let Some(Accepted { store, permit }) = accepted {
-            peers.gate.relay(stream, store, peers.gate.closing()).await;
+            peers.gate.relay_for_peer(stream, store, contact).await;
             return drop(permit);
         }
     }

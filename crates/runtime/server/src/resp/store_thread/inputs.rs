@@ -41,9 +41,10 @@ impl Loop {
                     if let Some(client) = self.store.connect_relayed(self.now, &remote, &local) {
                         self.open_local(client, socket);
                         // If the relay has given up, the socket reports its end.
-                        let _ = accept.send(());
+                        let _ = accept.send(client);
                     }
                 }
+                Ok(Mail::Reset(client)) => self.close(client),
                 Ok(Mail::Input(input)) => self.step(input),
                 Ok(Mail::Settings(settings)) => self.apply(settings),
                 Ok(Mail::Request(request, receiver)) => {

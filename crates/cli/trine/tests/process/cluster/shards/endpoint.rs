@@ -184,3 +184,40 @@ fn client_may_read_its_replies_late() {
         }
     }
 }
+
+#[test]
+fn client_of_a_silent_node_takes_no_job_and_writes_nothing_late() {
+    let cluster = started(FLAGS);
+    let [primary, _, spare] = roles(&cluster);
+    let mut worker = open(&cluster, spare);
+    assert_eq!(worker.ask("ping\r\nbrpop jobs 0").as_deref(), Some("+PONG"));
+    cluster.signal(spare, "STOP");
+    worker.send("set counter 100");
+    wait_until("the primary closes the worker", || {
+        let mut observer = open(&cluster, primary);
+        observer.ask("info clients");
+        std::iter::from_fn(|| observer.receive()).find(|it| it.starts_with("blocked_clients"))
+            == Some("blocked_clients:0".to_owned())
+    });
+    assert_eq!(open(&cluster, primary).ask("lpush jobs one").as_deref(), Some(":1"));
+    cluster.signal(spare, "CONT");
+    assert_eq!(worker.receive(), None);
+    assert_eq!(open(&cluster, spare).ask("llen jobs").as_deref(), Some(":1"));
+    assert_eq!(open(&cluster, spare).ask("exists counter").as_deref(), Some(":0"));
+}
+
+#[test]
+fn closed_pipeline_runs_to_its_end() {
+    const INCREMENTS: usize = 20_000;
+    let cluster = started(FLAGS);
+    for node in 0..3 {
+        let mut observer = open(&cluster, node);
+        let pipeline = format!("incr n{node}\r\n").repeat(INCREMENTS);
+        let mut client = connect(address(&cluster, node));
+        write!(client, "client reply off\r\n{pipeline}").expect("sent");
+        drop(client);
+        wait_until("all commands have run", || {
+            observer.ask(&format!("incrby n{node} 0")) == Some(format!(":{INCREMENTS}"))
+        });
+    }
+}

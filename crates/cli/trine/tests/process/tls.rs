@@ -76,11 +76,16 @@ fn command_line_remembers_authority_of_login() {
 }
 
 #[test]
-fn primary_endpoint_follows_the_tls_rules() {
-    let (server, _) = start(
-        "--tls-plaintext refuse --cache-cluster single --cache-replicas 1 \
+fn primary_endpoint_requires_tls_even_on_loopback() {
+    assert_endpoint_requires_tls("refuse");
+    assert_endpoint_requires_tls("local");
+}
+
+fn assert_endpoint_requires_tls(plaintext: &str) {
+    let (server, _) = start(&format!(
+        "--tls-plaintext {plaintext} --cache-cluster single --cache-replicas 1 \
          --listen-redis 127.0.0.1:0 --listen-redis-primary 127.0.0.1:0",
-    );
+    ));
     wait_until("the endpoint is up", || server.request("GET", "/primaryz", "").status == 200);
     let endpoint = server.addresses("primary")[0];
     assert!(Connection::open(endpoint).ask("ping").is_some_and(|it| it.contains("only TLS")));

@@ -88,7 +88,8 @@ impl Endpoint {
         settings.store.login && !networks.iter().any(|it| it.contains(from.to_canonical()))
     }
 
-    /// Applies the TLS rules of a store's own port.
+    /// Unlike on other ports, loopback is not exempt from TLS: a load balancer on this machine
+    /// would pass that exemption on to everybody.
     async fn negotiate_tls(
         &self,
         socket: TcpStream,
@@ -104,7 +105,7 @@ impl Endpoint {
                 stream.inspect_err(|error| tls.record_failure(from, error)).ok()?,
             ));
         }
-        if plaintext.accepts(from) {
+        if plaintext == Plaintext::Allow {
             return Some(Box::new(socket));
         }
         pump::close(socket, NEEDS_TLS).await;

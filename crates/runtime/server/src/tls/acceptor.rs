@@ -36,7 +36,7 @@ pub struct TlsSettings {
 pub enum Plaintext {
     /// All clients.
     Allow,
-    /// Clients on this machine.
+    /// Clients on this machine, except on the port of --listen-redis-primary.
     Local,
     /// No clients, except for health probes and on the port of --listen-metrics.
     Refuse,

@@ -22,7 +22,10 @@ const LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// Limits the open connections of all listeners, in total and per client address.
 pub(crate) struct ConnectionPermits {
     total: Arc<Semaphore>,
-    pub(crate) total_max: usize,
+    /// The part of the total that Redis clients may use. Their pools must not crowd out the clients
+    /// of the registry and the config center.
+    cache: Arc<Semaphore>,
+    pub(crate) cache_max: usize,
     /// Maximum per client address; 0 means unlimited.
     per_address_max: usize,
     counts: Arc<Mutex<AddressCounts>>,
@@ -32,7 +35,8 @@ type AddressCounts = BTreeMap<IpAddr, usize>;
 
 /// Permit of one connection, released when it is dropped.
 pub(crate) struct ConnectionPermit {
-    _permit: OwnedSemaphorePermit,
+    _total: OwnedSemaphorePermit,
+    _cache: Option<OwnedSemaphorePermit>,
     /// Client address under which the connection is counted. `None` without a limit per address.
     address: Option<IpAddr>,
     counts: Arc<Mutex<AddressCounts>>,
@@ -40,31 +44,52 @@ pub(crate) struct ConnectionPermit {
 
 impl ConnectionPermits {
     pub(crate) fn new(limits: &Limits) -> Arc<Self> {
-        let total_max = limits.connections_max;
-        let total = Arc::new(Semaphore::new(total_max));
-        let per_address_max = limits.connections_per_address_max;
-        Arc::new(Self { total, total_max, per_address_max, counts: Arc::default() })
+        let cache_max = limits.connections_max - limits.connections_max / 4;
+        Arc::new(Self {
+            total: Arc::new(Semaphore::new(limits.connections_max)),
+            cache: Arc::new(Semaphore::new(cache_max)),
+            cache_max,
+            per_address_max: limits.connections_per_address_max,
+            counts: Arc::default(),
+        })
     }
 
     /// Takes a permit for a client address, or returns the limit that prevents it.
     pub(crate) fn acquire(&self, address: IpAddr) -> Result<ConnectionPermit, Limit> {
-        self.acquire_many(address, 1)
+        self.assign(self.reserve(1, None)?, address)
     }
 
-    /// Like [`Self::acquire`], for a client that needs several file descriptors. Each counts
-    /// against the total.
-    pub(crate) fn acquire_many(
+    /// Like [`Self::acquire`], for a client of a store's own port.
+    pub(crate) fn acquire_for_cache(&self, address: IpAddr) -> Result<ConnectionPermit, Limit> {
+        self.assign(self.reserve_for_cache(1)?, address)
+    }
+
+    /// Takes a permit for the file descriptors of a Redis client. [`Self::assign`] must follow.
+    pub(crate) fn reserve_for_cache(&self, descriptors: u32) -> Result<ConnectionPermit, Limit> {
+        self.reserve(descriptors, Some(take(&self.cache, descriptors)?))
+    }
+
+    fn reserve(
         &self,
-        address: IpAddr,
         descriptors: u32,
+        cache: Option<OwnedSemaphorePermit>,
     ) -> Result<ConnectionPermit, Limit> {
-        let total = self
-            .total
-            .clone()
-            .try_acquire_many_owned(descriptors)
-            .map_err(|_| limits::CONNECTIONS)?;
-        let counts = self.counts.clone();
-        let mut permit = ConnectionPermit { _permit: total, address: None, counts };
+        let total = take(&self.total, descriptors)?;
+        Ok(ConnectionPermit {
+            _total: total,
+            _cache: cache,
+            address: None,
+            counts: self.counts.clone(),
+        })
+    }
+
+    /// Counts a reserved permit against the limit of its client's address.
+    pub(crate) fn assign(
+        &self,
+        mut permit: ConnectionPermit,
+        address: IpAddr,
+    ) -> Result<ConnectionPermit, Limit> {
+        assert!(permit.address.is_none(), "a permit is assigned once");
         if self.per_address_max > 0 {
             let address = address.to_canonical();
             let mut counts = lock(&self.counts);
@@ -77,6 +102,10 @@ impl ConnectionPermits {
         }
         Ok(permit)
     }
+}
+
+fn take(from: &Arc<Semaphore>, descriptors: u32) -> Result<OwnedSemaphorePermit, Limit> {
+    from.clone().try_acquire_many_owned(descriptors).map_err(|_| limits::CONNECTIONS)
 }
 
 impl Drop for ConnectionPermit {

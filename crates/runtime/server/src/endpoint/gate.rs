@@ -88,10 +88,26 @@ impl Gate {
 
     /// Counts a client against the connection limits of this node.
     pub(crate) fn permit(&self, client: IpAddr) -> Result<ConnectionPermit, Declined> {
-        self.permits.acquire_many(client, DESCRIPTORS).map_err(|limit| {
-            self.host.counters.reject(limit);
-            Declined::Full
-        })
+        self.assign(self.reserve()?, client)
+    }
+
+    /// The part of [`Self::permit`] that does not need the client's address.
+    pub(super) fn reserve(&self) -> Result<ConnectionPermit, Declined> {
+        self.permits.reserve_for_cache(DESCRIPTORS).map_err(|limit| self.full(limit))
+    }
+
+    /// The rest of [`Self::permit`].
+    pub(super) fn assign(
+        &self,
+        permit: ConnectionPermit,
+        client: IpAddr,
+    ) -> Result<ConnectionPermit, Declined> {
+        self.permits.assign(permit, client).map_err(|limit| self.full(limit))
+    }
+
+    fn full(&self, limit: Limit) -> Declined {
+        self.host.counters.reject(limit);
+        Declined::Full
     }
 
     /// Checks that a store runs on this node, and serves as the primary.

@@ -384,7 +384,7 @@ fn create_store(context: &mut StoreContext) -> Option<StoreHost> {
     let config_directory = context.files.as_ref().map(open).transpose().ok()?;
     let files =
         config_directory.clone().zip(context.files.as_ref().and_then(|it| it.persist.policy()));
-    let (clock, connections_max) = (context.clock, context.permits.total_max);
+    let (clock, connections_max) = (context.clock, context.permits.cache_max);
     let bus = context.cluster.clone().map(|bus| Membership::Bus(bus, context.name));
     let of_name = if context.is_single { Membership::Single } else { Membership::Shards };
     let node = context.node.as_ref().map(|_| of_name(context.name));

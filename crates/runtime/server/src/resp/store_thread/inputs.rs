@@ -122,7 +122,7 @@ impl Loop {
         }
         loop {
             match self.listener.accept() {
-                Ok((socket, remote)) => match self.context.permits.acquire(remote.ip()) {
+                Ok((socket, remote)) => match self.context.permits.acquire_for_cache(remote.ip()) {
                     Ok(permit) => self.open(socket, remote, permit),
                     Err(limit) => {
                         self.context.host.counters.reject(limit);

@@ -102,7 +102,7 @@ async fn invalid_redis_requests_end_only_their_connection() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn surplus_redis_clients_get_an_error() {
-    let limits = Limits { connections_max: 4, ..Limits::default() };
+    let limits = Limits { connections_max: 5, ..Limits::default() };
     let target = Target::with_settings(Settings { limits, ..settings() }).await;
     let address = target.running.redis().expect("open");
     let mut open = Vec::new();

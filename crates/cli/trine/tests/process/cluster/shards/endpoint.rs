@@ -221,3 +221,22 @@ fn closed_pipeline_runs_to_its_end() {
         });
     }
 }
+
+#[test]
+fn cache_clients_leave_connections_for_the_other_planes() {
+    let cluster = started(format!("{FLAGS} --limits-connections 60").leak());
+    let [primary, _, spare] = roles(&cluster);
+    let mut clients = vec![open(&cluster, spare)];
+    for address in [address(&cluster, spare), cluster.stores()[primary]] {
+        clients.extend(std::iter::from_fn(|| {
+            let mut client = Connection::open(address);
+            (client.ask("ping")? == "+PONG").then_some(client)
+        }));
+    }
+    for node in [primary, spare] {
+        let read =
+            http::exchange(cluster.api(node), "GET", "/nacos/v1/cs/configs?dataId=a&group=g", "");
+        assert_eq!(read.map(|it| it.status), Some(404));
+    }
+    assert_eq!(clients.len(), 15, "three descriptors each, of 45");
+}

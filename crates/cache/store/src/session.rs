@@ -20,6 +20,10 @@ use keyspace::{
 use lua::Input;
 use std::{collections::VecDeque, fmt, mem, sync::Arc};
 
+/// Commands that a client of the primary endpoint may send without a login. Their replies fit into
+/// a socket's buffer. Behind more unread replies, the relay would not see the connection close.
+const COMMANDS_BEFORE_LOGIN_MAX: u8 = 16;
+
 /// Commands between `MULTI` and `EXEC`.
 #[derive(Debug, Default)]
 pub(crate) struct Transaction {
@@ -157,6 +161,8 @@ pub(crate) struct Session {
     /// The store at the other end, if its node has proved that it belongs to the cluster.
     pub store: Option<shards::StoreName>,
     pub relayed: Relayed,
+    /// Counted only for relayed clients.
+    pub commands_before_login: u8,
     /// Whether the connection has ended while its script was running.
     pub is_disconnected: bool,
     closing: bool,
@@ -198,6 +204,7 @@ impl Session {
             is_monitor: false,
             store: None,
             relayed: Relayed::No,
+            commands_before_login: 0,
             is_disconnected: false,
             closing: false,
             asking: Asking::default(),
@@ -337,6 +344,7 @@ impl Session {
             self.close();
             return Ok(());
         }
+        self.limit_commands_before_login()?;
         self.asking = if self.asking == Asking::Next { Asking::Present } else { Asking::No };
         let command = self.admit(args).map_err(|error| self.reject(args, error, state))?;
         if let Err(redirect) = self.check_slot(command, args, state) {
@@ -363,6 +371,18 @@ impl Session {
         {
             tracking.has_exception = false;
         }
+        Ok(())
+    }
+
+    fn limit_commands_before_login(&mut self) -> Result<(), CommandError> {
+        if self.user.is_some() || self.relayed == Relayed::No {
+            return Ok(());
+        }
+        if self.commands_before_login == COMMANDS_BEFORE_LOGIN_MAX {
+            self.close();
+            return Err("NOAUTH too many commands without a login: send AUTH first".into());
+        }
+        self.commands_before_login += 1;
         Ok(())
     }
 

@@ -129,6 +129,7 @@ impl Session {
                 state.audit.record_login(self, &user);
                 self.user = Some(user);
                 self.logged_in_at = revision;
+                self.commands_before_login = 0;
                 if let Some(Waits::Hello(greeting)) = waits {
                     greeting.accept(self, state, &mut reply);
                 } else {

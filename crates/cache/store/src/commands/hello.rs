@@ -33,7 +33,7 @@ fn hello(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             name = Some(next + 1);
             next += 2;
         } else {
-            let option = context.text(next);
+            let option = super::shown(&context.args[next]);
             return Err(CommandError::Other(
                 format!("ERR Syntax error in HELLO option '{option}'").into(),
             ));

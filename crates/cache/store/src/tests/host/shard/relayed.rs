@@ -1,7 +1,7 @@
 //! Clients of the primary endpoint see a primary, or a closed connection.
 
 use super::{FIRST, Machine, Mode, SECOND, SLOW, view};
-use crate::{Input, tests::first_epoch};
+use crate::{Input, Settings, Setup, tests::first_epoch};
 use base::LogIndex;
 use keyspace::ClientId;
 use shards::{Acks, AssignedRole, Leading};
@@ -107,5 +107,17 @@ fn write_without_a_replica_is_answered_with_loading() {
     for commands in ["brpop list 1", "eval \"redis.call('incr','b')\" 0", "multi\r\nincr b"] {
         assert!(machine.ask(client, commands).contains("-LOADING"), "{commands}");
         assert!(machine.query(commands).contains("-NOREPLICAS"), "{commands}");
+    }
+}
+
+#[test]
+fn replies_before_a_login_fit_into_a_socket_buffer() {
+    let mut machine = Machine::member(Mode::Single, FIRST);
+    machine.step(Input::Settings(Settings { login: true, ..Setup::default().settings }));
+    let long = "x".repeat(2_000);
+    for command in ["reset", "get a", &format!("hello 3 {long}"), &format!("{long} {long}")] {
+        let client = machine.relay().expect("it serves");
+        let replies = [command; 20].map(|it| machine.ask(client, it)).concat();
+        assert!(replies.contains("send AUTH first closed") && replies.len() < 8_192, "{replies}");
     }
 }

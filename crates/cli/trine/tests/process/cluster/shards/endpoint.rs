@@ -240,3 +240,17 @@ fn cache_clients_leave_connections_for_the_other_planes() {
     }
     assert_eq!(clients.len(), 15, "three descriptors each, of 45");
 }
+
+#[test]
+fn client_that_neither_logs_in_nor_reads_is_closed() {
+    let cluster =
+        Cluster::on_loopback(3).with_cache(FLAGS).with_login("Pa55-of-this-test-only").started();
+    // The error quotes the option.
+    let flood = format!("reset\r\nhello 3 {}\r\n", "x".repeat(10_000)).repeat(2_000);
+    for node in 0..3 {
+        drop(open(&cluster, node));
+        let mut stranger = connect(address(&cluster, node));
+        let _ = stranger.write_all(flood.as_bytes());
+        wait_until("the node closes its socket", || stranger.write_all(b"\r\n").is_err());
+    }
+}

@@ -194,7 +194,7 @@ groups:
       # Limits of the server's capacity. The others count faulty or idle clients.
       - alert: TrineRefusesRequests
         expr: >-
-          sum by (job, instance, limit) (rate(trine_rejected_total{job="trine", limit=~"connections|connections_per_address|bodies|calls|lane|writes_pending|push_bytes_all|output|udp_subscribers|config_quota|table_full"}[5m])) > 0
+          sum by (job, instance, limit) (rate(trine_rejected_total{job="trine", limit=~"connections|connections_per_address|proxy_header|bodies|calls|lane|writes_pending|push_bytes_all|output|udp_subscribers|config_quota|table_full"}[5m])) > 0
         for: 5m
         labels:
           severity: critical

@@ -163,9 +163,9 @@ pub fn is_serving(status: &CacheStatus, now: Instant) -> bool {
     status.slots > 0 && status.has_lease(now)
 }
 
-/// The address by which the primary knows a client of the node at `relay`. A loopback client of
-/// another machine must not pass for a local one. It gets that machine's address, as it would on a
-/// direct connection.
+/// The address by which the primary knows a client of the node or proxy at `relay`. A loopback
+/// client of another machine must not pass for a local one. It gets that machine's address, as it
+/// would on a direct connection.
 #[must_use]
 pub fn client_address(client: SocketAddr, relay: IpAddr) -> SocketAddr {
     let is_loopback = |ip: IpAddr| ip.to_canonical().is_loopback();

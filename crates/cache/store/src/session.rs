@@ -23,6 +23,9 @@ use std::{collections::VecDeque, fmt, mem, sync::Arc};
 /// Commands that a client of the primary endpoint may send without a login. Their replies fit into
 /// a socket's buffer. Behind more unread replies, the relay would not see the connection close.
 const COMMANDS_BEFORE_LOGIN_MAX: u8 = 16;
+/// Clients should retry, because this also happens while an operator enables the protocol.
+const UNEXPECTED_PROXY: &str =
+    "LOADING Unexpected PROXY header: disable it in the proxy, or change cache.proxy_protocol_from";
 
 /// Commands between `MULTI` and `EXEC`.
 #[derive(Debug, Default)]
@@ -343,6 +346,10 @@ impl Session {
         if is_http(args) {
             self.close();
             return Ok(());
+        }
+        if self.relayed == Relayed::Yes && is_proxy_header(args) {
+            self.close();
+            return Err(UNEXPECTED_PROXY.into());
         }
         self.limit_commands_before_login()?;
         self.asking = if self.asking == Asking::Next { Asking::Present } else { Asking::No };
@@ -693,6 +700,16 @@ impl Session {
 fn is_http(args: Arguments<'_>) -> bool {
     let first = &args[0];
     first.eq_ignore_ascii_case(b"post") || first.eq_ignore_ascii_case(b"host:")
+}
+
+/// Whether a line begins a header of the PROXY protocol. Version 2 begins with a null byte, which
+/// reads as an empty word. If the connection went on, its client would take the error for the reply
+/// to its first command.
+fn is_proxy_header(args: Arguments<'_>) -> bool {
+    matches!(
+        (&args[0], args.get(1)),
+        (b"PROXY", Some(b"TCP4" | b"TCP6" | b"UNKNOWN")) | (b"", None)
+    )
 }
 
 #[cfg(test)]

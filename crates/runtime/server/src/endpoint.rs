@@ -11,6 +11,7 @@
 
 mod client;
 mod gate;
+mod proxy;
 mod pump;
 mod upstream;
 

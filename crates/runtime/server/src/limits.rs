@@ -35,6 +35,8 @@ pub const PEER_HANDSHAKE_TIMEOUT: Limit = Limit::new("peer_handshake_timeout");
 pub const PEER_STALL: Limit = Limit::new("peer_stall");
 /// Connections from the stores of other nodes.
 pub const STORE_CONNECTIONS: Limit = Limit::new("store_connections");
+/// Time and bytes in which a proxy must send a valid PROXY header.
+pub const PROXY_HEADER: Limit = Limit::new("proxy_header");
 /// Time for which a client of the primary endpoint waits for a primary.
 pub const PRIMARY_WAIT: Limit = Limit::new("primary_wait");
 /// Time for which the primary endpoint keeps a connection to a store that does not confirm its

@@ -49,6 +49,8 @@ pub(crate) struct StoreSettings {
     pub(crate) store: store::Settings,
     /// Clients that may connect without TLS.
     pub(crate) plaintext: Plaintext,
+    /// Proxies that send a PROXY header to the primary endpoint.
+    pub(crate) proxies: Vec<base::Network>,
 }
 
 impl StoreSettings {
@@ -63,7 +65,11 @@ impl StoreSettings {
             login: settings.auth != Auth::Off,
             anonymous_from: settings.cache_anonymous_from.clone(),
         };
-        Self { store, plaintext: settings.tls_plaintext }
+        Self {
+            store,
+            plaintext: settings.tls_plaintext,
+            proxies: settings.cache_proxy_protocol_from.clone(),
+        }
     }
 }
 

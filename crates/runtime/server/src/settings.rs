@@ -149,6 +149,8 @@ pub struct Settings {
     pub cache_scripts: store::ScriptSettings,
     /// Networks whose clients use the cache without a login.
     pub cache_anonymous_from: Vec<base::Network>,
+    /// Networks whose connections to the primary endpoint begin with a PROXY header.
+    pub cache_proxy_protocol_from: Vec<base::Network>,
     /// Settings for the connection to other nodes.
     pub cluster: ClusterSettings,
     /// TLS for clients; `None` to accept only connections without TLS.
@@ -269,6 +271,7 @@ impl Settings {
             cache_memory,
             cache_scripts,
             cache_anonymous_from: cache::resolve_anonymous_from(&flags)?,
+            cache_proxy_protocol_from: cache::resolve_proxy_protocol_from(&flags)?,
             cluster,
             tls,
             tls_plaintext,
@@ -334,6 +337,7 @@ impl Settings {
             cache_memory: CacheMemory::default(),
             cache_scripts: store::ScriptSettings::default(),
             cache_anonymous_from: Vec::new(),
+            cache_proxy_protocol_from: Vec::new(),
             cluster: ClusterSettings::default(),
             tls: None,
             tls_plaintext: Plaintext::Allow,

@@ -1,19 +1,19 @@
 //! One client of the primary endpoint, on the node that it has connected to.
 
-use super::{Addresses, Declined, Duplex, Endpoint, Upstream, pump};
+use super::{Addresses, Declined, Duplex, Endpoint, Upstream, proxy, pump};
 use crate::{
     Plaintext, limits,
     resp::{NEEDS_TLS, TLS_HANDSHAKE, TOO_MANY_CLIENTS},
 };
 use std::{
-    io::Write,
+    io::{ErrorKind, Write},
     net::{IpAddr, SocketAddr},
     pin::pin,
     sync::Arc,
 };
 use store::{
     LOGIN_TIMEOUT,
-    endpoint::{PROBE_INTERVAL, Route, Target},
+    endpoint::{PROBE_INTERVAL, Route, Target, client_address},
 };
 use tokio::{net::TcpStream, time::sleep};
 
@@ -27,21 +27,47 @@ impl Endpoint {
     /// Returns the task that serves a new connection, unless it exceeds a limit.
     pub(super) fn admit(
         self: &Arc<Self>,
-        socket: TcpStream,
+        mut socket: TcpStream,
         remote: SocketAddr,
     ) -> Option<impl Future<Output = ()> + use<>> {
-        let Ok(permit) = self.peers.gate.permit(remote.ip()) else {
-            let _ = socket.into_std().and_then(|mut socket| socket.write_all(TOO_MANY_CLIENTS));
+        let Ok(permit) = self.peers.gate.reserve() else {
+            reject_surplus(socket);
             return None;
         };
-        let addresses = Addresses { remote, local: socket.local_addr().ok()? };
+        let local = socket.local_addr().ok()?;
         // Small replies must be sent immediately.
         let _ = socket.set_nodelay(true);
         let endpoint = self.clone();
         Some(async move {
-            endpoint.serve(socket, addresses).await;
-            drop(permit);
+            let Some(remote) = endpoint.identify(&mut socket, remote).await else { return };
+            match endpoint.peers.gate.assign(permit, remote.ip()) {
+                Ok(_permit) => endpoint.serve(socket, Addresses { remote, local }).await,
+                Err(_) => reject_surplus(socket),
+            }
         })
+    }
+
+    /// Returns the client's address, or turns away a proxy that sends no header. A header from
+    /// anybody else reaches the store, which rejects it.
+    async fn identify(&self, socket: &mut TcpStream, from: SocketAddr) -> Option<SocketAddr> {
+        let ip = from.ip().to_canonical();
+        if !self.settings.borrow().proxies.iter().any(|it| it.contains(ip)) {
+            return Some(from);
+        }
+        let header = tokio::select! {
+            biased;
+            () = self.peers.gate.closing() => return None,
+            header = proxy::read_header(socket) => header,
+        };
+        match header {
+            Ok(client) => Some(client_address(client.unwrap_or(from), ip)),
+            Err(error) if error.kind() == ErrorKind::InvalidData => {
+                self.host.counters.reject(limits::PROXY_HEADER);
+                pump::close(socket, proxy::NEEDS_HEADER).await;
+                None
+            }
+            Err(_) => None,
+        }
     }
 
     async fn serve(&self, socket: TcpStream, addresses: Addresses) {
@@ -158,4 +184,9 @@ impl Endpoint {
             _ = settings.wait_for(|it| it.plaintext != admitted) => {}
         }
     }
+}
+
+/// Does not wait for the client, because no permit covers its socket.
+fn reject_surplus(socket: TcpStream) {
+    let _ = socket.into_std().and_then(|mut socket| socket.write_all(TOO_MANY_CLIENTS));
 }

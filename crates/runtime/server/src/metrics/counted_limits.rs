@@ -58,6 +58,7 @@ pub(crate) const COUNTED_LIMITS: &[Limit] = &[
     crate::limits::PRIMARY_SILENCE,
     crate::limits::RELAY_SILENCE,
     crate::limits::RELAY_STALL,
+    crate::limits::PROXY_HEADER,
     host::limits::CACHE_PUBLISHED,
     store::limits::SCRIPT_TIME,
     store::limits::SCRIPT_MEMORY,

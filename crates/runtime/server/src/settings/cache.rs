@@ -110,6 +110,20 @@ pub(super) fn resolve_anonymous_from(flags: &Flags) -> Result<Vec<base::Network>
     super::parse_all("cache-anonymous-from", flags.cache_anonymous_from.iter().flatten())
 }
 
+/// # Errors
+/// If a value is not a network, or if the node has no primary endpoint.
+pub(super) fn resolve_proxy_protocol_from(
+    flags: &Flags,
+) -> Result<Vec<base::Network>, SettingsError> {
+    let name = "cache-proxy-protocol-from";
+    let networks = super::parse_all(name, flags.cache_proxy_protocol_from.iter().flatten())?;
+    if !networks.is_empty() && flags.listen_redis_primary().is_empty() {
+        let problem = "only the primary endpoint reads the header: set --listen-redis-primary";
+        return Err(SettingsError::Value { name, problem: problem.to_owned() });
+    }
+    Ok(networks)
+}
+
 /// Checked settings of the cache.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CacheSettings {
@@ -325,6 +339,12 @@ mod tests {
         let file = tempfile::NamedTempFile::new().expect("a file");
         std::fs::write(file.path(), format!("memory = true\n{text}")).expect("written");
         Settings::resolve(Flags::default(), Some(file.path())).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn proxy_protocol_without_an_endpoint_is_refused() {
+        let resolved = resolve("[cache]\ncluster = 'single'\nproxy_protocol_from = ['10.0.0.1']");
+        assert!(resolved.is_err_and(|it| it.contains("set --listen-redis-primary")));
     }
 
     #[test]

@@ -52,6 +52,7 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "cache.scripts" cache_scripts.are_enabled: Immediate;
     "cache.script_time_limit" cache_scripts.time_limit: Immediate;
     "cache.anonymous_from" cache_anonymous_from: Immediate;
+    "cache.proxy_protocol_from" cache_proxy_protocol_from: NewConnections;
     "log.level" log_level: Immediate;
     "data, memory" data: Restart;
     "listen" listen: Restart;
@@ -150,6 +151,7 @@ mod tests {
         other.cache_scripts.are_enabled = false;
         other.cache_scripts.time_limit += Duration::from_secs(1);
         other.cache_anonymous_from = vec!["10.0.0.0/8".parse().expect("a network")];
+        other.cache_proxy_protocol_from = vec!["10.0.0.1".parse().expect("a network")];
         other.cluster.advertise = Some(Advertise { host: "a".to_owned(), port: None });
         other.cluster.join = vec![membership::Address::new("a:1").expect("an address")];
         other.cluster.expect = Some(3);

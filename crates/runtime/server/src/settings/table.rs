@@ -105,6 +105,9 @@ settings! {
     /// Let clients of this network use all cache keys, channels and scripts without a login; can be repeated
     #[arg(value_delimiter = ',')]
     cache_anonymous_from: Vec<String>, flag "CIDR", needs Cache;
+    /// Require the PROXY protocol from load balancers in this network, at --listen-redis-primary; can be repeated
+    #[arg(value_delimiter = ',')]
+    cache_proxy_protocol_from: Vec<String>, flag "CIDR", needs Cache;
     /// Log in to the primary of the cache as this user, if the cache is a replica
     cache_primary_user: String = "default", flag "NAME", needs Cache;
     /// Read the password for the primary of the cache from this file

@@ -121,3 +121,14 @@ fn replies_before_a_login_fit_into_a_socket_buffer() {
         assert!(replies.contains("send AUTH first closed") && replies.len() < 8_192, "{replies}");
     }
 }
+
+#[test]
+fn unexpected_proxy_header_closes_the_connection() {
+    let mut machine = Machine::member(Mode::Single, FIRST);
+    for header in ["PROXY TCP4 10.0.0.7 10.0.0.1 7 8\r\n", "\r\n\r\n\0\r\nQUIT\n \0\0\0"] {
+        let client = machine.relay().expect("it serves");
+        let reply = machine.ask(client, &format!("{header}incr a"));
+        assert!(reply.ends_with("cache.proxy_protocol_from closed"), "{reply}");
+    }
+    assert_eq!(machine.query("exists a"), ":0");
+}

@@ -254,3 +254,29 @@ fn client_that_neither_logs_in_nor_reads_is_closed() {
         wait_until("the node closes its socket", || stranger.write_all(b"\r\n").is_err());
     }
 }
+
+#[test]
+fn clients_behind_a_proxy_have_their_own_limits() {
+    const CONNECTIONS: usize = 20;
+    let password = "Pa55-of-this-test-only";
+    let flags = format!(
+        "{FLAGS} --cache-proxy-protocol-from 127.0.0.0/8 --limits-connections-per-address {CONNECTIONS}"
+    );
+    let cluster = Cluster::on_loopback(3).with_cache(flags.leak()).with_login(password).started();
+    let reply = open(&cluster, 0).ask("ping").expect("a reply");
+    assert!(reply.starts_with("-LOADING This address must send a PROXY header"), "{reply}");
+
+    let log_in = |ip: &str, password: &str| {
+        let mut client = Connection::open(address(&cluster, 0));
+        let reply =
+            client.ask(&format!("PROXY TCP4 {ip} 192.0.2.1 7 6379\r\nauth nacos {password}"));
+        reply.is_some_and(|it| it == "+OK").then_some(client)
+    };
+    for guess in ["1", "2", "3", "4", "5", password] {
+        assert!(log_in("192.0.2.66", guess).is_none());
+    }
+    let pool: Vec<_> =
+        std::iter::from_fn(|| log_in("192.0.2.7", password)).take(CONNECTIONS + 1).collect();
+    assert_eq!(pool.len(), CONNECTIONS);
+    assert!(log_in("192.0.2.8", password).is_some());
+}

@@ -119,7 +119,7 @@ class Node(Host):
     def request(self, method: str, path: str, headers: dict | None = None, content_json: dict | None = None, **parameters) -> str:
         """Returns the body. Raises OSError unless the status is 200."""
         connection = http.client.HTTPConnection(self.ip, 8848, timeout=REQUEST_TIMEOUT_S)
-        payload = json.dumps(content_json) if content_json else None
+        payload = json.dumps(content_json) if content_json is not None else None
         try:
             connection.request(method, f"{path}?{urllib.parse.urlencode(parameters)}", payload, headers or {})
             response = connection.getresponse()

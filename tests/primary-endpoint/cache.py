@@ -13,12 +13,16 @@ ENDPOINT_PORT = 6380
 NODE_COUNT = 3
 DISK_MIB = 4096
 # In the delay, HAProxy has time to act on a failed health check. That must not cut off any replies.
-OPTIONS = "--admin-password-file secret --cache-cluster single --cache-replicas 1 --shutdown-delay 3s"
+OPTIONS = "--file trine.toml --admin-password-file secret --cache-cluster single --cache-replicas 1 --shutdown-delay 3s"
+
+
+def url_of(ip: str, port: int) -> str:
+    return f"redis://{USER}:{SECRET}@{ip}:{port}"
 
 
 class Cache:
-    def __init__(self, store_ports: bool):
-        options = OPTIONS
+    def __init__(self, store_ports: bool, options: str = ""):
+        options += f" {OPTIONS}"
         settings = SETTINGS.read_text()
         if store_ports:
             settings = settings.replace(f":{ENDPOINT_PORT}", f":{STORE_PORT}").replace("/primaryz", "/readyz")
@@ -29,9 +33,10 @@ class Cache:
         pathlib.Path("hosts").write_text("127.0.0.1 localhost\n" + "".join(f"{node.ip} {node.name}\n" for node in self.nodes))
         run("mount --bind hosts /etc/hosts")
         for node in self.nodes:
+            (node.directory / "trine.toml").touch()
             node.start()
         self.balancer = Balancer(settings)
-        self.url = f"redis://{USER}:{SECRET}@{self.balancer.ip}:6379"
+        self.url = url_of(self.balancer.ip, 6379)
         self.nodes[0].await_ready()
         credentials = {"username": USER, "password": SECRET}
         login = self.nodes[0].request("POST", "/v1/login", {"Content-Type": "application/json"}, credentials)

@@ -10,7 +10,13 @@ use crate::{
 use redb::{
     Builder, Database, ReadTransaction, ReadableDatabase, TableDefinition, WriteTransaction,
 };
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::{
+    panic::{AssertUnwindSafe, catch_unwind},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+};
 
 /// Format version of the tables. It increases when older versions of Trine can no longer read the
 /// files.
@@ -25,6 +31,8 @@ const FORMAT: &str = "format";
 pub(crate) struct File {
     pub(crate) name: &'static str,
     database: Database,
+    /// Whether redb has recovered the file from a crash, for which it verifies all pages.
+    was_repaired: bool,
     pub(crate) faults: FaultCell,
 }
 
@@ -66,7 +74,9 @@ impl File {
     ) -> Result<Self, Error> {
         catch_panic(spec.name, || {
             let mut file = Self::open_as(area, raw, spec)?;
-            file.check()?;
+            if !file.was_repaired {
+                file.check()?;
+            }
             file.check_format()?;
             Ok(file)
         })
@@ -75,11 +85,19 @@ impl File {
     fn open_as(area: &Area, raw: Box<dyn RawFile>, spec: FileSpec) -> Result<Self, Error> {
         let faults = FaultCell::default();
         let backend = Backend::new(raw, area.clone(), faults.clone());
+        let repaired = Arc::new(AtomicBool::new(false));
+        let report = Arc::clone(&repaired);
         let database = Builder::new()
+            .set_repair_callback(move |_| report.store(true, Ordering::Relaxed))
             .set_cache_size(spec.cache_bytes)
             .create_with_backend(backend)
             .map_err(|error| convert_error(spec.name, &faults, error.into()))?;
-        Ok(Self { name: spec.name, database, faults })
+        Ok(Self {
+            name: spec.name,
+            database,
+            was_repaired: repaired.load(Ordering::Relaxed),
+            faults,
+        })
     }
 
     /// Verifies the checksums of all pages, because redb does not do this when it reads a page.

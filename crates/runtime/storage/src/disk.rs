@@ -41,7 +41,7 @@ impl Disk {
     /// [`Error::InUse`], `Error::Outdated`, `Error::Unfinished`, [`Error::Version`],
     /// [`Error::Corrupt`], [`Error::Full`], `Error::SyncFailed`, [`Error::Io`].
     pub fn open(place: Location) -> Result<(Self, Recovered), Error> {
-        Self::open_area(Area::open(place)?)
+        Self::open_checked(place, |_| Ok(()))
     }
 
     /// Like [`Self::open`], but first lets `check` refuse existing files, before any is changed.
@@ -53,13 +53,6 @@ impl Disk {
         check: impl FnOnce(&Preview) -> Result<(), Error>,
     ) -> Result<(Self, Recovered), Error> {
         let area = Area::open(place)?;
-        if area.exists(crate::log::FILE) && area.exists(crate::tables::FILE) {
-            check(&Preview::open(&area)?)?;
-        }
-        Self::open_area(area)
-    }
-
-    fn open_area(area: Area) -> Result<(Self, Recovered), Error> {
         // Decided by the name, because opening a file of redb already writes to it.
         if OUTDATED_LOGS.iter().any(|name| area.exists(name)) && !area.exists(crate::log::FILE) {
             return Err(Error::Outdated);
@@ -71,8 +64,13 @@ impl Disk {
             }
             return Err(Error::Unfinished);
         }
+        let is_used = area.exists(crate::log::FILE) && area.exists(crate::tables::FILE);
+        let preview = is_used.then(|| Preview::open(&area)).transpose()?;
+        if let Some(preview) = &preview {
+            check(preview)?;
+        }
         area.prepare_start();
-        Self::open_files(area)
+        Self::open_files(area, preview)
     }
 
     /// The reserve, which the log and the tables share.
@@ -81,7 +79,7 @@ impl Disk {
         Reserve(self.log.shared.area.clone())
     }
 
-    fn open_files(area: Area) -> Result<(Self, Recovered), Error> {
+    fn open_files(area: Area, preview: Option<Preview>) -> Result<(Self, Recovered), Error> {
         let (marks, stored_marks) = CommitMarks::open(&area)?;
         let acknowledged = stored_marks.unwrap_or_default();
         // Checked first, because opening would create empty files in place of the lost ones.
@@ -92,7 +90,7 @@ impl Disk {
             return Err(Error::corrupt(crate::tables::FILE, "it is missing"));
         }
         let (mut log, mut entries) = Log::open(&area, acknowledged.log)?;
-        let tables = Tables::open(&area)?;
+        let tables = preview.map_or_else(|| Tables::open(&area), Preview::accept)?;
         // The first group creates the log, and has no mark.
         let lacked_marks = stored_marks.is_none() && log.sequence() > 1;
         let applied = tables.applied()?;

@@ -54,6 +54,7 @@ mod disk;
 mod error;
 mod log;
 mod log_store;
+mod overlay;
 mod preview;
 mod record;
 mod restore;

@@ -51,6 +51,7 @@ struct State {
     crash_after: Option<u64>,
     operations: u64,
     syncs: u64,
+    read_bytes: u64,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -121,6 +122,7 @@ impl SimDisk {
             crash_after: None,
             operations: 0,
             syncs: 0,
+            read_bytes: 0,
         })))
     }
 
@@ -224,6 +226,12 @@ impl SimDisk {
                 *byte ^= 1 << (bit % 8);
             }
         }
+    }
+
+    /// Number of bytes that were read from all files.
+    #[must_use]
+    pub fn read_bytes(&self) -> u64 {
+        self.lock().read_bytes
     }
 
     /// Creates an independent disk with the same content, not in use.
@@ -386,7 +394,9 @@ impl RawFile for SimFile {
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        read_at(&self.state()?.files[self.name].visible, offset, out)
+        let mut state = self.state()?;
+        state.read_bytes += out.len() as u64;
+        read_at(&state.files[self.name].visible, offset, out)
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {

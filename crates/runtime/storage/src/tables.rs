@@ -97,18 +97,22 @@ pub(crate) struct Tables {
 }
 
 impl Tables {
-    /// Opens the tables, and verifies their rows. The checksums of redb are not enough, because a
-    /// write to a damaged page gives it a valid one.
+    /// Opens the tables, and verifies their pages and rows.
     pub(crate) fn open(area: &Area) -> Result<Self, Error> {
-        let mut tables = Self::of_file(area, File::open(area, SPEC)?)?;
-        tables.digest = tables.view()?.scan()?;
-        if let Some(written) = tables.stored_digest()? {
-            tables.digest.check(written)?;
-        }
-        Ok(tables)
+        Self::of_file(area, File::open(area, SPEC)?)?.verify_rows()
     }
 
-    /// Opens the tables in `raw` for a few reads. Verifies the pages, but computes no digest.
+    /// Computes the digest, and compares it with the stored one. The checksums of redb are not
+    /// enough, because a write to a damaged page gives it a valid one.
+    pub(crate) fn verify_rows(mut self) -> Result<Self, Error> {
+        self.digest = self.view()?.scan()?;
+        if let Some(written) = self.stored_digest()? {
+            self.digest.check(written)?;
+        }
+        Ok(self)
+    }
+
+    /// Opens the tables in `raw`, and verifies their pages. Writes need [`Self::verify_rows`].
     pub(crate) fn preview(area: &Area, raw: Box<dyn RawFile>) -> Result<Self, Error> {
         Self::of_file(area, File::open_checked(area, raw, SPEC)?)
     }

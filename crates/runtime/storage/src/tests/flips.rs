@@ -92,3 +92,25 @@ fn flipped_bit_in_file_header_never_restores_older_state() {
         }
     }
 }
+
+/// redb reads the pages once for their checksums, and once to find the free ones.
+#[test]
+fn start_after_crash_reads_tables_twice_and_finds_damage() {
+    const VALUE_BYTES: usize = 3 * TABLES_CACHE_BYTES;
+    let sim = SimDisk::new(rng(1));
+    let (mut disk, _) = Disk::open(Location::Simulated(sim.clone())).unwrap();
+    disk.tables.apply_rows(1, &[row("large", &"y".repeat(VALUE_BYTES))]).unwrap();
+    disk.tables.checkpoint().unwrap();
+    let open = |sim: &SimDisk| Disk::open_checked(Location::Simulated(sim.clone()), |_| Ok(()));
+
+    let killed = sim.copy();
+    open(&killed).unwrap();
+    let passes = killed.read_bytes() as f64 / VALUE_BYTES as f64;
+    assert!(passes < 2.1, "{passes}");
+
+    let damaged = sim.copy();
+    let content = damaged.content("tables.redb");
+    let block = content.chunks(512).position(|it| it == [b'y'; 512]).unwrap();
+    damaged.flip_bit("tables.redb", 512 * block as u64, 0);
+    assert!(matches!(open(&damaged), Err(Error::Corrupt { .. })));
+}

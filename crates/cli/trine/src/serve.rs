@@ -6,6 +6,7 @@ mod dev;
 mod import;
 mod lab;
 mod logs;
+mod progress;
 mod rejoin;
 mod systemd;
 
@@ -237,7 +238,7 @@ async fn start(
         let mut bound = server::bind(settings.clone()).await.map_err(|error| fail_start(&error))?;
         bound.source = Some(source.clone());
         bound.disk = disk.clone();
-        match bound.start().await {
+        match progress::log_during("verifying the data", Box::pin(bound.start())).await {
             Ok(running) => return Ok((running, epoch.filter(|_| has_risen))),
             Err(StartError::Host(host::StartError::Disk(error @ storage::Error::Full { .. }))) => {
                 tracing::error!(%error, "the start waits for disk space");
@@ -289,7 +290,7 @@ async fn serve(settings: Settings, source: SettingsSource) -> ExitCode {
         }
     };
     let notify_systemd = async {
-        running.loaded().await;
+        progress::log_during("loading the data", running.loaded()).await;
         startup.finish();
     };
     let report_start = async {

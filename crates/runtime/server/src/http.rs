@@ -16,4 +16,5 @@ pub(crate) mod request_body;
 mod reserve;
 pub(crate) mod response_body;
 mod socket;
+pub(crate) mod starting;
 mod stream;

@@ -10,7 +10,7 @@ use crate::{
     bind,
     clock::Clock,
     disk_capacity, health_checks,
-    http::{connection::SharedState, listener::HttpListener, origins::OriginPolicy},
+    http::{connection::SharedState, listener::HttpListener, origins::OriginPolicy, starting},
     identity::Providers,
     known_addresses::KnownAddressFile,
     load_report, log, machine_load,
@@ -169,7 +169,9 @@ impl BoundServer {
         let (shutdown_rng, data) = (rng.fork(), settings.data.as_deref());
         let mode_before = data.and_then(log::accessible_to_others);
         let for_host = host_settings(&settings, listen_addresses, cluster);
-        let StartedHost { host, workers } = Host::begin(for_host, clock.now(), rng, self.disk)?;
+        let begin = move || Host::begin(for_host, clock.now(), rng, self.disk);
+        let StartedHost { host, workers } =
+            starting::answer_probes_during(api.as_ref(), begin).await?;
         let certificates: Arc<[_]> =
             client_tls.iter().map(|tls| tls.files()).chain(tls.files()).collect();
         tls_files::report(&host, clock, &certificates);

@@ -34,7 +34,7 @@ pub(super) struct Startup(JoinHandle<()>);
 
 impl Startup {
     pub(super) fn begin() -> Self {
-        // A task of its own, because opening the data directory blocks the caller's thread.
+        // A task of its own, because writing an import blocks the caller's thread.
         Self(tokio::spawn(async {
             for _ in 0..LOAD_TIME_MAX.as_secs() / EXTENSION_INTERVAL.as_secs() {
                 platform::extend_timeout(EXTENSION);

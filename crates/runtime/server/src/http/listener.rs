@@ -20,7 +20,7 @@ const REJECTION_BACKOFF: Duration = Duration::from_millis(10);
 
 /// An open listener.
 pub(crate) struct HttpListener {
-    socket: TcpListener,
+    pub(super) socket: TcpListener,
     pub(crate) address: SocketAddr,
     scope: ListenerScope,
 }

@@ -28,6 +28,7 @@ use node::{ReadStatus, ViewUpdate};
 use past_lists::PastLists;
 use rendered::RenderedBytes;
 use std::{
+    cmp::Reverse,
     collections::{BTreeMap, BTreeSet, btree_map},
     ops::Bound,
     sync::{
@@ -343,10 +344,10 @@ impl ViewStore {
         *read(&self.read_status)
     }
 
-    /// Numbers of services, instances and configs by namespace. The first `len_max` namespaces in
-    /// alphabetical order are listed separately, and the rest are combined under the name `other`.
-    /// The services are read in batches, and the lock is released in between, so that views can be
-    /// replaced.
+    /// Numbers of services, instances and configs by namespace. Only `len_max` namespaces are
+    /// listed separately: existing ones before deleted ones, and then the largest. The rest are
+    /// combined under the name `other`. The services are read in batches, and the lock is released
+    /// in between, so that views can be replaced.
     pub(crate) fn namespaces(&self, len_max: usize) -> BTreeMap<Arc<str>, NamespaceCounts> {
         let mut all: BTreeMap<Arc<str>, NamespaceCounts> = BTreeMap::new();
         for (namespace, configs) in read(&self.planes.config_counts).iter() {
@@ -371,17 +372,22 @@ impl ViewStore {
         }
         // A namespace can be named `other`, too.
         let mut others = all.remove("other").unwrap_or_default();
-        while all.len() > len_max {
-            let (_, counts) = all.pop_last().expect("longer than a limit");
+        let access = self.access();
+        let mut ranked = Vec::from_iter(all);
+        ranked.sort_by_cached_key(|(id, counts)| {
+            let exists = **id == *access::PUBLIC_NAMESPACE || access.namespaces.contains_key(id);
+            Reverse((exists, counts.healthy + counts.unhealthy + counts.configs))
+        });
+        for (_, counts) in ranked.drain(len_max.min(ranked.len())..) {
             others.services += counts.services;
             others.healthy += counts.healthy;
             others.unhealthy += counts.unhealthy;
             others.configs += counts.configs;
         }
         if others != NamespaceCounts::default() {
-            all.insert("other".into(), others);
+            ranked.push(("other".into(), others));
         }
-        all
+        ranked.into_iter().collect()
     }
 
     /// All configs, in key order.

@@ -1,6 +1,7 @@
 //! Tests of what requests cost and record. They have a binary of their own, because its allocator
 //! counts.
 
+mod ageing;
 mod audit_log;
 mod encrypted_configs;
 mod expensive_entries;

@@ -114,6 +114,10 @@ impl Server {
         server
     }
 
+    pub fn gauges(&self) -> host::Gauges {
+        self.host.gauges(self.now)
+    }
+
     /// Sends a call on a new connection, which stays open.
     pub fn send(&mut self, call: Call) -> TransportId {
         match self.token.clone() {

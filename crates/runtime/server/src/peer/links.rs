@@ -146,6 +146,8 @@ async fn link(peers: PeerContext, dial: Dial, close: oneshot::Receiver<()>) -> L
     }
     guard.error = Some(error);
     drop(guard);
+    let dialed = peers.host.links.states();
+    peers.peer_log.retain(|address| dialed.iter().any(|it| it.address == *address));
     dial.link
 }
 

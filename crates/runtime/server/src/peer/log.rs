@@ -136,6 +136,13 @@ impl PeerLog {
         }
     }
 
+    /// Forgets the addresses that are no longer dialed. A restart can give a node a new one.
+    pub(super) fn retain(&self, is_dialed: impl Fn(&Address) -> bool) {
+        let mut counts = self.counts();
+        counts.failures.retain(|address, _| is_dialed(address));
+        counts.links_opened.retain(|address, _| is_dialed(address));
+    }
+
     /// Numbers of rejected connections, by reason.
     pub(crate) fn rejections(&self) -> Vec<(&'static str, u64)> {
         let counts = self.counts();

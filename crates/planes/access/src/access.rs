@@ -1,7 +1,7 @@
 //! State of the plane, with `step` and `poll`.
 
 use crate::{
-    Change, Command, Input, LoginAttempt, Output, Reply, Request, View, check,
+    Change, Command, Input, LoginAttempt, Output, Reply, Request, View, api_token, check,
     format::rows,
     logins::{FAILURES_MAX, KnownAddresses, Logins, Verifier},
 };
@@ -91,6 +91,7 @@ impl Access {
         let reply = match request {
             Request::Change(change) => match self.propose(now, change) {
                 Ok(command) => {
+                    self.make_room(now);
                     self.outputs.push_back(Output::Propose { to, id, command });
                     return;
                 }
@@ -113,6 +114,14 @@ impl Access {
     fn propose(&self, now: Now, change: Change) -> Result<Command, String> {
         check::change(&change)?;
         Ok(Command { change, at_ms: now.unix_ms })
+    }
+
+    /// Expired tokens count as users. Only a change can need their room, so no timer removes them.
+    fn make_room(&mut self, now: Now) {
+        if api_token::surplus(&self.view, now.unix_ms).next().is_some() {
+            let command = Command { change: Change::PruneApiTokens, at_ms: now.unix_ms };
+            self.outputs.push_back(Output::ProposeInternal(command));
+        }
     }
 
     fn attempted(&mut self, now: Now, attempt: &LoginAttempt, right: bool) {

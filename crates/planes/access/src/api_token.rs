@@ -5,7 +5,7 @@
 
 use crate::{
     Authorization, NO_PASSWORD, Origin, Outcome, Secret, TokenError, USERS_MAX, User, View,
-    apply::{Decision, check_limit},
+    apply::{Decision, check_limit, remove_user},
     edit::Edit,
 };
 use base::Revision;
@@ -19,6 +19,11 @@ const USER_PREFIX: &str = "token:";
 const NAME_BYTES_MAX: usize = 48;
 /// Upper bound for the length of a whole token.
 const TEXT_BYTES_MAX: usize = 128;
+/// Number of expired tokens that are kept, so that their users learn why they fail. `apply` uses
+/// this limit and the next, so all releases must agree on them.
+const EXPIRED_KEPT: usize = 100;
+/// Maximum number of tokens that one command removes.
+const PRUNED_MAX: usize = 1_000;
 
 /// The stored part of an API token.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -128,6 +133,24 @@ pub(crate) fn create(
         Edit::SetOrigin(user.clone(), Some(Origin::ApiToken(token.clone()))),
         Edit::Grant { user, role: role.clone() },
     ])
+}
+
+/// Names of the expired tokens beyond [`EXPIRED_KEPT`], oldest first.
+pub(crate) fn surplus(view: &View, now_unix_ms: u64) -> impl Iterator<Item = &str> {
+    let expired = view.api_tokens().filter(|(.., token)| token.has_expired(now_unix_ms));
+    let mut expired: Vec<_> = expired.map(|(name, _, token)| (token.expires_ms, name)).collect();
+    expired.sort_unstable();
+    expired.truncate(expired.len().saturating_sub(EXPIRED_KEPT));
+    expired.into_iter().map(|(_, name)| name)
+}
+
+/// Decides about a `Change::PruneApiTokens`.
+pub(crate) fn prune(view: &View, at_ms: u64) -> Decision {
+    let mut edits = Vec::new();
+    for name in surplus(view, at_ms).take(PRUNED_MAX) {
+        edits.extend(remove_user(view, &user_of(name))?);
+    }
+    Ok(edits)
 }
 
 fn is_name_byte(byte: u8) -> bool {

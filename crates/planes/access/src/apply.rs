@@ -113,6 +113,7 @@ fn decide(view: &View, revision: Revision, command: &Command) -> Decision {
             Ok(edits)
         }
         Change::RevokeApiToken { name } => remove_user(view, &api_token::user_of(name)),
+        Change::PruneApiTokens => api_token::prune(view, *at_ms),
         Change::Grant { user, role } => grant(view, user, role),
         Change::Revoke { user: Some(user), role } => revoke(view, user, role),
         Change::Revoke { user: None, role } => revoke_from_all(view, role),

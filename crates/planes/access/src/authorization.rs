@@ -72,6 +72,7 @@ impl Change {
             | Self::SyncExternalUser(_)
             | Self::CreateApiToken { .. }
             | Self::RevokeApiToken { .. }
+            | Self::PruneApiTokens
             | Self::Grant { .. }
             | Self::Revoke { .. }
             | Self::Permit { .. }

@@ -47,6 +47,7 @@ impl fmt::Debug for Change {
             Self::AdvanceContinuousBackup { saved } => {
                 fields(f, "AdvanceContinuousBackup", &[("saved", saved)])
             }
+            Self::PruneApiTokens => f.write_str("PruneApiTokens"),
             Self::EndContinuousBackup => f.write_str("EndContinuousBackup"),
             Self::EndSession { name, session } => {
                 fields(f, "EndSession", &[("name", name), ("session", session)])
@@ -141,6 +142,7 @@ impl Change {
         match self {
             Self::Initialize { .. } | Self::CreateAdministrator { .. } => crate::ADMINISTRATOR,
             Self::RotateTokenKey { .. } => "token key",
+            Self::PruneApiTokens => "expired API tokens",
             Self::RecordBackup => "last backup",
             Self::AdvanceContinuousBackup { .. } | Self::EndContinuousBackup => "continuous backup",
             Self::CreateUser { name, .. }

@@ -31,6 +31,7 @@ pub fn change(change: &Change) -> Result<(), String> {
         Change::RecordBackup
         | Change::AdvanceContinuousBackup { .. }
         | Change::EndContinuousBackup
+        | Change::PruneApiTokens
         | Change::EndSession { .. } => Ok(()),
         Change::CreateAdministrator { password_hash } => bcrypt_hash(password_hash),
         Change::CreateUser { name, password_hash }

@@ -128,6 +128,7 @@ enum Layout {
         token_key: Secret,
         password_hash: Option<Arc<str>>,
     },
+    PruneApiTokens,
 }
 
 impl LoggedCommand {
@@ -162,7 +163,7 @@ impl LoggedCommand {
             Layout::InitializeV5 { .. }
             | Layout::AdvanceContinuousBackup { .. }
             | Layout::EndContinuousBackup => 5,
-            Layout::InitializeV6 { .. } => 6,
+            Layout::InitializeV6 { .. } | Layout::PruneApiTokens => 6,
         }
     }
 }
@@ -235,6 +236,7 @@ impl From<Change> for Layout {
             }
             Change::RevokeApiToken { name } => Self::RevokeApiToken { name },
             Change::RotateTokenKey { key, grace_ms } => Self::RotateTokenKey { key, grace_ms },
+            Change::PruneApiTokens => Self::PruneApiTokens,
             Change::RecordBackup => Self::RecordBackup,
             Change::EndSession { name, session } => Self::EndSession { name, session },
             Change::SetProtection { id, protection } => Self::SetProtection { id, protection },
@@ -290,6 +292,7 @@ impl From<Layout> for Change {
             }
             Layout::RevokeApiToken { name } => Self::RevokeApiToken { name },
             Layout::RotateTokenKey { key, grace_ms } => Self::RotateTokenKey { key, grace_ms },
+            Layout::PruneApiTokens => Self::PruneApiTokens,
             Layout::RecordBackup => Self::RecordBackup,
             Layout::EndSession { name, session } => Self::EndSession { name, session },
             Layout::SetProtection { id, protection } => Self::SetProtection { id, protection },

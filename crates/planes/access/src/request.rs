@@ -140,6 +140,8 @@ pub enum Change {
     RevokeApiToken {
         name: Arc<str>,
     },
+    /// Remove the oldest of the expired API tokens. The plane proposes this by itself.
+    PruneApiTokens,
     /// Replace the key that signs login tokens.
     RotateTokenKey {
         /// 32 random bytes.

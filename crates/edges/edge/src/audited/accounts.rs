@@ -39,6 +39,8 @@ fn of_change(change: &Change, actor: &str) -> Option<Event> {
             .with_identity(user.provider.label(), &user.subject),
         C::CreateApiToken { name, role, .. } => event("token.create", name).with(role),
         C::RevokeApiToken { name } => event("token.revoke", name),
+        // No client requests it, and it changes nobody's access.
+        C::PruneApiTokens => return None,
         C::RotateTokenKey { grace_ms, .. } => {
             event("token_key.rotate", "cluster").with(format_args!("grace={}s", grace_ms / 1000))
         }

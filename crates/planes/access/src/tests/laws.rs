@@ -173,6 +173,7 @@ impl Model {
             | Change::RecordBackup
             | Change::AdvanceContinuousBackup { .. }
             | Change::EndContinuousBackup
+            | Change::PruneApiTokens
             | Change::EndSession { .. }
             | Change::SetProtection { .. }
             | Change::CreateApiToken { .. } => {

@@ -99,15 +99,16 @@ tests:
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineDiskFilling"}', value: 1 }]
 
-  - name: the config history is at its size limit
+  - name: a limit is filling up
     interval: 30s
     input_series:
-      - { series: 'trine_config_history_evicting{job="trine", instance="n1"}', values: "1x40" }
-      - { series: 'trine_config_history_evicting{job="trine", instance="n2"}', values: "1x40" }
+      - { series: 'trine_limit_usage_ratio{job="trine", instance="n1", limit="config_quota"}', values: "0.8x40" }
+      - { series: 'trine_limit_usage_ratio{job="trine", instance="n2", limit="config_quota"}', values: "0.8x40" }
+      - { series: 'trine_limit_usage_ratio{job="trine", instance="n1", limit="users"}', values: "0.79x40" }
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineConfigHistoryFull"}', value: 1 }]
+        exp_samples: [{ labels: '{alertname="TrineLimitFilling"}', value: 1 }]
 
   - name: two running nodes have no link
     interval: 30s

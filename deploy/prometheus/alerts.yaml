@@ -82,16 +82,16 @@ groups:
           command: trine config retention
           runbook: docs/operate/runbooks/disk-full.md
 
-      - alert: TrineConfigHistoryFull
-        expr: max by (job) (trine_config_history_evicting{job="trine"}) == 1
+      - alert: TrineLimitFilling
+        expr: max by (job, limit) (trine_limit_usage_ratio{job="trine"}) >= 0.8
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: The config history is at its size limit
-          description: Old config versions are dropped before their retention time ends. Current configs are not affected.
-          command: trine config retention
-          runbook: docs/operate/runbooks/disk-full.md
+          summary: "{{ $value | humanizePercentage }} of the limit {{ $labels.limit }} is used"
+          description: At the limit, writes are rejected, old config versions are dropped, or an API token expires.
+          command: trine cluster warnings
+          runbook: docs/operate/runbooks/limit-filling.md
 
       # An fsync that never returns is missing from the histogram.
       - alert: TrineFsyncSlow

@@ -187,9 +187,10 @@ export const texts = {
   'warning.registry_differs': ['{nodes} list different instances', '{nodes} 列出的实例不同'],
   'warning.disk_full': ['The disk of {nodes} is almost full', '{nodes} 的磁盘空间即将用尽'],
   'warning.disk_filling': ['The disk of {nodes} is filling up', '{nodes} 的磁盘空间不足'],
-  'warning.history_full': [
-    'The config history is at its size limit, so old versions are dropped early',
-    '配置历史已达到大小上限，旧版本会被提前删除',
+  'warning.limit_filling': ['{percent} % of the limit {limit} is used', '限额 {limit} 已使用 {percent}%'],
+  'warning.quota_filling': [
+    '{percent} % of the limit {limit} is used in the namespace {namespace}',
+    '命名空间 {namespace} 的限额 {limit} 已使用 {percent}%',
   ],
   'warning.no_answer': ['{nodes} did not answer, so conditions there are unknown', '{nodes} 没有应答，其状态未知'],
   'warning.upgrade_pending': [
@@ -258,10 +259,6 @@ export const texts = {
     '{nodes} 丢失磁盘后会组建新集群：请在其 join 配置中加入其他节点',
   ],
   'warning.cache_silent': ['The cache on {nodes} does not answer', '{nodes} 上的缓存没有应答'],
-  'warning.cache_memory_low': [
-    '{stores}: 80 % of cache.max_memory is used, and cache.eviction is off',
-    '{stores} 已使用 cache.max_memory 的 80%，且未启用 cache.eviction',
-  ],
   'warning.cache_down': [
     'Clients of the cache receive CLUSTERDOWN from {stores}',
     '缓存实例 {stores} 向客户端返回 CLUSTERDOWN',

@@ -16,9 +16,8 @@ const CACHE_OUTAGES = [
   'cache-disk-failing',
   'cache-loading',
 ]
-/** Everything works, but would not after the loss of one node, or with more keys. */
+/** Everything works, but would not after the loss of one node. */
 const CACHE_RISKS = [
-  'cache-memory-low',
   'primaries-on-one-node',
   'replica-missing',
   'replica-link-down',
@@ -41,7 +40,7 @@ const RISKS = [
   'two-voters',
   'join-missing',
   'import-remains',
-  'history-full',
+  'limit-filling',
   'webhook-dropped',
   'webhook-failing',
   'webhook-inactive',
@@ -54,7 +53,8 @@ const RISKS = [
 const first = (warnings: Warning[], kinds: string[]) =>
   kinds.map((kind) => warnings.find((one) => one.kind === kind)).find(Boolean)
 
-export const isOfCache = ({ kind }: Warning) => CACHE_OUTAGES.includes(kind) || CACHE_RISKS.includes(kind)
+export const isOfCache = ({ kind, values }: Warning) =>
+  CACHE_OUTAGES.includes(kind) || CACHE_RISKS.includes(kind) || values?.limit === 'cache_memory'
 export const isRisk = ({ kind }: Warning) => RISKS.includes(kind)
 export const cacheOutage = (warnings: Warning[]) => first(warnings, CACHE_OUTAGES)
 export const worstRisk = (warnings: Warning[]) => first(warnings, RISKS)
@@ -65,6 +65,7 @@ export const anyFault = (warnings: Warning[]) => warnings.find((one) => !isRisk(
 export function warningText({ kind, values }: Warning): TextKey | undefined {
   if (kind === 'hot-slot' && values?.key) return 'warning.hot_key'
   if (kind === 'self-preservation' && !values?.held_until) return 'warning.fallback_only'
+  if (kind === 'limit-filling' && values?.namespace) return 'warning.quota_filling'
   const key = `warning.${kind.replaceAll('-', '_')}`
   return key in texts ? (key as TextKey) : undefined
 }

@@ -36,7 +36,7 @@ pub use freshness::{BOUND_MAX, Consistency, Demand, Freshness, READ_BUDGET_MAX, 
 pub use hybrid_clock::{CLOCK_SKEW_MAX, HybridClock, HybridTime};
 pub use ids::{ConnectionId, LogIndex, NodeId, ProposalId, RequestId, Revision, Term};
 pub use lane::Lane;
-pub use limit::Limit;
+pub use limit::{Limit, LimitUsage};
 pub use log::{LogRecord, LogWrite, RecoveredLog};
 pub use member_change::MemberChange;
 pub use network::Network;

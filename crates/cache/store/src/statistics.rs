@@ -2,7 +2,6 @@
 
 use crate::Notice;
 use base::{Duration, Instant, Now};
-use edge::CacheStatus;
 use keyspace::{EvictionPolicy, Keyspace};
 use std::rc::Rc;
 
@@ -135,7 +134,7 @@ impl Statistics {
         let percent = (keyspace.heap_size() as u64 * 100).checked_div(limit as u64)?;
         let was_low = self.is_memory_low;
         self.is_memory_low = percent
-            >= if was_low { MEMORY_RELIEF_PERCENT } else { CacheStatus::MEMORY_WARNING_PERCENT };
+            >= if was_low { MEMORY_RELIEF_PERCENT } else { base::LimitUsage::WARNING_PERCENT };
         (self.is_memory_low && !was_low).then_some(Notice::MemoryLow(percent))
     }
 }

@@ -40,16 +40,8 @@ impl Warning {
             let text = format!("replica {} receives no changes from its primary", store.name);
             found.push(Self::of_stores("replica-link-down", &[store], text, INFO));
         }
-        let full: Vec<_> =
-            matching(|it| it.full_percent >= Some(edge::CacheStatus::MEMORY_WARNING_PERCENT))
-                .collect();
-        if !full.is_empty() {
-            let text = format!(
-                "the memory of {} is at least 80 % full, and writes fail at the limit: raise cache.max_memory, or set cache.eviction",
-                names(&full)
-            );
-            found.push(Self::of_stores("cache-memory-low", &full, text, INFO));
-        }
+        let percents = stores.iter().filter_map(|store| store.numbers.as_ref()?.full_percent);
+        found.extend(Self::of_limit(&edge::CacheStatus::limit_usage(percents)));
         found.extend(Self::of_disks(stores));
         found
     }

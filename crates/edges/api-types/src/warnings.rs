@@ -1,5 +1,6 @@
 //! Conditions that need the attention of an operator.
 
+use base::LimitUsage;
 use edge::HealthState;
 use membership::{Address, Role, State, Stranger};
 use naming::ServiceView;
@@ -32,13 +33,13 @@ pub struct Warning {
     /// Kind of the warning: `no-leader`, `node-isolated`, `node-starting`, `node-lagging`,
     /// `node-down`, `self-preservation`, `clients-lost`, `link-down`, `other-cluster`,
     /// `key-refused`, `member-expected`, `other-engine`, `join-ignored`, `join-missing`,
-    /// `import-remains`, `registry-differs`, `disk-full`, `disk-filling`, `history-full`,
+    /// `import-remains`, `registry-differs`, `disk-full`, `disk-filling`, `limit-filling`,
     /// `two-voters`, `store-damaged`, `clock-wrong`, `certificate-expiring`, `certificate-expired`,
     /// `peer-certificate-expired`, `configs-unknown`, `configs-unencrypted`, `cache-anonymous`,
     /// `webhook-inactive`, `webhook-failing`, `webhook-dropped`, `upgrade-pending`,
     /// `instances-unreachable`, `service-unhealthy` or `service-disabled`. Without the parameter
     /// `node` also `no-answer`, and for the cache `cache-silent`, `cache-down`, `cache-loading`,
-    /// `cache-memory-low`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
+    /// `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
     /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and
     /// `replica-missing`. For the mode `auto`, with or without `node`: `data-loss`, `shard-down`,
     /// `shard-read-only`, `replicas-lacking`, `too-few-nodes`, `no-failover`, `voters-in-one-zone`,
@@ -58,7 +59,7 @@ pub struct Warning {
     /// Further values of the text, for clients that render it in another language: `stores`,
     /// `addresses`, `instances`, `slots`, `primaries`, `of`, `shard`, `replicas`, `cache`, `zone`,
     /// `slot`, `key`, `peers`, `reason`, `held_until`, `fallback_until`, `expires`, `skew`,
-    /// `configs`, `webhooks`.
+    /// `configs`, `webhooks`, `limit`, `percent`, `namespace`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub values: BTreeMap<String, String>,
 }
@@ -191,15 +192,7 @@ impl Warning {
             let pair = vec![this.clone(), node];
             found.push(Self::new("registry-differs", pair, text, "trine cluster verify"));
         }
-        if status.counters.is_history_evicting {
-            let text = "the config history is at its size limit: old versions are dropped early";
-            found.push(Self::new(
-                "history-full",
-                Vec::new(),
-                text.into(),
-                "trine config retention",
-            ));
-        }
+        found.extend(status.counters.limits.iter().filter_map(Self::of_limit));
         if status.voters.len() == 2 {
             let text = "with two voters, the loss of either stops writes of configs and locks: add a third node";
             let voters = names.of_all(&status.voters);
@@ -207,6 +200,24 @@ impl Warning {
         }
         found.extend(Self::of_upgrade(status));
         found
+    }
+
+    /// Warning about a limit that is nearly or fully used.
+    pub(super) fn of_limit(usage: &LimitUsage) -> Option<Self> {
+        let LimitUsage { limit, namespace, percent, command } = usage;
+        if *percent < LimitUsage::WARNING_PERCENT {
+            return None;
+        }
+        let place = namespace.as_ref().map(|id| format!(" in the namespace {id}"));
+        let text = format!(
+            "{percent} % of the limit `{limit}` is used{}: see docs/operate/runbooks/limit-filling.md",
+            place.unwrap_or_default()
+        );
+        let mut warning = Self::new("limit-filling", Vec::new(), text, command);
+        if let Some(namespace) = namespace {
+            warning = warning.with("namespace", namespace);
+        }
+        Some(warning.with("limit", limit).with("percent", percent))
     }
 
     /// A node that is not ready may not have applied the finalization yet.
@@ -404,6 +415,7 @@ impl Warnings {
             let is_same = |other: &Warning| {
                 (&other.kind, &other.nodes, &other.service, other.values.get("shard"))
                     == (&item.kind, &item.nodes, &item.service, item.values.get("shard"))
+                    && other.values.get("limit") == item.values.get("limit")
             };
             if !items.iter().any(is_same) {
                 items.push(item);

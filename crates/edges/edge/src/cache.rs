@@ -228,12 +228,19 @@ pub struct CacheStatus {
 }
 
 impl CacheStatus {
-    /// From this part of its memory limit on, operators are warned about a store that evicts no
-    /// keys.
-    pub const MEMORY_WARNING_PERCENT: u64 = 80;
-}
+    /// The used part of the memory limit, in percent. `None` unless writes fail at the limit.
+    #[must_use]
+    pub fn full_percent(&self) -> Option<u64> {
+        let percent = (self.memory_bytes * 100).checked_div(self.memory_bytes_max);
+        percent.filter(|_| self.eviction == "noeviction")
+    }
 
-impl CacheStatus {
+    /// The usage of the memory limit, from the [`Self::full_percent`] of several stores.
+    #[must_use]
+    pub fn limit_usage(percents: impl Iterator<Item = u64>) -> base::LimitUsage {
+        base::LimitUsage::new("cache_memory", percents.max().unwrap_or(0), 100, "trine cache info")
+    }
+
     /// Whether the store has a write lease, or needs none.
     #[must_use]
     pub fn has_lease(&self, now: Instant) -> bool {

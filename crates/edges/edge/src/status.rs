@@ -125,10 +125,8 @@ pub struct Counters {
     pub clock_skew_ms: i64,
     /// Size of the past versions of all configs, in bytes.
     pub history_bytes: u64,
-    /// Limit on `history_bytes`.
-    pub history_bytes_max: u64,
-    /// See [`config::Retention::is_evicting`].
-    pub is_history_evicting: bool,
+    /// The limits of the planes that fill up over time.
+    pub limits: Vec<base::LimitUsage>,
     /// Backlogs and losses of the webhooks.
     pub webhooks: Vec<webhook::Status>,
     /// Approximate size of the journal, in bytes.

@@ -24,6 +24,9 @@ const TEXT_BYTES_MAX: usize = 128;
 const EXPIRED_KEPT: usize = 100;
 /// Maximum number of tokens that one command removes.
 const PRUNED_MAX: usize = 1_000;
+const DAY_MS: u64 = 24 * 3_600_000;
+/// Only this last part of a lifetime counts, so that a warning comes at most 14 days early.
+const AGEING_MS_MAX: u64 = 70 * DAY_MS;
 
 /// The stored part of an API token.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,6 +52,14 @@ impl ApiToken {
         let text = format!("{PREFIX}{name}.{secret}");
         let stored = Self { digest: digest(&text), created_ms, expires_ms };
         (text, stored)
+    }
+
+    /// The used part of the lifetime. `None` if there is no expiry to prevent: it is past, or the
+    /// token lives for less than a day, as that of a single job does.
+    pub(crate) fn age_percent(&self, now_unix_ms: u64) -> Option<u64> {
+        let end = self.expires_ms.filter(|_| !self.has_expired(now_unix_ms))?;
+        let lifetime = end.saturating_sub(self.created_ms).min(AGEING_MS_MAX);
+        (lifetime >= DAY_MS).then(|| 100 * lifetime.saturating_sub(end - now_unix_ms) / lifetime)
     }
 
     pub(crate) fn has_expired(&self, now_unix_ms: u64) -> bool {

@@ -1,6 +1,7 @@
 //! Limits of the registry: what clients and operators can create, and the sizes of replies.
 
-use base::Limit;
+use crate::{Naming, Settings};
+use base::{Limit, LimitUsage};
 
 // Label values of `trine_rejected_total`.
 
@@ -96,3 +97,23 @@ pub const CLIENTS_OF_SERVICE_MAX: usize = 10_000;
 pub const DIFFERENCES_PER_PEER_MAX: usize = 100;
 /// Maximum number of differing addresses that are reported per service.
 pub const ADDRESSES_PER_DIFFERENCE_MAX: usize = 100;
+
+impl Naming {
+    /// How full the quotas of the namespaces are.
+    #[must_use]
+    pub fn limit_usage(&self) -> [LimitUsage; 7] {
+        let Settings { instances_max, instances_bytes_max, .. } = self.context.settings;
+        let ephemeral = self.ephemeral.by_client();
+        let stored = self.replicated.state();
+        [
+            ("instances_all", &ephemeral.usage, instances_max as u64),
+            ("instances_size_all", &ephemeral.bytes, instances_bytes_max as u64),
+            ("persistent_instances", &stored.instances_count, PERSISTENT_INSTANCES_MAX as u64),
+            ("instance_overrides", &stored.overrides_count, OVERRIDES_MAX as u64),
+            ("service_settings", &stored.metadata_count, SERVICES_WITH_METADATA_MAX as u64),
+            ("cluster_settings", &stored.clusters_count, CLUSTERS_WITH_SETTINGS_MAX as u64),
+            ("registry_size", &stored.bytes, REPLICATED_BYTES_MAX),
+        ]
+        .map(|(limit, usage, total_max)| usage.fullest(limit, total_max, "trine service list -A"))
+    }
+}

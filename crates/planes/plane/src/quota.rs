@@ -4,6 +4,7 @@
 //! half of the total without any setting, and however many namespaces fill their quotas, room
 //! remains for one more.
 
+use base::LimitUsage;
 use std::{collections::BTreeMap, sync::Arc};
 
 /// The use of one resource, such as bytes or rows, by namespace.
@@ -48,6 +49,22 @@ impl Usage {
         self.of(namespace) > quota(total_max, self.total - self.of(namespace))
     }
 
+    /// The usage of the largest namespace, which is also the closest to its quota.
+    #[must_use]
+    pub fn fullest(
+        &self,
+        limit: &'static str,
+        total_max: u64,
+        command: &'static str,
+    ) -> LimitUsage {
+        let largest = self.by_namespace.iter().max_by_key(|(_, used)| **used);
+        let used = largest.map_or(0, |(_, used)| *used);
+        LimitUsage {
+            namespace: largest.map(|(namespace, _)| Arc::clone(namespace)),
+            ..LimitUsage::new(limit, used, quota(total_max, self.total - used), command)
+        }
+    }
+
     /// Checks changes that happen together. Each one is a namespace with the size of an item before
     /// and after the change. Only growth is refused, so a namespace above its quota can still
     /// replace and remove items.
@@ -87,6 +104,8 @@ mod tests {
             assert_eq!(usage.check(1000, [(namespace, 0, quota)]), Ok(()));
             usage.add(&namespace.into(), quota);
         }
+        let fullest = usage.fullest("rows", 1000, "");
+        assert_eq!((fullest.namespace.as_deref(), fullest.percent), (Some("a"), 160));
         assert!(usage.exceeds("a", 1000));
         assert_eq!(usage.check(1000, [("a", 10, 10)]), Ok(()));
         assert_eq!(usage.check(1000, [("a", 10, 11)]), Err(312));

@@ -48,11 +48,12 @@ impl Node {
     /// Counters since the start of the node.
     #[must_use]
     pub fn counters(&self) -> Counters {
-        let retention = self.planes.config.retention();
+        let mut limits = Vec::from(self.planes.naming.limit_usage());
+        limits.extend(self.planes.config.limit_usage(self.now.unix_ms));
+        limits.extend(self.planes.access.view().limit_usage(self.now.unix_ms));
         Counters {
             history_bytes: self.planes.config.history_bytes(),
-            history_bytes_max: retention.bytes_max(),
-            is_history_evicting: retention.is_evicting(self.now.unix_ms),
+            limits,
             webhooks: self.webhook_status(),
             config_listeners: self.planes.config.listeners_len(),
             kept_configs: self.planes.config.kept_configs(),

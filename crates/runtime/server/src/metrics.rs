@@ -102,6 +102,7 @@ fn page(gauges: &Gauges, connection: &HttpConnection) -> String {
     write_raft(&mut page, gauges, host);
     peers::write(&mut page, host, gauges, &connection.shared.peer_log);
     write_journal(&mut page, gauges);
+    write_limit_usage(&mut page, gauges, &connection.shared);
     write_rejections(&mut page, gauges, host);
     write_identity_providers(&mut page, host);
     cache::write(&mut page, &connection.shared.stores, connection.shared.clock.instant());
@@ -313,13 +314,6 @@ fn write_config(page: &mut Page, gauges: &Gauges) {
     .set(gauges.counters.kept_configs.count);
     page.gauge("trine_config_history_bytes", "Size of the past versions of all configs")
         .set(gauges.counters.history_bytes);
-    page.gauge("trine_config_history_limit_bytes", "Size limit of the config history")
-        .set(gauges.counters.history_bytes_max);
-    page.gauge(
-        "trine_config_history_evicting",
-        "1 if the size limit has dropped config versions within the last day",
-    )
-    .set(gauges.counters.is_history_evicting);
     let publishes = page.counter("trine_config_publish", "Attempts to publish a config, by result");
     publishes.add(&[("result", "ok")], gauges.counters.published);
     publishes.add(&[("result", "conflict")], gauges.counters.publish_conflicts);
@@ -365,6 +359,18 @@ fn write_journal(page: &mut Page, gauges: &Gauges) {
     if let Some(oldest) = counters.journal_oldest_unix_ms {
         page.gauge("trine_journal_oldest_seconds", "Unix time of the oldest event")
             .set(oldest as f64 / 1_000.0);
+    }
+}
+
+fn write_limit_usage(page: &mut Page, gauges: &Gauges, shared: &SharedState) {
+    let stores = shared.stores.iter().filter_map(|store| store.status().full_percent());
+    let cache = edge::CacheStatus::limit_usage(stores);
+    let ratios = page.gauge(
+        "trine_limit_usage_ratio",
+        "Used part of each limit that fills up over time, for the fullest namespace, store or token",
+    );
+    for usage in gauges.counters.limits.iter().chain([&cache]) {
+        ratios.add(&[("limit", usage.limit)], usage.percent as f64 / 100.0);
     }
 }
 

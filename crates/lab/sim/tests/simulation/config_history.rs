@@ -28,7 +28,11 @@ fn history_fits_the_smallest_disk_with_a_warning() {
     let history = call(&mut world, small, Method::GET, HISTORY, "");
     assert_eq!(history["changes"].as_array().map(Vec::len), Some(18));
     let warnings = call(&mut world, other, Method::GET, "/v1/warnings", "");
-    assert_eq!(warnings.to_string().matches("history-full").count(), 1, "{warnings}");
+    assert_eq!(
+        warnings.to_string().matches("100 % of the limit `config_history`").count(),
+        1,
+        "{warnings}"
+    );
 
     world.stay_down(small);
     world.plan_on(small, world.now(), Fault::Kill);

@@ -137,6 +137,22 @@ fn revoked_api_token_stays_refused_if_name_is_reused() {
 }
 
 #[test]
+fn long_lived_api_token_nears_its_limit_before_it_expires() {
+    const HOUR_MS: u64 = 3_600_000;
+    for (hours, hours_left, percent) in
+        [(100, 20, 80), (9000, 14 * 24, 80), (9000, 2000, 0), (100, 0, 0), (10, 1, 0)]
+    {
+        let (_, token) = ApiToken::generate("ci", "secret", 0, Some(hours * HOUR_MS));
+        let mut access = company();
+        let create =
+            Change::CreateApiToken { name: "ci".into(), role: "devs".into(), token, creator: None };
+        commit(&mut access, create);
+        let [.., lifetime] = view(&access).limit_usage((hours - hours_left) * HOUR_MS);
+        assert_eq!(lifetime.percent, percent, "{hours_left} of {hours} hours are left");
+    }
+}
+
+#[test]
 fn api_token_ends_with_its_role() {
     let mut access = company();
     let (text, create) = token("secret", "devs");

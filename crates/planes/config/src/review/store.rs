@@ -10,8 +10,8 @@ use crate::{
         request_rows::{self as rows, RequestRow, Side},
     },
 };
-use base::{Deferred, Row};
-use std::{collections::BTreeMap, sync::Arc};
+use base::{Deferred, LimitUsage, Row};
+use std::{cmp::max_by_key, collections::BTreeMap, sync::Arc};
 
 /// Maximum number of all requests. The oldest closed ones make room for new ones.
 pub const CHANGE_REQUESTS_MAX: usize = 1000;
@@ -39,6 +39,13 @@ struct Capacity {
 }
 
 impl Capacity {
+    fn usage(&self, requests: &[&Arc<ChangeRequest>]) -> LimitUsage {
+        let usage = |used, max| LimitUsage::new("change_requests", used, max, "trine review list");
+        let by_count = usage(requests.len() as u64, self.count_max as u64);
+        let by_size = usage(requests.iter().map(|it| bytes_of(it)).sum(), self.bytes_max);
+        max_by_key(by_count, by_size, |it| it.percent)
+    }
+
     fn check<'a>(
         &self,
         requests: impl Iterator<Item = &'a Arc<ChangeRequest>> + Clone,
@@ -147,6 +154,19 @@ impl RequestStore {
             }
         }
         Ok(())
+    }
+
+    /// The usage of the cluster or of a namespace, whichever is fuller.
+    pub(crate) fn limit_usage(&self) -> LimitUsage {
+        let mut pending: Vec<_> = self.iter().filter(|it| it.is_pending()).collect();
+        pending.sort_by_key(|it| it.namespace());
+        let mut fullest = OF_CLUSTER.usage(&pending);
+        for requests in pending.chunk_by(|a, b| a.namespace() == b.namespace()) {
+            let namespace = Some(Arc::clone(requests[0].namespace()));
+            let usage = LimitUsage { namespace, ..OF_NAMESPACE.usage(requests) };
+            fullest = max_by_key(fullest, usage, |it| it.percent);
+        }
+        fullest
     }
 
     fn check_room(

@@ -20,9 +20,7 @@ pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreOverview) -> 
         StoreNumbers {
             keys: status.keys,
             memory_bytes: status.memory_bytes,
-            full_percent: (status.memory_bytes * 100)
-                .checked_div(status.memory_bytes_max)
-                .filter(|_| status.eviction == "noeviction"),
+            full_percent: status.full_percent(),
             disk_problem: (!matches!(status.disk, CacheDisk::Ok | CacheDisk::Off))
                 .then(|| status.disk.name().to_owned()),
             offset: status.offset,

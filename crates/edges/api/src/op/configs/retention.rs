@@ -26,7 +26,7 @@ pub(crate) fn get(request: &mut HttpRequest) -> Result<Plan, Problem> {
                 },
                 automatic: retention.size == SizeLimit::Automatic,
                 bytes: status.counters.history_bytes,
-                evicting: status.counters.is_history_evicting,
+                evicting: retention.is_evicting(cx.now.unix_ms),
             })
         })
     });

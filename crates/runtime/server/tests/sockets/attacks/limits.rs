@@ -176,6 +176,14 @@ async fn totals_of_the_registry_are_limited() {
         assert_eq!(answer["success"], registers, "{answer}");
         open.push((stream, client));
     }
+    let login = format!("Authorization: Bearer {}\r\n", target.token);
+    for (path, notice) in [
+        ("/metrics", r#"trine_limit_usage_ratio{limit="instances_all"} 1.5"#),
+        ("/v1/warnings", "150 % of the limit `instances_all` is used in the namespace a"),
+    ] {
+        let page = ask_with(target.api, "GET", path, &login, "").await.text();
+        assert!(page.contains(notice), "{page}");
+    }
     drop(open);
     target.check_and_stop().await;
 }

@@ -268,6 +268,14 @@ impl Scripts {
         }
     }
 
+    /// Dissolves the shares of deleted users, if `user` is about to get a new one.
+    pub fn make_room_for(&mut self, user: &str, is_deleted: impl Fn(&str) -> bool) {
+        if !self.shares.has_user(user) {
+            let unused = self.shares.merge_deleted(is_deleted);
+            self.forget(unused);
+        }
+    }
+
     /// Removes the scripts that only this user has sent.
     pub fn clear_share(&mut self, user: &str) {
         let unused = self.shares.remove(user);

@@ -24,8 +24,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
 /// `EVAL SCRIPT COUNT KEY... ARGUMENT...`
 fn eval(context: &mut Context<'_, '_>, only_reads: bool) -> Result<(), CommandError> {
     let keys = count_keys(context)?;
-    let user = admit(context)?;
-    let script = context.state.scripts.define(&user, &context.args[1], false)?;
+    let script = define(context, 1, false)?;
     run(context, script, None, keys, only_reads)
 }
 
@@ -43,6 +42,21 @@ fn eval_by_id(context: &mut Context<'_, '_>, only_reads: bool) -> Result<(), Com
 pub(super) fn admit(context: &mut Context<'_, '_>) -> Result<Arc<str>, CommandError> {
     context.state.scripts.admit(context.state.now.instant)?;
     Ok(user(context.session))
+}
+
+/// Adds the script in this argument to the share of the client's user.
+fn define(
+    context: &mut Context<'_, '_>,
+    argument: usize,
+    is_loaded: bool,
+) -> Result<ScriptId, CommandError> {
+    let user = admit(context)?;
+    let state = &mut *context.state;
+    state.scripts.make_room_for(&user, |name| {
+        let is_unknown = state.accounts.view().is_some_and(|view| !view.users.contains_key(name));
+        is_unknown && !name.is_empty() && state.facts.needs_account(name)
+    });
+    state.scripts.define(&user, &context.args[argument], is_loaded)
 }
 
 pub(super) fn user(session: &Session) -> Arc<str> {
@@ -114,8 +128,7 @@ fn check_flags(flags: ScriptFlags, only_reads: bool) -> Result<(), CommandError>
 
 /// `SCRIPT LOAD SCRIPT`
 fn load(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let user = admit(context)?;
-    let script = context.state.scripts.define(&user, &context.args[2], true)?;
+    let script = define(context, 2, true)?;
     context.reply.bulk(script.as_bytes());
     Ok(())
 }

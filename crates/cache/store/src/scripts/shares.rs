@@ -17,6 +17,8 @@ pub(super) const SHARE_BYTES_MAX: usize = 16 << 20;
 /// Maximum number of scripts that one user has sent with `EVAL`. The oldest script is removed
 /// first.
 const UNLOADED_SCRIPTS_MAX: usize = 500;
+/// Owner of the scripts of all deleted users. No user's name contains a space.
+const DELETED_USERS: &str = "deleted users";
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Compiled {
@@ -97,6 +99,27 @@ impl Shares {
     pub fn remove(&mut self, user: &str) -> Vec<ScriptId> {
         let share = self.shares.remove(user).unwrap_or_default();
         self.release(share.loaded.into_iter().chain(share.unloaded).collect())
+    }
+
+    pub fn has_user(&self, user: &str) -> bool {
+        self.shares.contains_key(user)
+    }
+
+    /// Merges the shares of deleted users into one, which keeps the newest scripts, because others
+    /// may still run them by their ids. Returns the scripts that no longer count for any user.
+    pub fn merge_deleted(&mut self, is_deleted: impl Fn(&str) -> bool) -> Vec<ScriptId> {
+        let heir = Arc::from(DELETED_USERS);
+        let deleted = self.shares.keys().filter(|user| **user != heir && is_deleted(user));
+        let mut unused = Vec::new();
+        for user in Vec::from_iter(deleted.cloned()) {
+            let share = &self.shares[&user];
+            for id in Vec::from_iter(share.unloaded.iter().chain(&share.loaded).copied()) {
+                let (script, _) = self.scripts[&id];
+                unused.extend(self.add(&heir, (id, script), false).expect("it has fit a share"));
+            }
+            unused.extend(self.remove(&user));
+        }
+        unused
     }
 
     fn release(&mut self, mut ids: Vec<ScriptId>) -> Vec<ScriptId> {

@@ -203,6 +203,26 @@ fn scripts_of_one_user_do_not_displace_those_of_another() {
 }
 
 #[test]
+fn deleted_users_leave_a_limited_number_of_scripts() {
+    let mut store = TestStore::new();
+    let ann = store.log_in("ann");
+    for number in 1..=501 {
+        store.ask(ann, &format!("script load \"return {number}\""));
+    }
+    let mut view = View::clone(store.clients.state.accounts.view().expect("it was set"));
+    view.users.remove("ann");
+    store.clients.set_access(view.into());
+    let bob = store.log_in("bob");
+    store.ask(bob, "eval \"return 0\" 0");
+    let kept = (1..=501).filter(|number| {
+        let id = lua::ScriptId::of(format!("return {number}").as_bytes());
+        let reply = store.ask(bob, &format!("evalsha {} 0", id.as_bytes().escape_ascii()));
+        reply == format!(":{number} ")
+    });
+    assert_eq!(kept.count(), 500);
+}
+
+#[test]
 fn denials_are_logged_for_administrators() {
     let mut store = TestStore::new();
     let ann = store.log_in("ann");

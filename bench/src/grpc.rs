@@ -3,7 +3,7 @@
 //! A message is one flag byte, four bytes of length, and the protobuf (gRPC over HTTP/2,
 //! "Length-Prefixed-Message"). Requests of the server are acknowledged immediately, as SDKs do.
 
-use crate::{http::REPLY_TIMEOUT, problem::WrongReply};
+use crate::{http::REPLY_TIMEOUT, problem::WrongReply, tcp};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use http::{Request, header};
 use http_body::Frame;
@@ -45,13 +45,11 @@ pub(crate) struct Channel {
 
 impl Channel {
     pub(crate) async fn open(address: SocketAddr) -> Result<Self, WrongReply> {
-        let connecting = tokio::time::timeout(REPLY_TIMEOUT, TcpStream::connect(address));
-        let stream = match connecting.await {
-            Ok(Ok(stream)) => stream,
-            Ok(Err(error)) => return Err(WrongReply(format!("connecting to {address}: {error}"))),
-            Err(_) => return Err(WrongReply(format!("connecting to {address}: timed out"))),
-        };
-        let _ = stream.set_nodelay(true); // an error only costs latency
+        Self::over(tcp::connect(address).await?).await
+    }
+
+    async fn over(stream: TcpStream) -> Result<Self, WrongReply> {
+        let address = stream.peer_addr().map_err(broken)?;
         let (sender, connection) = http2::handshake(TokioExecutor::new(), TokioIo::new(stream))
             .await
             .map_err(|error| WrongReply(format!("connecting to {address}: {error}")))?;
@@ -92,6 +90,7 @@ impl Channel {
 #[derive(Clone)]
 pub(crate) struct Grpc {
     channel: Channel,
+    access_token: Option<String>,
     /// Keeps the stream open.
     _outgoing: mpsc::Sender<Bytes>,
 }
@@ -125,9 +124,21 @@ impl Grpc {
         address: SocketAddr,
         events: Option<mpsc::Sender<Event>>,
     ) -> Result<Self, WrongReply> {
-        let channel = Channel::open(address).await?;
+        Self::set_up(Channel::open(address).await?, None, events).await
+    }
+
+    /// Sends the setup over an open connection. All calls carry the token.
+    pub(crate) async fn with_login(stream: TcpStream, token: &str) -> Result<Self, WrongReply> {
+        Self::set_up(Channel::over(stream).await?, Some(token.to_owned()), None).await
+    }
+
+    async fn set_up(
+        channel: Channel,
+        access_token: Option<String>,
+        events: Option<mpsc::Sender<Event>>,
+    ) -> Result<Self, WrongReply> {
         let (outgoing, queue) = mpsc::channel(OUTGOING_LEN_MAX);
-        let mut grpc = Self { channel, _outgoing: outgoing };
+        let mut grpc = Self { channel, access_token, _outgoing: outgoing };
         let checked = grpc.call("ServerCheckRequest", "{}").await?;
         if kind(&checked) != "ServerCheckResponse" {
             return Err(WrongReply(format!("{} instead of ServerCheckResponse", kind(&checked))));
@@ -195,7 +206,12 @@ impl Grpc {
 
     /// Sends a unary call, and returns the reply without checking its type or result code.
     pub(crate) async fn call(&mut self, kind: &str, json: &str) -> Result<Payload, WrongReply> {
-        let reply = self.channel.unary("/Request/request", &payload(kind, json)).await;
+        let mut request = payload(kind, json);
+        if let Some(token) = &self.access_token {
+            let headers = &mut request.metadata.get_or_insert_default().headers;
+            headers.insert("accessToken".into(), token.clone());
+        }
+        let reply = self.channel.unary("/Request/request", &request).await;
         reply.map_err(|WrongReply(what)| WrongReply(format!("{kind}: {what}")))
     }
 
@@ -216,7 +232,7 @@ impl Grpc {
     }
 }
 
-fn broken(error: hyper::Error) -> WrongReply {
+fn broken(error: impl std::error::Error) -> WrongReply {
     WrongReply(format!("the connection broke: {error}"))
 }
 

@@ -1,13 +1,12 @@
 //! One HTTP/1.1 connection with keep-alive, for one request at a time.
 
-use crate::problem::WrongReply;
+use crate::{problem::WrongReply, tcp};
 use bytes::Bytes;
 use http::{Method, Request, StatusCode, header};
 use http_body_util::{BodyExt, Full};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
 use std::{net::SocketAddr, time::Duration};
-use tokio::net::TcpStream;
 
 /// Maximum time for any reply, except for a waiting long poll.
 pub(crate) const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -19,13 +18,7 @@ pub(crate) struct Http {
 
 impl Http {
     pub(crate) async fn open(address: SocketAddr) -> Result<Self, WrongReply> {
-        let connecting = tokio::time::timeout(REPLY_TIMEOUT, TcpStream::connect(address));
-        let stream = match connecting.await {
-            Ok(Ok(stream)) => stream,
-            Ok(Err(error)) => return Err(WrongReply(format!("connecting to {address}: {error}"))),
-            Err(_) => return Err(WrongReply(format!("connecting to {address}: timed out"))),
-        };
-        let _ = stream.set_nodelay(true); // an error only costs latency
+        let stream = tcp::connect(address).await?;
         let (sender, connection) = http1::handshake(TokioIo::new(stream))
             .await
             .map_err(|error| WrongReply(format!("connecting to {address}: {error}")))?;
@@ -49,7 +42,7 @@ impl Http {
         method: Method,
         path: &str,
         form: String,
-        headers: &[(&'static str, &'static str)],
+        headers: &[(&'static str, &str)],
     ) -> Result<Bytes, WrongReply> {
         let mut request = Request::builder().method(method).uri(path).header("host", &self.host);
         if !form.is_empty() && !headers.iter().any(|(name, _)| *name == header::CONTENT_TYPE) {

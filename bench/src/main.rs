@@ -20,7 +20,7 @@
 //!
 //! # Left out
 //!
-//! Open loops (a rate that does not wait for replies), several load machines, TLS, logins.
+//! Open loops (a rate that does not wait for replies), several load machines, TLS.
 #![forbid(unsafe_code)]
 #![allow(clippy::disallowed_methods)] // it measures real time on a real machine
 
@@ -38,6 +38,7 @@ mod process;
 mod resp;
 mod row;
 mod server;
+mod tcp;
 mod traffic;
 mod workload;
 
@@ -252,7 +253,7 @@ async fn measure(turn: Turn, source: &ServerSource, cli: &Cli) -> Result<Vec<Row
         Workload::Soak => {
             let chart =
                 cli.charts.as_ref().map(|it| it.join(format!("soak-{}.svg", source.name())));
-            workload::soak::run(&source.server().await?, cli.soak, chart).await
+            workload::soak::run(source, cli.soak, chart).await
         }
         Workload::Register => workload::register::run(source, length).await,
         Workload::LargeService => workload::register::in_large_service(source, length).await,

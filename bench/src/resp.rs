@@ -4,7 +4,7 @@ mod pipeline;
 
 pub(crate) use pipeline::{Expected, Pipeline, array};
 
-use crate::{http::REPLY_TIMEOUT, problem::WrongReply};
+use crate::{http::REPLY_TIMEOUT, problem::WrongReply, tcp};
 use bytes::BytesMut;
 use std::{io, net::SocketAddr};
 use tokio::{
@@ -25,10 +25,11 @@ pub(crate) fn bulk_string(text: &str) -> String {
 
 impl Resp {
     pub(crate) async fn open(address: SocketAddr) -> Result<Self, WrongReply> {
-        let failed = |error: io::Error| WrongReply(format!("connecting to {address}: {error}"));
-        let stream = TcpStream::connect(address).await.map_err(failed)?;
-        stream.set_nodelay(true).map_err(failed)?;
-        Ok(Self { stream, input: BytesMut::new() })
+        tcp::connect(address).await.map(Self::new)
+    }
+
+    pub(crate) fn new(stream: TcpStream) -> Self {
+        Self { stream, input: BytesMut::new() }
     }
 
     /// Sends the commands as one pipeline, and checks that their replies are exactly `expected`.

@@ -118,7 +118,7 @@ pub(crate) fn launch(
     settings: &[(&str, String)],
 ) -> Result<Server, Problem> {
     let mut command = match kind {
-        ServerKind::Trine(_) => trine_command(program, &["server", "--auth", "off"]),
+        ServerKind::Trine(_) => trine_command(program, &["server"]),
         ServerKind::Etcd | ServerKind::Redis | ServerKind::RNacos => {
             let mut command = Command::new(program[0]);
             command.args(&program[1..]);
@@ -127,6 +127,7 @@ pub(crate) fn launch(
     };
     match kind {
         ServerKind::Trine(engine) => {
+            command.env("TRINE_AUTH", "off"); // a flag in `settings` overrides it
             command.arg("--listen-api").arg(api.to_string());
             command.arg("--data").arg(data.path().join("data"));
             command.args(engine.iter().flat_map(|engine| ["--consensus", engine.name()]));

@@ -79,7 +79,7 @@ pub(crate) enum Workload {
     Memory,
     /// Anonymous memory per connection, instance and config listener
     Footprint,
-    /// Memory and disk over time, while services, connections, configs and locks come and go
+    /// Memory and disk over time, while clients with ever new addresses, names and keys come and go
     Soak,
     /// 10 000 waiting HTTP long polls, then a reply to all
     LongPolls,

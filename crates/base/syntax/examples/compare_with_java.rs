@@ -1,7 +1,10 @@
 //! Compares this crate's keys with those that Java reads. `tests/loaders/run` provides the input.
 
 use serde_json::Value;
-use std::{collections::BTreeSet, process::ExitCode};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    process::ExitCode,
+};
 use syntax::{Format, Keys};
 
 /// Maximum share of the files that Java loads and this crate rejects.
@@ -84,23 +87,22 @@ fn compare_properties(keys: &Keys<'_>, text: &str, case: &Value) -> Option<Strin
     }
     // Spring reads bytes as Latin-1, and ignores a blank key.
     let ascii = |text: &str| text.replace(|c: char| !c.is_ascii(), "");
-    let mut labels = Vec::new();
-    let mut ours = BTreeSet::new();
+    let mut documents = BTreeSet::new();
+    let mut values = BTreeMap::new();
     for (property, entry) in syntax::properties::parse(text).zip(keys.entries()) {
         // Spring splits such a value at its commas. Trine shows it as it is written.
         if property.key.ends_with("[]") {
             return None;
         }
-        if property.key.contains(|c| c > ' ') && !entry.key.contains(" (overridden") {
-            labels.push(entry.key.strip_prefix('[').and_then(|key| Some(key.split_once("] ")?.0)));
-            labels.dedup();
-            ours.insert((
-                labels.len(),
-                ascii(property.key.trim_matches(|c| c <= ' ')),
-                ascii(&entry.value),
-            ));
+        if property.key.contains(|c| c > ' ') {
+            documents.insert(property.document);
+            values.insert((documents.len(), property.key), ascii(&entry.value));
         }
     }
+    let ours = values
+        .into_iter()
+        .map(|((number, key), value)| (number, ascii(key.trim_matches(|c| c <= ' ')), value))
+        .collect();
     let mut spring = BTreeSet::new();
     for (document, number) in case["documents"].as_array().expect("documents").iter().zip(1..) {
         for (key, value) in document.as_object().expect("properties") {

@@ -49,6 +49,8 @@ pub struct Entry {
     pub secrets: Vec<Range<usize>>,
     /// The innermost place that yields this entry. An alias can yield many.
     pub(crate) place: usize,
+    /// Index of the later entry whose value the application gets instead.
+    pub(crate) overridden_by: Option<usize>,
 }
 
 /// A key that differs between two contents. At least one of them has it.
@@ -131,17 +133,19 @@ impl Keys<'_> {
     }
 
     /// The added and changed keys in their order, then the removed ones, and then a key such as
-    /// `routes (order)` for each list whose items have changed places.
+    /// `routes (order)` for each list whose items have changed places. An overridden value counts
+    /// only if both contents have one.
     #[must_use]
     pub fn changes<'k>(&'k self, after: &'k Keys<'_>) -> Vec<Change<'k>> {
         let mut changes = Vec::new();
         for new in &after.entries {
             let old = self.get(&new.key);
-            if old.is_none_or(|old| old.value != new.value) {
+            if old.map_or(new.overridden_by.is_none(), |old| old.value != new.value) {
                 changes.push(Change { key: &new.key, before: old, after: Some(new) });
             }
         }
-        for old in self.entries.iter().filter(|old| after.get(&old.key).is_none()) {
+        let effective = self.entries.iter().filter(|old| old.overridden_by.is_none());
+        for old in effective.filter(|old| after.get(&old.key).is_none()) {
             changes.push(Change { key: &old.key, before: Some(old), after: None });
         }
         for (key, new) in &after.orders {

@@ -12,6 +12,9 @@ use editor::Editor;
 use plan::Plan;
 use std::collections::BTreeSet;
 
+/// Maximum number of times that a text is parsed and extended. See `Plan::is_partial`.
+const ROUNDS_MAX: usize = 4;
+
 /// Why a choice of keys cannot be promoted. No message quotes a value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PromotionError {
@@ -56,17 +59,33 @@ impl Keys<'_> {
         if self.format != source.format {
             return Err(PromotionError::DifferentFormats);
         }
-        let (taken, left): (Vec<_>, Vec<_>) =
-            self.changes(source).into_iter().partition(|it| chosen.contains(it.key));
+        let mut taken = self.changes(source);
+        taken.retain(|it| chosen.contains(it.key));
         if taken.is_empty() {
             return Ok(self.text.to_owned());
         }
         // Removals come last, so that no mapping is empty in between.
-        let plan = Plan::new(self, source, &taken, &left)?;
-        let extended = Editor::new(self, source, &plan).apply()?;
+        let extended = self.extend(source, chosen, 1)?;
         let result = remove(&self.read_edited(source, &extended)?, source, &taken)?;
         self.verify(&self.read_edited(source, &result)?, source, &taken)?;
         Ok(result)
+    }
+
+    /// Adds and replaces the chosen keys.
+    fn extend(
+        &self,
+        source: &Keys<'_>,
+        chosen: &BTreeSet<&str>,
+        round: usize,
+    ) -> Result<String, PromotionError> {
+        let (taken, left): (Vec<_>, Vec<_>) =
+            self.changes(source).into_iter().partition(|it| chosen.contains(it.key));
+        let plan = Plan::new(self, source, &taken, &left)?;
+        let text = Editor::new(self, source, &plan).apply()?;
+        if plan.is_partial && round < ROUNDS_MAX {
+            return self.read_edited(source, &text)?.extend(source, chosen, round + 1);
+        }
+        Ok(text)
     }
 
     /// The target's aliases can multiply a value of the source. A correct result has only keys of
@@ -109,6 +128,12 @@ fn remove(
         let Some(entry) = content.get(change.key) else { continue };
         let is_done = change.after.is_some_and(|after| after.value == entry.value);
         if !is_done && !written.contains(&*content.places[entry.place].path) {
+            is_kept[entry.place] = false;
+        }
+    }
+    // An overridden value would otherwise take effect.
+    for entry in content.entries() {
+        if entry.overridden_by.is_some_and(|winner| !is_kept[content.entries()[winner].place]) {
             is_kept[entry.place] = false;
         }
     }

@@ -19,7 +19,7 @@ pub struct Property {
     /// The text after the separator.
     pub value: String,
     /// Offset of the separator that begins the document.
-    document: Option<usize>,
+    pub document: Option<usize>,
     key_span: Range<usize>,
     value_span: Range<usize>,
     /// Offset of the first `\u` that does not begin a Unicode escape.

@@ -72,14 +72,18 @@ impl Keys<'_> {
         if let Some(document) = documents.iter().find(is_scalar) {
             return Err(self.error(document.node.span.start, "expected keys, but found one value"));
         }
-        let documents: Vec<_> =
-            documents.iter().filter(|it| !it.node.members().is_empty()).collect();
+        let documents = documents.iter().filter(|it| !it.node.members().is_empty());
         let place = self.add_place("(documents)", None, 0..0, 0..self.text.len());
         let root = At { path: "", name: "", place, is_inherited: false, is_aliased: false };
-        let labels = names::document_labels(self.format, &documents);
-        for (document, label) in documents.into_iter().zip(&labels) {
-            let path = if label == "1" { String::new() } else { format!("[{label}] ") };
+        let mut labels = Vec::new();
+        let mut seen = BTreeSet::new();
+        for (document, number) in documents.zip(1..) {
+            let label = names::document_label(self.format, &document.node, number);
+            let path = label.as_ref().map(|label| format!("[{label}] ")).unwrap_or_default();
             self.add_member(document, At { path: &path, ..root })?;
+            if seen.insert(path) {
+                labels.push(label.unwrap_or_else(|| "(no profile)".to_owned()));
+            }
         }
         self.add_order(labels, 0..self.text.len(), At { path: "(documents)", ..root })
     }
@@ -259,15 +263,17 @@ impl Keys<'_> {
             line,
             secrets: shown.secrets,
             place: at.place,
+            overridden_by: None,
         }
     }
 
     /// Of several values for one key, the application gets the last. The others get keys of their
-    /// own, so that no change goes unnamed.
+    /// own, because outside Spring the documents of a content can be unrelated.
     fn index(&mut self) {
         let mut repeats = BTreeMap::new();
         for (index, entry) in self.entries.iter_mut().enumerate().rev() {
             if let Some(winner) = self.by_key.get(&entry.key) {
+                entry.overridden_by = Some(*winner);
                 let count = repeats.entry(*winner).or_insert(0);
                 *count += 1;
                 let suffix = if *count == 1 {

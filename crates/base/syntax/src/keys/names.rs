@@ -7,12 +7,18 @@ use crate::{
     Format,
     tree::{Member, Node},
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The keys that can identify a list item, in order of preference.
 const IDENTIFIERS: [&str; 6] = ["id", "name", "resource", "@id", "@name", "@key"];
-/// The keys that restrict a document to profiles.
-const PROFILE_KEYS: [&str; 2] = ["spring.config.activate.on-profile", "spring.profiles"];
+/// The keys that restrict where a document applies.
+const CONDITIONS: [&str; 5] = [
+    "spring.config.activate.on-profile",
+    "spring.config.activate.on-profile[0]",
+    "spring.profiles",
+    "spring.profiles[0]",
+    "spring.config.activate.on-cloud-platform",
+];
 /// Maximum length of an identifier or profile in a name.
 const LABEL_BYTES_MAX: usize = 100;
 
@@ -48,26 +54,24 @@ pub(crate) fn item_labels(items: &[Member]) -> Option<Vec<String>> {
     })
 }
 
-/// Each document's profile. Documents without one, or with the same one, are numbered.
-pub(super) fn document_labels(format: Format, documents: &[&Member]) -> Vec<String> {
-    let mut counts = BTreeMap::new();
-    let label = |document: &&Member| {
-        let has_profiles = matches!(format, Format::Yaml | Format::Properties);
-        let profile = PROFILE_KEYS.iter().find_map(|key| document.node.find(key)?.as_str());
-        let profile =
-            profile.filter(|it| has_profiles && is_label(it) && it.contains(char::is_alphabetic));
-        let count = counts.entry(profile.map(str::to_owned)).or_insert(0);
-        *count += 1;
-        match (profile, *count) {
-            (None, count) => count.to_string(),
-            (Some(profile), 1) => profile.to_owned(),
-            (Some(profile), count) => format!("{profile} #{count}"),
-        }
+/// A document's profiles, or `None` if it applies everywhere. Documents with the same label form
+/// one set of keys. Only profiles that are unfit for a name leave a document with its number.
+pub(super) fn document_label(format: Format, document: &Node, number: usize) -> Option<String> {
+    let mut profiles = Vec::new();
+    for node in CONDITIONS.iter().filter_map(|key| document.find(key)).filter(|it| !it.is_map()) {
+        profiles.extend(node.as_str());
+        profiles.extend(node.members().iter().filter_map(|item| item.node.as_str()));
+    }
+    // Aliases could make the joined text huge.
+    let label = if profiles.len() <= LABEL_BYTES_MAX && profiles.iter().all(|it| is_label(it)) {
+        profiles.join(",")
+    } else {
+        format!("#{number}")
     };
-    documents.iter().map(label).collect()
+    (matches!(format, Format::Yaml | Format::Properties) && !label.is_empty()).then_some(label)
 }
 
-/// A key without the label of its document: `port` for `[2] port` and `[prod] port`.
+/// A key without the label of its document: `port` for `[prod] port`.
 #[must_use]
 pub fn without_document(key: &str) -> &str {
     let rest = key.strip_prefix('[').and_then(|it| it.split_once(']')?.1.strip_prefix(' '));

@@ -17,6 +17,9 @@ pub(super) struct Plan {
     pub(super) replaced: BTreeSet<usize>,
     /// Places whose counterparts get the children that are copied.
     pub(super) extended: BTreeSet<usize>,
+    /// Whether several documents bring the same new mapping, which must be written only once. The
+    /// last one creates it, and the keys of the others need another round.
+    pub(super) is_partial: bool,
 }
 
 impl Plan {
@@ -26,21 +29,34 @@ impl Plan {
         taken: &[Change<'_>],
         left: &[Change<'_>],
     ) -> Result<Self, PromotionError> {
-        let by_path: BTreeMap<&str, usize> =
-            target.places.iter().map(|it| &*it.path).zip(0..).collect();
         let mut plan = Self {
-            counterparts: source.places.iter().map(|it| by_path.get(&*it.path).copied()).collect(),
+            counterparts: counterparts(target, source),
             is_copied: vec![false; source.places.len()],
             replaced: BTreeSet::new(),
             extended: BTreeSet::new(),
+            is_partial: false,
         };
-        plan.counterparts[ROOT] = Some(ROOT);
         plan.replace_unmatched_lists(target, source, taken, left)?;
         check_flat_lists(target, source, taken, left)?;
-        for entry in taken.iter().filter_map(|change| change.after) {
-            plan.take(target, source, entry.place);
+        let mut creators = BTreeMap::new();
+        for entry in taken.iter().rev().filter_map(|change| change.after) {
+            let new = plan.outermost_new(target, source, entry.place);
+            if *creators.entry(&source.places[new].path).or_insert(new) == new {
+                plan.take(target, source, entry.place);
+            } else {
+                plan.is_partial = true;
+            }
         }
         Ok(plan)
+    }
+
+    /// The outermost place that is written along with a chosen one.
+    fn outermost_new(&self, target: &Keys<'_>, source: &Keys<'_>, chosen: usize) -> usize {
+        let is_new = |place: &usize| {
+            *place != ROOT
+                && self.counterparts[*place].is_none_or(|it| target.places[it].children.is_empty())
+        };
+        source.enclosing(chosen).take_while(is_new).last().unwrap_or(chosen)
     }
 
     /// Mixing the keys of items that do not correspond would give one item the address of another.
@@ -100,6 +116,28 @@ impl Plan {
             return;
         }
     }
+}
+
+/// Several documents can have a mapping with the same path. The one that shares a key with the
+/// source's mapping is preferred, so that a new key stays with its neighbours.
+fn counterparts(target: &Keys<'_>, source: &Keys<'_>) -> Vec<Option<usize>> {
+    let path = |place: usize| &*target.places[place].path;
+    // Failing that, a key goes into the first document, where it overrides no profile.
+    let documents = target.places[ROOT].children.iter().rev().copied();
+    let by_path: BTreeMap<&str, usize> =
+        (0..target.places.len()).chain(documents).map(|it| (path(it), it)).collect();
+    let mut found: Vec<_> =
+        source.places.iter().map(|it| by_path.get(&*it.path).copied()).collect();
+    for (index, place) in source.places.iter().enumerate().rev() {
+        let around = found[index].and_then(|it| target.places[it].parent);
+        if let Some((parent, around)) = place.parent.zip(around)
+            && source.places[parent].path == path(around)
+        {
+            found[parent] = Some(around);
+        }
+    }
+    found[ROOT] = Some(ROOT);
+    found
 }
 
 /// The paths of all places that contain one of the changes.

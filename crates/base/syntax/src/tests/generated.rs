@@ -84,6 +84,24 @@ proptest! {
     }
 
     #[test]
+    fn documents_are_promoted_as_one_set_of_keys(
+        old in [model(), model()],
+        new in [model(), model(), model()],
+        chosen in model(),
+    ) {
+        let kept = old.iter().flatten().filter(|(key, _)| !chosen.contains_key(*key));
+        let taken = new.iter().flatten().filter(|(key, _)| chosen.contains_key(*key));
+        let expected: BTreeMap<_, _> = kept.chain(taken).collect();
+        let document = |model| "---\n".to_owned() + &write(Yaml, model, " ");
+        let texts: [String; 2] = [&old[..], &new[..]].map(|it| it.iter().map(document).collect());
+        let [target, source] = texts.each_ref().map(|it| Yaml.keys(it).expect("valid"));
+        let text = target.promote(&source, &chosen.keys().map(String::as_str).collect())?;
+        let result = Yaml.keys(&text)?;
+        let found = result.entries().iter().filter(|it| it.overridden_by.is_none());
+        prop_assert_eq!(found.map(|it| (&it.key, &it.value)).collect::<BTreeMap<_, _>>(), expected);
+    }
+
+    #[test]
     fn exactly_the_secret_values_are_masked(model in model()) {
         let secrets = model.iter().rev().filter(|(key, _)| key.ends_with("pwd"));
         let secrets: Vec<&str> = secrets.map(|(_, value)| &**value).collect();

@@ -43,13 +43,23 @@ fn indentation_within_brackets_and_quotes_is_ignored() {
 }
 
 #[test]
-fn documents_are_named_by_profile_or_number() {
+fn documents_with_the_same_profile_share_their_keys() {
     assert_keys(
         Yaml,
         "---\na: 1\n---\nspring: {profiles: x}\n---\n---\na: 2",
-        &["a=1", "[x] spring.profiles=x", "[2] a=2"],
+        &["a (overridden)=1", "[x] spring.profiles=x", "a=2"],
     );
-    assert_keys(Properties, "a=1\n#---\nb=2\n#---\n# c\nc=3", &["a=1", "[2] b=2", "[2] c=3"]);
+    assert_keys(
+        Properties,
+        "a=1\n#---\nspring.profiles=x\n#---\n# c\nc=3",
+        &["a=1", "[x] spring.profiles=x", "[x] c=3"],
+    );
+    assert_keys(
+        Yaml,
+        "spring.profiles: [x, y]\n---\nspring.profiles: ${z}",
+        &["[x,y] spring.profiles=[x, y]", "[#2] spring.profiles=${z}"],
+    );
+    assert_eq!(changed(Yaml, "t: 1\n---\na: 1\n---\nb: 1", "a: 0\nb: 1\n---\na: 1"), ["t"]);
 }
 
 #[test]

@@ -109,6 +109,26 @@ fn kept_key_stays_with_its_item_or_profile() {
 }
 
 #[test]
+fn key_is_found_in_any_document_of_its_profile() {
+    assert_results(
+        Yaml,
+        &[
+            [
+                "t: 1\n---\na: 1\n---\nown: p\n",
+                "a: 2\nb: 2\n---\nown: d\n",
+                "---\na: 2\nb: 2\n---\nown: p\n",
+            ],
+            ["a: 1\nown: p\n---\na: 2\n", "own: d\n", "own: p\n"],
+            [
+                "a: 1\n",
+                "a: 1\n---\nspring.profiles: p\nb: 1\n---\nspring.profiles: p\nc: 1\n",
+                "a: 1\n---\nb: 1\nspring.profiles: p\nc: 1\n",
+            ],
+        ],
+    );
+}
+
+#[test]
 fn anchors_and_merges_stay() {
     let [merged, overridden] =
         ["a: &a {x: 1}\nb:\n  <<: *a\n", "a: &a {x: 2}\nb:\n  <<: *a\n  x: 3\n"];

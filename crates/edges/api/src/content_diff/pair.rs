@@ -110,7 +110,7 @@ impl<'a> Pair<'a> {
 }
 
 /// The own keys of both versions. A mark holds in all documents, because a later document overrides
-/// an earlier one, and a new one renumbers those after it.
+/// an earlier one.
 pub(crate) struct Marks(BTreeSet<String>);
 
 impl Marks {
@@ -126,5 +126,6 @@ impl Marks {
 
 /// Spring binds `pool-size`, `pool_size` and `poolSize` to the same property.
 fn relaxed(key: &str) -> String {
+    let key = key.split_once(" (overridden").map_or(key, |(name, _)| name);
     without_document(key).replace(['-', '_'], "").to_ascii_lowercase()
 }

@@ -59,10 +59,18 @@ fn later_promotions_keep_own_keys_and_secrets() {
 #[test]
 fn own_key_is_not_overridden_from_another_document() {
     let mut team = environments("a: 1\n---\nurl: dev\n", "a: 1\n---\nurl: prod\n");
-    team.promote(&choosing(SHOP, &[("keep", "[2] url")]));
+    // As 0.2.0 has named the key.
+    team.ok(ADMIN, r#"PUT /v1/configs/shop.yaml/own-keys?bypass=why {"own_keys":["[2] url"]}"#);
     team.store("dev", SHOP, "a: 1\n---\nb: 1\n---\nurl: dev\n");
     team.promote(&choosing(SHOP, &[]));
-    assert_eq!(team.content(SHOP), "a: 1\n---\nb: 1\nurl: prod\n");
+    assert_eq!(team.content(SHOP), "b: 1\na: 1\n---\nurl: prod\n");
+}
+
+#[test]
+fn mark_covers_the_overridden_values_of_its_key() {
+    let mut team = environments("url: a\n---\nurl: dev\n", "url: b\n---\nurl: prod\n");
+    team.ok(ADMIN, r#"PUT /v1/configs/shop.yaml/own-keys?bypass=why {"own_keys":["url"]}"#);
+    assert_eq!(team.ok("ann", &choosing(SHOP, &[]))["changes"], json!([]));
 }
 
 #[test]

@@ -46,8 +46,8 @@ export const { t } = translator({
   ],
   'revert.done': ['Change {revision} was reverted.', '已撤销变更 {revision}。'],
   'revert.superseded': [
-    'This change cannot be reverted, because a config has changed since. Restore each config from its history instead.',
-    '此后已有配置发生变化，无法撤销此变更。请在各配置的历史中分别恢复。',
+    'This change cannot be reverted, because a config has changed since. Revert the later change first.',
+    '此后已有配置发生变化，无法撤销此变更。请先撤销后来的变更。',
   ],
   'revert.forbidden': [
     'To revert this change, you need permission to write all of its configs.',

@@ -26,7 +26,7 @@
 
   function refusalText({ code, why }: Problem): string {
     if (code === 'forbidden') return t('revert.forbidden')
-    if (change?.configs.some(({ superseded, gray }) => superseded && !gray)) return t('revert.superseded')
+    if (why.endsWith('has changed since')) return t('revert.superseded')
     return t('revert.refused', { why })
   }
 

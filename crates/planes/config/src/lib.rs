@@ -188,7 +188,7 @@ pub use retention::{
     HISTORY_DELETED_ROWS_MAX, HISTORY_VERSIONS_KEPT, HistoryCommand, Retention, RetentionPatch,
     SizeLimit, VoterDisks,
 };
-pub use revert::{RevertRefusal, Undo, plan_revert};
+pub use revert::{RevertRefusal, Undo, is_as_left_by, plan_revert};
 pub use review::{
     Authority, CHANGE_REQUESTS_MAX, ChangeRequest, Decision, PENDING_REQUESTS_MAX, Person,
     Privilege, RequestState, RequestedChange, ReviewRefusal, ReviewRequest, Reviewed, Verdict,

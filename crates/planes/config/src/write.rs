@@ -18,8 +18,8 @@ pub struct Write {
     /// The author's reason, in at most 512 characters. Only a change request must have one.
     pub note: Arc<str>,
     pub review: Review,
-    /// The revision that this write undoes. It must still be the last change of every config.
-    pub reverts: Option<Revision>,
+    /// For a revert, one revision for each config. It must still be the last change of that config.
+    pub reverts: Option<Vec<Revision>>,
 }
 
 /// How a write passes the protection of its namespace.

@@ -60,15 +60,15 @@ fn user_of_one_group_lists_and_restores_only_that_group() {
 }
 
 #[test]
-fn listed_change_of_own_keys_can_be_reverted() {
+fn revert_of_a_change_of_own_keys_points_to_their_command() {
     let server = Server::logged_in();
     run_with(&server, "config put app -", "a=1");
     server.run("config own-keys app --add a --add b");
     server.run("config own-keys app --remove a");
     assert_eq!(server.json("config own-keys app"), serde_json::json!(["b"]));
     let changes = server.json("config changes --since 10m");
-    server.run(&format!("config revert {}", changes["items"][0]["revision"]));
-    assert_eq!(server.json("config own-keys app"), serde_json::json!(["a", "b"]));
+    let revert = format!("config revert {}", changes["items"][0]["revision"]);
+    assert!(server.fails(5, &revert).contains("trine config own-keys"));
 }
 
 #[test]

@@ -279,6 +279,7 @@ pub(super) fn changes() -> config::Reply {
         batch_size: Some(1),
         previous: Some(Revision(7)),
         is_superseded: false,
+        latest: Revision(12),
     };
     config::Reply::Changes(Box::new(config::ChangePage { changes: vec![change], next: None }))
 }

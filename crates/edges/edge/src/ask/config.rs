@@ -71,8 +71,8 @@ requests! {
     Listeners { key: ConfigKey } -> Vec<KeyListener> { Reply::Listeners(listeners) => listeners }
     Deleted { after: ConfigKey } -> Vec<config::Deletion> { Reply::Deleted(deletions) => deletions }
     Changes { query: config::ChangeQuery } -> config::ChangePage { Reply::Changes(page) => *page }
-    Revert { revision: Revision, former: Vec<(ConfigKey, Option<config::Entry>)>, author: Author }
-        [Request::Write(Box::new(config::Write::revert(revision, former, author)))]
+    Revert { former: Vec<(config::Undo, Option<config::Entry>)>, author: Author }
+        [Request::Write(Box::new(config::Write::revert(former, author)))]
         -> Published { Reply::Outcome(outcome) => published(outcome) }
     History { key: ConfigKey, before: Option<Revision>, limit: usize } -> Vec<HistoryRow> { Reply::History(rows) => rows }
     Unlisten { listener: u64, keys: Vec<ConfigKey> } -> () { Reply::Listening(_) => () }

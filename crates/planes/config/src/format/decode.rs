@@ -86,7 +86,13 @@ fn with(mut command: Command, field: Field) -> Decoded<Command> {
         Field::Note(note) => write.note = note,
         Field::Request(person) => write.review = Review::Request(person),
         Field::Bypass(reason) => write.review = Review::Bypass { reason },
-        Field::Reverts(revision) => write.reverts = Some(revision),
+        Field::Reverts(revision) => write.reverts = Some(vec![revision; write.keys().count()]),
+        Field::RevertsEach(revisions) => {
+            if revisions.len() != write.keys().count() {
+                return Err("the revisions of a revert do not match its changes");
+            }
+            write.reverts = Some(revisions);
+        }
         Field::OwnKeys(sets) => {
             let patches = patches_of(&mut write.action);
             if patches.len() != sets.len() {

@@ -10,6 +10,7 @@ use crate::{
     Action, Author, Command, HistoryCommand, OwnKeys, OwnKeysPatch, Review, RolloutCommand,
     RolloutStart, StampedChange, StampedContent, Write,
 };
+use base::Revision;
 use std::sync::Arc;
 
 impl From<Command> for LoggedCommand {
@@ -41,9 +42,16 @@ fn own_keys(OwnKeysPatch { keys, expected }: &OwnKeysPatch) -> layout::OwnKeysPa
     layout::OwnKeysPatch { keys: keys.to_vec(), expected: expected.as_ref().map(OwnKeys::to_vec) }
 }
 
+fn reverted(revisions: Vec<Revision>) -> Field {
+    match revisions.first() {
+        Some(first) if revisions.iter().all(|it| it == first) => Field::Reverts(*first),
+        _ => Field::RevertsEach(revisions),
+    }
+}
+
 fn with_fields(write: Write, at_ms: u64) -> LoggedCommand {
     let Write { mut action, author, note, review, reverts } = write;
-    let mut fields = Vec::from_iter(reverts.map(Field::Reverts));
+    let mut fields = Vec::from_iter(reverts.map(reverted));
     let patches = patches_of(&mut action);
     if patches.iter().any(|patch| patch.own_keys.is_some()) {
         let sets = patches.iter().map(|patch| patch.own_keys.as_ref().map(own_keys));

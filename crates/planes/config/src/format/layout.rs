@@ -96,7 +96,9 @@ pub enum Field {
     Bypass(Arc<str>),
     /// One item for each `DetailsPatch` of the write.
     OwnKeys(Vec<Option<OwnKeysPatch>>),
+    /// The same revision for all configs of the write.
     Reverts(Revision),
+    RevertsEach(Vec<Revision>),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -210,6 +212,7 @@ impl Field {
             | Self::Bypass(_)
             | Self::OwnKeys(_)
             | Self::Reverts(_) => 5,
+            Self::RevertsEach(_) => 6,
         }
     }
 }

@@ -41,6 +41,8 @@ pub struct RecordedChange {
     pub previous: Option<Revision>,
     /// Whether this version of the config has changed again.
     pub is_superseded: bool,
+    /// The last change of this version.
+    pub latest: Revision,
 }
 
 impl ChangeQuery {
@@ -113,11 +115,8 @@ fn describe(key: &Arc<ConfigKey>, rows: &[RowSummary], at: usize) -> RecordedCha
         }
         Operation::Insert | Operation::Delete => None,
     };
-    let is_superseded = if row.is_removal() {
-        rows[at + 1..].iter().any(|other| other.gray == row.gray)
-    } else {
-        !row.is_current
-    };
+    let latest = rows.iter().rfind(|other| other.gray == row.gray).unwrap_or(row).revision;
+    let is_superseded = if row.is_removal() { latest != row.revision } else { !row.is_current };
     RecordedChange {
         key: Arc::clone(key),
         revision: row.revision,
@@ -127,5 +126,6 @@ fn describe(key: &Arc<ConfigKey>, rows: &[RowSummary], at: usize) -> RecordedCha
         batch_size: row.batch_size,
         previous: previous.map(|row| row.revision),
         is_superseded,
+        latest,
     }
 }

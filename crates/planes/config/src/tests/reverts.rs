@@ -7,8 +7,9 @@ use super::{
     writes::batch,
 };
 use crate::{
-    Action, Author, Baseline, CHANGES_MAX, ChangePage, ChangeQuery, Command, DetailsPatch, Outcome,
-    Reply, Request, RevertRefusal, RolloutCommand, Undo, Write, plan_revert,
+    Action, Author, Baseline, CHANGES_MAX, ChangePage, ChangeQuery, Command, ConfigKey,
+    DetailsPatch, Outcome, Reply, Request, RevertRefusal, RolloutCommand, Write, is_as_left_by,
+    plan_revert,
 };
 use base::{Now, Revision};
 
@@ -40,11 +41,19 @@ fn revert(node: &mut Node) -> Result<Command, RevertRefusal> {
     let changes = page(node, ChangeQuery::of(RELEASE)).changes;
     let plan = plan_revert(&changes, |key| node.config.running_rollout(key).is_some())?;
     let rows = stored_history(&node.config, &node.tables);
-    let former = plan.into_iter().map(|Undo { key, restores }| {
-        let row = rows.iter().find(|it| it.entry.key == key && Some(it.revision) == restores);
-        (key, row.map(|row| row.entry.clone()))
-    });
-    let write = Write::revert(RELEASE, former.collect(), Author::default());
+    let row = |key: &ConfigKey, revision| {
+        rows.iter().find(|it| it.entry.key == *key && Some(it.revision) == revision)
+    };
+    let mut former = Vec::new();
+    for undo in plan {
+        let current = node.config.entry(&undo.key).map(AsRef::as_ref);
+        if !is_as_left_by(row(&undo.key, Some(RELEASE)).expect("a row"), current) {
+            return Err(RevertRefusal::Changed(undo.key));
+        }
+        let entry = row(&undo.key, undo.restores).map(|row| row.entry.clone());
+        former.push((undo, entry));
+    }
+    let write = Write::revert(former, Author::default());
     Ok(proposed(&mut node.config, Now::START, Request::Write(Box::new(write))).for_protocol(5))
 }
 
@@ -64,7 +73,7 @@ fn change_with_the_same_md5_stops_a_proposed_revert() {
     let add_key = Request::write(Action::Describe { key: key("a"), details }, Author::default());
     for (requests, refusal) in [
         (vec![add_key], RevertRefusal::Changed(key("a"))),
-        (vec![publish("b", "x", None), batch(&[("b", None)])], RevertRefusal::Changed(key("b"))),
+        (vec![publish("b", "x", None)], RevertRefusal::Changed(key("b"))),
         (vec![start_rollout("c", "x", &[100], None)], RevertRefusal::RolloutRunning(key("c"))),
     ] {
         let mut node = released(5);
@@ -77,6 +86,20 @@ fn change_with_the_same_md5_stops_a_proposed_revert() {
         assert_eq!(node.config.entries, before);
         assert_eq!(revert(&mut node), Err(refusal));
     }
+}
+
+#[test]
+fn revert_over_different_revisions_needs_protocol_6() {
+    let mut node = released(5);
+    let stale = revert(&mut node).expect("nothing has changed");
+    assert_eq!(stale.protocol(), 5);
+    node.run(batch(&[("a", Some("x")), ("b", Some("x"))]));
+    node.run(batch(&[("a", Some("a2")), ("b", None)]));
+    assert!(matches!(node.apply(stale), Outcome::Conflicts(_)));
+    let command = revert(&mut node).expect("all is as the release has left it");
+    assert_eq!(command.protocol(), 6);
+    assert!(matches!(node.apply(command.clone()), Outcome::Published(_)));
+    assert!(matches!(node.apply(command), Outcome::Conflicts(_)));
 }
 
 #[test]

@@ -14,7 +14,7 @@ use api_types::{ChangeSet, ChangeSetDetails};
 use base::{Consistency, Demand, Revision};
 use config::{
     CONTENT_BYTES_MAX, ChangeQuery, ConfigKey, Entry, GrayName, RecordedChange, Refusal,
-    RevertRefusal, Undo, plan_revert,
+    RevertRefusal, Undo, is_as_left_by, plan_revert,
 };
 use edge::{
     Right,
@@ -27,8 +27,12 @@ const NOT_REVERTIBLE: &str = "this change cannot be reverted";
 pub(crate) fn get(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let revision = parse_revision(request)?;
     let consistency = request.params.consistency(Consistency::Linearizable)?;
-    let plan =
-        Plan::new(Right::Everyone, move |_| find(ChangeQuery::of(revision), Vec::new(), show));
+    let plan = Plan::new(Right::Everyone, move |_| {
+        find(ChangeQuery::of(revision), Vec::new(), |cx, changes| match prepare(cx, &changes) {
+            Ok(_) => find_changed(cx, changes.clone(), |cx, problem| show(cx, changes, problem)),
+            Err(problem) => show(cx, changes, Some(problem)),
+        })
+    });
     Ok(plan.with_consistency(consistency))
 }
 
@@ -40,7 +44,10 @@ pub(crate) fn revert(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let plan = Plan::new(Right::ToAll(Action::Write, Vec::new()), move |_| {
         find(ChangeQuery::of(revision), Vec::new(), move |cx, changes| {
             let unread = prepare(cx, &changes)?.into_iter();
-            Restoration { revision, note, unread, former: Vec::new(), bytes: 0 }.run(cx)
+            find_changed(cx, changes, move |cx, problem| match problem {
+                Some(problem) => Err(problem),
+                None => Restoration { note, unread, former: Vec::new(), bytes: 0 }.run(cx),
+            })
         })
     });
     Ok(plan.with_consistency(Demand::AtLeast(Consistency::Linearizable)))
@@ -72,8 +79,23 @@ fn find(
     })
 }
 
-fn show(cx: &Context<'_>, mut changes: Vec<RecordedChange>) -> Next {
-    let problem = prepare(cx, &changes).err();
+/// Continues with a problem if the revert would overwrite a later change that is still in effect.
+fn find_changed(
+    cx: &Context<'_>,
+    mut changes: Vec<RecordedChange>,
+    then: impl FnOnce(&Context<'_>, Option<Problem>) -> Next + Send + 'static,
+) -> Next {
+    changes.retain(|it| it.is_superseded);
+    let Some(RecordedChange { key, revision, .. }) = changes.pop() else { return then(cx, None) };
+    read_row(ConfigKey::clone(&key), revision, move |cx, row| {
+        if row.is_some_and(|row| is_as_left_by(&row, cx.views.config(&key).as_deref())) {
+            return find_changed(cx, changes, then);
+        }
+        then(cx, Some(refusal(RevertRefusal::Changed(ConfigKey::clone(&key)))))
+    })
+}
+
+fn show(cx: &Context<'_>, mut changes: Vec<RecordedChange>, problem: Option<Problem>) -> Next {
     changes.retain(|it| may(cx, Action::Read, it));
     let first = changes.first().ok_or_else(unknown)?;
     let revision = first.revision;
@@ -106,27 +128,26 @@ fn prepare(cx: &Context<'_>, changes: &[RecordedChange]) -> Result<Vec<Undo>, Pr
 
 /// Reads the former versions one by one, and publishes them together.
 struct Restoration {
-    revision: Revision,
     note: Arc<str>,
     unread: std::vec::IntoIter<Undo>,
-    former: Vec<(ConfigKey, Option<Entry>)>,
+    former: Vec<(Undo, Option<Entry>)>,
     /// Size of the contents in `former`.
     bytes: usize,
 }
 
 impl Restoration {
     fn run(mut self, cx: &Context<'_>) -> Next {
-        loop {
-            match self.unread.next() {
-                Some(Undo { key, restores: None }) => self.former.push((key, None)),
-                Some(Undo { key, restores: Some(revision) }) => return self.read(key, revision),
-                None => return self.publish(cx),
+        while let Some(undo) = self.unread.next() {
+            match undo.restores {
+                None => self.former.push((undo, None)),
+                Some(revision) => return self.read(undo, revision),
             }
         }
+        self.publish(cx)
     }
 
-    fn read(mut self, key: ConfigKey, revision: Revision) -> Next {
-        read_row(key.clone(), revision, move |cx, row| {
+    fn read(mut self, undo: Undo, revision: Revision) -> Next {
+        read_row(undo.key.clone(), revision, move |cx, row| {
             let entry = row.ok_or_else(|| refusal(RevertRefusal::Incomplete))?.entry;
             self.bytes += entry.content.len();
             if self.bytes > CONTENT_BYTES_MAX {
@@ -134,19 +155,20 @@ impl Restoration {
                     Refusal::ChangesTooLarge { bytes: self.bytes, bytes_max: CONTENT_BYTES_MAX };
                 return Err(config_refusal(&why));
             }
-            self.former.push((key, Some(entry)));
+            self.former.push((undo, Some(entry)));
             self.run(cx)
         })
     }
 
     fn publish(self, cx: &Context<'_>) -> Next {
-        let Self { revision, note, former, .. } = self;
-        let keys: Vec<ConfigKey> = former.iter().map(|(key, _)| key.clone()).collect();
-        let write = Revert { revision, former, author: cx.author() };
+        let Self { note, former, .. } = self;
+        let keys: Vec<ConfigKey> = former.iter().map(|(undo, _)| undo.key.clone()).collect();
+        let write = Revert { former, author: cx.author() };
         Step::ask(WithNote { write, note: Some(note) }, move |_, published| match published {
             Err(NotPublished::Conflicts(conflicts)) => {
                 Err(refusal(RevertRefusal::Changed(keys[conflicts[0].at].clone())))
             }
+            Ok(None) => Err(refusal(RevertRefusal::OnlyOwnKeys)),
             published => put::respond(&keys, published),
         })
     }
@@ -161,10 +183,14 @@ fn unknown() -> Problem {
 
 fn refusal(why: RevertRefusal) -> Problem {
     let next = match why {
-        RevertRefusal::Changed(_) | RevertRefusal::Incomplete | RevertRefusal::Uncounted => {
+        RevertRefusal::Changed(_) => {
+            "revert the later change first, or restore single configs with `trine config rollback`"
+        }
+        RevertRefusal::Incomplete | RevertRefusal::Uncounted => {
             "check `trine config history`, and restore single configs with `trine config rollback`"
         }
         RevertRefusal::RolloutRunning(_) => "stop it with `trine config rollout stop`",
+        RevertRefusal::OnlyOwnKeys => "edit them with `trine config own-keys`",
         RevertRefusal::Gray => {
             "stop the rollout, delete the gray version, or revert the change that published it"
         }

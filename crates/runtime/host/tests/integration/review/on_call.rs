@@ -47,7 +47,7 @@ fn one_approval_reverts_contents_and_details() {
     team.ok("bob", "POST /v1/change-requests/2/approve");
     let app = team.ok("ann", "GET /v1/configs/app");
     assert_eq!([&app["content"], &app["tags"], &app["encrypted_data_key"]], ["old", "", "k1"]);
-    assert!(app["own_keys"].is_null());
+    assert_eq!(app["own_keys"], json!(["a"]));
     assert_eq!(team.ok("ann", "GET /v1/configs/db")["own_keys"], json!(["url"]));
     team.fails("ann", "GET /v1/configs/extra", "not-found");
 }
@@ -61,6 +61,21 @@ fn later_change_stops_a_revert_and_its_approval() {
     team.fails("bob", "POST /v1/change-requests/2/approve", "request-outdated");
     team.fails(ADMIN, &format!("POST {change}/revert?bypass=why"), "extra has changed since");
     assert_eq!(team.content("app"), "new");
+}
+
+#[test]
+fn changes_are_reverted_one_after_the_other() {
+    let mut team = Team::new();
+    let change = release(&mut team);
+    let last = team.ok(ADMIN, "PUT /v1/configs/extra?bypass=why worse")["revision"].take();
+    team.ok(ADMIN, r#"PUT /v1/configs/app/own-keys?bypass=why {"own_keys":["url"]}"#);
+    let show = format!("GET {change}");
+    assert_eq!(team.ok("ann", &show)["revert_refusal"]["code"], "not-revertible");
+    team.ok(ADMIN, &format!("POST /v1/config-changes/{last}/revert?bypass=why"));
+    assert!(team.ok("ann", &show)["revert_refusal"].is_null());
+    team.ok(ADMIN, &format!("POST {change}/revert?bypass=why"));
+    assert_eq!(team.content("app"), "old");
+    assert_eq!(team.ok("ann", "GET /v1/configs/app")["own_keys"], json!(["url"]));
 }
 
 #[test]

@@ -95,6 +95,7 @@ async function approve(...texts: string[]) {
   for (const text of texts) await see(bob, text)
   await inspect(bob, 'review')
   await click(bob, 'Approve')
+  await inspect(bob, 'approval')
   await bob.page.getByRole('dialog').getByRole('button', { name: 'Approve' }).click()
   await bob.page.getByText('Approved', { exact: true }).waitFor()
   await expect.poll(() => received, PATIENCE).toBe(prod)

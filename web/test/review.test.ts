@@ -143,6 +143,19 @@ test('one long line of JSON wraps, and masks only its secret', async () => {
   expect(await bob.page.locator('.diff').evaluate((diff) => diff.scrollWidth - diff.clientWidth)).toBe(0)
 })
 
+test('Approve shows every changed value in full', async () => {
+  const expression = '#{T(System).exit(1)}'
+  const after = `pwd: hunter-1\npassword: a@other-db/shop\ntoken: ${'x'.repeat(1000)}${expression}\n`
+  expect(await review('secrets.yaml', 'pwd: hunter-1\npassword: old\n', after)).not.toContain('other-db')
+  await button(bob, 'Approve').click()
+  const shown = await bob.page.getByRole('dialog').innerText()
+  for (const text of ['a@other-db/shop', expression]) expect(shown).toContain(text)
+  expect(shown).not.toContain('hunter-')
+  await picture(bob, 'values')
+  await button(bob, 'Cancel').click()
+  expect(await bob.page.content()).not.toContain('other-db')
+})
+
 test('a change of line ends is one remark', async () => {
   expect(await review('shop.properties', 'a=1\r\nb=2\r\n', 'a=1\nb=3\n')).toContain('from CRLF to LF')
   expect(await bob.page.locator('.diff .plus').allInnerTexts()).toEqual(['b=3'])
@@ -155,7 +168,7 @@ test('the reviewer is told of invalid text and gray versions', async () => {
   for (const text of ['syntax check was overridden', '!Example9', 'gray version tag_canary'])
     expect(shown).toContain(text)
   await button(bob, 'Approve').click()
-  await bob.page.getByText('Clients of a gray version keep that version').waitFor()
+  await bob.page.getByRole('dialog').getByText('gray version tag_canary').waitFor()
   await picture(bob, 'warnings')
 })
 

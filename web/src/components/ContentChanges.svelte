@@ -14,11 +14,19 @@
     after: string
     diff: ContentDiff
     secrets: ContentSecrets
+    /** A password can hold an expression or a host, so nobody should approve one unseen. */
+    revealsChanges?: boolean
   }
-  let { before, after, diff, secrets }: Props = $props()
+  let { before, after, diff, secrets, revealsChanges }: Props = $props()
 
-  const lines = $derived(changedLines(before, after, secrets))
-  const { keys } = $derived(diff)
+  const lines = $derived(
+    changedLines(before, after, secrets).map((line) =>
+      revealsChanges && line && line.kind !== 'same' ? { ...line, secrets: [] } : line,
+    ),
+  )
+  const keys = $derived(
+    revealsChanges ? diff.keys.map((key) => ({ ...key, before_secrets: [], after_secrets: [] })) : diff.keys,
+  )
 </script>
 
 <div>

@@ -9,9 +9,7 @@
   <div>
     <dt>{title}</dt>
     <dd>
-      <ul>
-        {#each keys as key}<li><KeyName {key} /></li>{/each}
-      </ul>
+      {#each keys as key}<KeyName {key} /><br />{/each}
     </dd>
   </div>
 {/if}

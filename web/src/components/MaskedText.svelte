@@ -1,7 +1,6 @@
-<!-- A text whose secrets are not in the document until they are clicked. A mask does not hide invisible characters. -->
+<!-- A text whose secrets are not in the document until they are clicked. -->
 <script lang="ts">
   import { SvelteSet } from 'svelte/reactivity'
-  import { INVISIBLE } from '../lib/invisible'
   import { type Masked, splitAtSecrets } from '../lib/masked'
   import { t } from '../lib/text'
   import VisibleText from './VisibleText.svelte'
@@ -17,7 +16,7 @@
     <VisibleText text={part} />
   {:else}
     <button type="button" title={t('config.reveal')} aria-label={t('config.reveal')} onclick={() => revealed.add(part)}>
-      ••••••<VisibleText text={[...new Set(part.match(INVISIBLE))].join('')} />
+      ••••••
     </button>
   {/if}
 {/each}

@@ -13,7 +13,11 @@
   import KeyList from './KeyList.svelte'
   import VisibleText from './VisibleText.svelte'
 
-  let { request, change }: { request: ChangeRequest; change: RequestedChange } = $props()
+  let {
+    request,
+    change,
+    revealsChanges,
+  }: { request: ChangeRequest; change: RequestedChange; revealsChanges?: boolean } = $props()
 
   const { group, data_id, before, after, effect, delivery } = $derived(change)
   const oldText = $derived(before?.content ?? '')
@@ -82,7 +86,7 @@
     </dl>
   {/if}
   {#if effect}
-    <ContentChanges before={oldText} after={newText} diff={effect} secrets={change.secrets} />
+    <ContentChanges before={oldText} after={newText} diff={effect} secrets={change.secrets} {revealsChanges} />
   {:else}<Diff config={{ data_id, type: after?.attributes.type }} before={oldText} after={newText} />{/if}
 </section>
 

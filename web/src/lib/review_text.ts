@@ -50,7 +50,6 @@ export const { t } = translator({
   'review.reject_title': ['Reject request {id}?', '驳回申请 {id}？'],
   'review.withdraw_title': ['Withdraw request {id}?', '撤回申请 {id}？'],
   'review.approve_why': ['The changes take effect immediately.', '变更会立即生效。'],
-  'review.approve_gray': ['Clients of a gray version keep that version.', '使用灰度版本的客户端仍保持灰度版本。'],
   'review.overridden': [
     'The syntax check was overridden. Applications may fail to load this content.',
     '语法检查已被跳过，应用可能无法加载此内容。',

@@ -23,8 +23,6 @@
   const loader = new Loader((signal) => get<ChangeRequest>(route, {}, signal), INTERVAL_MS, ALWAYS)
   const request = $derived(loader.data)
 
-  const effects = $derived(request?.changes.flatMap(({ effect }) => effect ?? []) ?? [])
-
   let verdict = $state<'approve' | 'reject' | 'withdraw'>()
   let comment = $state('')
 
@@ -123,14 +121,19 @@
   >
     {#if verdict === 'approve'}
       <p>{t(request.rollout ? 'review.approve_rollout' : 'review.approve_why')}</p>
-      {#if effects.some(({ gray }) => gray.length > 0)}<div class="notice">{t('review.approve_gray')}</div>{/if}
-      {#if effects.some(({ syntax }) => syntax)}<div class="notice">{t('review.overridden')}</div>{/if}
+      {#each request.changes as change}<div class="change">
+          <RequestedChange {request} {change} revealsChanges />
+        </div>{/each}
     {/if}
     <label>{t('review.comment')}<input bind:value={comment} maxlength="512" /></label>
   </Dialog>
 {/if}
 
 <style>
+  :global(dialog.form):has(.change) {
+    width: min(960px, calc(100vw - 24px));
+    max-height: 80vh;
+  }
   h2 {
     overflow-wrap: anywhere;
   }

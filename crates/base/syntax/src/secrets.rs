@@ -1,5 +1,5 @@
 //! Decides which values are secrets, so that they do not appear on a shared screen. This is a guess
-//! from names, and no access control.
+//! from names, and protects against neither a reader nor an author.
 
 use std::ops::Range;
 
@@ -195,11 +195,7 @@ pub(crate) fn embedded(text: &str) -> Vec<Range<usize>> {
 /// Reads `user:password@host:port`. Returns the password, and the end of the port.
 fn authority(text: &str, start: usize) -> (Option<Range<usize>>, usize) {
     let authority = until(&text[start..], |c| c.is_whitespace() || "/?\\;,\"".contains(c));
-    // A password may contain `@`. But `a:b@evil#@host` leads to `evil`, and a placeholder can have
-    // the same effect.
-    let first = authority.find('@').unwrap_or_default();
-    let certain = first + until(&authority[first..], |c| "#$".contains(c)).len();
-    let password = authority[..certain]
+    let password = authority
         .rsplit_once('@')
         .and_then(|(user, _)| Some(start + user.find(':')? + 1..start + user.len()));
     (password, start + authority.len())
@@ -220,18 +216,11 @@ fn assigned_secret(text: &str, separator: usize) -> Option<Range<usize>> {
         Some(quote) => c == quote || (c.is_whitespace() && c != ' '),
         None => c.is_whitespace() || "&;,)}<\"'".contains(c),
     });
-    let value = without_further_settings(value);
     let start = text.len() - rest.len();
     let is_port = &text[separator..start] == ":"
         && value.parse::<u16>().is_ok()
         && !rest[value.len()..].starts_with('}');
     (!is_port).then_some(start..start + value.len())
-}
-
-/// Quotes mean nothing in a URL, so they must not hide the rest of `password='a&ssl=false'`.
-fn without_further_settings(value: &str) -> &str {
-    let end = value.rsplit_once('=').and_then(|(before, _)| before.find(['&', ';', ',', ' ']));
-    &value[..end.unwrap_or(value.len())]
 }
 
 fn until(text: &str, is_end: impl Fn(char) -> bool) -> &str {

@@ -9,13 +9,8 @@ pub(crate) fn check(text: &str) -> Result<(), Error> {
     parse(text).map(drop)
 }
 
-/// Placeholders are not replaced if one contains a single quote. It could reach from one literal
-/// string to the next, and hide the keys between them.
 pub(crate) fn read(text: &str) -> Result<Member, Error> {
-    let quotes = |text: &str| text.matches('\'').count();
-    placeholders::tolerate(text, str::len, |replaced| {
-        reader::read(if quotes(replaced) == quotes(text) { replaced } else { text }, text)
-    })
+    placeholders::tolerate(text, str::len, |replaced| reader::read(replaced, text))
 }
 
 fn parse(text: &str) -> Result<toml::de::DeTable<'_>, Error> {

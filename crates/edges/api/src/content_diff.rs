@@ -63,7 +63,7 @@ pub(crate) fn compare(pair: Pair<'_>, detail: Detail, budget: &mut Budget) -> Co
     let [before, after] = pair.texts();
     compared.diff.line_ends = lines::changed_ends(before, after);
     if let Ok(keys) = pair.keys(budget) {
-        compared.add_keys(pair, &keys, detail, budget);
+        compared.add_keys(pair, &keys, detail);
     } else if let Some(lines) = lines::Diff::new(before, after, budget) {
         compared.add_lines(&lines);
     }
@@ -71,34 +71,19 @@ pub(crate) fn compare(pair: Pair<'_>, detail: Detail, budget: &mut Budget) -> Co
 }
 
 impl Compared {
-    fn add_keys(
-        &mut self,
-        pair: Pair<'_>,
-        [before, after]: &[Keys<'_>; 2],
-        detail: Detail,
-        budget: &mut Budget,
-    ) {
+    fn add_keys(&mut self, pair: Pair<'_>, [before, after]: &[Keys<'_>; 2], detail: Detail) {
         self.diff.compared_by = ComparedBy::Keys;
         let limit = if detail == Detail::Full { FULL_CHANGES_MAX } else { CHANGES_MAX };
-        let changes = before.changes(after);
-        // In the lines, a mask covers a whole value if escapes obscure its secret part, and an
-        // alias can give a masked value to any key. So the list must cut no value.
-        let masks = detail == Detail::Full
-            && !(before.secrets().is_empty() && after.secrets().is_empty())
-            && changes.len() <= limit
-            && budget.take_uncut_bytes(bytes_of_long_values(&changes)).is_some();
         let own = pair.marks();
-        for change in changes {
+        for change in before.changes(after) {
             // A key that the target lacks never folds: somebody may have to give it a value.
             if detail == Detail::Folded && change.before.is_some() && own.is_environmental(change) {
                 self.folded_keys += 1;
-            } else if masks {
-                self.add(limit, || describe_key_up_to(&own, change, usize::MAX));
             } else {
                 self.add(limit, || describe_key(&own, change));
             }
         }
-        if masks {
+        if detail == Detail::Full {
             let [old, new] = pair.texts();
             self.secrets.before = secret_ranges(old, 0, before.secrets());
             self.secrets.after = secret_ranges(new, 0, after.secrets());
@@ -108,9 +93,7 @@ impl Compared {
     fn add_lines(&mut self, lines: &lines::Diff<'_>) {
         self.diff.compared_by = ComparedBy::Lines;
         for line in lines.changes() {
-            self.add(CHANGES_MAX, || {
-                describe(line.number.to_string(), line.before, line.after, VALUE_CHARS_MAX)
-            });
+            self.add(CHANGES_MAX, || describe(line.number.to_string(), line.before, line.after));
         }
     }
 
@@ -123,18 +106,9 @@ impl Compared {
     }
 }
 
-/// Size of the old and new values that may be too long for an ordinary list.
-fn bytes_of_long_values(changes: &[Change<'_>]) -> usize {
-    let entries = changes.iter().flat_map(|it| [it.before, it.after]).flatten();
-    entries.map(|entry| entry.value.len()).filter(|bytes| *bytes > VALUE_CHARS_MAX).sum()
-}
-
 pub(crate) fn describe_key(own: &Marks, change: Change<'_>) -> KeyChange {
-    describe_key_up_to(own, change, VALUE_CHARS_MAX)
-}
-
-fn describe_key_up_to(own: &Marks, change: Change<'_>, chars: usize) -> KeyChange {
-    let secrets = |entry: &Entry| secret_ranges(prefix(&entry.value, chars), 0, &entry.secrets);
+    let secrets =
+        |entry: &Entry| secret_ranges(prefix(&entry.value, VALUE_CHARS_MAX), 0, &entry.secrets);
     let before = change.before.map(|entry| entry.value.as_str());
     let after = change.after.map(|entry| entry.value.as_str());
     KeyChange {
@@ -142,11 +116,11 @@ fn describe_key_up_to(own: &Marks, change: Change<'_>, chars: usize) -> KeyChang
         after_secrets: change.after.map(secrets).unwrap_or_default(),
         secret: change.is_secret(),
         own: own.is_own(change.key),
-        ..describe(change.key.to_owned(), before, after, chars)
+        ..describe(change.key.to_owned(), before, after)
     }
 }
 
-fn describe(key: String, before: Option<&str>, after: Option<&str>, chars: usize) -> KeyChange {
+fn describe(key: String, before: Option<&str>, after: Option<&str>) -> KeyChange {
     let kind = match (before, after) {
         (None, _) => "added",
         (_, None) => "removed",
@@ -155,8 +129,8 @@ fn describe(key: String, before: Option<&str>, after: Option<&str>, chars: usize
     KeyChange {
         key,
         kind: kind.to_owned(),
-        before: before.map(|value| shorten(value, chars)),
-        after: after.map(|value| shorten(value, chars)),
+        before: before.map(|value| shorten(value, VALUE_CHARS_MAX)),
+        after: after.map(|value| shorten(value, VALUE_CHARS_MAX)),
         ..KeyChange::default()
     }
 }

@@ -10,6 +10,7 @@ use crate::{
     tree::{Layout, Member, Node, Value},
 };
 use std::{
+    cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
     ops::Range,
 };
@@ -41,7 +42,9 @@ pub(crate) fn flatten<'a>(
     }
     keys.add_documents(documents)?;
     keys.index();
-    keys.secrets.sort_by_key(|secret| secret.start);
+    // Each alias of a secret finds it again.
+    keys.secrets.sort_by_key(|secret| (secret.start, Reverse(secret.end)));
+    keys.secrets.dedup_by(|later, earlier| later.start < earlier.end);
     Ok(keys)
 }
 
@@ -54,16 +57,6 @@ struct At<'p> {
     place: usize,
     /// Whether the node is reached through an alias or a merge. Then it has no place of its own.
     is_inherited: bool,
-    /// Whether it is reached through an alias. Then its text is the value of another key, which a
-    /// secret name here must not hide.
-    is_aliased: bool,
-}
-
-impl At<'_> {
-    fn through(self, node: &Node) -> Self {
-        let is_aliased = self.is_aliased || node.is_alias();
-        Self { is_aliased, is_inherited: self.is_inherited || is_aliased, ..self }
-    }
 }
 
 impl Keys<'_> {
@@ -74,7 +67,7 @@ impl Keys<'_> {
         }
         let documents = documents.iter().filter(|it| !it.node.members().is_empty());
         let place = self.add_place("(documents)", None, 0..0, 0..self.text.len());
-        let root = At { path: "", name: "", place, is_inherited: false, is_aliased: false };
+        let root = At { path: "", name: "", place, is_inherited: false };
         let mut labels = Vec::new();
         let mut seen = BTreeSet::new();
         for (document, number) in documents.zip(1..) {
@@ -91,7 +84,8 @@ impl Keys<'_> {
     /// `at` has the member's path, and its parent's place.
     fn add_member(&mut self, member: &Member, at: At<'_>) -> Result<(), Error> {
         let node = &*member.node;
-        let at = self.enter(member, at)?.through(node);
+        let mut at = self.enter(member, at)?;
+        at.is_inherited |= node.is_alias();
         let tag = node.resolved().tag.as_ref().filter(|_| node.as_str().is_none());
         let tagged = tag.map(|tag| format!("{}[{tag}]", at.path));
         let at = At { path: tagged.as_deref().unwrap_or(at.path), ..at };
@@ -185,11 +179,8 @@ impl Keys<'_> {
         taken: &mut BTreeSet<&'n str>,
     ) -> Result<(), Error> {
         let place = self.enter(merge, At { path: &format!("{}.<<", at.path), ..at })?.place;
-        let at = At { place, is_inherited: true, ..at.through(&merge.node) };
-        merge
-            .merged()
-            .iter()
-            .try_for_each(|map| self.add_map(&map.node, at.through(&map.node), taken))
+        let at = At { place, is_inherited: true, ..at };
+        merge.merged().iter().try_for_each(|map| self.add_map(&map.node, at, taken))
     }
 
     fn add_list(&mut self, list: &Node, at: At<'_>) -> Result<(), Error> {
@@ -248,8 +239,9 @@ impl Keys<'_> {
         let text = scalar.as_str().unwrap_or_default();
         let parts = secret_parts(at.name, text);
         self.reserve(size_of::<Node>() + text.len() + 2 * size_of_val(&*parts), scalar.span.start)?;
-        if !parts.is_empty() && !at.through(scalar).is_aliased {
-            self.secrets.extend(values::written_secrets(self.text, scalar, &parts));
+        if !parts.is_empty() {
+            self.reserve(scalar.resolved().span.len(), scalar.span.start)?;
+            self.secrets.extend(values::written_secrets(self.text, scalar.resolved(), &parts));
         }
         Ok(parts)
     }

@@ -5,7 +5,7 @@ mod show;
 
 pub(super) use options::{BypassOption, ReviewOptions};
 
-use super::service;
+use super::{revocation::is_confirmed, service};
 use crate::{
     client::{Call, Client},
     output::{self, Format, Rows},
@@ -42,8 +42,14 @@ pub(crate) enum Verb {
         /// Number of the request
         id: u64,
     },
-    /// Approve another person's request, which applies its changes or starts its rollout
-    Approve(DecisionArgs),
+    /// Show another person's request, and ask whether to apply its changes or start its rollout
+    Approve {
+        #[command(flatten)]
+        decision: DecisionArgs,
+        /// Approve at once, because you have read the request with `trine review show`
+        #[arg(long)]
+        yes: bool,
+    },
     /// Close another person's request without applying it
     Reject(DecisionArgs),
     /// Close your own request
@@ -73,18 +79,38 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             service::print_remaining(&list);
         }
         Verb::Show { id } => {
-            let request: ChangeRequest =
-                client.call(Call::get(&["v1", "change-requests", &id.to_string()])).await?;
+            let request = read(client, id).await?;
             match format {
                 Format::Json => output::json(&request),
                 Format::Table => output::line(&show::text(&request)),
             }
         }
-        Verb::Approve(args) => decide(client, "approve", args).await?,
+        Verb::Approve { decision, yes } => {
+            if !yes {
+                confirm(&read(client, decision.id).await?)?;
+            }
+            decide(client, "approve", decision).await?;
+        }
         Verb::Reject(args) => decide(client, "reject", args).await?,
         Verb::Withdraw(args) => decide(client, "withdraw", args).await?,
     }
     Ok(())
+}
+
+async fn read(client: &Client, id: u64) -> Result<ChangeRequest, Failure> {
+    client.call(Call::get(&["v1", "change-requests", &id.to_string()])).await
+}
+
+fn confirm(request: &ChangeRequest) -> Result<(), Failure> {
+    output::message(&show::text(request));
+    if is_confirmed() {
+        return Ok(());
+    }
+    Err(Failure::usage(
+        "nothing was approved",
+        "the changes above were not confirmed",
+        "read every value, and then type `yes` in a terminal, or add --yes",
+    ))
 }
 
 async fn decide(

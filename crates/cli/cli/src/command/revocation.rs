@@ -105,7 +105,7 @@ async fn holders_of(client: &Client, role: &str) -> Result<Vec<Arc<str>>, Failur
     }
 }
 
-fn is_confirmed() -> bool {
+pub(super) fn is_confirmed() -> bool {
     if !io::stdin().is_terminal() {
         return false;
     }

@@ -44,7 +44,7 @@ fn every_write_command_leads_into_a_request() {
         assert!(server.run(&format!("review show {}", request["id"])).contains("-second"));
     }
     assert_eq!(server.run("config get app"), "second");
-    server.fails(DENIED, "review approve 1");
+    server.fails(DENIED, "review approve 1 --yes");
     assert_eq!(server.json("review withdraw 1")["state"], "withdrawn");
     for line in ["config gray put app --content x --tag blue", "config purge app"] {
         assert!(server.fails(DENIED, line).contains("--bypass REASON"), "{line}");
@@ -69,6 +69,6 @@ fn backup_keeps_protection_requests_and_creators_of_tokens() {
     let restored = start(&old.home, "restored");
     restored.run("login bob --password-file password");
     restored.fails(DENIED, "config delete app");
-    assert_eq!(restored.json("review approve 1")["author"], "nacos");
+    assert_eq!(restored.json("review approve 1 --yes")["author"], "nacos");
     assert_eq!(restored.run("config get app"), "third");
 }

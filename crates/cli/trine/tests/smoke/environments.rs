@@ -219,6 +219,7 @@ fn promotion_into_a_protected_namespace_becomes_a_request() {
     assert_eq!(request["configs"], json!(["DEFAULT_GROUP/app.yaml", "ORDER/new.json"]));
     let shown = server.run("review show 1");
     assert!(shown.contains("0 clients receive it") && shown.contains("db.pool: 5 -> 9"), "{shown}");
+    assert!(server.fails(INVALID, "review approve 1").contains(&shown));
     server.fails(INVALID, "config put app.yaml -n prod --content * --request why");
     // A note wraps these commands, which must not hide them from the review.
     for write in ["apply --remove app.yaml", "rollout start app.yaml --content a"] {

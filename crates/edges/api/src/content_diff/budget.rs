@@ -9,9 +9,6 @@ const CONTENT_BYTES_MAX: usize = 8 << 20;
 /// Memory for the keys of all contents, in bytes. Once it is spent, further contents are compared
 /// by line.
 const KEY_BYTES_MAX: usize = 32 << 20;
-/// Maximum size of the long values that are listed uncut, in bytes. Contents that exceed
-/// the limit are not masked.
-const UNCUT_BYTES_MAX: usize = 4 << 20;
 /// A scan keeps no results, so it may read this many times more.
 const SCAN_FACTOR: usize = 4;
 /// Maximum number of lines in all contents that are compared by line. Contents that exceed the
@@ -27,7 +24,6 @@ const ALIGNED_LINES_MAX: usize = 100_000;
 pub(crate) struct Budget {
     content_bytes: usize,
     key_bytes: usize,
-    uncut_bytes: usize,
     lines: usize,
     aligned_lines: usize,
 }
@@ -37,7 +33,6 @@ impl Default for Budget {
         Self {
             content_bytes: CONTENT_BYTES_MAX,
             key_bytes: KEY_BYTES_MAX,
-            uncut_bytes: UNCUT_BYTES_MAX,
             lines: LINES_MAX,
             aligned_lines: ALIGNED_LINES_MAX,
         }
@@ -73,10 +68,6 @@ impl Budget {
     pub(crate) fn take_contents(&mut self, pair: Pair<'_>) -> Option<()> {
         let [before, after] = pair.texts();
         take(&mut self.content_bytes, before.len() + after.len())
-    }
-
-    pub(super) fn take_uncut_bytes(&mut self, count: usize) -> Option<()> {
-        take(&mut self.uncut_bytes, count)
     }
 
     pub(super) fn take_lines(&mut self, count: usize) -> Option<()> {

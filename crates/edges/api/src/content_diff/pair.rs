@@ -79,9 +79,8 @@ impl<'a> Pair<'a> {
         Draft::new(self.key, after.content, &details, None)?.check().err()
     }
 
-    /// The format of the older version. The author chooses the type, but applications usually go
-    /// by the extension. If these contradict each other, what is a secret value in one format could
-    /// hide a key of the other, so neither is used.
+    /// The format of the older version. If the types and the extension contradict each other, none
+    /// is used, because a promotion in the wrong format would damage the text.
     fn format(self) -> Result<Format, Obstacle> {
         if self.is_encrypted() {
             return Err(Obstacle { code: ObstacleCode::Encrypted, why: "it is encrypted".into() });

@@ -62,33 +62,6 @@ fn long_differences_are_cut() {
     assert_eq!(new_diff("text", &lines("a"), &lines("b")).more_keys, 1_700);
 }
 
-#[test]
-fn change_is_never_both_cut_and_masked() {
-    let text = format!("a: \"{} discount=100 pwd=\\x61\"", "x".repeat(1_000));
-    let mut budget = Budget::default();
-    let masked = compared("yaml", ["", &text], Detail::Full, &mut budget);
-    assert_eq!(masked.secrets.after, [SecretRange { start: 3, end: text.len() }]);
-    assert!(masked.diff.keys[0].after.as_ref().is_some_and(|it| it.contains("discount=100")));
-
-    while budget.take_uncut_bytes(1_000).is_some() {}
-    assert!(compared("yaml", ["", &text], Detail::Full, &mut budget).secrets.after.is_empty());
-}
-
-#[test]
-fn alias_of_a_masked_value_is_not_cut() {
-    let text = format!("password: &a {} discount=100\nrules: *a", "x".repeat(1_000));
-    let full = compared("yaml", ["", &text], Detail::Full, &mut Budget::default());
-    assert!(full.diff.keys[1].after.as_ref().is_some_and(|it| it.contains("discount=100")));
-}
-
-#[test]
-fn placeholder_across_toml_strings_hides_no_key() {
-    let text = "port = ${port}\na = {pwd = '${', discount = 100, b = '}'}";
-    let full = compared("toml", ["", text], Detail::Full, &mut Budget::default());
-    assert_eq!(full.diff.compared_by, ComparedBy::Lines);
-    assert!(full.secrets.after.is_empty());
-}
-
 /// Each path repeats the names of all outer levels, so the total size of the paths grows with the
 /// square of the depth.
 #[test]

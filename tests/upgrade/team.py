@@ -50,8 +50,8 @@ class Team:
     def begin_sprint(self, node):
         self.sprint += 1
         node.trine(f"config put app.properties -n staging --content {self.draft} --note tested --token-file pipeline")
-        promote = "config promote app.properties --from staging --to prod --yes --request please --token-file pipeline"
-        self.pending = query(node, promote)["id"]
+        promote = "config promote app.properties --from staging --to prod --take sprint --yes --request please"
+        self.pending = query(node, f"{promote} --token-file pipeline")["id"]
         node.trine(f"config gray put flags.properties -n staging --content {self.draft} --tag {GRAY_TAG}")
         node.trine(f"config put pool.properties -n staging --content size={self.sprint}")
         node.trine("config rollout start pool.properties -n staging --content size=0 --interval 2h --no-wait")

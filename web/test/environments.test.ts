@@ -39,7 +39,9 @@ async function preview(to: string) {
   await click('Select this page')
   await inspect('compare')
   await click('Preview promotion (2)')
-  await tab.page.getByLabel('database.url').uncheck()
+  await see('No key is selected.')
+  await tab.page.getByLabel('discount-percent').check()
+  await tab.page.getByRole('row', { name: 'mysql://dev-db' }).getByLabel('Remember').check()
   await tab.page.getByText(/trine config promote .* --keep \S+database.url/).waitFor()
 }
 
@@ -99,9 +101,10 @@ test('promotion keeps the keys that are left out, and stops if the target has ch
   await click('Preview again')
   await tab.page.getByRole('cell', { name: '5', exact: true }).waitFor()
   await click('Publish 2 configs to test')
-  await see('0 configs differ, and 1 is equal.')
-  await tab.page.getByLabel('Show own keys and secrets').check()
+  await see('1 config differs, and 1 is equal.')
   await see('database.password')
+  await tab.page.getByLabel('Show own keys').check()
+  await see('database.url')
   await inspect('unfolded')
   expect(await content('test')).toBe(yaml(25, 'test'))
   await openPlace(tab, [`${CONFIG}test`, 'History'])

@@ -1239,6 +1239,7 @@ export interface components {
             can_mark: boolean;
             changes: components["schemas"]["PlannedChange"][];
             configs: components["schemas"]["PromotedConfig"][];
+            needs_choice: boolean;
             remark?: string;
         };
         ProvidedInstance: {

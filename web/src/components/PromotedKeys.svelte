@@ -3,7 +3,6 @@
   import type { PromotedConfig, PromotedKey } from '../api/types'
   import { t } from '../lib/environment_text'
   import type { Selection } from '../lib/selection.svelte'
-  import Fold from './Fold.svelte'
   import KeyName from './KeyName.svelte'
   import KeyTable from './KeyTable.svelte'
 
@@ -15,66 +14,47 @@
   }
   let { config, from, to, selection }: Props = $props()
 
-  const isFolded = ({ own, secret, kind }: PromotedKey) => (own || secret) && kind !== 'added'
-  const isMarkable = (change: PromotedKey) => change.kind !== 'added' && !isFolded(change)
-
-  const waiting = $derived(config.keys.filter((change) => !isFolded(change)))
-  const folded = $derived(config.keys.filter(isFolded))
-  const taken = $derived(folded.filter(isSelected).length)
+  /** Keys that are expected to differ come last. */
+  const rank = ({ own, secret }: PromotedKey) => (own ? 2 : secret ? 1 : 0)
+  const keys = $derived([...config.keys].sort((a, b) => rank(a) - rank(b)))
 
   /** A click shows at once, before the server has answered. */
   function isSelected({ key, selected }: PromotedKey) {
     const choice = selection.choiceOf(config, key)
     return choice ? choice === 'take' : selected
   }
-
-  function leaveOut({ key }: PromotedKey, marks: boolean) {
-    selection.choose(config, key, marks ? 'keep' : 'postpone')
-  }
-
-  function select(change: PromotedKey, isOn: boolean) {
-    if (isOn) selection.choose(config, change.key, 'take')
-    else leaveOut(change, isMarkable(change))
-  }
 </script>
 
-{#snippet name(change: PromotedKey)}
-  <label class="check">
-    <input type="checkbox" bind:checked={() => isSelected(change), (isOn) => select(change, isOn)} />
-    <KeyName key={change.key} own={change.own} />
-  </label>
-  <div class="outcome">
-    {#if isSelected(change)}
-      {#if change.kind === 'removed'}<span class="warn">{t('promote.removes', { to })}</span>{/if}
-    {:else if change.kind === 'added'}<span class="warn">{t('promote.stays_missing', { to })}</span>
-    {:else if isMarkable(change)}
-      <label class="check mark-key">
-        <input
-          type="checkbox"
-          bind:checked={() => selection.choiceOf(config, change.key) === 'keep', (isOn) => leaveOut(change, isOn)}
-        />
-        {t('promote.mark', { to })}
-      </label>
-    {/if}
-  </div>
-{/snippet}
-
-{#snippet table(keys: PromotedKey[])}
-  <KeyTable
-    {keys}
-    before={t('promote.now', { to })}
-    after={t('promote.from', { from })}
-    isApplied={isSelected}
-    {name}
-  />
-{/snippet}
-
-{#if waiting.length > 0}{@render table(waiting)}{/if}
-{#if folded.length > 0}
-  <Fold title={t(taken > 0 ? 'promote.own_taken' : 'promote.own', { n: folded.length, taken, to })}>
-    {@render table(folded)}
-  </Fold>
-{/if}
+<KeyTable {keys} before={t('promote.now', { to })} after={t('promote.from', { from })} isApplied={isSelected}>
+  {#snippet name(change)}
+    {const { key, kind, own, secret } = $derived(change)}
+    {const isKept = $derived(selection.choiceOf(config, key) === 'keep')}
+    <label class="check">
+      <input
+        type="checkbox"
+        bind:checked={() => isSelected(change), (isOn) => selection.choose(config, key, isOn ? 'take' : 'postpone')}
+      />
+      <KeyName {key} {own} />
+    </label>
+    <div class="outcome">
+      {#if isSelected(change)}
+        {#if kind === 'removed'}<span class="warn">{t('promote.removes', { to })}</span>{/if}
+      {:else if selection.all}
+        {#if kind !== 'changed'}<span class="warn">{t(`promote.not_${kind}`, { to })}</span>
+        {:else if secret}<span class="warn">{t('promote.secret')}</span>{/if}
+      {/if}
+      {#if !own}
+        <label class="check mark-key">
+          <input
+            type="checkbox"
+            bind:checked={() => isKept, (isOn) => selection.choose(config, key, isOn ? 'keep' : 'postpone')}
+          />
+          {t('promote.mark', { to })}
+        </label>
+      {/if}
+    </div>
+  {/snippet}
+</KeyTable>
 
 <style>
   .outcome {

@@ -29,7 +29,7 @@
   let isBusy = $state(false)
   let problem = $state.raw<Problem>()
 
-  const request = $derived({ from, to, configs: selection.configs, choices: selection.choices })
+  const request = $derived({ from, to, configs: selection.configs, all: selection.all, choices: selection.choices })
   const plan = new Loader(async (signal) => {
     const body = request
     const response = await send('POST', 'v1/config-promotion', { body, signal })
@@ -71,6 +71,14 @@
 <InNamespace id={to} />
 <p class="lead">{t('promote.why', { to })}</p>
 {#if plan.data}
+  {#if plan.data.configs.some(({ keys }) => keys.length > 0)}
+    <div class="acts">
+      <button class="button" onclick={() => selection.selectAll(!selection.all)}>
+        {t(selection.all ? 'promote.none' : 'promote.all')}
+      </button>
+      <small>{t('promote.all_why')}</small>
+    </div>
+  {/if}
   {#each plan.data.configs as config (nameOf(config))}
     <PromotedConfig {config} plan={plan.data} {from} {to} {selection} />
   {/each}
@@ -86,6 +94,7 @@
     <button class="button strong" disabled={isBusy || !isCurrent} onclick={publish}>
       {needsReview(to) ? reviewText('review.request') : t('promote.publish', { n: changes.length, to })}
     </button>
+  {:else if plan.data?.needs_choice}<span class="quiet">{t('promote.choose')}</span>
   {:else if plan.data}<span class="quiet">{t(isBlocked ? 'promote.blocked' : 'promote.nothing')}</span>{/if}
   <button class="button" onclick={back}>{t('promote.back')}</button>
 </div>

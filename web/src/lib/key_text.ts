@@ -34,8 +34,8 @@ export const { t } = translator({
   'own.count': ['{n} own {n|key|keys}', '{n} 个专属键'],
   'own.edit': ['Edit own keys', '编辑专属键'],
   'own.why': [
-    'Own keys belong to this environment, like its database address. Promotions leave them out by default.',
-    '专属键只属于本环境，例如数据库地址。晋级时默认不包含这些键。',
+    'Own keys belong to this environment, like its database address. In a promotion, Select all leaves them out.',
+    '专属键只属于本环境，例如数据库地址。晋级时“全选”不包含这些键。',
   ],
   'own.find': ['Find a key', '查找键'],
   'own.no_keys': ['No keys found.', '未找到任何键。'],

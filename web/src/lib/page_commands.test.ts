@@ -104,5 +104,5 @@ test('promote command quotes hostile names', () => {
     '--keep',
     HOSTILE,
   ])
-  expect(JSON.parse(run(curl).at(-2)!)).toEqual({ from: HOSTILE, to: HOSTILE, configs, choices })
+  expect(JSON.parse(run(curl).at(-2)!)).toEqual({ from: HOSTILE, to: HOSTILE, configs, all: false, choices })
 })

@@ -85,15 +85,22 @@ export function compareCommand(query: { from: string; to: string; contains?: str
 }
 
 /** Previews a promotion. */
-export function promoteCommand(from: string, to: string, configs: SelectedConfig[], choices: KeyChoice[]): Command {
+export function promoteCommand(
+  from: string,
+  to: string,
+  configs: SelectedConfig[],
+  choices: KeyChoice[],
+  all = false,
+): Command {
   const names = configs.map(nameOf)
   const options = [
     ...option('--from', from),
     ...option('--to', to),
+    ...(all ? ['--all'] : []),
     ...choices.flatMap(({ config, key, choice }) => option(`--${choice}`, names.length > 1 ? `${config}:${key}` : key)),
     ...configs.flatMap((config) => (config.whole ? option('--whole', nameOf(config)) : [])),
   ]
-  const body = shell(JSON.stringify({ from, to, configs, choices }))
+  const body = shell(JSON.stringify({ from, to, configs, all, choices }))
   return {
     cli: trine('config promote', names, options),
     curl: curl('v1/config-promotion', {}, ` -H 'Content-Type: application/json' -d ${body}`),

@@ -1,4 +1,4 @@
-// What a user has chosen to promote. The server decides about every key without a choice.
+// What a user has chosen to promote.
 
 import { SvelteMap } from 'svelte/reactivity'
 import type { KeyChoice, SelectedConfig } from '../api/types'
@@ -6,6 +6,8 @@ import type { KeyChoice, SelectedConfig } from '../api/types'
 export const nameOf = ({ group, data_id }: SelectedConfig) => `${group}/${data_id}`
 
 export class Selection {
+  /** Whether the server takes the keys without a choice, except own keys, secrets and removals. */
+  all = $state(false)
   #configs = new SvelteMap<string, { config: SelectedConfig; choices: SvelteMap<string, KeyChoice['choice']> }>()
 
   get configs(): SelectedConfig[] {
@@ -40,7 +42,15 @@ export class Selection {
     this.#configs.get(nameOf(config))?.choices.set(key, choice)
   }
 
+  /** Selects all keys or none. Marks stay. */
+  selectAll(all: boolean) {
+    this.all = all
+    for (const { choices } of this.#configs.values())
+      for (const [key, choice] of choices) if (choice === (all ? 'postpone' : 'take')) choices.delete(key)
+  }
+
   forgetChoices() {
+    this.all = false
     for (const config of this.configs) this.add(config)
   }
 }

@@ -54,7 +54,7 @@
 
   showCommand(() =>
     isPreviewing
-      ? promoteCommand(from, to, selection.configs, selection.choices)
+      ? promoteCommand(from, to, selection.configs, selection.choices, selection.all)
       : compareCommand({ ...query, to: to || 'TARGET' }),
   )
 </script>

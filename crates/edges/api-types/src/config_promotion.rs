@@ -14,7 +14,7 @@ pub struct NamespaceComparison {
     /// Number of configs with equal contents.
     pub equal: usize,
     /// Number of configs that `fold=true` has left out, because they differ only in own keys,
-    /// secrets, comments or layout.
+    /// comments or layout.
     #[serde(default)]
     pub folded: usize,
     /// Number of configs that were not compared, because the user may read them in only one of the
@@ -34,7 +34,7 @@ pub struct ConfigDifference {
     /// The differences. `before` is the value in the target, and `after` the value in the source.
     #[serde(flatten)]
     pub diff: ContentDiff,
-    /// Number of differences in own keys and secrets that `fold=true` has left out.
+    /// Number of differences in own keys that `fold=true` has left out.
     #[serde(default)]
     pub folded_keys: usize,
 }
@@ -61,7 +61,11 @@ pub struct Promotion {
     pub to: String,
     /// The configs to promote.
     pub configs: Vec<SelectedConfig>,
-    /// Exceptions from the default, which is to promote all keys but own keys and secrets.
+    /// Whether to take all keys without a choice, except own keys, secrets and removals. Always
+    /// send it: 0.2.0, which selects keys by itself, then rejects the request.
+    #[serde(default)]
+    pub all: Option<bool>,
+    /// Choices for single keys. Nothing is selected by default.
     #[serde(default)]
     pub choices: Vec<KeyChoice>,
 }
@@ -98,11 +102,11 @@ pub struct KeyChoice {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Choice {
-    /// Promote it, even if it is an own key or a secret.
+    /// Promote it, even if it is an own key, a secret or a removal.
     Take,
-    /// Leave it out. If the target has it, mark it as an own key.
+    /// Leave it out, and mark it as an own key of the target.
     Keep,
-    /// Leave it out this time.
+    /// Leave it out this time, despite `all`.
     Postpone,
 }
 
@@ -114,6 +118,9 @@ pub struct PromotionPlan {
     /// Body for `POST /v1/configs`, which publishes exactly this preview, or nothing if a target
     /// has changed since. Empty if nothing would change, or if a config has an obstacle.
     pub changes: Vec<PlannedChange>,
+    /// Whether keys differ, but none was chosen. `changes` is then empty. A request without `all`
+    /// also gets an obstacle.
+    pub needs_choice: bool,
     /// Always true. The `trine` command of 0.2.0 requires this field.
     pub can_mark: bool,
     /// Names the keys of the source that the target will lack, secrets first, in at most 256

@@ -30,7 +30,7 @@ const VALUE_CHARS_MAX: usize = 1_000;
 /// How much a comparison reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Detail {
-    /// The first differences, without the target's own keys and secrets.
+    /// The first differences, without own keys.
     Folded,
     /// The first differences.
     Overview,
@@ -75,9 +75,11 @@ impl Compared {
         self.diff.compared_by = ComparedBy::Keys;
         let limit = if detail == Detail::Full { FULL_CHANGES_MAX } else { CHANGES_MAX };
         let own = pair.marks();
+        let of_target = Pair { after: None, ..pair }.marks();
         for change in before.changes(after) {
-            // A key that the target lacks never folds: somebody may have to give it a value.
-            if detail == Detail::Folded && change.before.is_some() && own.is_environmental(change) {
+            // Only the target can say that it needs no value for a key.
+            let marks = if change.before.is_some() { &own } else { &of_target };
+            if detail == Detail::Folded && marks.is_own(change.key) {
                 self.folded_keys += 1;
             } else {
                 self.add(limit, || describe_key(&own, change));

@@ -321,7 +321,7 @@ pub(crate) static ROUTES: &[Route] = &[
         .returns::<api_types::NamespaceComparison>(),
     route(Method::POST, "/v1/config-promotion", op::configs::promotion::parse)
         .summary("Preview the promotion of configs to another namespace, and return the changes to publish")
-        .body::<api_types::Promotion>(r#"{"from": "public", "to": "team", "configs": [{"data_id": "app"}]}"#)
+        .body::<api_types::Promotion>(r#"{"from": "public", "to": "team", "configs": [{"data_id": "app"}], "all": true}"#)
         .returns::<api_types::PromotionPlan>(),
     route(Method::GET, "/v1/config-archive", op::configs::archive::export)
         .summary("Export configs as a zip archive, which Nacos can read, too")

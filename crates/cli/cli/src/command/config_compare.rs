@@ -22,7 +22,7 @@ pub(crate) struct Args {
     /// Compare only data ids that contain this text
     #[arg(long, value_name = "TEXT")]
     contains: Option<String>,
-    /// Also show own keys, secrets, and configs that differ only in comments or layout
+    /// Also show own keys, secret values, and configs that differ only in comments or layout
     #[arg(long)]
     all: bool,
     #[command(flatten)]
@@ -50,12 +50,12 @@ pub(super) async fn run(client: &Client, format: Format, args: Args) -> Result<(
         .with("contains", args.contains);
     let comparison: NamespaceComparison = client.call(call).await?;
     let NamespaceComparison { page, equal, folded, forbidden } = &comparison;
-    output::write(format, &comparison, || rows(&page.items));
+    output::write(format, &comparison, || rows(&page.items, args.all));
     if format == Format::Table {
         output::message(&format!("configs: {} different, {equal} equal", page.count));
         if *folded > 0 {
             output::message(&format!(
-                "{folded} more with differences only in own keys, secrets or layout: see --all"
+                "{folded} more with differences only in own keys or layout: see --all"
             ));
         }
     }
@@ -68,7 +68,7 @@ pub(super) async fn run(client: &Client, format: Format, args: Args) -> Result<(
     Ok(())
 }
 
-fn rows(differences: &[ConfigDifference]) -> Rows {
+fn rows(differences: &[ConfigDifference], shows_secrets: bool) -> Rows {
     const MISSING: &str = "(missing)";
     const EXISTS: &str = "(exists)";
     let mut rows = Rows::new(&["GROUP", "DATA ID", "KEY", "SOURCE", "TARGET"]);
@@ -81,13 +81,16 @@ fn rows(differences: &[ConfigDifference]) -> Rows {
             ExistsIn::Target => push("", MISSING, EXISTS),
             ExistsIn::Both => {
                 for key in &diff.keys {
-                    let [source, target] =
-                        [&key.after, &key.before].map(|it| it.as_deref().unwrap_or(MISSING));
+                    let [source, target] = [&key.after, &key.before].map(|it| match it {
+                        None => MISSING,
+                        Some(_) if key.secret && !shows_secrets => "(secret)",
+                        Some(value) => value,
+                    });
                     push(&key_name(diff, key), source, target);
                 }
                 let mut remarks = remarks(diff);
                 if *folded_keys > 0 {
-                    remarks.push(format!("{folded_keys} own or secret"));
+                    remarks.push(format!("{folded_keys} own"));
                 }
                 if !remarks.is_empty() {
                     push(&format!("({})", remarks.join("; ")), "", "");

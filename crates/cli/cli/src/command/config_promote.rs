@@ -21,6 +21,7 @@ use http::Method;
 
 /// Number of hexadecimal digits in the fingerprint of a preview.
 const FINGERPRINT_DIGITS: usize = 12;
+const CHOOSE: &str = "choose keys with --take KEY or --all";
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
@@ -29,15 +30,18 @@ pub(crate) struct Args {
     configs: Vec<String>,
     #[command(flatten)]
     namespaces: Namespaces,
-    /// Leave out this key, and mark it as an own key of the target; CONFIG:KEY for only one config
-    #[arg(long, value_name = "KEY")]
-    keep: Vec<String>,
-    /// Leave out this key, without marking it
-    #[arg(long, value_name = "KEY")]
-    postpone: Vec<String>,
-    /// Promote this key, although it is an own key or a secret
+    /// Promote this key; CONFIG:KEY for only one config
     #[arg(long, value_name = "KEY")]
     take: Vec<String>,
+    /// Promote all keys except own keys, secrets and removals
+    #[arg(long)]
+    all: bool,
+    /// Leave out this key, and mark it as an own key of the target
+    #[arg(long, value_name = "KEY")]
+    keep: Vec<String>,
+    /// Leave out this key despite --all, without marking it
+    #[arg(long, value_name = "KEY")]
+    postpone: Vec<String>,
     /// Copy the whole content of this config, including its own keys and secrets
     #[arg(long, value_name = "CONFIG")]
     whole: Vec<String>,
@@ -61,10 +65,13 @@ pub(super) async fn run(client: &Client, format: Format, mut args: Args) -> Resu
         print_preview(format, &plan);
     }
     require_no_obstacle(&plan)?;
-    print_warnings(&plan);
     if is_preview {
         print_next_step(&plan);
         return Ok(());
+    }
+    print_left_out(&plan);
+    if plan.needs_choice {
+        return Err(Failure::usage("nothing was published", "no key is selected", CHOOSE));
     }
     if args.confirm.is_some_and(|confirmed| confirmed != fingerprint(&plan)) {
         return Err(Failure::new(
@@ -113,6 +120,7 @@ fn promotion(args: &Args) -> Result<Promotion, Failure> {
         from: args.namespaces.from.clone(),
         to: args.namespaces.to.clone(),
         configs: configs.collect(),
+        all: Some(args.all),
         choices,
     })
 }
@@ -144,7 +152,7 @@ fn require_no_obstacle(plan: &PromotionPlan) -> Result<(), Failure> {
                 format!("{group}/{data_id} cannot be promoted by key"),
                 visible(&obstacle.why),
                 format!(
-                    "edit the target with `trine config get` and `put`, or replace all its values with --whole {group}/{data_id}"
+                    "choose other keys, edit the target with `trine config get` and `put`, or replace all its values with --whole {group}/{data_id}"
                 ),
             ));
         }
@@ -152,12 +160,12 @@ fn require_no_obstacle(plan: &PromotionPlan) -> Result<(), Failure> {
     Ok(())
 }
 
-/// These also appear in a pipeline, which sees no preview.
-fn print_warnings(plan: &PromotionPlan) {
+/// A pipeline sees no preview.
+fn print_left_out(plan: &PromotionPlan) {
     for PromotedConfig { group, data_id, keys, .. } in &plan.configs {
-        for key in keys.iter().filter(|it| !it.selected && it.change.before.is_none()) {
-            let key = visible(&key.change.key);
-            output::message(&format!("note: {group}/{data_id} will lack the key `{key}`"));
+        for key in keys.iter().filter(|it| !it.selected) {
+            let name = visible(&key.change.key);
+            output::message(&format!("left out: {group}/{data_id}:{name}{}", remarks(key)));
         }
     }
 }
@@ -180,7 +188,9 @@ fn print_preview(format: Format, plan: &PromotionPlan) {
 }
 
 fn print_next_step(plan: &PromotionPlan) {
-    if plan.changes.is_empty() {
+    if plan.needs_choice {
+        output::message(&format!("this is a preview; {CHOOSE}"));
+    } else if plan.changes.is_empty() {
         output::message("nothing would change");
     } else {
         output::message(&format!(
@@ -207,18 +217,23 @@ fn preview_lines(config: &PromotedConfig) -> Vec<String> {
     lines
 }
 
-fn promoted_key(PromotedKey { change, selected, marks }: &PromotedKey) -> String {
+fn promoted_key(key: &PromotedKey) -> String {
+    let PromotedKey { change, selected, .. } = key;
     if *selected {
         return format!("[x] {}", key_line(change));
     }
-    let reason = if *marks {
-        "becomes an own key"
-    } else if change.own {
-        "own key"
-    } else if change.secret {
-        "secret"
-    } else {
-        "left out"
-    };
-    format!("[ ] {} ({reason})", change.key)
+    let shown = if change.secret { change.key.clone() } else { key_line(change) };
+    format!("[ ] {shown}{}", remarks(key))
+}
+
+/// What is special about a key that is left out.
+fn remarks(PromotedKey { change, marks, .. }: &PromotedKey) -> String {
+    let all = [
+        (*marks, " (becomes an own key)"),
+        (change.own && !marks, " (own key)"),
+        (change.secret, " (secret)"),
+        (change.after.is_none(), " (removal)"),
+        (change.before.is_none(), " (stays missing)"),
+    ];
+    all.into_iter().filter_map(|(applies, text)| applies.then_some(text)).collect()
 }

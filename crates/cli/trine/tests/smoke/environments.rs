@@ -9,7 +9,7 @@ const DENIED: i32 = 4;
 const CONFLICT: i32 = 5;
 
 const COMPARE: &str = "config compare --from dev --to prod";
-const PROMOTE: &str = "config promote --from dev --to prod";
+const PROMOTE: &str = "config promote --from dev --to prod --all";
 const PROD: &str = "db:\n  url: MySQL://prod\n  pool: 5\n";
 
 fn put(server: &Server, config: &str, content: &str) {
@@ -183,9 +183,28 @@ fn promotion_publishes_its_preview_atomically_or_nothing() {
     assert_eq!([&app["description"], &new["tags"]], ["kept", "Blue"]);
     assert_eq!(app["revision"], new["revision"]);
     assert_eq!(server.json(&format!("{PROMOTE} app.yaml --yes"))["changed"], false);
-    assert!(server.run(&format!("{PROMOTE} app.yaml")).contains("[ ] db.url (own key)"));
+    assert!(server.run(&format!("{PROMOTE} app.yaml")).contains("MySQL://dev (own key)"));
     assert_eq!(server.json(COMPARE)["folded"], 1);
     assert_eq!(server.json(&format!("{COMPARE} --all"))["count"], 1);
+}
+
+#[test]
+fn promotion_takes_only_what_is_chosen() {
+    let server = Server::logged_in();
+    put(&server, "a.yaml -n dev", "a: 2\nb: 2\npassword: hunter\n");
+    put(&server, "a.yaml -n prod", "a: 1\nb: 1\npassword: prod\nextra: 1\n");
+    let promote = "config promote --from dev --to prod a.yaml";
+    for shown in [server.run(promote), server.run(COMPARE)] {
+        assert!(shown.contains("password") && !shown.contains("hunter"), "{shown}");
+    }
+    assert!(server.fails(INVALID, &format!("{promote} --yes")).contains("--all"));
+    for changed in [true, false] {
+        assert_eq!(server.json(&format!("{promote} --take a --yes"))["changed"], changed);
+    }
+    assert!(server.run(promote).contains("[ ] b: 1 -> 2"));
+    let (_, _, notes) = server.run_with(&format!("{promote} --all --yes"), "");
+    assert!(notes.contains("password (secret)") && notes.contains("extra (removal)"), "{notes}");
+    assert_eq!(server.run("config get a.yaml -n prod"), "a: 2\nb: 2\npassword: prod\nextra: 1\n");
 }
 
 #[test]

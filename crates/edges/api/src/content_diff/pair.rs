@@ -5,7 +5,7 @@ use crate::op::configs::validation::{Draft, content_type, is_encrypted};
 use api_types::{InvalidSyntax, Obstacle, ObstacleCode};
 use config::{ConfigKey, Details, DetailsPatch, Entry, StampedContent};
 use std::{collections::BTreeSet, sync::Arc};
-use syntax::{Change, Format, Keys, without_document};
+use syntax::{Format, Keys, without_document};
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Version<'a> {
@@ -113,12 +113,7 @@ impl<'a> Pair<'a> {
 pub(crate) struct Marks(BTreeSet<String>);
 
 impl Marks {
-    /// Whether a key's value belongs to its environment, and is therefore expected to differ.
-    pub(crate) fn is_environmental(&self, change: Change<'_>) -> bool {
-        change.is_secret() || self.is_own(change.key)
-    }
-
-    pub(super) fn is_own(&self, key: &str) -> bool {
+    pub(crate) fn is_own(&self, key: &str) -> bool {
         self.0.contains(&relaxed(key))
     }
 }

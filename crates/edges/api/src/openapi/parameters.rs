@@ -112,7 +112,7 @@ const QUERY: &[QueryParameter] = &[
     ),
     text("event", "Only records whose action begins with this text, such as `config.` or `login`"),
     number("epoch", "Acknowledge the losses up to this epoch, from an earlier response"),
-    flag("fold", "Whether to leave out differences in own keys and secrets"),
+    flag("fold", "Whether to leave out differences in own keys"),
     flag(
         "force",
         "Whether to release a lock that another client holds, or to remove a node although other voters do not answer",

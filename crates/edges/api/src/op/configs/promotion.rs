@@ -16,7 +16,7 @@ use crate::{
     problem::Problem,
 };
 use access::Action;
-use api_types::{PromotedConfig, Promotion, PromotionPlan, SelectedConfig};
+use api_types::{Obstacle, ObstacleCode, PromotedConfig, Promotion, PromotionPlan, SelectedConfig};
 use base::{Consistency, Demand};
 use choices::Choices;
 use config::{CHANGES_MAX, ConfigKey, NOTE_CHARS_MAX, Refusal};
@@ -28,14 +28,14 @@ use transfer::Transfer;
 const REMARK_CHARS_MAX: usize = NOTE_CHARS_MAX / 2;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
-    let Promotion { from, to, configs, choices } = request.json()?;
+    let Promotion { from, to, configs, all, choices } = request.json()?;
     let namespaces = Namespaces::parse(&from, &to)?;
     let keys = parse_keys(&namespaces, &configs)?;
     let choices = Choices::parse(choices)?;
     let right = Right::ToAll(Action::Read, keys.iter().flatten().map(config_resource).collect());
     let plan = Plan::new(right, move |cx| {
         namespaces.require_existing(cx.views)?;
-        let job = Compute::new(move |views| preview(views, &configs, &keys, choices.clone()));
+        let job = Compute::new(move |views| preview(views, &configs, &keys, all, choices.clone()));
         Step::ask(job, |_, plan| json(&plan?))
     });
     Ok(plan.with_consistency(Demand::Prefer(Consistency::Linearizable)))
@@ -72,16 +72,28 @@ fn preview(
     views: &dyn Views,
     configs: &[SelectedConfig],
     keys: &[[ConfigKey; 2]],
+    all: Option<bool>,
     mut choices: Choices,
 ) -> Result<PromotionPlan, Problem> {
-    let mut plan =
-        PromotionPlan { configs: Vec::new(), changes: Vec::new(), can_mark: true, remark: None };
+    let mut plan = PromotionPlan {
+        configs: Vec::new(),
+        changes: Vec::new(),
+        needs_choice: false,
+        can_mark: true,
+        remark: None,
+    };
+    let takes_all = all == Some(true);
     let mut budget = Budget::default();
     for (selected, [source_key, key]) in configs.iter().zip(keys) {
         let source = views.config(source_key).ok_or_else(|| no_config(source_key))?;
         let target = views.config(key);
-        let transfer =
-            Transfer { key, source: &source, target: target.as_deref(), whole: selected.whole };
+        let transfer = Transfer {
+            key,
+            source: &source,
+            target: target.as_deref(),
+            whole: selected.whole,
+            takes_all,
+        };
         budget.take_contents(transfer.pair()).ok_or_else(|| too_large(key))?;
         let (config, change) = transfer.preview(&mut choices, &mut budget);
         plan.configs.push(config);
@@ -93,8 +105,25 @@ fn preview(
     } else {
         choices.require_all_used()?;
     }
+    let keys = || plan.configs.iter().flat_map(|config| &config.keys);
+    let has_choice = takes_all || choices.takes_any() || keys().any(|key| key.marks);
+    plan.needs_choice = !has_choice && keys().next().is_some();
+    if plan.needs_choice {
+        plan.changes.clear();
+        if all.is_none() {
+            ask_for_choice(&mut plan.configs);
+        }
+    }
     plan.remark = remark(&plan.configs);
     Ok(plan)
+}
+
+/// Without an obstacle, a pipeline with the CLI of 0.2.0 would promote nothing and report success.
+fn ask_for_choice(configs: &mut [PromotedConfig]) {
+    let why = "no key is selected: choose keys with --take, or use a CLI that has --all";
+    for config in configs.iter_mut().filter(|config| !config.keys.is_empty()) {
+        config.obstacle = Some(Obstacle { code: ObstacleCode::NotEditable, why: why.to_owned() });
+    }
 }
 
 /// Names the keys that the target will lack. Secrets come first, because the text may be cut.

@@ -16,6 +16,7 @@ fn environments(dev: &str, prod: &str) -> Team {
 
 fn promotion(mut body: Value) -> String {
     body["from"] = "dev".into();
+    body["all"] = true.into();
     body["to"] = "public".into();
     format!("POST /v1/config-promotion {body}")
 }
@@ -36,6 +37,22 @@ impl Team {
 
     fn marks_of_shop(&mut self) -> Value {
         self.ok("ann", "GET /v1/configs/shop.yaml")["own_keys"].take()
+    }
+}
+
+#[test]
+fn preview_without_a_choice_lists_keys_and_cannot_be_published() {
+    let mut team = environments("a: 2", "a: 1");
+    team.store("dev", "new.yaml", "a: 1");
+    let configs = json!([{"data_id": SHOP}, {"data_id": "new.yaml"}]);
+    for all in [None, Some(false)] {
+        let body = json!({"from": "dev", "to": "public", "configs": configs, "all": all});
+        let plan = team.ok("ann", &format!("POST /v1/config-promotion {body}"));
+        for config in plan["configs"].as_array().expect("a list") {
+            assert_eq!(column(&config["keys"], "selected"), json!([false]));
+            assert_eq!(config["obstacle"].is_object(), all.is_none());
+        }
+        team.fails("ann", &format!("POST /v1/configs?request=why {}", plan["changes"]), "invalid");
     }
 }
 
@@ -95,12 +112,12 @@ fn mark_after_the_preview_stops_the_promotion() {
 }
 
 #[test]
-fn only_kept_keys_that_the_target_has_are_marked() {
+fn kept_keys_are_marked_even_if_the_target_lacks_them() {
     let mut team = environments("a: 2\nb: 2\nnew: 2\n", "a: 1\nb: 1\n");
     team.promote(&choosing(SHOP, &[("keep", "a"), ("postpone", "b"), ("keep", "new")]));
-    assert_eq!(team.marks_of_shop(), json!(["a"]));
-    team.promote(&choosing(SHOP, &[("keep", "b"), ("postpone", "new")]));
-    assert_eq!(team.marks_of_shop(), json!(["a", "b"]));
+    assert_eq!(team.marks_of_shop(), json!(["a", "new"]));
+    team.promote(&choosing(SHOP, &[("keep", "b")]));
+    assert_eq!(team.marks_of_shop(), json!(["a", "b", "new"]));
     assert_eq!(team.content(SHOP), "a: 1\nb: 1\n");
 }
 
@@ -122,26 +139,32 @@ fn order_of_a_list_can_be_an_own_key() {
 #[test]
 fn new_config_gets_the_comments_but_not_the_secrets() {
     let mut team = environments("a: 1", "a: 1");
-    team.store("dev", "new.yaml", "# why\na: 1\npassword: dev\nb: 2\n");
-    team.promote(&choosing("new.yaml", &[]));
+    team.store("dev", "new.yaml", "# why\na: 1\npassword: dev\nb: 2\nc: 3\n");
+    team.promote(&choosing("new.yaml", &[("keep", "c")]));
+    assert_eq!(team.ok("ann", "GET /v1/configs/new.yaml")["own_keys"], json!(["c"]));
     assert_eq!(team.content("new.yaml"), "# why\na: 1\nb: 2\n");
 }
 
 #[test]
-fn comparison_folds_own_keys_unless_the_target_lacks_them() {
+fn comparison_folds_own_keys_but_no_secrets() {
     let dev = "# dev\nurl: dev\npassword: dev\n";
     let mut team = environments(dev, "url: prod\npassword: prod\n");
     let folding = format!("{COMPARE}&fold=true");
-    assert_eq!(column(&team.ok("ann", &folding)["items"][0]["keys"], "key"), json!(["url"]));
-    team.promote(&choosing(SHOP, &[("keep", "url")]));
+    assert_eq!(
+        column(&team.ok("ann", &folding)["items"][0]["keys"], "key"),
+        json!(["url", "password"])
+    );
+    team.promote(&choosing(SHOP, &[("keep", "url"), ("keep", "password")]));
     let folded = team.ok("ann", &folding);
     assert_eq!([&folded["count"], &folded["folded"], &folded["equal"]], [0, 1, 0]);
-    assert_eq!(column(&team.ok("ann", COMPARE)["items"][0]["keys"], "own"), json!([true, null]));
+    assert_eq!(column(&team.ok("ann", COMPARE)["items"][0]["keys"], "own"), json!([true, true]));
 
     team.store("dev", SHOP, &format!("{dev}secret: dev\n"));
     let config = team.ok("ann", &folding)["items"][0].take();
     assert_eq!(column(&config["keys"], "key"), json!(["secret"]));
     assert_eq!(config["folded_keys"], 2);
+    team.promote(&choosing(SHOP, &[("keep", "secret")]));
+    assert_eq!(team.ok("ann", &folding)["folded"], 1);
 }
 
 #[test]

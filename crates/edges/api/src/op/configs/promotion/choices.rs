@@ -42,6 +42,10 @@ impl Choices {
         Ok(Self { unused: (0..all.len()).collect(), similar: BTreeMap::new(), all })
     }
 
+    pub(super) fn takes_any(&self) -> bool {
+        self.all.iter().any(|it| it.choice == Choice::Take)
+    }
+
     /// Returns the choices for the keys that a config has, and records them as used.
     pub(super) fn use_for(
         &mut self,

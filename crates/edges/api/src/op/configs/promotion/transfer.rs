@@ -20,6 +20,8 @@ pub(super) struct Transfer<'a> {
     pub(super) target: Option<&'a Entry>,
     /// Whether the user has asked to copy the whole content.
     pub(super) whole: bool,
+    /// Whether keys without a choice are taken, except own keys, secrets and removals.
+    pub(super) takes_all: bool,
 }
 
 /// The target after the promotion.
@@ -43,8 +45,13 @@ impl Transfer<'_> {
         let whole = self.whole || (self.target.is_none() && self.pair().is_plain_text());
         let (keys, outcome) =
             if whole { (Vec::new(), Ok(self.copy())) } else { self.by_key(choices, budget) };
-        let obstacle = outcome.as_ref().err().cloned();
-        let outcome = outcome.ok().filter(|it| self.is_changed_by(it));
+        // A new config is not created until one of its keys is chosen.
+        let is_left_out = !keys.is_empty() && !keys.iter().any(|it| it.selected || it.marks);
+        let (outcome, obstacle) = match outcome {
+            _ if is_left_out && self.target.is_none() => (None, None),
+            Ok(outcome) => (Some(outcome).filter(|it| self.is_changed_by(it)), None),
+            Err(obstacle) => (None, Some(obstacle)),
+        };
         let details = self.details();
         let draft = outcome
             .as_ref()
@@ -95,18 +102,21 @@ impl Transfer<'_> {
         };
         let changes = target.changes(&source);
         // The order of a list is a key that only appears among the changes.
-        let entries = target.entries().iter().chain(changes.iter().filter_map(|it| it.before));
-        let existing: BTreeSet<&str> = entries.map(|entry| &*entry.key).collect();
-        let mut known = existing.clone();
-        known.extend(source.entries().iter().map(|entry| &*entry.key));
+        let entries = target.entries().iter().map(|entry| &*entry.key);
+        let known = entries.chain(changes.iter().map(|change| change.key)).collect();
         let choices = choices.use_for(self.key, &known);
-        let marks = self.new_marks(&choices, &existing);
+        let marks = self.new_marks(&choices);
         let own = pair.marks();
         let describe = |change: Change<'_>| PromotedKey {
             change: describe_key(&own, change),
             selected: match choices.get(change.key) {
                 Some(choice) => *choice == Choice::Take,
-                None => !own.is_environmental(change),
+                None => {
+                    self.takes_all
+                        && change.after.is_some()
+                        && !change.is_secret()
+                        && !own.is_own(change.key)
+                }
             },
             marks: marks.contains(change.key),
         };
@@ -115,17 +125,10 @@ impl Transfer<'_> {
         (keys, outcome)
     }
 
-    fn new_marks(
-        &self,
-        choices: &BTreeMap<&str, Choice>,
-        existing: &BTreeSet<&str>,
-    ) -> BTreeSet<Arc<str>> {
-        let Some(entry) = self.target else { return BTreeSet::new() };
-        let kept =
-            choices.iter().filter(|(_, choice)| **choice == Choice::Keep).map(|(key, _)| *key);
-        kept.filter(|key| existing.contains(key) && !entry.details.own_keys.contains(key))
-            .map(Arc::from)
-            .collect()
+    fn new_marks(&self, choices: &BTreeMap<&str, Choice>) -> BTreeSet<Arc<str>> {
+        let is_new = |key| self.target.is_none_or(|it| !it.details.own_keys.contains(key));
+        let kept = choices.iter().filter(|(key, choice)| **choice == Choice::Keep && is_new(key));
+        kept.map(|(key, _)| Arc::from(*key)).collect()
     }
 
     /// Writes the selected keys into the target. A new config is instead made by removing the other
@@ -178,7 +181,7 @@ impl Transfer<'_> {
             tags: details.tags,
             app: details.app_name,
             encrypted_data_key: details.encrypted_data_key,
-            own_keys: marked.clone().map(|marked| marked.into_iter().chain(marks).collect()),
+            own_keys: Some(marked.iter().flatten().cloned().chain(marks).collect()),
             // A key that is marked after the preview must keep its mark and its value.
             cas_own_keys: marked,
             ..PlannedChange::default()

@@ -7,6 +7,7 @@
 
 mod budgets;
 mod consensus;
+mod lifetimes;
 mod linearizable;
 mod list;
 mod moves;
@@ -46,6 +47,8 @@ pub enum Test {
     Sim(&'static str, &'static str),
     /// An exhaustive search of `consensus`: its engine, and its name.
     Search(&'static str, &'static str),
+    /// A test of `naming`: its file in `src/tests/`, and its name.
+    Naming(&'static str, &'static str),
     /// A test of `shards`: its file in `src/tests/`, and its name.
     Shards(&'static str, &'static str),
 }
@@ -58,6 +61,7 @@ impl Test {
             Self::Search(engine, name) => {
                 (format!("crates/protocols/consensus/src/tests/search/{engine}.rs"), name)
             }
+            Self::Naming(file, name) => (format!("crates/planes/naming/src/tests/{file}.rs"), name),
             Self::Shards(file, name) => (format!("crates/planes/shards/src/tests/{file}.rs"), name),
         }
     }
@@ -67,7 +71,7 @@ impl Test {
         match self {
             Self::Sim(file, name) => format!("{file}::{name}"),
             Self::Search(engine, name) => format!("tests::search::{engine}::{name}"),
-            Self::Shards(file, name) => format!("tests::{file}::{name}"),
+            Self::Naming(file, name) | Self::Shards(file, name) => format!("tests::{file}::{name}"),
         }
     }
 
@@ -75,6 +79,7 @@ impl Test {
         match self {
             Self::Sim(..) => vec!["-p", "sim", "--test", "simulation"],
             Self::Search(..) => vec!["-p", "consensus", "--lib"],
+            Self::Naming(..) => vec!["-p", "naming", "--lib"],
             Self::Shards(..) => vec!["-p", "shards", "--lib"],
         }
     }
@@ -87,6 +92,7 @@ pub fn mutations() -> impl Iterator<Item = &'static Mutation> {
         consensus::PAXOS,
         consensus::ZAB,
         shards::MUTATIONS,
+        lifetimes::MUTATIONS,
         moves::MUTATIONS,
         linearizable::MUTATIONS,
         tolerances::MUTATIONS,

@@ -8,6 +8,7 @@ mod handoff;
 mod healing;
 mod health_checks;
 mod large_services;
+mod lifetimes;
 mod limits;
 mod mass_loss;
 mod model;

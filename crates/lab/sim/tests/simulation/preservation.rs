@@ -112,7 +112,7 @@ fn orphan_waits_for_a_heartbeat_after_healing() {
             apps.beating.insert(1, vec![0]);
             assert!(apps.keeps(20, &[1; 3]), "after {seconds} s");
         } else {
-            apps.pass(20);
+            apps.pass(190);
             assert_eq!(apps.counts(), [0; 3]);
         }
     }
@@ -288,6 +288,22 @@ fn snapshot_is_preserved_only_within_the_silence_limit() {
         apps.pass(30);
         assert_eq!(apps.counts(), [1, 1, count]);
     }
+}
+
+/// The peers have forgotten the tombstones. One provider has stayed all the time.
+#[test]
+fn node_that_missed_a_deploy_lists_no_old_address() {
+    let mut apps = Apps::new(1, 3, None);
+    apps.connect(0);
+    let old = [2, 2, 1].map(|machine| apps.provide(machine, "orders"));
+    apps.pass(8);
+    apps.stop(2, Fault::Stop);
+    apps.pass(10);
+    old.into_iter().for_each(|client| apps.world.deregister(client));
+    apps.world.run(secs(660));
+    apps.world.power_on(2);
+    assert!(apps.holds_for(30, all_list(1)));
+    assert_eq!(apps.counts(), [1; 3]);
 }
 
 fn text_of(apps: &mut Apps, method: Method, path: &str, body: &str) -> String {

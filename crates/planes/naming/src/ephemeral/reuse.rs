@@ -40,7 +40,7 @@ fn place(key: &RegistrationKey) -> Place {
 
 #[derive(Debug)]
 struct Newcomer {
-    client: Arc<ClientId>,
+    key: RegistrationKey,
     /// Its arrival, on the activity clock.
     at: Instant,
     since: Incarnation,
@@ -48,11 +48,13 @@ struct Newcomer {
 
 impl Newcomer {
     fn has_connection_of(&self, key: &RegistrationKey) -> bool {
-        self.client == key.client && matches!(*key.client, ClientId::Connection(_))
+        self.key.client == key.client && matches!(*key.client, ClientId::Connection(_))
     }
 
     fn displaces(&self, (key, entry): KeyedEntry<'_>) -> bool {
-        entry.version.incarnation < self.since && !self.has_connection_of(key)
+        entry.version.incarnation < self.since
+            && !key.is_of(&self.key.service)
+            && !self.has_connection_of(key)
     }
 
     /// Like `displaces`, for a record that seemed live when this newcomer arrived.
@@ -161,7 +163,7 @@ impl Ephemeral {
         }
     }
 
-    /// `None` if the service knows the address, or the connection has been a newcomer there already.
+    /// `None` if the service knows the address, or the connection was a newcomer there already.
     fn newcomer(&self, context: &Context, key: &RegistrationKey) -> Option<Newcomer> {
         if self.reuse.newcomers.get(&place(key)).is_some_and(|it| it.has_connection_of(key))
             || self.lost.all_at(&key.service, &key.address).next().is_some()
@@ -171,7 +173,7 @@ impl Ephemeral {
         let mut there = self.at_address(&key.service, &key.address).filter(|(_, it)| it.listed());
         let (Some((_, entry)), None) = (there.next(), there.next()) else { return None };
         let at = context.time.activity().instant;
-        Some(Newcomer { client: key.client.clone(), at, since: entry.version.incarnation })
+        Some(Newcomer { key: key.clone(), at, since: entry.version.incarnation })
     }
 
     fn displace_lost(&mut self, context: &Context, key: &RegistrationKey, newcomer: &Newcomer) {

@@ -172,7 +172,7 @@ impl LostRecords {
     /// Takes the other instances of a service. Returns whether that is a change.
     pub(crate) fn set_others(&mut self, service: &ServiceRef, others: Others) -> bool {
         let has_changed = self.update_service(service, |it| it.set_others(others));
-        if has_changed {
+        if has_changed && self.service(service).has_lasting_fallbacks() {
             self.reviews.insert(service.clone(), RegistrationKey::first_of(service.clone()));
         }
         has_changed

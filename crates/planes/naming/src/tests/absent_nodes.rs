@@ -40,7 +40,7 @@ fn hold_ends_if_the_returning_peer_has_hidden_the_orphan() {
     net.lossy_links.clear();
     net.wait(Duration::from_secs(10));
     assert!(net.nodes[1].silences().is_empty());
-    assert!(net.shown(1).is_empty());
+    assert!(net.nodes[1].ephemeral.lost().service(&service().into()).has_fallbacks());
 }
 
 fn register_on(connection: ConnectionId, instance: Instance) -> Request {

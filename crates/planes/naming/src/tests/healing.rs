@@ -1,4 +1,4 @@
-//! Which deregistrations a node passes on when a partition heals.
+//! What becomes of fallbacks when a partition heals.
 
 use super::{
     handoff::{connection, deregister_on, register_on},
@@ -10,14 +10,14 @@ use base::{Duration, HybridTime};
 /// Longer than Distro keeps a tombstone.
 const LONG_SILENCE: Duration = Duration::from_secs(11 * 60);
 
-fn cluster() -> Net {
+pub(super) fn cluster() -> Net {
     let mut net = three();
     split(&mut net, [0, 0, 0]);
     net
 }
 
 /// Links the nodes that have the same side, and cuts the others. Gossip notices it at once.
-fn split(net: &mut Net, sides: [u8; 3]) {
+pub(super) fn split(net: &mut Net, sides: [u8; 3]) {
     net.wait(Duration::from_secs(1));
     for index in 0..3 {
         let others = (0..3).filter(|other| *other != index);
@@ -49,7 +49,7 @@ fn lose_client(net: &mut Net, index: usize) {
 }
 
 #[test]
-fn missed_deregistration_ends_a_fallback() {
+fn missed_deregistration_leaves_a_fallback_for_the_hold_time() {
     let mut net = cluster();
     split(&mut net, [0, 1, 2]);
     lose_client(&mut net, 0);
@@ -57,33 +57,11 @@ fn missed_deregistration_ends_a_fallback() {
     deregister_on(&mut net, 1, connection(1, 1), &client(1));
     net.wait(LONG_SILENCE);
     assert_eq!(net.shown(0), ["1"]);
-    split(&mut net, [0, 0, 2]);
-    assert!(net.shown(0).is_empty());
-}
-
-#[test]
-fn deregistration_is_not_resent_if_the_client_came_back() {
-    let mut net = cluster();
-    split(&mut net, [0, 1, 2]);
-    lose_client(&mut net, 0);
-    net.request(1, deregister(&client(1)));
-    lose_client(&mut net, 1);
-    split(&mut net, [0, 0, 2]);
+    split(&mut net, [0, 0, 0]);
+    net.wait(Duration::from_secs(165));
     assert_eq!(net.shown(0), ["1"]);
-}
-
-#[test]
-fn deregistration_is_not_resent_to_its_issuer() {
-    let mut net = cluster();
-    let one = net.client_of(0);
-    split(&mut net, [0, 0, 2]);
-    net.request(0, deregister(&one));
-    split(&mut net, [0, 1, 2]);
-    net.wait(LONG_SILENCE);
-    register_on(&mut net, 0, connection(0, 1), &one);
-    net.step(0, Input::Closed(connection(0, 1)));
-    split(&mut net, [0, 0, 2]);
-    assert_eq!(net.shown(0).len(), 1);
+    net.wait(Duration::from_secs(10));
+    assert!(net.shown(0).is_empty());
 }
 
 #[test]
@@ -115,7 +93,6 @@ fn change_from_http_to_grpc_is_no_deregistration() {
     net.step(1, Input::Closed(connection(1, 1)));
     split(&mut net, [0, 0, 2]);
     assert_eq!(net.shown(2).len(), 1);
-    // Node 0 has no fallback, so it resends the tombstone.
     split(&mut net, [0, 1, 0]);
     assert_eq!(net.shown(2).len(), 1);
 }

@@ -144,15 +144,18 @@ fn changed_service_is_appended_to_snapshot() {
     let many = batch(&conversation, "c1", 2 * WORK_PER_WAKE + 1);
     request(&mut conversation, c1, many);
     let all = snapshot_pieces(&mut conversation);
-    assert_eq!(all.len(), 3);
-    assert!(all[0].begins && all[2].completes && !all[1].begins && !all[1].completes);
+    assert_eq!(all.len(), 6, "three pieces, each with its annex");
+    assert!(all[0].begins && all[5].completes);
+    assert!(all[1..5].iter().all(|piece| !piece.begins && !piece.completes));
 
     conversation.command("register http db 10.0.0.1:80");
     let change = snapshot_pieces(&mut conversation);
-    assert!(matches!(&change[..], [piece] if piece.bytes.len() < 200 && !piece.begins));
+    assert!(
+        matches!(&change[..], [piece, annex] if piece.bytes.len() + annex.bytes.len() < 200 && !piece.begins)
+    );
     conversation.command("deregister http db 10.0.0.1:80");
     let mut pieces = [all, change, snapshot_pieces(&mut conversation)].concat();
-    assert_eq!(pieces.len(), 5);
+    assert_eq!(pieces.len(), 10);
 
     let (mut written, mut rounds) = (0, 0);
     while pieces.iter().filter(|piece| piece.begins).count() < 2 {

@@ -99,6 +99,24 @@ fn override_outlasts_the_loss_of_its_client() {
     });
 }
 
+#[test]
+fn override_outlasts_a_fallback_that_a_live_instance_has_ended() {
+    let mut apps = Apps::new(1, 1, None);
+    let providers = start_providers(&mut apps);
+    let address = apps.healthy(0).pop_first().expect("listed");
+    let path = format!("/v1/services/orders/instances/{address}");
+    text_of(&mut apps, Method::PATCH, &path, r#"{"enabled": false}"#);
+    apps.provide(0, "orders");
+    apps.world.cut_clients(&providers);
+    apps.pass(150);
+    apps.restart(0);
+    apps.pass(150);
+    assert_eq!(apps.counts(), [1]);
+    apps.world.heal_network();
+    apps.pass(30);
+    assert_eq!(apps.counts(), [3]);
+}
+
 /// The provider restarts on the majority's side. The minority sees only its deregistration.
 #[test]
 fn minority_expires_no_override_when_the_partition_heals() {
@@ -127,8 +145,7 @@ fn providers_stay_listed_if_the_nodes_reach_each_other_first() {
     apps.world.split(&[&[0], &[1], &[2]]);
     assert!(apps.holds_for(60, no_service_is_empty));
     apps.mend_partition();
-    assert!(apps.holds_for(120, no_service_is_empty));
-    assert!(has_warning(&mut apps));
+    assert!(apps.holds_for(170, no_service_is_empty));
 }
 
 /// The node returns with the old records, long after an ordinary tombstone would have expired.
@@ -193,8 +210,6 @@ fn assert_fallbacks_end_soon_after(seconds: u64, silent: bool) {
     let almost_over = apps.world.now().after(secs(seconds));
     apps.pass(40);
     apps.restart(1);
-    // Listed fallbacks stay listed until the nodes have synchronized.
-    apps.pass(10);
     apps.provide(0, "orders");
     assert_eq!(apps.counts(), [1; 3], "a new address hides them at once");
     apps.world.run(almost_over.since(apps.world.now()));
@@ -311,7 +326,8 @@ fn no_service_becomes_empty_under_combined_faults() {
             }
             _ => {
                 let newcomer = apps.provide(0, "orders");
-                observe(&mut apps, 1);
+                // After 15 s, it would have replaced the fallbacks.
+                assert!(apps.holds_for(10, no_service_is_empty), "seed {seed}");
                 apps.world.deregister(newcomer);
             }
         }

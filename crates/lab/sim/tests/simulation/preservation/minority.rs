@@ -106,10 +106,9 @@ fn minority_lists_moved_providers_after_a_restart() {
     assert!(apps.keeps(60, &[2; 3]));
 }
 
-/// The longer partition outlasts the tombstones. By itself, the fallback would last for at least
-/// 15 seconds after healing.
+/// The longer partition outlasts the tombstones. The nodes need up to 14 s to synchronize.
 #[test]
-fn deregistration_on_the_other_side_ends_the_fallback() {
+fn missed_deregistration_leaves_a_fallback_for_three_minutes() {
     for seconds in [200, 700] {
         let mut apps = Apps::new(1, 3, None);
         let client = provider(&mut apps, &[2, 1]);
@@ -119,7 +118,7 @@ fn deregistration_on_the_other_side_ends_the_fallback() {
         apps.world.run(secs(seconds));
         assert_eq!(apps.counts(), [0, 0, 1]);
         apps.world.heal_network();
-        apps.pass(14);
+        assert!(apps.holds_for(14 + 180, |apps| apps.counts()[..2] == [0; 2]));
         assert!(apps.keeps(20, &[0; 3]), "after {seconds} s");
     }
 }

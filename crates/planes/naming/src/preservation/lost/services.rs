@@ -22,6 +22,8 @@ pub(crate) struct LostService {
     records: usize,
     held: usize,
     fallbacks: usize,
+    /// Number of the fallbacks that last longer than the moment after a close.
+    lasting: usize,
     /// Number of the fallbacks that are due to a mass loss, and a time by which they have ended.
     of_mass_loss: usize,
     mass_loss_until: Instant,
@@ -43,6 +45,7 @@ impl LostService {
         recount(&mut self.records, |_| true);
         recount(&mut self.held, |it| it.scope == Scope::Held);
         recount(&mut self.fallbacks, |it| it.scope == Scope::Fallback);
+        recount(&mut self.lasting, |it| it.scope == Scope::Fallback && it.is_lasting());
         recount(&mut self.of_mass_loss, is_of_mass_loss);
         if self.fallbacks == 0 {
             *self = Self { records: self.records, held: self.held, ..Self::default() };
@@ -94,6 +97,10 @@ impl LostService {
 
     pub(crate) fn has_fallbacks(&self) -> bool {
         self.fallbacks > 0
+    }
+
+    pub(super) fn has_lasting_fallbacks(&self) -> bool {
+        self.lasting > 0
     }
 
     pub(crate) fn has_held(&self) -> bool {

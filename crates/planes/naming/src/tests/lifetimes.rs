@@ -1,0 +1,139 @@
+//! The five rules of [`crate::ephemeral`]. `cargo xtask mutate` breaks each of them.
+
+use super::{
+    handoff::{connection, register_on},
+    healing::{cluster, split},
+    net::{Net, client, service as shop},
+    scripts::{Conversation, service, show},
+};
+use crate::{Input, Settings};
+use base::Duration;
+
+/// Runs steps that are separated by semicolons.
+fn run(node: &mut Conversation, steps: &str) {
+    for step in steps.split(';') {
+        node.command(step.trim());
+    }
+}
+
+#[track_caller]
+fn assert_lists(node: &Conversation, name: &str, expected: &str) {
+    let list = node.views.get(&service(name)).map(|view| show(&view.instances));
+    let list = list.unwrap_or_default().replace("(empty)", "").replace("10.0.0.", "");
+    assert_eq!(list.replace(":80", "").trim(), expected, "wrong list of {name}");
+}
+
+/// Three connections have registered in `web`.
+fn with_providers() -> Conversation {
+    let mut node = Conversation::new();
+    for n in 1..=3 {
+        run(&mut node, &format!("open c{n}; register c{n} web 10.0.0.{n}:80"));
+    }
+    run(&mut node, "+6s");
+    node
+}
+
+/// They have closed together, and `c4` is open.
+fn after_mass_loss() -> Conversation {
+    let mut node = with_providers();
+    run(&mut node, "close c1; close c2; close c3; +10s; open c4");
+    assert_lists(&node, "web", "1 2 3");
+    node
+}
+
+#[test]
+fn deregistration_ends_a_fallback() {
+    let mut node = after_mass_loss();
+    run(&mut node, "deregister c4 web 10.0.0.1:80; deregister http web 10.0.0.2:80");
+    assert_lists(&node, "web", "3");
+}
+
+#[test]
+fn instance_of_a_silent_node_is_held_beside_a_live_one() {
+    let mut net = cluster();
+    net.connect(shop(), 1);
+    register_on(&mut net, 1, connection(1, 1), &client(2));
+    split(&mut net, [0, 1, 1]);
+    net.wait(Duration::from_secs(165));
+    assert_eq!(net.shown(1), ["1", "2"], "wrong list");
+    net.wait(Duration::from_secs(10));
+    assert_eq!(net.shown(1), ["2"], "wrong list");
+}
+
+#[test]
+fn lone_loss_leaves_a_fallback_only_soon_after_a_silence() {
+    for (seconds, count) in [(100, 1), (180, 0)] {
+        let mut net = cluster();
+        split(&mut net, [0, 0, 2]);
+        split(&mut net, [0, 0, 0]);
+        net.wait(Duration::from_secs(seconds));
+        let connection = net.connect(shop(), 1);
+        net.step(0, Input::Closed(connection));
+        net.wait(Duration::from_secs(10));
+        assert_eq!(net.shown(0).len(), count, "wrong list after {seconds} s");
+    }
+}
+
+#[test]
+fn instance_of_another_cluster_name_hides_the_fallbacks() {
+    let mut node = after_mass_loss();
+    run(&mut node, "register c4 web 10.0.0.4:80/b");
+    assert_lists(&node, "web", "4/b");
+}
+
+#[test]
+fn live_instance_ends_the_fallbacks_after_15_s() {
+    for (seconds, expected) in [(14, "1 2 3"), (16, "")] {
+        let mut node = after_mass_loss();
+        run(&mut node, &format!("register c4 web 10.0.0.4:80; +{seconds}s"));
+        run(&mut node, "deregister c4 web 10.0.0.4:80; +10s");
+        assert_lists(&node, "web", expected);
+        run(&mut node, "restart; +1s");
+        assert_lists(&node, "web", expected);
+    }
+}
+
+#[test]
+fn other_namespace_ends_a_fallback_but_no_hold() {
+    let mut node = after_mass_loss();
+    run(&mut node, "register c4 prod/db 10.0.0.1:80; +2s");
+    assert_lists(&node, "web", "2 3");
+
+    let mut node = with_providers();
+    run(&mut node, "restart; open c4; register c4 prod/db 10.0.0.1:80");
+    run(&mut node, "open c5; register c5 db 10.0.0.2:80; +2s");
+    assert_lists(&node, "web", "1 3");
+}
+
+#[test]
+fn address_that_is_taken_before_the_timeout_leaves_no_fallback() {
+    let mut node = with_providers();
+    run(&mut node, "open c4; register c4 prod/db 10.0.0.1:80; +19s");
+    run(&mut node, "close c1; close c2; close c3; +10ms");
+    assert_lists(&node, "web", "2 3");
+}
+
+#[test]
+fn returning_process_keeps_its_other_services() {
+    let mut node = with_providers();
+    run(&mut node, "register c1 db 10.0.0.1:80; close c1; close c2; close c3; +10s");
+    run(&mut node, "open c4; register c4 db 10.0.0.1:80; +30s");
+    assert_lists(&node, "web", "1 2 3");
+}
+
+#[test]
+fn old_snapshot_yields_only_fallbacks() {
+    let mut quiet = Net::new(1, &Settings::default());
+    quiet.connect(shop(), 1);
+    quiet.wait(Duration::from_secs(4000));
+    for (down_s, alone, beside_live) in [(175, "1", "1 2"), (190, "1", "2"), (3610, "", "2")] {
+        let mut net = Net::new(1, &Settings::default());
+        net.wait(Duration::from_secs(4000 + down_s));
+        net.restart(0, &Settings::default());
+        net.step(0, Input::WarmStart(quiet.snapshots[0].clone()));
+        net.wait(Duration::from_secs(1));
+        assert_eq!(net.shown(0).join(" "), alone, "wrong list after {down_s} s");
+        net.connect(shop(), 2);
+        assert_eq!(net.shown(0).join(" "), beside_live, "wrong list after {down_s} s");
+    }
+}

@@ -179,6 +179,7 @@ impl Ephemeral {
         context.work_done += 1;
         let is_from_peer = matches!(input, Input::Received { .. } | Input::Merge { .. });
         self.registrations.step(context.time.activity(), input);
+        self.reuse.begin_step(self.registrations.just_deleted());
         let mut superseded = Vec::new();
         let mut deregistered = Vec::new();
         while let Some(output) = self.registrations.poll() {

@@ -16,12 +16,7 @@ impl Naming {
         while let Some(key) = self.context.next_changed() {
             let persistent = PersistentContent::new(self.replicated.state(), &self.health_checks);
             let mut changes = self.context.take_changes(&key);
-            self.ephemeral.choose_fallbacks(
-                self.context.time.instant(),
-                persistent,
-                &key,
-                &mut changes,
-            );
+            self.ephemeral.choose_fallbacks(&self.context, persistent, &key, &mut changes);
             changes.addresses.sort_unstable();
             changes.addresses.dedup();
             let key = self.views.intern(self.context.time.now(), self.ephemeral.clock(), &key);
@@ -83,8 +78,7 @@ impl Naming {
     /// registration whose ownership began last.
     pub(crate) fn instances(&self, service: &ServiceRef) -> Vec<Arc<Instance>> {
         let persistent = PersistentContent::new(self.replicated.state(), &self.health_checks);
-        persistent
-            .list(service, self.ephemeral.list(self.context.time.instant(), persistent, service))
+        persistent.list(service, self.ephemeral.list(&self.context, persistent, service))
     }
 
     /// Like `instance_at`, with metadata from the pool.

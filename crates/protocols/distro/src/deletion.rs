@@ -3,7 +3,7 @@
 //! A record can end because its client says so, or because a node no longer hears the client. Only
 //! the first is certain, so every node must learn which it was.
 
-use crate::{Distro, Key, Version, format};
+use crate::{Distro, Key, Output, Version, format};
 use base::Now;
 
 /// Why a record was deleted.
@@ -33,6 +33,14 @@ impl<K: Key, V: Clone> Distro<K, V> {
     #[must_use]
     pub fn deletion(&self, key: &K) -> Option<Deletion> {
         self.tombstones.version(key).map(|version| format::decode(key, version))
+    }
+
+    /// The listed records whose deletion the caller has not polled yet.
+    pub fn just_deleted(&self) -> impl Iterator<Item = &K> {
+        self.outputs.iter().filter_map(|output| {
+            let Output::Tombstone { key, former, .. } = output else { return None };
+            former.as_ref()?.listed().then_some(key)
+        })
     }
 
     pub(crate) fn delete(&mut self, now: Now, key: K, reason: Reason) {

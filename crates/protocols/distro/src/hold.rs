@@ -47,7 +47,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
     pub(crate) fn is_foreign_expiry(&self, record: &Record<K, V>) -> bool {
         let is_healing = !self.holds.ends.is_empty() || self.stepped < self.healing_until;
         let is_expiry = record.value.is_none()
-            && format::decode(&record.key, record.version).reason != Reason::Deregistered
+            && format::decode(&record.key, record.version).reason == Reason::Lost
             && record.key.connected_node().is_none();
         is_healing
             && is_expiry

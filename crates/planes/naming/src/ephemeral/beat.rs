@@ -171,6 +171,7 @@ impl Ephemeral {
         let is_old = !is_owned && context.time.is_unsettled() && self.forwarded.is_none();
         if is_old || (is_owned && instance.healthy) {
             self.note_beat(context, &key);
+            self.review_fallbacks(context, &key.service);
             // The check that is already scheduled will see this beat.
             self.step(context, Input::Activity { key });
             return Some(interval);
@@ -231,6 +232,7 @@ impl Ephemeral {
             BeatCheck::Wait(at) => {
                 if !matches!(usual, BeatCheck::Wait(_)) {
                     self.reuse.note_held(context, (&key, entry));
+                    self.review_fallbacks(context, &key.service);
                 }
                 self.beat_checks.insert((at, key));
             }

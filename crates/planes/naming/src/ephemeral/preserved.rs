@@ -12,7 +12,6 @@ use crate::{
     },
     service_ref::ServiceRef,
 };
-use base::Instant;
 use distro::RecordState;
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -32,13 +31,13 @@ impl Ephemeral {
     /// Lists or hides the fallbacks of a changed service, and adds their addresses to `changes`.
     pub(crate) fn choose_fallbacks(
         &mut self,
-        now: Instant,
+        context: &Context,
         persistent: PersistentContent<'_>,
         service: &ServiceRef,
         changes: &mut ServiceChanges,
     ) {
         if self.lost.service(service).has_fallbacks()
-            && self.lost.set_others(service, self.others(now, persistent, service))
+            && self.lost.set_others(service, self.others(context, persistent, service))
         {
             let mut addresses = self.lost.addresses_from(service, InstanceAddress::first());
             changes.addresses.extend(addresses.by_ref().take(SWITCHED_AT_ONCE_MAX));
@@ -48,10 +47,17 @@ impl Ephemeral {
         }
     }
 
+    /// A hold for missing heartbeats begins and ends without a change of the record.
+    pub(super) fn review_fallbacks(&self, context: &mut Context, service: &ServiceRef) {
+        if self.lost.service(service).has_fallbacks() {
+            context.changes_of(service.clone());
+        }
+    }
+
     /// Finds the best instance of a service that takes traffic and is no fallback.
     fn others(
         &self,
-        now: Instant,
+        context: &Context,
         persistent: PersistentContent<'_>,
         service: &ServiceRef,
     ) -> Others {
@@ -68,8 +74,10 @@ impl Ephemeral {
                     .instance_at(service, &key.address, registered)
                     .is_some_and(|it| it.takes_traffic())
             };
-            if entry.state == RecordState::Living && takes_traffic() {
-                return Others::Live { since: now };
+            let is_live = entry.state == RecordState::Living
+                && self.listing_of(context, (key, entry)).is_none();
+            if is_live && takes_traffic() {
+                return Others::Live { since: context.time.instant() };
             } else if found == Others::None && takes_traffic() {
                 found = Others::Held;
             }
@@ -80,12 +88,12 @@ impl Ephemeral {
     /// Builds the list of a service from scratch, with the instances as they were registered.
     pub(crate) fn list(
         &self,
-        now: Instant,
+        context: &Context,
         persistent: PersistentContent<'_>,
         service: &ServiceRef,
     ) -> Vec<Arc<Instance>> {
         let mut state = self.lost.service(service);
-        state.set_others(self.others(now, persistent, service));
+        state.set_others(self.others(context, persistent, service));
         let addresses = self.lost.addresses_from(service, InstanceAddress::first());
         let lost = addresses.filter_map(|address| self.lost.at(service, &address));
         let lost = lost.filter(|(_, it)| state.lists(it)).map(|(key, it)| (key, &it.entry));

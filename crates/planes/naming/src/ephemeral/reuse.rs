@@ -13,7 +13,7 @@ use crate::{
     context::Context,
     preservation::{
         endpoints::{Endpoint, EndpointIndex, endpoint},
-        listing::{Cause, Scope},
+        listing::{Cause, Loss, Scope},
     },
 };
 use base::{Duration, Instant};
@@ -26,7 +26,7 @@ use std::{
 
 /// Time within which one process registers its services.
 const STARTUP_TIME: Duration = Duration::from_secs(1);
-/// An older registration is new only to this node, which is catching up.
+/// Time within which a registration reaches all connected nodes.
 const AGE_MAX: Duration = Duration::from_secs(10);
 /// Beyond this number, the oldest newcomer is forgotten.
 const NEWCOMERS_MAX: usize = 4096;
@@ -44,6 +44,8 @@ struct Newcomer {
     /// Its arrival, on the activity clock.
     at: Instant,
     since: Incarnation,
+    /// If not, it is new only to this node, which is catching up.
+    is_recent: bool,
 }
 
 impl Newcomer {
@@ -59,7 +61,8 @@ impl Newcomer {
 
     /// Like `displaces`, for a record that seemed live when this newcomer arrived.
     fn has_outlived(&self, (key, entry): KeyedEntry<'_>) -> bool {
-        self.displaces((key, entry)) && entry.last_seen.after(STARTUP_TIME) < self.at
+        let margin = if self.is_recent { STARTUP_TIME } else { Duration::ZERO };
+        self.displaces((key, entry)) && entry.last_seen.after(margin) < self.at
     }
 }
 
@@ -95,9 +98,17 @@ pub(super) struct Reuse {
     /// The records in Distro that have been held since their last change.
     held: EndpointIndex,
     displaced: Displaced,
+    /// The records that the present step of Distro has deleted. One delta can bring both the new
+    /// record of a returning client and the deletion of its old one.
+    just_deleted: Vec<RegistrationKey>,
 }
 
 impl Reuse {
+    pub(super) fn begin_step<'a>(&mut self, deleted: impl Iterator<Item = &'a RegistrationKey>) {
+        self.just_deleted.clear();
+        self.just_deleted.extend(deleted.cloned());
+    }
+
     /// Time of the next `end_displaced`.
     pub(super) fn deadline(&self, now: Instant) -> Option<Instant> {
         self.displaced.due.first().map(|(at, _)| now.max(*at))
@@ -110,16 +121,24 @@ impl Reuse {
 
     pub(super) fn note_held(&mut self, context: &Context, record @ (key, _): KeyedEntry<'_>) {
         self.held.insert(key);
-        if self.newcomers.get(&place(key)).is_some_and(|it| it.has_outlived(record)) {
+        if self.newcomers.get(&place(key)).is_some_and(|it| it.is_recent && it.has_outlived(record))
+        {
             self.displaced.insert(context.time.instant(), record);
         }
     }
 
-    pub(super) fn note_lost(&mut self, context: &Context, record @ (key, _): KeyedEntry<'_>) {
+    pub(super) fn note_lost(
+        &mut self,
+        context: &Context,
+        record @ (key, _): KeyedEntry<'_>,
+        loss: Loss,
+    ) {
         let endpoint = endpoint(key);
         let rest = self.newcomers.range((endpoint.clone(), Arc::default())..);
         let mut there = rest.take_while(|((other, _), _)| *other == endpoint);
-        if there.any(|(_, it)| it.has_outlived(record)) {
+        if there
+            .any(|(_, it)| it.has_outlived(record) || (loss.is_restored() && it.displaces(record)))
+        {
             self.displaced.insert(context.time.instant(), record);
         }
     }
@@ -155,25 +174,29 @@ impl Ephemeral {
             && let Some(newcomer) = self.newcomer(context, key)
         {
             self.displace_lost(context, key, &newcomer);
-            // Ending a hold affects all nodes, and this one may be about to learn that it is wrong.
-            if change == Change::Written && self.age_of(newcomer.since) < AGE_MAX {
-                self.displace_held(context, key, &newcomer);
+            if change == Change::Written {
+                // The end of a hold reaches all nodes, so it needs news that is up to date.
+                if newcomer.is_recent {
+                    self.displace_held(context, key, &newcomer);
+                }
                 self.reuse.remember(place(key), newcomer);
             }
         }
     }
 
     /// `None` if the service knows the address, or the connection was a newcomer there already.
-    fn newcomer(&self, context: &Context, key: &RegistrationKey) -> Option<Newcomer> {
+    fn newcomer(&mut self, context: &Context, key: &RegistrationKey) -> Option<Newcomer> {
         if self.reuse.newcomers.get(&place(key)).is_some_and(|it| it.has_connection_of(key))
+            || self.reuse.just_deleted.iter().any(|it| it.is_at(&key.service, &key.address))
             || self.lost.all_at(&key.service, &key.address).next().is_some()
         {
             return None;
         }
         let mut there = self.at_address(&key.service, &key.address).filter(|(_, it)| it.listed());
         let (Some((_, entry)), None) = (there.next(), there.next()) else { return None };
-        let at = context.time.activity().instant;
-        Some(Newcomer { key: key.clone(), at, since: entry.version.incarnation })
+        let (at, since) = (context.time.activity().instant, entry.version.incarnation);
+        drop(there);
+        Some(Newcomer { key: key.clone(), at, since, is_recent: self.age_of(since) < AGE_MAX })
     }
 
     fn displace_lost(&mut self, context: &Context, key: &RegistrationKey, newcomer: &Newcomer) {

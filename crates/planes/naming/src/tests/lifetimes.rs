@@ -3,10 +3,10 @@
 use super::{
     handoff::{connection, register_on},
     healing::{cluster, split},
-    net::{Net, client, service as shop},
+    net::{Net, client, register, service as shop},
     scripts::{Conversation, service, show},
 };
-use crate::{Input, Settings};
+use crate::{ClientId, Input, Request, Settings};
 use base::Duration;
 
 /// Runs steps that are separated by semicolons.
@@ -136,4 +136,48 @@ fn old_snapshot_yields_only_fallbacks() {
         net.connect(shop(), 2);
         assert_eq!(net.shown(0).join(" "), beside_live, "wrong list after {down_s} s");
     }
+}
+
+fn register_in(net: &mut Net, index: usize, name: &str) {
+    let id = connection(index, 1);
+    net.step(index, Input::Opened(id));
+    let (service, instance) = (service(name), client(1));
+    net.send(index, Request::Register { client: ClientId::Connection(id), service, instance });
+}
+
+/// Under load, a new record and the deletion of the old one share a delta.
+#[test]
+fn process_that_returns_slowly_keeps_its_holds_on_a_third_node() {
+    let mut net = cluster();
+    let names = || (0..20).map(|number| format!("interface{number}"));
+    register_in(&mut net, 0, "shop");
+    names().for_each(|name| register_in(&mut net, 0, &name));
+    split(&mut net, [0, 1, 1]);
+    names().for_each(|name| register_in(&mut net, 1, &name));
+    net.wait(Duration::from_secs(5));
+    assert_eq!(net.shown(2), ["1"]);
+}
+
+#[test]
+fn healing_brings_no_displaced_http_instance_back() {
+    let mut net = cluster();
+    let owner = net.responsible(&client(1));
+    let other = (owner + 1) % 3;
+    net.request(owner, register(&client(1)));
+    split(&mut net, [0, 1, 2].map(|index| u8::from(index == owner)));
+    register_in(&mut net, other, "db");
+    net.wait(Duration::from_secs(2));
+    split(&mut net, [0, 0, 0]);
+    assert_eq!([net.shown(owner).len(), net.shown(other).len()], [0, 0]);
+}
+
+#[test]
+fn instance_without_heartbeats_ends_no_fallback() {
+    let mut net = cluster();
+    let connection = net.connect(shop(), 200);
+    net.request(0, register(&net.client_of(0)));
+    split(&mut net, [0, 1, 1]);
+    net.step(0, Input::Closed(connection));
+    net.wait(Duration::from_secs(200));
+    assert_eq!(net.shown(0).len(), 2);
 }

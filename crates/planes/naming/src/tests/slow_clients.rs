@@ -92,7 +92,8 @@ fn second_reconnect_after_a_mass_loss_leaves_no_gap() {
     lose_many(&mut net);
     assert_shown_after(&mut net, 60, "1 2 3 4");
     return_briefly(&mut net, 2, 2);
-    assert_shown_after(&mut net, 30, "1 2 3 4");
+    assert_shown_after(&mut net, 12, "1 2 3 4");
+    assert_shown_after(&mut net, 18, "1");
 }
 
 #[test]

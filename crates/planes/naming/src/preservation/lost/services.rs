@@ -64,6 +64,7 @@ impl LostService {
         self.has_returned &= found != Others::None;
         self.others = match (former, found) {
             (Others::Live { .. }, Others::Live { .. }) => former,
+            (Others::Live { .. }, Others::Held) if self.has_returned => former,
             // A node that returns can bring held instances, which are no better than the fallbacks.
             (_, Others::Held) if self.has_returned || self.listed_of_mass_loss() > 0 => {
                 Others::None

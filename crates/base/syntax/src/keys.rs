@@ -6,8 +6,8 @@ mod values;
 
 use crate::{Format, Line, tree::Layout};
 pub(crate) use flatten::flatten;
-pub(crate) use names::item_labels;
 pub use names::without_document;
+pub(crate) use names::{item_labels, relaxed};
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Range,
@@ -82,6 +82,8 @@ pub(crate) struct Place {
     pub(crate) scalars: Vec<Range<usize>>,
     /// What separates the children or scalars.
     pub(crate) layout: Layout,
+    /// Whether the children are the items of a list.
+    pub(crate) has_items: bool,
     /// Whether the children are items that only their positions identify.
     pub(crate) is_indexed: bool,
     /// The key, dash or document separator.
@@ -133,19 +135,24 @@ impl Keys<'_> {
     }
 
     /// The added and changed keys in their order, then the removed ones, and then a key such as
-    /// `routes (order)` for each list whose items have changed places. An overridden value counts
-    /// only if both contents have one.
+    /// `routes (order)` for each list whose items have changed places.
     #[must_use]
     pub fn changes<'k>(&'k self, after: &'k Keys<'_>) -> Vec<Change<'k>> {
         let mut changes = Vec::new();
         for new in &after.entries {
             let old = self.get(&new.key);
-            if old.map_or(new.overridden_by.is_none(), |old| old.value != new.value) {
+            if old.map_or(!after.is_redundant(new), |old| old.value != new.value) {
                 changes.push(Change { key: &new.key, before: old, after: Some(new) });
             }
         }
-        let effective = self.entries.iter().filter(|old| old.overridden_by.is_none());
-        for old in effective.filter(|old| after.get(&old.key).is_none()) {
+        let [old_parents, new_parents] = [self.parents(), after.parents()];
+        let is_filled = |old: &Entry| {
+            matches!(&*old.value, "" | "{}" | "[]")
+                && new_parents.contains(&*old.key)
+                && !old_parents.contains(&*old.key)
+        };
+        let missing = self.entries.iter().filter(|old| after.get(&old.key).is_none());
+        for old in missing.filter(|old| !self.is_redundant(old) && !is_filled(old)) {
             changes.push(Change { key: &old.key, before: Some(old), after: None });
         }
         for (key, new) in &after.orders {
@@ -155,6 +162,21 @@ impl Keys<'_> {
             }
         }
         changes
+    }
+
+    /// The entry whose value the application gets for this one.
+    pub(crate) fn winner<'k>(&'k self, entry: &'k Entry) -> &'k Entry {
+        entry.overridden_by.map_or(entry, |index| &self.entries[index])
+    }
+
+    /// Whether an entry is overridden by the same value.
+    fn is_redundant(&self, entry: &Entry) -> bool {
+        entry.overridden_by.is_some() && self.winner(entry).value == entry.value
+    }
+
+    /// The paths of the places that have children.
+    fn parents(&self) -> BTreeSet<&str> {
+        self.places.iter().filter(|it| !it.children.is_empty()).map(|it| &*it.path).collect()
     }
 
     /// Index of the line that contains an offset.

@@ -3,6 +3,7 @@
 //! The edits cover the usual ways to write a config, and need not cover all: the result is parsed,
 //! and returned only if every key has the value that was chosen for it.
 
+mod ambiguity;
 mod editor;
 mod layout;
 mod plan;
@@ -28,6 +29,18 @@ pub enum PromotionError {
     UnmatchedItems {
         /// The path of the list.
         list: String,
+    },
+    /// A key or list is written several times, and the occurrences cannot be paired.
+    #[error("`{key}` is written more than once, so it is unclear which one is meant")]
+    Repeated {
+        /// The key, or the path of the list.
+        key: String,
+    },
+    /// The result would have two spellings of one property.
+    #[error("`{key}` is another spelling of a chosen key, so its removal must be chosen too")]
+    Respelled {
+        /// The target's spelling.
+        key: String,
     },
     /// The edited text would give a key another value than the chosen one.
     #[error(
@@ -59,11 +72,14 @@ impl Keys<'_> {
         if self.format != source.format {
             return Err(PromotionError::DifferentFormats);
         }
-        let mut taken = self.changes(source);
-        taken.retain(|it| chosen.contains(it.key));
+        let (taken, left): (Vec<_>, Vec<_>) =
+            self.changes(source).into_iter().partition(|it| chosen.contains(it.key));
         if taken.is_empty() {
             return Ok(self.text.to_owned());
         }
+        ambiguity::check_repeated_keys(self, source, &taken)?;
+        ambiguity::check_repeated_lists(self, source, &taken)?;
+        ambiguity::check_spellings(self.format, &taken, &left)?;
         // Removals come last, so that no mapping is empty in between.
         let extended = self.extend(source, chosen, 1)?;
         let result = remove(&self.read_edited(source, &extended)?, source, &taken)?;
@@ -107,7 +123,12 @@ impl Keys<'_> {
     ) -> Result<(), PromotionError> {
         let taken: BTreeSet<&str> = taken.iter().map(|change| change.key).collect();
         let missed = result.changes(source).into_iter().filter(|it| taken.contains(it.key));
-        let unwanted = self.changes(result).into_iter().filter(|it| !taken.contains(it.key));
+        // A removed key takes its overridden values along.
+        let unwanted = self.changes(result).into_iter().filter(|it| {
+            let removed = it.before.filter(|_| it.after.is_none());
+            !taken.contains(it.key)
+                && removed.is_none_or(|old| !taken.contains(&*self.winner(old).key))
+        });
         match missed.chain(unwanted).next() {
             Some(change) => Err(PromotionError::WrongValue { key: change.key.to_owned() }),
             None => Ok(()),

@@ -127,6 +127,7 @@ impl Keys<'_> {
             children: Vec::new(),
             scalars: Vec::new(),
             layout: Layout::Lines,
+            has_items: false,
             is_indexed: false,
             head,
             end: value.end,
@@ -192,6 +193,7 @@ impl Keys<'_> {
             };
             self.add_member(item, At { path: &path, ..at })?;
         }
+        self.places[at.place].has_items = !at.is_inherited;
         self.places[at.place].is_indexed = labels.is_none() && !at.is_inherited;
         labels.map_or(Ok(()), |labels| self.add_order(labels, list.span.clone(), at))
     }
@@ -264,9 +266,11 @@ impl Keys<'_> {
     fn index(&mut self) {
         let mut repeats = BTreeMap::new();
         for (index, entry) in self.entries.iter_mut().enumerate().rev() {
-            if let Some(winner) = self.by_key.get(&entry.key) {
+            // A later value without a profile applies in every profile.
+            let everywhere = || self.by_key.get(names::without_document(&entry.key));
+            if let Some(winner) = self.by_key.get(&entry.key).or_else(everywhere) {
                 entry.overridden_by = Some(*winner);
-                let count = repeats.entry(*winner).or_insert(0);
+                let count = repeats.entry(entry.key.clone()).or_insert(0);
                 *count += 1;
                 let suffix = if *count == 1 {
                     " (overridden)".to_owned()

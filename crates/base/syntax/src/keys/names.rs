@@ -11,14 +11,14 @@ use std::collections::BTreeSet;
 
 /// The keys that can identify a list item, in order of preference.
 const IDENTIFIERS: [&str; 6] = ["id", "name", "resource", "@id", "@name", "@key"];
-/// The keys that restrict where a document applies.
-const CONDITIONS: [&str; 5] = [
-    "spring.config.activate.on-profile",
-    "spring.config.activate.on-profile[0]",
+/// The [`relaxed`] keys that restrict where a document applies.
+const CONDITIONS: [&str; 3] = [
+    "spring.config.activate.onprofile",
     "spring.profiles",
-    "spring.profiles[0]",
-    "spring.config.activate.on-cloud-platform",
+    "spring.config.activate.oncloudplatform",
 ];
+/// Maximum number of mappings that are searched for a condition. Aliases could multiply them.
+const SEARCHED_MAPS_MAX: usize = 16;
 /// Maximum length of an identifier or profile in a name.
 const LABEL_BYTES_MAX: usize = 100;
 
@@ -58,9 +58,12 @@ pub(crate) fn item_labels(items: &[Member]) -> Option<Vec<String>> {
 /// one set of keys. Only profiles that are unfit for a name leave a document with its number.
 pub(super) fn document_label(format: Format, document: &Node, number: usize) -> Option<String> {
     let mut profiles = Vec::new();
-    for node in CONDITIONS.iter().filter_map(|key| document.find(key)).filter(|it| !it.is_map()) {
+    let nodes = CONDITIONS.iter().flat_map(|key| find_relaxed(document, key));
+    for node in nodes.filter(|it| !it.is_map()).take(LABEL_BYTES_MAX + 1) {
         profiles.extend(node.as_str());
-        profiles.extend(node.members().iter().filter_map(|item| item.node.as_str()));
+        profiles.extend(
+            node.members().iter().filter_map(|item| item.node.as_str()).take(LABEL_BYTES_MAX + 1),
+        );
     }
     // Aliases could make the joined text huge.
     let label = if profiles.len() <= LABEL_BYTES_MAX && profiles.iter().all(|it| is_label(it)) {
@@ -69,6 +72,31 @@ pub(super) fn document_label(format: Format, document: &Node, number: usize) -> 
         format!("#{number}")
     };
     (matches!(format, Format::Yaml | Format::Properties) && !label.is_empty()).then_some(label)
+}
+
+/// The values at a dotted path in any spelling, including those of `path[0]`, `path[1]` and so on.
+fn find_relaxed<'n>(document: &'n Node, path: &str) -> Vec<&'n Node> {
+    let mut found = Vec::new();
+    let mut pending = vec![(document, path)];
+    for _ in 0..SEARCHED_MAPS_MAX {
+        let Some((map, path)) = pending.pop() else { break };
+        for member in map.members() {
+            let Some(name) = member.name.as_deref().and_then(|it| it.split('[').next()) else {
+                continue;
+            };
+            match path.strip_prefix(&relaxed(name)) {
+                Some("") => found.push(&*member.node),
+                Some(rest) => pending.extend(rest.strip_prefix('.').map(|it| (&*member.node, it))),
+                None => {}
+            }
+        }
+    }
+    found
+}
+
+/// Spring binds `pool-size`, `pool_size` and `poolSize` to the same property.
+pub(crate) fn relaxed(key: &str) -> String {
+    key.replace(['-', '_'], "").to_ascii_lowercase()
 }
 
 /// A key without the label of its document: `port` for `[prod] port`.

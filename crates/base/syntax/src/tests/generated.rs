@@ -87,8 +87,13 @@ proptest! {
     fn documents_are_promoted_as_one_set_of_keys(
         old in [model(), model()],
         new in [model(), model(), model()],
-        chosen in model(),
+        mut chosen in model(),
     ) {
+        // A key that both sides have must repeat equally often.
+        chosen.retain(|key, _| {
+            let count = |side: &[Model]| side.iter().filter(|it| it.contains_key(key)).count();
+            count(&old) == 0 || count(&new) == 0 || count(&old) == count(&new)
+        });
         let kept = old.iter().flatten().filter(|(key, _)| !chosen.contains_key(*key));
         let taken = new.iter().flatten().filter(|(key, _)| chosen.contains_key(*key));
         let expected: BTreeMap<_, _> = kept.chain(taken).collect();

@@ -59,7 +59,30 @@ fn documents_with_the_same_profile_share_their_keys() {
         "spring.profiles: [x, y]\n---\nspring.profiles: ${z}",
         &["[x,y] spring.profiles=[x, y]", "[#2] spring.profiles=${z}"],
     );
-    assert_eq!(changed(Yaml, "t: 1\n---\na: 1\n---\nb: 1", "a: 0\nb: 1\n---\na: 1"), ["t"]);
+    assert_eq!(
+        changed(Yaml, "t: 1\n---\na: 1\n---\nb: 1", "a: 0\nb: 1\n---\na: 1"),
+        ["a (overridden)", "t"]
+    );
+}
+
+#[test]
+fn later_key_without_a_profile_overrides_the_profile() {
+    let before = "u: 3\n---\nspring.profiles: p\nu: 2\n";
+    assert_eq!(
+        changed(Yaml, before, &format!("{before}---\nu: 3")),
+        ["[p] u (overridden)", "[p] u"]
+    );
+}
+
+#[test]
+fn profiles_are_found_in_any_spelling() {
+    let key = "spring.config.activate.onProfile";
+    assert_keys(Yaml, "spring.config: {activate.onProfile: p}", &[&format!("[p] {key}=p")]);
+    assert_keys(
+        Properties,
+        &format!("{key}[0]=p\n{key}[1]=q"),
+        &[&format!("[p,q] {key}[0]=p"), &format!("[p,q] {key}[1]=q")],
+    );
 }
 
 #[test]

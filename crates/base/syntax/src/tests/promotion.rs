@@ -189,3 +189,63 @@ fn aliases_of_the_target_do_not_multiply_the_work() {
     let source = format!("a: {}", "x".repeat(10_000));
     assert_eq!(promote(Yaml, &target, &source), Err(PromotionError::Layout));
 }
+
+fn take(target: &str, source: &str, key: &str) -> Result<String, PromotionError> {
+    let [target, source] = [target, source].map(|text| Yaml.keys(text).expect("valid"));
+    target.promote(&source, &[key].into())
+}
+
+#[test]
+fn new_key_does_not_override_a_profile() {
+    let profile = "---\nspring.profiles: p\ns:\n  u: prod\n";
+    let target = format!("x: 1\n{profile}---\ns:\n  a: 1\n");
+    let result = take(&target, &format!("s:\n  a: 1\n  u: base\n{profile}"), "s.u");
+    assert!(matches!(result, Err(PromotionError::WrongValue { .. })), "{result:?}");
+}
+
+#[test]
+fn overridden_secret_is_listed_and_can_be_left_out_of_a_new_config() {
+    let text = "url: mysql://u:pw@dev/x\n---\nurl: ${DB}\n";
+    let [empty, source] = ["", text].map(|it| Yaml.keys(it).expect("valid"));
+    let secret = empty.changes(&source)[0];
+    assert!(secret.is_secret());
+    assert_eq!(take(text, "", secret.key).as_deref(), Ok("---\nurl: ${DB}\n"));
+}
+
+#[test]
+fn unrelated_documents_are_not_mixed() {
+    let both = "kind: A\n---\nkind: B";
+    for (target, source) in [("kind: A", both), ("kind: B", both), (both, "kind: A")] {
+        assert_eq!(
+            promote(Yaml, target, source),
+            Err(PromotionError::Repeated { key: "kind".to_owned() })
+        );
+    }
+}
+
+#[test]
+fn repeated_lists_are_not_merged() {
+    let result = promote(Yaml, "l:\n- id: b", "l:\n- id: a\n---\nl:\n- id: b");
+    assert_eq!(result, Err(PromotionError::Repeated { key: "l".to_owned() }));
+}
+
+#[test]
+fn key_does_not_get_a_second_spelling() {
+    let [old, new] = ["poolSize: 50\n", "pool-size: 5\n"];
+    assert_eq!(
+        take(old, new, "pool-size"),
+        Err(PromotionError::Respelled { key: "poolSize".to_owned() })
+    );
+    assert_results(Yaml, &[[old, new, new]]);
+}
+
+#[test]
+fn empty_container_is_filled_without_a_removal() {
+    for target in ["db: {}\n", "db: []\n", "db:\n"] {
+        assert_eq!(
+            take(target, "db:\n  x: 1\n", "db.x").as_deref(),
+            Ok("db:\n  x: 1\n"),
+            "{target}"
+        );
+    }
+}

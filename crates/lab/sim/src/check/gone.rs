@@ -93,6 +93,18 @@ mod tests {
     }
 
     #[test]
+    fn only_http_addresses_count_as_providers_of_their_own() {
+        let ends = |end, addresses: &[&str]| {
+            let ended = addresses.iter().map(|it| Instance { address: (*it).into(), ..instance() });
+            let ended = ended.map(|it| client_event(10, ClientEvent::Ended(it, end)));
+            found(&[registered(1), ended.collect(), vec![listed(100, &["a:1"])]])
+        };
+        assert_eq!(ends(InstanceEnd::NoBeats, &["a:1", "a:2", "a:3"]), 0);
+        assert_eq!(ends(InstanceEnd::NoBeats, &["a:1", "a:2"]), 1);
+        assert_eq!(ends(InstanceEnd::Silent, &["a:1", "a:2", "a:3"]), 1);
+    }
+
+    #[test]
     fn fallback_is_not_excused_after_a_replacement_or_a_reuse() {
         let after = |other: &Instance, left| {
             let lost = [1, 2].map(|client| (at(10), Event::ConnectionLost { client, machine: 0 }));

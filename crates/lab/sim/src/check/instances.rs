@@ -81,8 +81,9 @@ struct Registration {
 pub(crate) struct InstanceHistory {
     pub(crate) instances: BTreeMap<Instance, Vec<InstanceEvent>>,
     owners: BTreeMap<usize, Vec<Instance>>,
-    /// Times at which a client died, lost its connection or was cut off.
-    losses: Vec<(Instant, usize)>,
+    /// Times at which a client died, lost its connection or was cut off. A node takes each
+    /// address of an HTTP client for a provider of its own, so such a death names the address.
+    losses: Vec<(Instant, usize, Option<String>)>,
     /// When the client of an instance was asked to use another node, and by which machine.
     moves: BTreeMap<Instance, Vec<(Instant, usize)>>,
     faults: FaultPeriods,
@@ -143,7 +144,7 @@ impl InstanceHistory {
                     instances.record(*at, (*client, *machine), event);
                 }
                 Event::ConnectionLost { client, machine } => {
-                    instances.losses.push((*at, *client));
+                    instances.losses.push((*at, *client, None));
                     for instance in instances.owners.get(client).cloned().unwrap_or_default() {
                         instances.add(*at, *machine, &instance, Change::Leaving);
                     }
@@ -152,7 +153,7 @@ impl InstanceHistory {
                     instances.asked_to_move(*at, *client, *machine)
                 }
                 Event::LinkChanged { from: Endpoint::Client(client), cut: true, .. } => {
-                    instances.losses.push((*at, *client))
+                    instances.losses.push((*at, *client, None))
                 }
                 Event::Down { machine, data_kept } => instances.down(*at, *machine, *data_kept),
                 Event::Ready { machine } => instances.ready(*at, *machine),
@@ -259,7 +260,8 @@ impl InstanceHistory {
             ClientEvent::Leaving(instance) => self.add(at, machine, instance, Change::Leaving),
             ClientEvent::Ended(instance, end) => {
                 if *end != InstanceEnd::Deregistered {
-                    self.losses.push((at, client));
+                    let address = (*end == InstanceEnd::NoBeats).then(|| instance.address.clone());
+                    self.losses.push((at, client, address));
                 }
                 self.add(at, machine, instance, Change::Ended(*end))
             }

@@ -223,7 +223,7 @@ const CASES: &[Case] = &[
             cluster.connect(1);
             cluster.world.split(&[&[0], &[1, 2]]);
             cluster.connect(0);
-            cluster.run(200);
+            cluster.run(188);
         },
         ids: "link-cut kept-as-fallback",
         sentence: ": m0 has no link to m1 and m2, so it was hidden at TIME. Its client may be connected to a silent node; \

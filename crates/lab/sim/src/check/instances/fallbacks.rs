@@ -58,8 +58,8 @@ impl InstanceHistory {
 
     fn clients_lost_around(&self, at: Instant) -> usize {
         let span = instant_before(at, NO_BEATS_TIME)..=at.after(NO_BEATS_TIME);
-        let lost = self.losses.iter().filter(|(at, _)| span.contains(at));
-        lost.map(|(_, client)| client).collect::<BTreeSet<_>>().len()
+        let lost = self.losses.iter().filter(|(at, ..)| span.contains(at));
+        lost.map(|(_, client, address)| (client, address)).collect::<BTreeSet<_>>().len()
     }
 
     /// Rule 4: the list needs no instance, or another fallback may have returned a moment ago. It

@@ -44,9 +44,9 @@ pub const MUTATIONS: &[Mutation] = &[
     Mutation {
         name: "deregistration-is-not-newer",
         edits: &[Edit {
-            file: "crates/protocols/distro/src/lib.rs",
-            text: "self.issue(now, self.known_version(&key));\n        self.mark_deleted",
-            replacement: "self.known_version(&key).unwrap().next();\n        self.mark_deleted",
+            file: "crates/protocols/distro/src/deletion.rs",
+            text: "Some(self.issue(now, self.known_version(&key)))",
+            replacement: "self.known_version(&key).map(|mut it| { it.incarnation.at.0 += 1; it })",
         }],
         test: Sim("preservation", "deploy_during_a_partition_brings_no_instance_back"),
         finding: "an instance is back after healing",

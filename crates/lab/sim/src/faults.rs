@@ -111,12 +111,7 @@ impl World {
                 self.machines[machine].stop();
                 self.kill_process(machine);
             }
-            Fault::StopFor(duration) => {
-                self.stay_down(machine);
-                self.inject(machine, Fault::Stop);
-                self.machines[machine].stays_down = false;
-                self.start_at(machine, self.now.after(duration));
-            }
+            Fault::StopFor(duration) => self.stop_for(machine, duration),
             Fault::AddressesReused { client } => self.reuse_addresses(client),
             Fault::Kill => self.kill_process(machine),
             Fault::PowerLoss(survivors) => self.crash(machine, survivors, false),
@@ -176,6 +171,13 @@ impl World {
                 self.clients[client].alive = false;
             }
         }
+    }
+
+    fn stop_for(&mut self, machine: usize, duration: Duration) {
+        self.stay_down(machine);
+        self.inject(machine, Fault::Stop);
+        self.machines[machine].stays_down = false;
+        self.start_at(machine, self.now.after(duration));
     }
 
     fn reuse_addresses(&mut self, dead: usize) {

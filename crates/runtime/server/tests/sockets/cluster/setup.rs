@@ -38,7 +38,7 @@ impl Cluster {
         let seeds = bound[0].settings.cluster.join.clone();
         let mut nodes = Vec::new();
         for node in bound {
-            nodes.push(Some(node.start().await.expect("nothing is missing")));
+            nodes.push(Some(Box::pin(node.start()).await.expect("nothing is missing")));
         }
         let cluster = Self { nodes, seeds };
         for node in cluster.nodes.iter().flatten() {

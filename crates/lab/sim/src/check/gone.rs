@@ -48,6 +48,22 @@ mod tests {
         check(&InstanceHistory::read(&parts.concat())).violations.len()
     }
 
+    /// After a silence, an empty service may go on listing the instance as a fallback.
+    fn found_beyond_hold(parts: &[Vec<TimedEvent>]) -> usize {
+        let instances = InstanceHistory::read(&parts.concat());
+        instances.lists.iter().filter(|it| !instances.may_be_in_all_lists(&instance(), it)).count()
+    }
+
+    #[test]
+    fn loss_in_a_silence_is_excused_for_the_hold_time_after_it() {
+        let shown = |s| {
+            let mut history = minority_history(InstanceEnd::Disconnected, 100);
+            history.sort_by_key(|(at, _)| *at);
+            found(&[history, vec![listed(s, &["a:1"])]])
+        };
+        assert_eq!([280, 305].map(shown), [0, 1]);
+    }
+
     #[test]
     fn ended_instance_listed_too_long_is_reported() {
         let left = |end| {
@@ -188,7 +204,7 @@ mod tests {
                 ]);
             }
             history.push(listed(s, &["a:1"]));
-            found(&[history])
+            found_beyond_hold(&[history])
         };
         assert_eq!((shown(&[0, 1], 64), shown(&[0, 1], 70)), (0, 1));
         assert_eq!(shown(&[0], 64), 1, "the second one remembers");
@@ -234,7 +250,7 @@ mod tests {
             history.push(client_event(10, end));
             history.extend(restart(restarted, true));
             history.push(listed(s, &["a:1"]));
-            found(&[history])
+            found_beyond_hold(&[history])
         };
         assert_eq!((shown(18, 66), shown(18, 68)), (0, 1));
         assert_eq!(shown(45, 66), 1, "the second one was informed before the restart");
@@ -258,7 +274,7 @@ mod tests {
             }
             history.extend([start(0, 20), start(1, 60), start(2, 60)].concat());
             history.push(listed(s, &["a:1"]));
-            found(&[history])
+            found_beyond_hold(&[history])
         };
         assert_eq!([shown(true, 80), shown(true, 88), shown(false, 80)], [0, 1, 1]);
     }
@@ -283,7 +299,7 @@ mod tests {
             }
             outages.push(listed(s, &["a:1"]));
             outages.sort_by_key(|(at, _)| *at);
-            found(&[up.clone(), registered(1), leaving(), ended(), outages])
+            found_beyond_hold(&[up.clone(), registered(1), leaving(), ended(), outages])
         };
         let (third, others) = ((2, 12, 40), [(1, 21, 31), (0, 20, 30)]);
         let all = [third, others[0], others[1]];

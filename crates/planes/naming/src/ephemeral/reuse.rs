@@ -26,6 +26,8 @@ use std::{
 
 /// Time within which one process registers its services.
 const STARTUP_TIME: Duration = Duration::from_secs(1);
+/// Time by which a node can outlive its last sign of life in gossip.
+const LAST_SEEN_ERROR_MAX: Duration = Duration::from_secs(2);
 /// Time within which a registration reaches all connected nodes.
 const AGE_MAX: Duration = Duration::from_secs(10);
 /// Beyond this number, the oldest newcomer is forgotten.
@@ -44,11 +46,16 @@ struct Newcomer {
     /// Its arrival, on the activity clock.
     at: Instant,
     since: Incarnation,
-    /// If not, it is new only to this node, which is catching up.
-    is_recent: bool,
+    /// Time from its registration to its arrival.
+    age: Duration,
 }
 
 impl Newcomer {
+    /// If not, it is new only to this node, which is catching up.
+    fn is_recent(&self) -> bool {
+        self.age < AGE_MAX
+    }
+
     fn has_connection_of(&self, key: &RegistrationKey) -> bool {
         self.key.client == key.client && matches!(*key.client, ClientId::Connection(_))
     }
@@ -61,7 +68,7 @@ impl Newcomer {
 
     /// Like `displaces`, for a record that seemed live when this newcomer arrived.
     fn has_outlived(&self, (key, entry): KeyedEntry<'_>) -> bool {
-        let margin = if self.is_recent { STARTUP_TIME } else { Duration::ZERO };
+        let margin = if self.is_recent() { LAST_SEEN_ERROR_MAX } else { Duration::ZERO };
         self.displaces((key, entry)) && entry.last_seen.after(margin) < self.at
     }
 }
@@ -121,7 +128,10 @@ impl Reuse {
 
     pub(super) fn note_held(&mut self, context: &Context, record @ (key, _): KeyedEntry<'_>) {
         self.held.insert(key);
-        if self.newcomers.get(&place(key)).is_some_and(|it| it.is_recent && it.has_outlived(record))
+        if self
+            .newcomers
+            .get(&place(key))
+            .is_some_and(|it| it.is_recent() && it.has_outlived(record))
         {
             self.displaced.insert(context.time.instant(), record);
         }
@@ -176,7 +186,7 @@ impl Ephemeral {
             self.displace_lost(context, key, &newcomer);
             if change == Change::Written {
                 // The end of a hold reaches all nodes, so it needs news that is up to date.
-                if newcomer.is_recent {
+                if newcomer.is_recent() {
                     self.displace_held(context, key, &newcomer);
                 }
                 self.reuse.remember(place(key), newcomer);
@@ -196,7 +206,7 @@ impl Ephemeral {
         let (Some((_, entry)), None) = (there.next(), there.next()) else { return None };
         let (at, since) = (context.time.activity().instant, entry.version.incarnation);
         drop(there);
-        Some(Newcomer { key: key.clone(), at, since, is_recent: self.age_of(since) < AGE_MAX })
+        Some(Newcomer { key: key.clone(), at, since, age: self.age_of(since) })
     }
 
     fn displace_lost(&mut self, context: &Context, key: &RegistrationKey, newcomer: &Newcomer) {
@@ -217,6 +227,8 @@ impl Ephemeral {
             if other.service.namespace == key.service.namespace
                 && let Some(entry) = self.registrations.get(other)
                 && newcomer.displaces((other, entry))
+                // Two registrations that were live together belong to one process.
+                && newcomer.age <= newcomer.at.since(entry.last_seen)
             {
                 self.reuse.displaced.insert(soon, (other, entry));
             }

@@ -181,3 +181,18 @@ fn instance_without_heartbeats_ends_no_fallback() {
     net.wait(Duration::from_secs(200));
     assert_eq!(net.shown(0).len(), 2);
 }
+
+/// One process has connections to two nodes. The first restarts before it has saved the second.
+#[test]
+fn registration_from_before_a_restart_ends_no_hold() {
+    let mut net = cluster();
+    register_in(&mut net, 0, "shop");
+    net.wait(Duration::from_secs(6));
+    register_in(&mut net, 1, "db");
+    net.wait(Duration::from_secs(1));
+    net.restart(0, &Settings::default());
+    net.step(0, Input::WarmStart(net.snapshots[0].clone()));
+    net.link_all();
+    net.wait(Duration::from_secs(10));
+    assert_eq!(net.shown(1), ["1"]);
+}

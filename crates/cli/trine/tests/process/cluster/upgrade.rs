@@ -99,8 +99,10 @@ fn wait_for_equal_states(cluster: &Cluster) {
         if states.iter().all(|state| *state == states[0]) {
             return;
         }
-        let sizes: Vec<usize> = states.iter().map(Vec::len).collect();
-        assert!(began.elapsed() < PATIENCE, "the states of the nodes differ; rows: {sizes:?}");
+        let is_disputed = |row: &&Row| !states.iter().all(|state| state.contains(row));
+        let differing: Vec<Vec<&Row>> =
+            states.iter().map(|state| state.iter().filter(is_disputed).take(5).collect()).collect();
+        assert!(began.elapsed() < PATIENCE, "the states of the nodes differ: {differing:?}");
     }
 }
 

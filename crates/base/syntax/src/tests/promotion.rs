@@ -204,7 +204,7 @@ fn new_key_does_not_override_a_profile() {
 }
 
 #[test]
-fn overridden_secret_is_listed_and_can_be_left_out_of_a_new_config() {
+fn overridden_secret_can_be_left_out_of_a_new_config() {
     let text = "url: mysql://u:pw@dev/x\n---\nurl: ${DB}\n";
     let [empty, source] = ["", text].map(|it| Yaml.keys(it).expect("valid"));
     let secret = empty.changes(&source)[0];

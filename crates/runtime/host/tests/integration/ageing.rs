@@ -10,7 +10,7 @@ fn publish(namespace: &str, data_id: &str) -> Call {
 }
 
 #[test]
-fn remains_of_deleted_namespaces_push_no_other_out_of_the_metrics() {
+fn deleted_namespaces_push_no_other_out_of_the_metrics() {
     let mut server = Server::start();
     server.succeed([Call::http("PUT /v1/namespaces/prod", ""), publish("prod", "a")]);
     server.succeed(["a", "b"].map(|data_id| publish("undeclared", data_id)));

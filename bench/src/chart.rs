@@ -3,7 +3,8 @@
 
 use crate::{
     process::Memory,
-    row::{self, Row},
+    results::{self, Ratio},
+    row::Row,
 };
 use std::time::Duration;
 
@@ -12,13 +13,14 @@ const LINE: usize = 22;
 const TIE: f64 = 640.0;
 const DOUBLING: f64 = 55.0;
 
-/// One bar for each workload that both servers have run. The scale is logarithmic, so gains and
-/// losses look equally large.
+/// For each workload that both servers have run, a bar for the median of the rounds and a line for
+/// their range. The scale is logarithmic, so gains and losses look equally large.
 pub(crate) fn beside(rows: &[Row], peer: &str) -> String {
     let (mut body, mut y) = (String::new(), 2 * LINE);
-    for (own, other, ratio) in row::pairs(rows, peer) {
+    for (own, other, Ratio { min, median: ratio, max }) in results::pairs(rows, peer) {
         y += LINE;
-        let end = TIE + DOUBLING * ratio.log2().clamp(-3.0, 2.0);
+        let [from, end, to] =
+            [min, ratio, max].map(|it| TIE + DOUBLING * it.log2().clamp(-3.0, 2.0));
         let colour = if ratio < 0.9 {
             "#1a7f37"
         } else if ratio > 1.1 {
@@ -30,6 +32,7 @@ pub(crate) fn beside(rows: &[Row], peer: &str) -> String {
         let (name, (ours, unit), (theirs, _)) = (&own.workload, own.figure(), other.figure());
         body += &format!(
             "<text x='8' y='{y}'>{name}</text><rect x='{x:.0}' y='{top}' width='{width:.0}' height='15' fill='{colour}'/>\
+             <path d='M{from:.0} {top}m0 7.5H{to:.0}' stroke='#000'/>\
              <text x='765' y='{y}' fill='{colour}'>{ratio:.2}</text><text x='815' y='{y}'>{ours} / {theirs} {unit}</text>\n"
         );
     }
@@ -40,7 +43,7 @@ pub(crate) fn beside(rows: &[Row], peer: &str) -> String {
             y + 6
         );
     }
-    for line in row::summary(rows, peer) {
+    for line in results::summary(rows, peer) {
         y += LINE;
         body += &format!("<text x='8' y='{y}' font-weight='bold'>{line}</text>\n");
     }

@@ -3,9 +3,9 @@
 //! # The problem
 //!
 //! Throughput depends on the machine and on everything else that runs on it. Server CPU time per
-//! operation varies much less, and the ratio between two servers in the same run hardly varies at
-//! all. So each workload reports server CPU per operation first, then throughput and latency. If a
-//! second server is given, each workload runs on both, one after the other.
+//! operation varies less, so each workload reports it first, then throughput and latency. If a
+//! second server is given, the two take turns at each workload, for several rounds. The result is
+//! the median of their ratios in these rounds, and its range.
 //!
 //! # Method
 //!
@@ -36,6 +36,7 @@ mod network;
 mod problem;
 mod process;
 mod resp;
+mod results;
 mod row;
 mod server;
 mod tcp;
@@ -95,6 +96,9 @@ struct Cli {
     /// Length of each workload in seconds
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=600))]
     seconds: u64,
+    /// Number of times that each server runs each workload
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..), conflicts_with = "server")]
+    rounds: u8,
     /// Number of instances in scale, rounded down to a multiple of 100 000
     #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u32).range(100_000..=1_000_000))]
     instances: u32,
@@ -194,9 +198,9 @@ fn report(cli: &Cli) -> Result<bool, Problem> {
         return Err(if cli.server.is_some() { Problem::NoCluster } else { network::isolate() });
     }
     let (mut rows, failed) = LocalSet::new().block_on(&runtime()?, run(cli));
-    println!("{}", row::table(&rows));
+    println!("{}", results::table(&rows));
     for peer in cli.sources()[1..].iter().map(ServerSource::name) {
-        for line in row::summary(&rows, peer) {
+        for line in results::summary(&rows, peer) {
             println!("{line}");
         }
         if let Some(directory) = &cli.charts {
@@ -218,19 +222,22 @@ async fn run(cli: &Cli) -> (Vec<Row>, bool) {
     for turn in cli.turns() {
         let workload = turn.workload;
         let name = turn.scenario.map_or_else(|| format!("{workload:?}"), |it| format!("{it:?}"));
-        for source in cli.sources() {
-            if matches!(source, ServerSource::Binary { kind, .. } if !workload.runs_with(kind)) {
-                continue;
-            }
-            eprintln!("{name} with {} …", source.name());
-            match measure(turn, &source, cli).await {
-                Ok(measured) => rows
-                    .extend(measured.into_iter().map(|row| Row { server: source.name(), ..row })),
-                Err(problem) => {
-                    eprintln!("{name} with {}: {problem}", source.name());
-                    failed = true;
+        let mut sources = cli.sources();
+        sources.retain(|source| !matches!(source, ServerSource::Binary { kind, .. } if !workload.runs_with(*kind)));
+        for round in 1..=cli.rounds {
+            for source in &sources {
+                let server = source.name();
+                eprintln!("{name} with {server}, round {round} …");
+                match measure(turn, source, cli).await {
+                    Ok(new) => rows.extend(new.into_iter().map(|row| Row { server, round, ..row })),
+                    Err(problem) => {
+                        eprintln!("{name} with {server}: {problem}");
+                        failed = true;
+                    }
                 }
             }
+            // A server can leave work to the kernel, so none may always run after the other.
+            sources.reverse();
         }
     }
     (rows, failed)

@@ -1,14 +1,14 @@
-//! Result of a workload, and the table of all results.
+//! Result of one round of a workload with one server.
 
 use crate::{problem::WrongReply, process::Memory};
-use comfy_table::{CellAlignment, Table};
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 /// One row of the table. Values that the workload does not measure are `None`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Row {
     pub(crate) workload: String,
     pub(crate) server: &'static str,
+    pub(crate) round: u8,
     pub(crate) measure: Measure,
     /// The geometric means in which this row counts.
     pub(crate) categories: &'static [&'static str],
@@ -79,7 +79,7 @@ impl Row {
         }
     }
 
-    fn measured(&self) -> (Option<f64>, &'static str) {
+    pub(crate) fn measured(&self) -> (Option<f64>, &'static str) {
         match self.measure {
             Measure::Cpu => (self.cpu_micros, "µs CPU"),
             Measure::CpuShare => (self.cpu_percent, "% CPU"),
@@ -109,89 +109,16 @@ impl Row {
     }
 }
 
-fn millis(duration: Duration) -> f64 {
+pub(crate) fn millis(duration: Duration) -> f64 {
     duration.as_secs_f64() * 1e3
 }
 
-fn megabytes(bytes: u64) -> f64 {
+pub(crate) fn megabytes(bytes: u64) -> f64 {
     bytes as f64 / 1e6
 }
 
-fn shown(value: Option<f64>, digits: usize) -> String {
+pub(crate) fn shown(value: Option<f64>, digits: usize) -> String {
     value.map_or_else(String::new, |value| format!("{value:.digits$}"))
-}
-
-/// The rows of each workload, in the order of their first appearance.
-pub(crate) fn by_workload(rows: &[Row]) -> Vec<Vec<&Row>> {
-    let mut groups: Vec<Vec<&Row>> = Vec::new();
-    for row in rows {
-        match groups.iter_mut().find(|group| group[0].workload == row.workload) {
-            Some(group) => group.push(row),
-            None => groups.push(vec![row]),
-        }
-    }
-    groups
-}
-
-/// For each workload that both have run: the row of the first server, that of `peer`, and the ratio
-/// of their costs.
-pub(crate) fn pairs<'a>(rows: &'a [Row], peer: &str) -> Vec<(&'a Row, &'a Row, f64)> {
-    let pair = |group: Vec<&'a Row>| {
-        let other = *group[1..].iter().find(|row| row.server == peer)?;
-        Some((group[0], other, group[0].cost_beside(other)?))
-    };
-    by_workload(rows).into_iter().filter_map(pair).collect()
-}
-
-/// One line for each category, with the geometric mean and the worst of its ratios to `peer`.
-pub(crate) fn summary(rows: &[Row], peer: &str) -> Vec<String> {
-    let mut categories: BTreeMap<&str, Vec<f64>> = BTreeMap::new();
-    for (own, _, ratio) in pairs(rows, peer) {
-        for category in own.categories {
-            categories.entry(category).or_default().push(ratio);
-        }
-    }
-    let line = |(category, ratios): (&str, Vec<f64>)| {
-        let count = ratios.len();
-        let mean = (ratios.iter().map(|ratio| ratio.ln()).sum::<f64>() / count as f64).exp();
-        let worst = ratios.into_iter().fold(0.0, f64::max);
-        format!("{category} ÷ {peer}, {count} rows: geometric mean {mean:.2}, worst {worst:.2}")
-    };
-    categories.into_iter().map(line).collect()
-}
-
-/// Formats all rows as a table. `ratio` is the cost of the first server relative to that of the
-/// row.
-pub(crate) fn table(rows: &[Row]) -> Table {
-    let mut table = Table::new();
-    table.load_style(comfy_table::presets::NOTHING);
-    table.set_header(
-        "workload,server,figure,ratio,ops/s,CPU µs/op,p50 ms,p99 ms,RSS MB,anon MB,link B/s,wrong"
-            .split(','),
-    );
-    for group in by_workload(rows) {
-        for (place, row) in group.iter().enumerate() {
-            let (figure, unit) = row.figure();
-            table.add_row([
-                row.workload.clone(),
-                row.server.to_owned(),
-                format!("{figure} {unit}"),
-                shown(group[0].cost_beside(row).filter(|_| place > 0), 2),
-                shown(row.per_second, 0),
-                shown(row.cpu_micros, 1),
-                shown(row.p50.map(millis), 3),
-                shown(row.p99.map(millis), 3),
-                shown(row.memory.map(|it| megabytes(it.rss_bytes)), 1),
-                shown(row.memory.map(|it| megabytes(it.anonymous_bytes)), 1),
-                shown(row.link_bytes, 0),
-                row.wrong.to_string(),
-            ]);
-        }
-    }
-    for column in table.column_iter_mut().skip(2) {
-        column.set_cell_alignment(CellAlignment::Right);
-    }
-    table
 }
 
 #[cfg(test)]

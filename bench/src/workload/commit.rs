@@ -48,7 +48,7 @@ impl Writer {
 pub(crate) async fn one_node(server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
     let mut rows = Vec::new();
     for case in CASES {
-        rows.push(measure("one node", std::slice::from_ref(server), 0, case, length).await?);
+        rows.extend(measure("one node", std::slice::from_ref(server), 0, case, length).await?);
     }
     Ok(rows)
 }
@@ -57,10 +57,10 @@ pub(crate) async fn three_nodes(cluster: &Cluster, length: Duration) -> Result<V
     let mut rows = Vec::new();
     for case in CASES {
         let leader = cluster.expect_leader().await?;
-        rows.push(measure("three nodes", &cluster.nodes, leader, case, length).await?);
+        rows.extend(measure("three nodes", &cluster.nodes, leader, case, length).await?);
     }
     let follower = (cluster.expect_leader().await? + 1) % NODES;
-    rows.push(
+    rows.extend(
         measure("three nodes, at a follower", &cluster.nodes, follower, CASES[1], length).await?,
     );
     Ok(rows)
@@ -72,10 +72,14 @@ async fn measure(
     number: usize,
     (clients, bytes): (usize, usize),
     length: Duration,
-) -> Result<Row, Problem> {
+) -> Result<Vec<Row>, Problem> {
     let row = Written::run(nodes, number, (clients, bytes), length).await?.verify().await?;
-    let measure = if clients == 1 { Measure::P50 } else { Measure::Rate };
-    Ok(row.with_measure(&format!("write of {bytes} B, {place}, {clients} in flight"), measure))
+    let name = format!("write of {bytes} B, {place}, {clients} in flight");
+    if clients == 1 {
+        return Ok(vec![row.with_measure(&name, Measure::P50)]);
+    }
+    let tail = Row { p99: row.p99, ..Row::default() }.with_name(&format!("{name}: p99"));
+    Ok(vec![row.with_measure(&name, Measure::Rate), tail])
 }
 
 /// Writes that have not been read back yet.

@@ -74,8 +74,8 @@ pub(crate) fn check(history: &History) -> Findings {
             continue; // The client ignores the older list.
         }
         if older && moved && clocks_differ && disconnected() {
-            // A known limit, not a violation: see "Clocks during a partition" in
-            // `docs/contributing/faults.md`.
+            // A known limit, not a violation: see "Wrong clocks" in
+            // `docs/reference/guarantees.md`.
             *received = ReceivedLists::default();
             findings.counts.excused += 1;
         } else if older && !(same && moved) {

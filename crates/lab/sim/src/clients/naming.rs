@@ -86,7 +86,7 @@ impl NamingClient {
 
     /// Drops all lists, as if the client had restarted. New lists can look older than the dropped
     /// lists, because the restored disk has lost the latest time of the server's hybrid clock. See
-    /// "Known limits" in `docs/contributing/faults.md`.
+    /// "Wrong clocks" in `docs/reference/guarantees.md`.
     pub(crate) fn disk_restored(&mut self) {
         self.lists.clear();
     }

@@ -80,7 +80,14 @@ impl Sequence {
 
     /// Number of elements that are less than `element`, if the sequence is sorted.
     pub fn lower_bound(&self, element: &[u8]) -> usize {
-        self.root.lower_bound(element)
+        self.seek(element).0
+    }
+
+    /// Returns [`Self::lower_bound`], and the elements from there on.
+    pub fn seek(&self, element: &[u8]) -> (usize, Iter<'_>) {
+        let (part, first) = self.root.search(element);
+        let index = first + part.lower_bound(element);
+        (index, Iter { front: Some((part, first)), ..self.range(index..self.len()) })
     }
 
     /// Inserts an element at `index`, which can be the end.

@@ -217,12 +217,13 @@ impl Subtree {
         by_prefix.then_with(|| self.locate(0).0.get(0).cmp(element)).is_lt()
     }
 
-    /// Number of elements that are less than `element`.
-    pub fn lower_bound(&self, element: &[u8]) -> usize {
+    /// Finds the last part that begins before `element`, or else the first part. Also returns the
+    /// number of elements before that part.
+    pub fn search(&self, element: &[u8]) -> (&Part, usize) {
         let (mut subtree, mut before) = (self, 0);
         loop {
             match &subtree.node {
-                Node::Part(part) => return before + part.lower_bound(element),
+                Node::Part(part) => return (part, before),
                 Node::Branch(branch) => {
                     let children = &branch.children;
                     let after = children.partition_point(|child| child.begins_before(element));

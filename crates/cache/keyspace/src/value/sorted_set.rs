@@ -64,22 +64,34 @@ impl SortedSet {
 
     /// Adds a member or changes its score. Returns the former score.
     pub fn set(&mut self, hasher: KeyHasher, member: &[u8], score: f64) -> Option<f64> {
+        self.update(hasher, member, |_| Some(score))
+    }
+
+    /// Like `set`, for a score that depends on the former one. If `choose` returns `None`, nothing
+    /// changes.
+    pub fn update(
+        &mut self,
+        hasher: KeyHasher,
+        member: &[u8],
+        choose: impl FnOnce(Option<f64>) -> Option<f64>,
+    ) -> Option<f64> {
         let columns = match self {
             Self::Compact(columns) => columns,
-            Self::Tree(tree) => return Arc::make_mut(tree).set(hasher, member, score),
+            Self::Tree(tree) => return Arc::make_mut(tree).update(hasher, member, choose),
         };
         if let Some((rank, former)) = columns.find(member) {
-            if former != score {
+            if let Some(score) = choose(Some(former)).filter(|score| *score != former) {
                 columns.remove(rank..rank + 1);
                 columns.insert(member, score);
             }
             return Some(former);
         }
+        let score = choose(None)?;
         if columns.has_room_for(member) {
             columns.insert(member, score);
         } else {
             let mut tree = Tree::from_sorted(hasher, self.iter());
-            tree.set(hasher, member, score);
+            tree.update(hasher, member, |_| Some(score));
             *self = Self::Tree(Arc::new(tree));
         }
         None

@@ -70,14 +70,16 @@ impl AddOptions {
         set: &mut SortedSet,
         hasher: KeyHasher,
         member: &[u8],
-        mut score: f64,
+        score: f64,
     ) -> Result<Outcome, CommandError> {
-        let Some(former) = set.score(hasher, member) else {
-            if self.xx {
-                return Ok(Outcome::Refused);
-            }
-            set.set(hasher, member, score);
-            return Ok(Outcome::Added(score));
+        let former = set.update(hasher, member, |former| self.decide(former, score).ok()?.score());
+        self.decide(former, score)
+    }
+
+    /// What happens to a member with this former score.
+    fn decide(self, former: Option<f64>, mut score: f64) -> Result<Outcome, CommandError> {
+        let Some(former) = former else {
+            return Ok(if self.xx { Outcome::Refused } else { Outcome::Added(score) });
         };
         if self.nx {
             return Ok(Outcome::Refused);
@@ -91,7 +93,6 @@ impl AddOptions {
         if (self.lt && score >= former) || (self.gt && score <= former) {
             return Ok(Outcome::Refused);
         }
-        set.set(hasher, member, score);
         Ok(if score == former { Outcome::Unchanged(score) } else { Outcome::Updated(score) })
     }
 }
@@ -104,6 +105,15 @@ enum Outcome {
     Unchanged(f64),
     /// An option did not allow the change.
     Refused,
+}
+
+impl Outcome {
+    fn score(self) -> Option<f64> {
+        match self {
+            Self::Added(score) | Self::Updated(score) | Self::Unchanged(score) => Some(score),
+            Self::Refused => None,
+        }
+    }
 }
 
 pub(super) fn zadd(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
@@ -143,13 +153,9 @@ pub(crate) fn add_members<'a>(
     if added + updated > 0 {
         call.keyspace.changed(key, Class::SortedSet, if options.incr { "zincr" } else { "zadd" });
     }
-    match outcomes.first() {
-        Some(Outcome::Refused) if options.incr => call.reply.null(),
-        Some(Outcome::Added(score) | Outcome::Updated(score) | Outcome::Unchanged(score))
-            if options.incr =>
-        {
-            call.reply.double(*score)
-        }
+    match outcomes.first().and_then(|outcome| outcome.score()) {
+        Some(score) if options.incr => call.reply.double(score),
+        None if options.incr => call.reply.null(),
         _ => call.reply.integer(if options.ch { added + updated } else { added }),
     }
     Ok(())

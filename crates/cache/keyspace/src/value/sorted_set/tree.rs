@@ -7,6 +7,8 @@ const SCORE: usize = size_of::<u64>();
 /// Number of bytes that store a member's hash position (38 bits) in the index.
 const POSITION: usize = 5;
 
+type Position = [u8; POSITION];
+
 /// Members with their scores, ordered by score and then by member.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Tree {
@@ -14,7 +16,8 @@ pub(crate) struct Tree {
     /// followed by the member, so comparing bytes gives the right order.
     ordered: Sequence,
     /// Index from member to score. Each element contains the member's hash position, its score and
-    /// the member. A small set has no index, and is searched linearly.
+    /// the member. Only the positions are in order. A small set has no index, and is searched
+    /// linearly.
     by_member: Option<Box<Sequence>>,
 }
 
@@ -42,7 +45,7 @@ fn decode(element: &[u8]) -> (&[u8], f64) {
     (member, decode_score(score))
 }
 
-fn encode_position(position: u64) -> [u8; POSITION] {
+fn encode_position(position: u64) -> Position {
     let [_, _, _, bytes @ ..] = position.to_be_bytes();
     bytes
 }
@@ -53,21 +56,26 @@ fn decode_position(element: &[u8]) -> u64 {
     u64::from_be_bytes(bytes)
 }
 
-fn index_entry(hasher: KeyHasher, score: f64, member: &[u8]) -> Vec<u8> {
-    let position = encode_position(hasher.locate(member).position);
+fn position_of(hasher: KeyHasher, member: &[u8]) -> Position {
+    encode_position(hasher.locate(member).position)
+}
+
+fn index_entry(position: Position, score: f64, member: &[u8]) -> Vec<u8> {
     [&position[..], &encode_score(score), member].concat()
 }
 
-/// Looks up a member in `by_member`. Returns the index of its entry, and its score.
-fn find(by_member: &Sequence, hasher: KeyHasher, member: &[u8]) -> Option<(usize, f64)> {
-    let position = encode_position(hasher.locate(member).position);
-    let first = by_member.lower_bound(&position);
-    let same_hash = by_member
-        .range(first..by_member.len())
-        .take_while(|entry| entry.starts_with(&position))
-        .position(|entry| &entry[POSITION + SCORE..] == member);
-    let found = first + same_hash?;
-    Some((found, decode_score(by_member.get(found)?.get(POSITION..POSITION + SCORE)?)))
+/// Looks up a member in `by_member`. Returns the index of its entry and its score, or else the
+/// index at which its entry belongs.
+fn find(by_member: &Sequence, position: Position, member: &[u8]) -> (usize, Option<f64>) {
+    let (mut index, entries) = by_member.seek(&position);
+    for entry in entries.take_while(|entry| entry.starts_with(&position)) {
+        let (other, score) = decode(&entry[POSITION..]);
+        if other == member {
+            return (index, Some(score));
+        }
+        index += 1;
+    }
+    (index, None)
 }
 
 impl Tree {
@@ -103,29 +111,38 @@ impl Tree {
 
     pub fn score(&self, hasher: KeyHasher, member: &[u8]) -> Option<f64> {
         match &self.by_member {
-            Some(by_member) => find(by_member, hasher, member).map(|(_, score)| score),
+            Some(by_member) => find(by_member, position_of(hasher, member), member).1,
             None => self.iter().find(|(other, _)| *other == member).map(|(_, score)| score),
         }
     }
 
-    /// Adds a member or changes its score. Returns the former score.
-    pub fn set(&mut self, hasher: KeyHasher, member: &[u8], score: f64) -> Option<f64> {
-        let former = self.score(hasher, member);
+    /// See [`super::SortedSet::update`].
+    pub fn update(
+        &mut self,
+        hasher: KeyHasher,
+        member: &[u8],
+        choose: impl FnOnce(Option<f64>) -> Option<f64>,
+    ) -> Option<f64> {
+        let position = position_of(hasher, member);
+        let (index, former) = match &self.by_member {
+            Some(by_member) => find(by_member, position, member),
+            None => (0, self.score(hasher, member)),
+        };
+        let Some(score) = choose(former).filter(|score| Some(*score) != former) else {
+            return former;
+        };
+        let entry = index_entry(position, score, member);
+        match &mut self.by_member {
+            Some(by_member) if former.is_some() => by_member.set(index, &entry),
+            Some(by_member) => by_member.insert(index, &entry),
+            None => {}
+        }
         if let Some(former) = former {
-            if former == score {
-                return Some(former);
-            }
             let rank = self.rank(member, former);
             self.ordered.remove(rank..rank + 1);
         }
-        self.ordered.insert(self.rank(member, score), &encode(score, member));
-        if let Some(by_member) = &mut self.by_member {
-            let entry = index_entry(hasher, score, member);
-            match find(by_member, hasher, member) {
-                Some((found, _)) => by_member.set(found, &entry),
-                None => by_member.insert(by_member.lower_bound(&entry), &entry),
-            }
-        }
+        let element = &entry[POSITION..];
+        self.ordered.insert(self.ordered.lower_bound(element), element);
         self.update_index(hasher);
         former
     }
@@ -138,7 +155,7 @@ impl Tree {
         } else if self.by_member.is_none() {
             let mut by_member = Sequence::default();
             for (member, score) in self.iter() {
-                let entry = index_entry(hasher, score, member);
+                let entry = index_entry(position_of(hasher, member), score, member);
                 by_member.insert(by_member.lower_bound(&entry), &entry);
             }
             self.by_member = Some(Box::new(by_member));
@@ -157,7 +174,7 @@ impl Tree {
     pub fn remove_range(&mut self, hasher: KeyHasher, range: Range<usize>) {
         if let Some(by_member) = &mut self.by_member {
             for (member, _) in self.ordered.range(range.clone()).map(decode) {
-                if let Some((found, _)) = find(by_member, hasher, member) {
+                if let (found, Some(_)) = find(by_member, position_of(hasher, member), member) {
                     by_member.remove(found..found + 1);
                 }
             }
@@ -210,9 +227,9 @@ impl Tree {
         if cursor >> (8 * POSITION) != 0 {
             return 0;
         }
-        let first = by_member.lower_bound(&encode_position(cursor));
+        let (_, entries) = by_member.seek(&encode_position(cursor));
         let mut last = cursor;
-        for (number, entry) in by_member.range(first..by_member.len()).enumerate() {
+        for (number, entry) in entries.enumerate() {
             let position = decode_position(entry);
             // Members with equal positions are passed together, because a cursor cannot separate
             // them.
@@ -246,6 +263,25 @@ mod tests {
         assert_eq!(encode_score(-0.0), encode_score(0.0));
     }
 
+    #[test]
+    fn members_with_equal_positions_are_found() {
+        let member = |number: usize| number.to_string().into_bytes();
+        let position = |number: usize| encode_position(number as u64 % 3);
+        let mut by_member = Sequence::default();
+        for number in 0..500 {
+            let (index, score) = find(&by_member, position(number), &member(number));
+            assert_eq!(score, None);
+            by_member
+                .insert(index, &index_entry(position(number), -(number as f64), &member(number)));
+        }
+        for number in 0..500 {
+            let (index, score) = find(&by_member, position(number), &member(number));
+            let entry = index_entry(position(number), -(number as f64), &member(number));
+            assert_eq!(score, Some(-(number as f64)));
+            assert_eq!(by_member.get(index), Some(&entry[..]));
+        }
+    }
+
     /// Asserts that a scan returns every member exactly once.
     fn assert_scanned(set: &Tree) {
         let (mut found, mut cursor) = (BTreeMap::new(), 0);
@@ -273,7 +309,8 @@ mod tests {
                 let member = format!("member {member}").into_bytes();
                 if kind < 7 {
                     let score = f64::from(score - 20) / 2.0;
-                    prop_assert_eq!(set.set(hasher, &member, score), model.insert(member, score));
+                    let former = set.update(hasher, &member, |_| Some(score));
+                    prop_assert_eq!(former, model.insert(member, score));
                 } else {
                     prop_assert_eq!(set.remove(hasher, &member), model.remove(&member));
                 }

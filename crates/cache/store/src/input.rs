@@ -327,7 +327,14 @@ fn is_crowded(keyspace: &Keyspace) -> bool {
 /// Finds the command of a request, and locates its first key.
 fn find(args: Arguments<'_>, keyspace: &Keyspace) -> (Option<&'static Command>, KeyLocation) {
     let command = args.get(0).and_then(command::find).filter(|command| !command.is_subcommand);
-    let at = command.map_or(KeyLocation::default(), |command| keyspace.locate_first(command, args));
+    let at = match command {
+        Some(command) if command.keys.first > 0 => keyspace.locate_first(command, args),
+        // Only for the prefetch: the commands of a script locate their keys themselves.
+        Some(command) if command.runs_script() && args.len() > 3 && &args[2] != b"0" => {
+            keyspace.locate(&args[3])
+        }
+        _ => KeyLocation::default(),
+    };
     (command, at)
 }
 

@@ -9,9 +9,9 @@ const BYTES_MAX: usize = 4096;
 /// its own part, so that it is not copied when its neighbours change.
 const SHARED_MAX: usize = 1024;
 const OFFSET: usize = size_of::<u16>();
-/// Estimated extra bytes per part: 8 for its reference count, 24 for its entry in the tree, and 8
+/// Estimated extra bytes per part: 8 for its reference count, 56 for its entry in the tree, and 8
 /// of allocator overhead for each of its two allocations.
-const OVERHEAD: usize = 8 + 24 + 2 * 8;
+const OVERHEAD: usize = 8 + 56 + 2 * 8;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Part {

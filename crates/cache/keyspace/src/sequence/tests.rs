@@ -94,10 +94,13 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(testkit::cases(2, 16)))]
 
     /// The elements use only three different byte values, so many of them have a common prefix.
+    /// Some differ only beyond the bytes that a branch keeps.
     #[test]
     fn ordered_sequence_behaves_like_a_set(
         elements in prop::collection::vec(prop::collection::vec(0..3_u8, 0..12), 1..10_000)
     ) {
+        let lengthen = |element: Vec<u8>| [vec![1; element.len() % 3 * 15], element].concat();
+        let elements = Vec::from_iter(elements.into_iter().map(lengthen));
         let (mut sequence, mut model) = (Sequence::default(), BTreeSet::new());
         for element in &elements {
             let index = sequence.lower_bound(element);

@@ -11,9 +11,9 @@ const CHILDREN_MAX: usize = 64;
 pub(super) struct Subtree {
     /// Number of elements.
     pub len: usize,
-    /// First eight bytes of the subtree's first element, as `prefix` encodes them. A search
-    /// compares this number first, and rarely needs to read the element itself.
-    first: u64,
+    /// Start of the subtree's first element. A search compares it first, and rarely needs to read
+    /// the element itself.
+    first: Prefix,
     pub node: Node,
 }
 
@@ -29,19 +29,21 @@ pub(super) struct Branch {
     children: Vec<Subtree>,
 }
 
-/// Returns the first eight bytes of an element as a number. If the numbers of two elements differ,
-/// the element with the smaller number sorts first.
-fn prefix(element: &[u8]) -> u64 {
-    let mut bytes = [0; 8];
-    let len = element.len().min(bytes.len());
-    bytes[..len].copy_from_slice(&element[..len]);
-    u64::from_be_bytes(bytes)
+/// The first 32 bytes of an element. If the prefixes of two elements differ, the smaller one sorts
+/// first. It reaches well beyond a score, because many members of a sorted set can have the same.
+type Prefix = [u64; 4];
+
+fn prefix(element: &[u8]) -> Prefix {
+    let mut words = Prefix::default().map(u64::to_be_bytes);
+    let len = element.len().min(size_of::<Prefix>());
+    words.as_flattened_mut()[..len].copy_from_slice(&element[..len]);
+    words.map(u64::from_be_bytes)
 }
 
 impl Node {
-    fn prefix(&self) -> u64 {
+    fn prefix(&self) -> Prefix {
         match self {
-            Self::Part(part) if part.len() == 0 => 0,
+            Self::Part(part) if part.len() == 0 => Prefix::default(),
             Self::Part(part) => prefix(part.get(0)),
             Self::Branch(branch) => branch.children[0].first,
         }
@@ -188,6 +190,14 @@ impl Subtree {
         Self::new(Node::Branch(Arc::new(Branch { children })))
     }
 
+    /// Follows a change of the element at `index`.
+    fn update_prefix(&mut self, index: usize) {
+        if index == 0 {
+            self.first = self.node.prefix();
+        }
+        debug_assert_eq!(self.first, self.node.prefix());
+    }
+
     fn part_size(&self) -> usize {
         if let Node::Part(part) = &self.node { part.heap_size() } else { 0 }
     }
@@ -211,22 +221,24 @@ impl Subtree {
         }
     }
 
-    /// Whether the first element is less than `element`.
-    fn begins_before(&self, element: &[u8]) -> bool {
-        let by_prefix = self.first.cmp(&prefix(element));
+    /// Whether the first element is less than `element`, which has this prefix.
+    fn begins_before(&self, element: &[u8], prefix: &Prefix) -> bool {
+        let by_prefix = self.first.cmp(prefix);
         by_prefix.then_with(|| self.locate(0).0.get(0).cmp(element)).is_lt()
     }
 
     /// Finds the last part that begins before `element`, or else the first part. Also returns the
     /// number of elements before that part.
     pub fn search(&self, element: &[u8]) -> (&Part, usize) {
+        let prefix = prefix(element);
         let (mut subtree, mut before) = (self, 0);
         loop {
             match &subtree.node {
                 Node::Part(part) => return (part, before),
                 Node::Branch(branch) => {
                     let children = &branch.children;
-                    let after = children.partition_point(|child| child.begins_before(element));
+                    let after =
+                        children.partition_point(|child| child.begins_before(element, &prefix));
                     let child = after.saturating_sub(1);
                     before += children[..child].iter().map(|child| child.len).sum::<usize>();
                     subtree = &children[child];
@@ -243,7 +255,7 @@ impl Subtree {
             Node::Branch(branch) => Arc::make_mut(branch).insert(index, element, heap_size),
         };
         self.len = self.len + 1 - new.iter().map(|subtree| subtree.len).sum::<usize>();
-        self.first = self.node.prefix();
+        self.update_prefix(index);
         new
     }
 
@@ -257,7 +269,7 @@ impl Subtree {
                 children[child].overwrite(index, element, heap_size);
             }
         }
-        self.first = self.node.prefix();
+        self.update_prefix(index);
     }
 
     /// Removes up to `count` elements, but only from one part. Returns the number of removed
@@ -286,7 +298,7 @@ impl Subtree {
         {
             *self = only;
         }
-        self.first = self.node.prefix();
+        self.update_prefix(index);
         removed
     }
 }

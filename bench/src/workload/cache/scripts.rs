@@ -4,7 +4,7 @@ use super::{
     CPU, SCRIPTS,
     data_set::Operation,
     store::Store,
-    values::{TIME_MS, text},
+    values::{TIME_MS, text, words},
 };
 use crate::{
     problem::{Problem, WrongReply},
@@ -16,6 +16,10 @@ use sha1::{Digest, Sha1};
 use std::time::Duration;
 
 const KEYS: u64 = 10_000;
+/// More keys than fit into the processor's nearest caches.
+const MANY_KEYS: u64 = 1_000_000;
+const LISTS: u64 = 200;
+const LIST_LEN: u64 = 100;
 
 const EMPTY: &str = "return 1";
 
@@ -23,6 +27,18 @@ const RATE_LIMITER: &str = "
     local count = redis.call('INCR', KEYS[1])
     redis.call('PEXPIRE', KEYS[1], ARGV[1])
     return count";
+
+const FIXED_WINDOW: &str = "
+    local count = redis.call('INCR', KEYS[1])
+    if count == 1 then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end
+    return count";
+
+const LIST_LOOP: &str = "
+    local lines = {}
+    for index, item in ipairs(redis.call('LRANGE', KEYS[1], 0, -1)) do
+        table.insert(lines, string.format('%d:%s', index, string.sub(item, 1, 8)))
+    end
+    return lines";
 
 const TOKEN_BUCKET: &str = "
     local now, capacity = tonumber(ARGV[1]), tonumber(ARGV[2])
@@ -84,17 +100,41 @@ const OPERATIONS: [Operation; 8] = [
     }),
 ];
 
+const COUNT_IN_WINDOW: Operation =
+    Operation::pipelined("script: rate limiter on many keys, with EVAL", |out, key| {
+        let key = format!("window:{key}");
+        out.push_words(["EVAL", FIXED_WINDOW, "1", &key, "3600000"], Expected::positive());
+    });
+
+const FORMAT_LIST: Operation =
+    Operation::pipelined("script: format each item of an LRANGE of 100", |out, key| {
+        let lines = (1..=LIST_LEN).map(|index| format!("{index}:{}", &item(key, index)[..8]));
+        out.push_words(["EVAL", LIST_LOOP, "1", &format!("items:{key}")], Expected::list(lines));
+    });
+
 pub(super) async fn run(store: &Store, length: Duration) -> Result<Vec<Row>, Problem> {
     load(store).await?;
+    store.load(0..LISTS, create_list).await?;
+    let operations = OPERATIONS.into_iter().map(|operation| (operation, KEYS));
     let mut rows = Vec::new();
-    for operation in OPERATIONS {
-        let row = operation.measure(store, KEYS, length).await?;
+    for (operation, keys) in operations.chain([(FORMAT_LIST, LISTS), (COUNT_IN_WINDOW, MANY_KEYS)])
+    {
+        let row = operation.measure(store, keys, length).await?;
         rows.push(Row { categories: &[CPU, SCRIPTS], ..row });
     }
     Ok(rows)
 }
 
-/// Puts all scripts into the script cache.
+fn create_list(out: &mut Pipeline, key: u64) {
+    let items = words((1..=LIST_LEN).map(|index| item(key, index)));
+    out.push(&format!("RPUSH items:{key} {items}"), Expected::integer(LIST_LEN));
+}
+
+fn item(key: u64, index: u64) -> String {
+    text(key * LIST_LEN + index, 16)
+}
+
+/// Puts the scripts for `EVALSHA` into the script cache.
 pub(crate) async fn load(store: &Store) -> Result<(), WrongReply> {
     let mut pipeline = Pipeline::default();
     for script in [EMPTY, RATE_LIMITER, TOKEN_BUCKET, UNLOCK, JSON, MESSAGE_PACK, LOOP, PATTERN] {

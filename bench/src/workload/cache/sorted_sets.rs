@@ -2,11 +2,18 @@
 
 use super::{
     data_set::{DataSet, Operation},
+    store::Store,
     values::{TIME_MS, scramble, words},
 };
-use crate::resp::Expected;
+use crate::{
+    problem::Problem,
+    resp::{Expected, Pipeline},
+    row::Row,
+};
+use std::time::Duration;
 
 const PLAYERS: u64 = 2_000;
+const MANY_PLAYERS: u64 = 1_000_000;
 
 pub(super) const TIMELINES: DataSet = DataSet {
     name: "sorted sets of 50 IDs, scored by time",
@@ -78,6 +85,22 @@ pub(super) const PLACES: DataSet = DataSet {
         out.push(&command, Expected::set(near));
     })],
 };
+
+/// One leaderboard that exceeds the processor's caches. Many of its players have equal scores.
+pub(super) async fn large_leaderboard(
+    store: &Store,
+    length: Duration,
+) -> Result<Vec<Row>, Problem> {
+    let join = |out: &mut Pipeline, player| {
+        let points = scramble(player) % 100;
+        out.push(&format!("ZADD board {points} player:{player}"), Expected::integer(1));
+    };
+    store.load(0..MANY_PLAYERS, join).await?;
+    let score = Operation::pipelined("ZINCRBY in a million players", |out, player| {
+        out.push(&format!("ZINCRBY board 1 player:{player}"), Expected::StartsWith("$".into()));
+    });
+    Ok(vec![score.measure(store, MANY_PLAYERS, length).await?])
+}
 
 fn time(index: u64) -> u64 {
     TIME_MS + index * 61_001

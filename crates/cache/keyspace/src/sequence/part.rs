@@ -8,6 +8,7 @@ const BYTES_MAX: usize = 4096;
 /// Maximum length of an element that is packed together with other elements. A longer element gets
 /// its own part, so that it is not copied when its neighbours change.
 const SHARED_MAX: usize = 1024;
+const CACHE_LINE: usize = 64;
 const OFFSET: usize = size_of::<u16>();
 /// Estimated extra bytes per part: 8 for its reference count, 56 for its entry in the tree, and 8
 /// of allocator overhead for each of its two allocations.
@@ -57,6 +58,9 @@ impl Part {
 
     /// Number of elements that are less than the given one.
     pub fn lower_bound(&self, element: &[u8]) -> usize {
+        // Each step of the search would wait for memory in turn. These reads overlap.
+        let lines = self.buffer.iter().take(BYTES_MAX).step_by(CACHE_LINE);
+        std::hint::black_box(lines.fold(0, |bits, byte| bits | byte));
         partition_point(self.len, |number| self.get(number) < element)
     }
 

@@ -113,7 +113,7 @@
 //!
 //! A restarted node may have older contents than its clients, and passes through further old ones
 //! while it applies the log. So it notifies no listener between `CatchingUp` and `CaughtUp`, and
-//! then all whose content differs. See [`may_report_change`].
+//! then all whose content differs.
 //!
 //! # Left out
 //!
@@ -179,7 +179,6 @@ pub use model::{
     Audience, Author, ConfigKey, Details, Entry, Gray, GrayName, GrayRule, Grays, HistoryRow,
     Operation, Pattern,
 };
-pub use notify::may_report_change;
 pub use own_keys::{OWN_KEYS_BYTES_MAX, OWN_KEYS_MAX, OwnKeys, OwnKeysPatch};
 pub use past::{PastVersion, StampedPastVersion};
 pub use patch::{DetailsPatch, GrayPatch, Patch};

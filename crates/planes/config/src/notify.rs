@@ -36,19 +36,9 @@ impl Withheld {
     }
 }
 
-/// Whether a node may report that its version of a config differs from the one that a listener
-/// holds.
-///
-/// Md5s have no order, so a node that may be behind cannot tell which version is newer. It reports
-/// only to clients without any content, because they need one to start.
-#[must_use]
-pub fn may_report_change(is_current: bool, held_md5: &str) -> bool {
-    is_current || held_md5.is_empty()
-}
-
 impl Config {
     /// The md5 that a new listener should have. It is the one that it holds, if that may be newer
-    /// than this node's.
+    /// than this node's: md5s have no order, and an empty one may stand for a deletion.
     pub(crate) fn reportable_md5(
         &mut self,
         key: &ConfigKey,
@@ -56,7 +46,7 @@ impl Config {
         audience: &Audience,
     ) -> Arc<str> {
         let visible = self.visible_md5(key, audience);
-        if visible == *held || held.is_empty() {
+        if visible == *held {
             return visible;
         }
         let is_withheld = !self.is_caught_up || self.withheld.add(key);

@@ -29,6 +29,12 @@ struct ClientState {
     is_initial: bool,
 }
 
+impl ClientState {
+    fn is_new(&self) -> bool {
+        self.is_initial && self.names.is_empty()
+    }
+}
+
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct Body {
@@ -67,11 +73,9 @@ pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiErro
     let Pattern { namespace, group, data_id } = pattern.clone();
     let names = Resource::Config { namespace, group, data_id };
     Ok(Operation::new(Guard::read(names, Consistency::Linearizable), move |context| match watch {
-        // A node that may be behind would report newer configs as removed. The client keeps its
-        // names, and tries again.
-        Some(known) if !known.names.is_empty() && !context.is_current() => {
-            Err(ApiError::starting())
-        }
+        // A node that may be behind would report newer configs as removed, and deleted ones as
+        // added. The client keeps its names, and tries again.
+        Some(known) if !known.is_new() && !context.is_current() => Err(ApiError::starting()),
         Some(known) => start(text.into(), pattern, known),
         None => cancel(context, &text),
     }))

@@ -149,12 +149,14 @@ impl LongPoll {
     }
 
     fn changed_keys(&self, context: &Context<'_>) -> Vec<ConfigKey> {
+        if !context.is_current() {
+            return Vec::new();
+        }
         let audience = context.audience();
-        let is_current = context.is_current();
         let is_changed = |item: &&Item| {
             let is_kept =
                 config::has_content(&item.md5) && context.views.is_config_unknown(&item.key);
-            if is_kept || !config::may_report_change(is_current, &item.md5) {
+            if is_kept {
                 return false;
             }
             let current = Version::visible(context.views, &item.key, &audience);

@@ -10,6 +10,8 @@
 //! read    After a notification, the listener does not read the content that it already had. Replies marked as stale
 //!         are exempt, because the client may have newer content from another machine. So is the newest write, if the
 //!         client may have fetched it after the notification of an earlier one.
+//! back    The reply to a listen request reports no change if the client has the newest state, which may be a deletion.
+//!         This also holds for replies marked as stale.
 //! ```
 
 use super::{
@@ -80,6 +82,31 @@ impl UnchangedRead {
     }
 }
 
+/// A key that the reply to a listen request has reported as changed.
+struct ReportedChange {
+    client: usize,
+    key: String,
+    /// md5 of the client's copy; empty if it has none.
+    md5: String,
+    requested: Instant,
+    replied: Instant,
+}
+
+impl ReportedChange {
+    fn violation(&self, epochs: &[Epoch<'_>]) -> Option<String> {
+        let Self { client, key, md5, requested, replied } = self;
+        let epoch = epochs.iter().rfind(|epoch| epoch.since <= *replied)?;
+        let meanwhile =
+            epoch.requests.iter().filter(|it| (*requested..=*replied).contains(&it.requested));
+        let mut possible = epoch.possible(*requested);
+        possible.extend(meanwhile.filter_map(Request::effect));
+        let is_newest = possible.iter().all(|it| it.map(md5_of).unwrap_or_default() == *md5);
+        is_newest.then(|| {
+            format!("{}: client {client} was told to replace the newest {key}", seconds(*replied))
+        })
+    }
+}
+
 /// Keys, and the md5 of the client's copy of each.
 type Copies = Vec<(String, String)>;
 
@@ -99,6 +126,7 @@ struct Listeners {
     /// Times of all notifications.
     notifications: BTreeMap<(usize, String), Vec<Instant>>,
     unchanged_reads: Vec<UnchangedRead>,
+    reported_changes: Vec<ReportedChange>,
     faults: FaultPeriods,
 }
 
@@ -119,6 +147,9 @@ pub(crate) fn check(history: &History) -> Findings {
         if !read.was_fetched_early(epochs_of(&read.key)) {
             findings.violations.push(read.violation());
         }
+    }
+    for change in &listeners.reported_changes {
+        findings.violations.extend(change.violation(epochs_of(&change.key)));
     }
     findings
 }
@@ -195,11 +226,10 @@ impl Listeners {
                     self.close(at, |listener| listener.client == client && listener.key == key);
                     if changed.contains(&key) {
                         self.differing.insert((client, key.clone()), md5.clone());
-                        if *stale {
-                            self.notified.remove(&(client, key));
-                        } else {
-                            self.notified.insert((client, key), (at, md5));
-                        }
+                        self.notified.insert((client, key.clone()), (at, md5.clone()));
+                        let change =
+                            ReportedChange { client, key, md5, requested: since, replied: at };
+                        self.reported_changes.push(change);
                     } else {
                         let first_md5 = if *stale {
                             // A node that is behind cannot know whether this copy is the newest.
@@ -393,7 +423,8 @@ mod tests {
 
     /// The reply to a listen request says that the content differs from the client's copy.
     fn differs(from: u64, copy: &str, stale: bool) -> Vec<TimedEvent> {
-        let copies = vec![("k".to_owned(), md5_of(copy))];
+        let md5 = if copy.is_empty() { String::new() } else { md5_of(copy) };
+        let copies = vec![("k".to_owned(), md5)];
         vec![
             client_event(from, ClientEvent::ListenSent { number: 1, copies }),
             client_event(
@@ -452,13 +483,13 @@ mod tests {
     }
 
     #[test]
-    fn wrong_difference_is_allowed_only_if_marked_stale() {
-        let script = "1-2 set a; 3-4 set b; 13-14 get b";
-        assert_eq!(found(script, &[differs(10, "b", true)]), 0);
-        assert_eq!(found(script, &[differs(10, "b", false)]), 1);
-        assert_eq!(found(script, &[differs(10, "a", false)]), 0);
-        let before = differs(9, "b", false);
-        assert_eq!(found(script, &[before, differs(10, "b", true)]), 0, "a second request");
+    fn wrong_difference_is_reported_even_if_marked_stale() {
+        for stale in [false, true] {
+            assert_eq!(found("1-2 set a; 3-4 set b", &[differs(10, "b", stale)]), 1);
+            assert_eq!(found("1-2 set a; 3-4 set b", &[differs(10, "a", stale)]), 0);
+            assert_eq!(found("1-2 set a; 3-4 remove", &[differs(10, "", stale)]), 1);
+            assert_eq!(found("1-2 set a; 3-11 remove", &[differs(10, "", stale)]), 0);
+        }
     }
 
     #[test]

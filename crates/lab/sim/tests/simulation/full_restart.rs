@@ -139,7 +139,7 @@ fn grpc_listener_keeps_newer_content() {
     let added = outage.add_listener(vec![outage.behind]);
     assert_eq!(outage.world.machine_of_client(existing), outage.behind);
     assert_eq!(outage.world.held_config(existing, "app"), Some(&*outage.new_md5));
-    assert!(outage.world.held_config(added, "app").is_some_and(|md5| !md5.is_empty()));
+    assert_eq!(outage.world.held_config(added, "app"), None);
 
     outage.restore_quorum();
     assert_eq!(outage.world.held_config(added, "app"), Some(&*outage.new_md5));
@@ -149,13 +149,28 @@ fn grpc_listener_keeps_newer_content() {
 }
 
 #[test]
-fn long_poll_reports_changes_only_to_new_clients() {
+fn grpc_listener_gets_no_deleted_config_back() {
+    let mut outage = Outage::new();
+    let client = outage.add_listener(vec![outage.others[1], outage.behind]);
+    call(&mut outage.world, outage.others[0], Method::DELETE, CONFIG, "");
+    outage.world.run(secs(1));
+    outage.run_only_the_node_behind();
+    outage.world.run(secs(10));
+    assert_eq!(outage.world.machine_of_client(client), outage.behind);
+    assert_eq!(outage.world.held_config(client, "app"), Some(""));
+
+    outage.restore_quorum();
+    assert_eq!(outage.world.held_config(client, "app"), Some(""));
+}
+
+#[test]
+fn long_poll_reports_no_change_before_catch_up() {
     let mut outage = Outage::new();
     outage.run_only_the_node_behind();
     let new_md5 = outage.new_md5.clone();
     for is_held in [false, true] {
         assert!(!outage.poll(&new_md5, is_held));
-        assert!(outage.poll("", is_held));
+        assert!(!outage.poll("", is_held));
     }
     // The node applies `between` and `new` during this poll.
     outage.world.power_on(outage.others[0]);
@@ -172,6 +187,7 @@ fn partitioned_node_takes_no_listener_back() {
     let newest = publish(&mut outage.world, outage.others[0], "newest");
     for is_held in [false, true] {
         assert!(!outage.poll(&newest, is_held));
+        assert!(!outage.poll("", is_held));
     }
 }
 

@@ -12,7 +12,7 @@ use crate::{cluster::Cluster, role::RoleState, scripts::Scripts, state::StoreSta
 use base::{Duration, Instant};
 use bytes::BytesMut;
 use edge::{BatchPiece, BatchResult, ExportPart, ExportRequest, KeysRefusal};
-use keyspace::{Arguments, ClientId, Keyspace, LogReader, SlotWriter, read_command};
+use keyspace::{Arguments, ClientId, Keyspace, Library, LogReader, SlotWriter, read_command};
 use slots::SlotSet;
 use std::collections::BTreeMap;
 
@@ -180,13 +180,15 @@ fn check_idle(scripts: &Scripts, keyspace: &Keyspace) -> Result<(), KeysRefusal>
     if keyspace.is_loading { Err(not_serving("it loads its keys")) } else { Ok(()) }
 }
 
+/// Returns the libraries that the batch loads.
 fn check_batch(
     mut commands: &[u8],
     cluster: &Cluster,
     role: &RoleState,
-) -> Result<(), KeysRefusal> {
+) -> Result<Vec<Library>, KeysRefusal> {
     let invalid = || KeysRefusal::Failed("the batch has a command that no backup has".to_owned());
     let mut spans = Vec::new();
+    let mut libraries = Vec::new();
     while !commands.is_empty() {
         let (args, length) =
             read_command(commands, &mut spans).ok().flatten().ok_or_else(invalid)?;
@@ -201,6 +203,7 @@ fn check_batch(
             if cluster.check_library_change(role).is_err() {
                 return Err(not_serving("its slots are moving, or it has none"));
             }
+            libraries.push(Library::parse(&args[3]).map_err(|_| invalid())?);
             continue;
         }
         let mut slots = keys_of(args).ok_or_else(invalid)?.map(slots::slot);
@@ -211,7 +214,7 @@ fn check_batch(
             )));
         }
     }
-    Ok(())
+    Ok(libraries)
 }
 
 impl Store {
@@ -245,11 +248,12 @@ impl Store {
     pub(super) fn import_keys(&mut self, piece: &BatchPiece) -> Result<BatchResult, KeysRefusal> {
         if let Some(commands) = self.state.backups.add_piece(piece, self.state.now.instant)? {
             self.check_operator_write().map_err(KeysRefusal::NotServing)?;
-            check_batch(&commands, &self.state.cluster, &self.state.role)?;
+            let libraries = check_batch(&commands, &self.state.cluster, &self.state.role)?;
             // An empty batch only asks for the state, which a script does not hinder.
             if !commands.is_empty() {
                 check_idle(&self.state.scripts, &self.state.keyspace)?;
                 let before = self.state.keyspace.libraries().clone();
+                self.state.scripts.check_restored(&before, &libraries)?;
                 let result = self.run_batch(&commands);
                 let after = self.state.keyspace.libraries();
                 self.state.audit.record_libraries(

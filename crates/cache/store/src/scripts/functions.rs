@@ -7,6 +7,7 @@ use super::{
     shares::{self, SHARE_BYTES_MAX},
 };
 use base::{Duration, Instant};
+use edge::KeysRefusal;
 use keyspace::{CommandError, Libraries, Library, Owner};
 use lua::{Globals, Interpreter};
 use std::{
@@ -20,6 +21,7 @@ const NEW_SLICES_MAX: usize = 500;
 const STORED_SLICES_MAX: usize = 10 * NEW_SLICES_MAX;
 /// After this time, a command begins no further stored library. The next command continues.
 const PREPARATION_MAX: Duration = Duration::from_secs(1);
+const STILL_COMPILING: &str = "TRYAGAIN the store is still compiling its function libraries";
 
 impl Scripts {
     /// Brings the runtimes of these owners up to date.
@@ -85,7 +87,7 @@ impl Scripts {
         }
         let runtime = self.runtimes.entry(owner.clone()).or_insert(runtime);
         if !missing.is_empty() {
-            return Err("TRYAGAIN the store is still compiling its function libraries".into());
+            return Err(STILL_COMPILING.into());
         }
         runtime.build_index(libraries);
         Ok(())
@@ -173,6 +175,56 @@ impl Scripts {
         }
     }
 
+    /// Compiles these stored libraries. One that fails, or crashes its interpreter, has no
+    /// functions.
+    fn learn_function_names(
+        &mut self,
+        stored: &Libraries,
+        wanted: &[Library],
+    ) -> Result<(), CommandError> {
+        self.prepare_where_possible(stored, wanted, |_| false)?;
+        let is_pending = |library: &Library| {
+            self.runtimes.get(library.owner()).is_some_and(|it| it.compiled(library).is_none())
+        };
+        if wanted.iter().any(is_pending) { Err(STILL_COMPILING.into()) } else { Ok(()) }
+    }
+
+    /// Checks that function names stay unique while a backup's libraries are stored in this order.
+    /// A server has accepted each before, so nothing else about them is an error.
+    pub fn check_restored(
+        &mut self,
+        stored: &Libraries,
+        restored: &[Library],
+    ) -> Result<(), KeysRefusal> {
+        if restored.is_empty() || !self.settings.are_enabled {
+            return Ok(());
+        }
+        let all: Vec<_> = stored.iter().cloned().collect();
+        self.learn_function_names(stored, &all)
+            .map_err(|_| KeysRefusal::NotServing("it compiles its libraries".to_owned()))?;
+        let mut defined_by = BTreeMap::new();
+        for library in &all {
+            let functions = self.functions_of(library).iter();
+            defined_by.extend(functions.map(|it| (it.name.to_lowercase(), library.name())));
+        }
+        let limits = self.load_limits(STORED_SLICES_MAX);
+        for library in restored {
+            let name = library.name();
+            defined_by.retain(|_, other| *other != name);
+            let compiled =
+                self.new_runtime().compile(library, Globals::All, &limits, &mut |_, _| {});
+            for function in compiled.iter().flat_map(|it| &it.functions) {
+                if let Some(other) = defined_by.insert(function.name.to_lowercase(), name) {
+                    return Err(KeysRefusal::Failed(format!(
+                        "the backup's library '{name}' defines the function {}, which '{other}' has taken",
+                        function.name
+                    )));
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Checks that new libraries compile, and fit beside those that are `kept`: function names are
     /// unique, and no owner exceeds the share. They run in a scratch interpreter, so a failure
     /// leaves no trace.
@@ -185,10 +237,7 @@ impl Scripts {
         now: Instant,
     ) -> Result<(), CommandError> {
         self.admit(now)?;
-        // A name that is missed among other users' functions is never called in place of a new one.
-        self.prepare_where_possible(stored, kept, |owner| {
-            *owner == Owner::Administrator || new.iter().any(|library| library.owner() == owner)
-        })?;
+        self.learn_function_names(stored, kept)?;
         let mut names = BTreeSet::new();
         let mut used_bytes = BTreeMap::<&Owner, usize>::new();
         for library in kept {

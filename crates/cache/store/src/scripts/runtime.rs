@@ -119,8 +119,8 @@ impl Runtime {
         for (library, entry) in &self.entries {
             for function in entry.compiled.iter().flat_map(|compiled| &compiled.functions) {
                 let name = function.name.as_bytes().to_ascii_lowercase();
-                // `FUNCTION LOAD` rejects a name that is taken, but the restore of a backup does
-                // not run its libraries.
+                // A name that is taken is rejected, but not by 0.2.0's restore, nor while scripts
+                // are turned off. Code can also register other names at each run.
                 let found = match defined_by.insert(name.clone(), library) {
                     None => Ok(function.clone()),
                     Some(other) => Err(format!(

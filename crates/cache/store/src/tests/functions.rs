@@ -270,15 +270,18 @@ fn write_pause_holds_a_function_that_may_write() {
 }
 
 #[test]
-fn slow_library_fails_only_the_commands_of_its_owner() {
+fn load_waits_for_the_function_names_of_other_users() {
     let mut store = TestStore::new();
     store.load("ann", &library("slow", ""));
     store.slow_down();
-    assert_eq!(store.load("bob", &library("f", "")), "$1 f");
-    store.slow_down();
     assert_has(&store.ask(ADMIN, "function list"), "slow");
-    store.slow_down();
-    assert_has(&store.load("ann", &library("g", "")), "-TRYAGAIN");
+    for user in ["ann", "bob"] {
+        store.slow_down();
+        assert_has(&store.load(user, &library("SLOW", "")), "-TRYAGAIN");
+    }
+    store.0.state.scripts.use_clock(Rc::new(|| Now::START.instant));
+    assert_has(&store.load("bob", &library("SLOW", "")), "Function SLOW already exists");
+    assert_eq!(store.load("bob", &library("f", "")), "$1 f");
 }
 
 #[test]
@@ -308,7 +311,7 @@ fn existing_library_may_use_all_globals_while_it_loads() {
 fn function_that_two_libraries_define_is_not_called() {
     let mut store = TestStore::new();
     store.load(ADMIN, &library("f", "return 1"));
-    // Like a log, the restore of a backup stores libraries without running them.
+    // The files of 0.2.0 can have such a pair.
     let restored = library("F", "return 2").replace("name=F", "name=restored");
     store.replay(&[b"function", b"load", restored.as_bytes()]);
     assert_has(&store.ask(ADMIN, "fcall f 0"), "libraries 'f' and 'restored' both define");

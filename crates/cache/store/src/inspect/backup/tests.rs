@@ -100,10 +100,28 @@ fn value_that_is_exported_whole_can_be_imported() {
 #[test]
 fn library_of_a_failed_batch_is_audited() {
     let mut store = store();
-    let lines = ["FUNCTION LOAD REPLACE #!lua\tname=evil\nreturn", "FUNCTION LOAD REPLACE damaged"];
+    let lines = ["FUNCTION LOAD REPLACE #!lua\tname=evil\nreturn", "RENAME {a}missing {a}b"];
     assert!(import(&mut store, &lines).is_err());
     let Some(crate::Audited::Change(event, _)) = store.state.audit.pop() else {
         panic!("no event")
     };
     assert_eq!((&*event.action, &*event.resource), ("function.load", "evil"));
+}
+
+#[test]
+fn restored_library_takes_no_function_name_of_another() {
+    let load = |library: &str, function: &str| {
+        let code = format!("redis.register_function('{function}',function()return'{library}'end)");
+        format!("FUNCTION LOAD REPLACE #!lua\tname={library}\n{code}")
+    };
+    let mut store = store();
+    assert!(import(&mut store, &[&load("a", "f"), &load("b", "f")]).is_err());
+    import(&mut store, &[&load("a", "f")]).unwrap();
+    let Err(KeysRefusal::Failed(why)) = import(&mut store, &[&load("b", "F")]) else {
+        panic!("the name is taken")
+    };
+    assert!(why.contains("'a'") && why.contains("'b'"), "{why}");
+    assert_eq!(ask(&mut store, "fcall f 0"), "$1\r\na");
+    import(&mut store, &[&load("a", "f"), &load("a", "g"), &load("b", "f")]).unwrap();
+    assert_eq!(ask(&mut store, "fcall f 0"), "$1\r\nb");
 }

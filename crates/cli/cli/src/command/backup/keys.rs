@@ -176,10 +176,25 @@ impl Changes<'_> {
         while let Some(changes) = self.next()? {
             target.add(changes).await?;
         }
+        // A library that is rejected must cost neither keys nor other libraries.
+        target.flush().await?;
+        let mut rejections = Vec::new();
         for library in self.rewriter.libraries.values() {
-            target.add_library(library).await?;
+            match target.add_library(library).await {
+                Err(failure) if failure.code() == "conflict" => {
+                    rejections.push(failure.why().to_owned());
+                }
+                result => result?,
+            }
         }
-        target.close().await
+        target.check_written().await?;
+        if rejections.is_empty() {
+            return Ok(());
+        }
+        let what = "the keys were restored, but not all function libraries";
+        let next = "free a taken name with FUNCTION DELETE on every primary, or make room, \
+                    and repeat the command with --replace";
+        Err(Failure::new(Exit::Conflict, "conflict", what, rejections.join("; "), next))
     }
 }
 

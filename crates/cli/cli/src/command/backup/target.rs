@@ -146,6 +146,7 @@ impl<'a> Target<'a> {
     /// Sends a function library to every shard. A shard that gets its first slots later receives it
     /// with them.
     pub(super) async fn add_library(&mut self, library: &Library) -> Result<(), Failure> {
+        assert!(self.waiting.is_empty(), "a library has a batch to itself");
         let mut commands = Vec::new();
         write_command(&mut commands, library.load_command().into_iter());
         let mut lacking: Vec<u16> = (0..keyspace::SLOTS as u16).collect();
@@ -155,7 +156,7 @@ impl<'a> Target<'a> {
                 commands: commands.clone(),
                 outcome: Outcome::Lasting,
             });
-            let store = self.flush_owner(slot).await?;
+            let store = self.flush_owner(slot).await.inspect_err(|_| self.waiting.clear())?;
             // The store may have just given slots to a new shard. Other nodes may not know that
             // yet.
             let (node, _) = &self.written[&store];
@@ -167,7 +168,7 @@ impl<'a> Target<'a> {
         Ok(())
     }
 
-    async fn flush(&mut self) -> Result<(), Failure> {
+    pub(super) async fn flush(&mut self) -> Result<(), Failure> {
         while let Some(slot) = self.waiting.first().map(|change| change.slot) {
             self.flush_owner(slot).await?;
         }
@@ -215,14 +216,8 @@ impl<'a> Target<'a> {
         Ok((store.to_owned(), client, result.history))
     }
 
-    /// Sends the last changes.
-    pub(super) async fn close(mut self) -> Result<(), Failure> {
-        self.flush().await?;
-        self.check_written().await
-    }
-
     /// Checks that no store can have lost a batch.
-    async fn check_written(&self) -> Result<(), Failure> {
+    pub(super) async fn check_written(&self) -> Result<(), Failure> {
         for (store, (client, history)) in &self.written {
             check_history(store, history, &send(client, store, self.id, &[]).await?.history)?;
         }

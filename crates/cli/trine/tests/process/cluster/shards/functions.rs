@@ -43,3 +43,24 @@ fn library_survives_restart_backup_and_failover() {
     target.kill(1);
     call_everywhere(&target);
 }
+
+#[test]
+fn taken_function_name_fails_only_the_restore_of_its_library() {
+    let mut cluster = Cluster::on_loopback(1).with_cache("--cache-stores 1").started();
+    await_sync(&mut cluster);
+    let other = LOAD.replace("name=l", "name=m").replace("'f'", "'g'");
+    for line in ["set a 1", LOAD, &other] {
+        ask(&cluster, line);
+    }
+    json(&cluster, 0, "backup create backup");
+    for line in ["del a", "function flush", &LOAD.replace("name=l", "name=renamed")] {
+        ask(&cluster, line);
+    }
+
+    let restore = format!("backup restore-keys backup --server {}", cluster.api(0));
+    let outcome = cluster.home.run(&restore);
+    assert_ne!(outcome.0, 0);
+    assert!(format!("{outcome:?}").contains("renamed"), "{outcome:?}");
+    let replies = ["exists a", "fcall f 0", "fcall g 0"].map(|line| ask(&cluster, line));
+    assert_eq!(replies, [":1", ":7", ":7"]);
+}

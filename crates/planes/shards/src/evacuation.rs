@@ -37,12 +37,12 @@ impl Shards {
         if self.report_of(primary.number)?.room != DiskRoom::Exhausted {
             return None;
         }
-        shard.in_sync.iter().copied().find(|store| {
+        self.view.largest(shard.in_sync.iter().copied().filter(|store| {
             let peer = self.peers.get(&store.node);
             peer.is_some_and(|it| !it.announcement.short_of_room.contains(store.number))
                 && self.view.is_fit(*store)
                 && !self.map.goals.draining.contains(&store.node)
-        })
+        }))
     }
 
     pub(crate) fn evacuate(&mut self) {
@@ -55,8 +55,8 @@ impl Shards {
         *next_attempt = self.now.instant.after(ATTEMPT_INTERVAL);
         let map = self.map.clone();
         for (id, shard) in &map.shards {
-            let mut replicas = shard.in_sync.iter().copied();
-            if let Some(to) = replicas.find(|it| self.evacuation.targets.contains(&it.node)) {
+            let is_target = |it: &StoreName| self.evacuation.targets.contains(&it.node);
+            if let Some(to) = self.view.largest(shard.in_sync.iter().copied().filter(is_target)) {
                 self.hand_over(*id, shard.epoch, Some(to));
             }
         }

@@ -192,8 +192,8 @@ impl Leadership {
     ) -> Option<Primary> {
         let handover = self.handover.as_ref()?;
         let last = last?;
-        let mut complete = complete_replicas(shard, last).filter(|store| view.is_fit(*store));
-        let store = complete.find(|store| handover.to.is_none_or(|to| to == *store))?;
+        let complete = complete_replicas(shard, last).filter(|store| view.is_fit(*store));
+        let store = view.largest(complete.filter(|it| handover.to.is_none_or(|to| to == *it)))?;
         let run = last.replicas[&store].run;
         let position = last.key_state.position();
         Some(Primary { store, run, position, cause: Cause::Handover, unix_ms: now.unix_ms })

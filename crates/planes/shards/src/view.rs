@@ -5,6 +5,7 @@ use crate::{
 };
 use base::NodeId;
 use std::{
+    cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
@@ -101,6 +102,12 @@ impl View {
     #[must_use]
     pub fn is_fit(&self, store: StoreName) -> bool {
         self.is_available(store) && !self.nodes[&store.node].unfit.contains(store.number)
+    }
+
+    /// The first of the stores with the most memory.
+    pub(crate) fn largest(&self, stores: impl Iterator<Item = StoreName>) -> Option<StoreName> {
+        stores
+            .min_by_key(|store| Reverse(self.nodes.get(&store.node).map(|it| it.stores.memory_mib)))
     }
 
     /// Whether a shard has a replica to which its primary could hand over.

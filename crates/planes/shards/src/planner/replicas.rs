@@ -4,6 +4,7 @@
 use super::{Action, Cluster, Reason, Step};
 use crate::{Acks, Shard, ShardId, StoreName, placement::Spares};
 use base::Duration;
+use std::cmp::Reverse;
 
 /// A shard that rejects writes for lack of a replica gets a spare after this time. A restart
 /// usually takes less.
@@ -34,7 +35,7 @@ impl Cluster<'_> {
         let synced: Vec<_> =
             self.working(shard).filter(|store| shard.in_sync.contains(store)).collect();
         if self.is_draining(primary) && !is_retiring {
-            let to = *synced.iter().find(|store| self.is_up_for(**store, Duration::ZERO))?;
+            let to = self.successor(shard)?;
             let action = Action::HandOver { shard: id, to };
             return Some(Step { action, reason: Reason::Draining(primary) });
         }
@@ -57,6 +58,17 @@ impl Cluster<'_> {
         let surplus = self.surplus(shard, &shard.stores, spares)?;
         (synced.len() >= replicas && working > replicas + 1 && !is_syncing)
             .then(|| step(without(surplus), Reason::TooManyReplicas))
+    }
+
+    /// The largest replica that is in sync. If that is too small, one that holds the keys gets its
+    /// time to catch up.
+    fn successor(&self, shard: &Shard) -> Option<StoreName> {
+        let rank = |store: &StoreName| {
+            let fits = self.has_memory_for(store.node, shard);
+            Reverse((fits, shard.in_sync.contains(store), self.store_memory(store.node)))
+        };
+        let running = self.working(shard).filter(|store| self.is_up_for(*store, Duration::ZERO));
+        running.min_by_key(rank).filter(|store| shard.in_sync.contains(store))
     }
 
     /// A spare that is too small is the last resort: without a replica, all keys are at risk.
@@ -90,8 +102,8 @@ impl Cluster<'_> {
     }
 
     /// The replica that a shard with these stores can best do without: one that is not in sync, or
-    /// that an incomplete shard can use, or that shares its zone, or whose node has no spare; or
-    /// else the oldest. A new store counts as in sync.
+    /// that an incomplete shard can use, or that is too small, or that shares its zone, or whose
+    /// node has no spare; or else the oldest. A new store counts as in sync.
     pub(super) fn surplus(
         &self,
         shard: &Shard,
@@ -104,7 +116,8 @@ impl Cluster<'_> {
             let in_zone =
                 stores.iter().filter(|it| spares.zone(it.node) == spares.zone(store.node));
             let is_useless = taken.iter().any(|other| other.node == store.node);
-            (is_synced, is_useless, in_zone.count() == 1, spares.has_on(store.node))
+            let fits = self.has_memory_for(store.node, shard);
+            (is_synced, is_useless, fits, in_zone.count() == 1, spares.has_on(store.node))
         };
         stores.iter().copied().filter(|store| !shard.is_primary(*store)).min_by_key(rank)
     }

@@ -297,6 +297,33 @@ fn replacement_prefers_a_spare_that_holds_the_keys() {
 }
 
 #[test]
+fn drain_hands_over_to_a_store_that_holds_the_keys() {
+    // The large store is a replica already, or a spare that has yet to get in sync.
+    for replicas in [2, 1] {
+        let mut cluster = Cluster { slot_bytes: 50_000, ..Cluster::default() };
+        cluster.add("main", &vec![(0, 1); 3], replicas);
+        cluster.settle();
+        set_memory(&mut cluster, 2, 512);
+        drain(&mut cluster, NodeId(1));
+        cluster.settle();
+        assert_eq!(cluster.map.shards[&0].primary.unwrap().store.node, NodeId(3));
+    }
+}
+
+#[test]
+fn surplus_replica_is_the_one_that_is_too_small() {
+    let mut cluster = Cluster { slot_bytes: 50_000, ..Cluster::default() };
+    cluster.add("main", &vec![(0, 1); 3], 2);
+    cluster.settle();
+    set_memory(&mut cluster, 3, 512);
+    for node in cluster.nodes.values_mut() {
+        node.policy.replicas = 1;
+    }
+    cluster.settle();
+    assert_eq!(cluster.groups("main")[0][1].node, NodeId(2));
+}
+
+#[test]
 fn full_cache_grows_only_onto_a_node_of_similar_size() {
     let mut cluster = filled(3, 2, 196_000);
     cluster.add("main", &vec![(0, 2)], 1);

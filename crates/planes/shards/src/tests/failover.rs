@@ -325,6 +325,19 @@ fn stopping_node_hands_over_within_a_second() {
 }
 
 #[test]
+fn stopping_node_hands_over_to_its_largest_replica() {
+    let mut world = World::with_one_shard(3, 3, Acks::Primary);
+    world.crash(N2, 0);
+    world.node(N2).settings.stores.as_mut().unwrap().memory_mib = 512;
+    world.start(N2);
+    world.run(secs(10));
+    world.settle();
+    world.step(N1, Input::Leave);
+    world.run(secs(1));
+    assert_eq!(world.primary(), (N3, Cause::Handover));
+}
+
+#[test]
 fn planner_undoes_a_requested_handover_only_later() {
     let mut world = World::new(0, &[2, 2, 2], crate::Policy::default(), 0);
     world.run(secs(40));

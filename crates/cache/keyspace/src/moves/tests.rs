@@ -75,7 +75,7 @@ fn snapshot_and_effects_recreate_the_slot() {
 }
 
 #[test]
-fn moved_string_reserves_at_most_an_eighth_more() {
+fn moved_string_takes_no_more_memory() {
     for len in [600_000, 1 << 20, 3_000_000] {
         let mut source = keyspace();
         let mut target = keyspace();
@@ -83,8 +83,14 @@ fn moved_string_reserves_at_most_an_eighth_more() {
         for part in source.begin_export(&tagged()) {
             apply(&mut target, &part);
         }
-        let [before, after] = [source, target].map(|it| it.slot_bytes(slots::slot(b"a")));
-        assert!(after <= before + before / 8, "{before} B have become {after} B");
+        let mut log = Vec::new();
+        target.serve_waiting();
+        target.take_log(&mut log);
+        let mut replica = keyspace();
+        apply(&mut replica, &log);
+        let [before, after @ ..] =
+            [source, target, replica].map(|it| it.slot_bytes(slots::slot(b"a")));
+        assert_eq!(after, [before; 2]);
     }
 }
 

@@ -152,6 +152,10 @@ fn write_text(key: &[u8], text: &[u8], cursor: &mut ReadCursor, log: &mut Vec<u8
     let end = text.len().min(start + PART_BYTES);
     let name: &[u8] = if start == 0 { b"SET" } else { b"APPEND" };
     write_command(log, [name, key, &text[start..end]].into_iter());
+    if start > 0 && end == text.len() {
+        // Releases the room that the receiver has reserved for further parts.
+        write_command(log, [name, key, b""].into_iter());
+    }
     cursor.position = end as u64;
     end < text.len()
 }

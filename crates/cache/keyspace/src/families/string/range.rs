@@ -29,7 +29,7 @@ pub fn setrange(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 /// Overwrites a part of a string. A string that is too short is extended with zeros. Returns the
-/// new length.
+/// new length. An empty part releases the room for growth: it ends the copy of a long string.
 fn write_at(
     call: &mut Call<'_, '_>,
     key: &[u8],
@@ -40,6 +40,9 @@ fn write_at(
     call.keyspace.edit_string(call.at, key, |bytes| {
         extend(bytes, end);
         bytes[start..end].copy_from_slice(part);
+        if part.is_empty() {
+            bytes.shrink_to_fit();
+        }
         bytes.len()
     })
 }

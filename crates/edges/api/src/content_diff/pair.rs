@@ -109,7 +109,7 @@ impl<'a> Pair<'a> {
 }
 
 /// The own keys of both versions. A mark holds in all documents, because a later document overrides
-/// an earlier one.
+/// an earlier one, and for all numbered items of a list, because their numbers can shift.
 pub(crate) struct Marks(BTreeSet<String>);
 
 impl Marks {
@@ -121,5 +121,12 @@ impl Marks {
 /// Spring binds `pool-size`, `pool_size` and `poolSize` to the same property.
 fn relaxed(key: &str) -> String {
     let key = key.split_once(" (overridden").map_or(key, |(name, _)| name);
-    without_document(key).replace(['-', '_'], "").to_ascii_lowercase()
+    let parts = without_document(key).split_inclusive('[').map(without_index);
+    parts.collect::<String>().replace(['-', '_'], "").to_ascii_lowercase()
+}
+
+/// Turns `0].url` into `].url`.
+fn without_index(part: &str) -> &str {
+    let rest = part.trim_start_matches(|it: char| it.is_ascii_digit());
+    if rest.starts_with(']') { rest } else { part }
 }

@@ -84,6 +84,14 @@ fn own_key_is_not_overridden_from_another_document() {
 }
 
 #[test]
+fn mark_covers_a_list_item_that_has_shifted() {
+    let text = |stage: &str| format!("db:\n- url: inserted\n- url: {stage}\n");
+    let mut team = environments(&text("dev"), &text("prod"));
+    team.ok(ADMIN, r#"PUT /v1/configs/shop.yaml/own-keys?bypass=why {"own_keys":["db[0].url"]}"#);
+    assert_eq!(team.ok("ann", &choosing(SHOP, &[]))["changes"], json!([]));
+}
+
+#[test]
 fn mark_covers_the_overridden_values_of_its_key() {
     let mut team = environments("url: a\n---\nurl: dev\n", "url: b\n---\nurl: prod\n");
     team.ok(ADMIN, r#"PUT /v1/configs/shop.yaml/own-keys?bypass=why {"own_keys":["url"]}"#);

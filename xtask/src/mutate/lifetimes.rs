@@ -37,7 +37,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "naming-replaced-fallbacks-come-back",
         edits: &[Edit {
             file: "crates/planes/naming/src/preservation/lost.rs",
-            text: "since.max(loss.at).after(reconnect_time(is_slow))",
+            text: "since.after(reconnect_time(is_slow))",
             replacement: "since.after(100 * reconnect_time(is_slow))",
         }],
         test: Naming("lifetimes", "live_instance_ends_the_fallbacks_after_15_s"),

@@ -81,9 +81,9 @@ impl LostRecords {
         }
         let storm_until = self.returns.keeps_until(loss.at);
         let mut listing = decide(context, Case::Lost { loss, is_slow, storm_until })?;
-        let live_since =
-            self.service(&key.service).live_since().filter(|_| listing.scope == Scope::Fallback);
-        let replaced_at = live_since.map(|since| since.max(loss.at).after(reconnect_time(is_slow)));
+        let live_since = self.service(&key.service).live_since_loss(loss);
+        let live_since = live_since.filter(|_| listing.scope == Scope::Fallback);
+        let replaced_at = live_since.map(|since| since.after(reconnect_time(is_slow)));
         loss.is_replaced |= replaced_at.is_some_and(|at| at <= now);
         if loss.is_replaced {
             // Its client may still return, and must then find its override.

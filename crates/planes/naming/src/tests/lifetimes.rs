@@ -93,6 +93,21 @@ fn live_instance_ends_the_fallbacks_after_15_s() {
     }
 }
 
+/// All clients fall silent together, just before the next heartbeats are due.
+#[test]
+fn connection_that_times_out_late_ends_no_fallback() {
+    for (seconds, expected) in [(35, "1 2 3 4"), (46, "4")] {
+        let mut node = Conversation::new();
+        run(&mut node, "open c4; register c4 web 10.0.0.4:80");
+        for n in 1..=3 {
+            run(&mut node, &format!("register http web 10.0.0.{n}:80"));
+            run(&mut node, &format!("beat http web 10.0.0.{n}:80"));
+        }
+        run(&mut node, &format!("+{seconds}s; close c4; +10ms"));
+        assert_lists(&node, "web", expected);
+    }
+}
+
 #[test]
 fn other_namespace_ends_a_fallback_but_no_hold() {
     let mut node = after_mass_loss();

@@ -1,8 +1,11 @@
 //! Rule 4: the other instances of a service decide whether its fallbacks are listed.
 
 use super::LostRecord;
-use crate::preservation::listing::{Doubt, Listing, Scope};
-use base::Instant;
+use crate::preservation::listing::{Cause, Doubt, Listing, Loss, Scope};
+use base::{Duration, Instant};
+
+/// In a mass loss, an HTTP instance is lost this long before its usual timeout.
+const EARLY_LOSS_TIME: Duration = Duration::from_secs(15);
 
 /// The best instance of a service that takes traffic and is no fallback.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -86,6 +89,14 @@ impl LostService {
 
     pub(crate) fn live_since(&self) -> Option<Instant> {
         if let Others::Live { since } = self.others { Some(since) } else { None }
+    }
+
+    /// The time from which a live instance counts against a fallback. After an early loss, it may
+    /// be cut off as well, with a connection that has yet to time out.
+    pub(super) fn live_since_loss(&self, loss: Loss) -> Option<Instant> {
+        let is_early = loss.cause == Cause::NoBeats && loss.mass_loss_until.is_some();
+        let delay = if is_early && !self.has_returned { EARLY_LOSS_TIME } else { Duration::ZERO };
+        Some(self.live_since()?.max(loss.at.after(delay)))
     }
 
     pub(super) fn listed_of_mass_loss(&self) -> usize {

@@ -266,7 +266,7 @@ impl Naming {
         if !self.is_restoring() {
             self.ephemeral.clock().raise(high_water);
             self.health_checks.clock().raise(high_water);
-            self.warm_start.begin_restore(&mut self.context, pieces);
+            self.warm_start.begin_restore(&mut self.context, pieces, high_water);
             self.warm_start.restore_piece(&mut self.context, &mut self.views, &mut self.ephemeral);
         }
     }

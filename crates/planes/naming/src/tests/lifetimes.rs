@@ -153,6 +153,24 @@ fn old_snapshot_yields_only_fallbacks() {
     }
 }
 
+/// Like the snapshots of 0.2.0, it has only the time of the last change.
+#[test]
+fn old_snapshot_without_annex_yields_only_fallbacks() {
+    for (age_s, beside_live) in [(400, "1 2"), (600, "2"), (4000, "2")] {
+        let mut net = Net::new(1, &Settings::default());
+        net.connect(shop(), 1);
+        net.wait(Duration::from_secs(age_s));
+        let mut pieces = net.snapshots[0].clone();
+        pieces.retain(|piece| piece.starts_with(b"TRH"));
+        net.restart(0, &Settings::default());
+        net.step(0, Input::WarmStart(pieces));
+        net.wait(Duration::from_secs(1));
+        assert_eq!(net.shown(0), ["1"], "wrong list after {age_s} s");
+        net.connect(shop(), 2);
+        assert_eq!(net.shown(0).join(" "), beside_live, "wrong list after {age_s} s");
+    }
+}
+
 fn register_in(net: &mut Net, index: usize, name: &str) {
     let id = connection(index, 1);
     net.step(index, Input::Opened(id));

@@ -13,7 +13,7 @@ use crate::{
     service_ref::ServiceRef,
     view::Views,
 };
-use base::Duration;
+use base::{Duration, HybridTime};
 use distro::{Input, Record};
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -66,6 +66,14 @@ fn newest_sections(pieces: &[Vec<u8>]) -> BTreeMap<ServiceKey, Vec<Section>> {
     services
 }
 
+/// 0.2.0 usually records no time but that of its hybrid clock. In a cluster, it refreshes that
+/// twelve times per silence limit. A quiet single node never does, so no age rules out fallbacks.
+fn estimate_stop_ms(context: &Context, high_water: HybridTime) -> u64 {
+    let limit_ms = context.settings.silence_limit.as_millis() as u64;
+    let earliest_ms = context.time.now().unix_ms.saturating_sub(limit_ms);
+    earliest_ms.max(high_water.unix_ms() + limit_ms / 12)
+}
+
 impl WarmStart {
     /// Whether a snapshot is still being restored. Until then services may look smaller than they
     /// are.
@@ -73,15 +81,22 @@ impl WarmStart {
         self.restore.is_some()
     }
 
-    pub(crate) fn begin_restore(&mut self, context: &mut Context, mut pieces: Vec<Vec<u8>>) {
+    pub(crate) fn begin_restore(
+        &mut self,
+        context: &mut Context,
+        mut pieces: Vec<Vec<u8>>,
+        high_water: HybridTime,
+    ) {
         if pieces.last().is_some_and(|piece| needs_annex(piece)) {
             pieces.pop();
         }
         let now = context.time.now();
         let stored = match pieces.last().and_then(|piece| open_annex(piece)) {
             Some((stored, _)) => stored,
-            // 0.2.0 does not record the time. It has usually just stopped, for the upgrade.
-            None => StoredSilences { at_ms: now.unix_ms, ..StoredSilences::default() },
+            None => StoredSilences {
+                at_ms: estimate_stop_ms(context, high_water),
+                ..StoredSilences::default()
+            },
         };
         let elapsed = Duration::from_millis(now.unix_ms.saturating_sub(stored.at_ms));
         context.silences.restore(now.instant, &stored.silences, elapsed);

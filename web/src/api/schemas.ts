@@ -1697,7 +1697,7 @@ export interface components {
         };
         Warning: {
             command: string;
-            kind: string;
+            kind: components["schemas"]["WarningKind"];
             nodes?: string[];
             service?: components["schemas"]["ServiceName"];
             text: string;
@@ -1705,6 +1705,7 @@ export interface components {
                 [key: string]: string;
             };
         };
+        WarningKind: "cache-anonymous" | "cache-disk-failing" | "cache-down" | "cache-loading" | "cache-on-one-node" | "cache-settings-differ" | "cache-silent" | "certificate-expired" | "certificate-expiring" | "clients-lost" | "clock-wrong" | "configs-unencrypted" | "configs-unknown" | "data-loss" | "disk-filling" | "disk-full" | "hot-slot" | "import-remains" | "instances-unreachable" | "join-ignored" | "join-missing" | "key-refused" | "lease-missing" | "limit-filling" | "link-down" | "member-expected" | "move-postponed" | "no-answer" | "no-failover" | "no-leader" | "node-down" | "node-isolated" | "node-lagging" | "node-starting" | "other-cluster" | "other-engine" | "owner-down" | "peer-certificate-expired" | "primaries-on-one-node" | "registry-differs" | "replica-link-down" | "replica-missing" | "replicas-lacking" | "self-preservation" | "service-disabled" | "service-unhealthy" | "shard-down" | "shard-in-one-zone" | "shard-read-only" | "slots-unassigned" | "spare-stores" | "store-damaged" | "store-down" | "too-few-nodes" | "two-voters" | "upgrade-pending" | "voters-in-one-zone" | "webhook-dropped" | "webhook-failing" | "webhook-inactive" | string;
         Warnings: {
             items: components["schemas"]["Warning"][];
             silent: string[];
@@ -1934,6 +1935,7 @@ export type UserInstance = components['schemas']['UserInstance'];
 export type UserList = components['schemas']['UserList'];
 export type Verification = components['schemas']['Verification'];
 export type Warning = components['schemas']['Warning'];
+export type WarningKind = components['schemas']['WarningKind'];
 export type Warnings = components['schemas']['Warnings'];
 export type Webhook = components['schemas']['Webhook'];
 export type Webhooks = components['schemas']['Webhooks'];

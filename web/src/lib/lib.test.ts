@@ -91,9 +91,8 @@ test('span uses the largest unit', () => {
 const warning = (kind: string) => ({ kind, text: '', command: '' })
 
 test('every warning of the server has a text in both languages', () => {
-  const { description } = JSON.parse(readFileSync('../crates/edges/api/openapi.json', 'utf8')).components.schemas
-    .Warning.properties.kind
-  const kinds = [...description.matchAll(/`(\w+(?:-\w+)+)`/g)].map(([, kind]) => kind)
+  const { schemas } = JSON.parse(readFileSync('../crates/edges/api/openapi.json', 'utf8')).components
+  const kinds: string[] = schemas.WarningKind.anyOf.flatMap((kind: { const?: string }) => kind.const ?? [])
   expect(kinds.length).toBeGreaterThan(20)
   expect(kinds.filter((kind) => !warningText(warning(kind)))).toEqual([])
 })

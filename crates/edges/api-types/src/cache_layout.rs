@@ -5,7 +5,7 @@
 //! the primaries remains to elect these replicas.
 
 use super::{
-    CacheStore, StoreHealth, StoreRole, Warning,
+    CacheStore, StoreHealth, StoreRole, Warning, WarningKind as Kind,
     cache_warnings::{INFO, names},
 };
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ impl Warning {
                 machine(store)
             );
             let command = "trine server --cache-cluster auto";
-            return vec![Self::of_stores("cache-on-one-node", &[store], text, command)];
+            return vec![Self::of_stores(Kind::CacheOnOneNode, &[store], text, command)];
         }
         let layout = Layout::of(stores);
         let crowded = layout.primaries.values().filter_map(|own| layout.check_majority(own));
@@ -95,7 +95,7 @@ impl<'a> Layout<'a> {
             "the loss of {place} takes the whole cache down, because it has {count} of {voters} primaries ({}): {repair}",
             names(own)
         );
-        let warning = Warning::of_stores("primaries-on-one-node", own, text, &command);
+        let warning = Warning::of_stores(Kind::PrimariesOnOneNode, own, text, &command);
         Some(warning.with("primaries", count).with("of", voters))
     }
 
@@ -133,7 +133,7 @@ impl<'a> Layout<'a> {
             primary.slots_len(),
             primary.name
         );
-        let warning = Warning::of_stores("replica-missing", &[primary], text, &command);
+        let warning = Warning::of_stores(Kind::ReplicaMissing, &[primary], text, &command);
         Some(warning.with("slots", primary.slots_len()))
     }
 

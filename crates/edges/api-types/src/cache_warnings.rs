@@ -1,6 +1,6 @@
 //! Conditions of the cache that need the attention of an operator.
 
-use super::{CacheStatus, CacheStore, StoreHealth, StoreNumbers, Warning};
+use super::{CacheStatus, CacheStore, StoreHealth, StoreNumbers, Warning, WarningKind as Kind};
 use edge::CacheDisk;
 
 /// Number of hash slots.
@@ -11,7 +11,7 @@ impl Warning {
     /// Warning about a cache none of whose stores answers. `nodes` run the stores.
     pub fn cache_silent(nodes: Vec<String>) -> Self {
         let text = format!("the cache on {} does not answer", nodes.join(", "));
-        Self::new("cache-silent", nodes, text, INFO)
+        Self::new(Kind::CacheSilent, nodes, text, INFO)
     }
 
     /// Warnings about the current state of the cache.
@@ -20,7 +20,7 @@ impl Warning {
         let unassigned = SLOTS.saturating_sub(stores.iter().map(CacheStore::slots_len).sum());
         if unassigned > 0 {
             let text = format!("the cache has no owner for {unassigned} of its {SLOTS} slots");
-            let warning = Self::new("slots-unassigned", Vec::new(), text, "trine cache slots");
+            let warning = Self::new(Kind::SlotsUnassigned, Vec::new(), text, "trine cache slots");
             found.push(warning.with("slots", unassigned));
         }
         found.extend(stores.iter().filter_map(Self::of_silent_store));
@@ -30,15 +30,15 @@ impl Warning {
         let down: Vec<&CacheStore> = matching(|numbers| numbers.cluster_down).collect();
         if !down.is_empty() {
             let text = format!("clients of the cache receive CLUSTERDOWN from {}", names(&down));
-            found.push(Self::of_stores("cache-down", &down, text, "trine cache slots"));
+            found.push(Self::of_stores(Kind::CacheDown, &down, text, "trine cache slots"));
         }
         for store in matching(|numbers| numbers.lease_ms == Some(0) && !numbers.cluster_down) {
             let text = format!("store {} has no lease, and refuses writes", store.name);
-            found.push(Self::of_stores("lease-missing", &[store], text, "trine cache slots"));
+            found.push(Self::of_stores(Kind::LeaseMissing, &[store], text, "trine cache slots"));
         }
         for store in matching(|numbers| numbers.link_up == Some(false)) {
             let text = format!("replica {} receives no changes from its primary", store.name);
-            found.push(Self::of_stores("replica-link-down", &[store], text, INFO));
+            found.push(Self::of_stores(Kind::ReplicaLinkDown, &[store], text, INFO));
         }
         let percents = stores.iter().filter_map(|store| store.numbers.as_ref()?.full_percent);
         found.extend(Self::of_limit(&edge::CacheStatus::limit_usage(percents)));
@@ -51,20 +51,20 @@ impl Warning {
         for (state, kind, text) in [
             (
                 CacheDisk::Failing,
-                "cache-disk-failing",
+                Kind::CacheDiskFailing,
                 "cannot write to its disk, and refuses writes",
             ),
             (
                 CacheDisk::Full,
-                "cache-disk-failing",
+                Kind::CacheDiskFailing,
                 "has used up its disk space, and refuses writes that add data: delete keys, or enlarge the disk",
             ),
-            (CacheDisk::Loading, "cache-loading", "still loads its keys, and refuses commands"),
+            (CacheDisk::Loading, Kind::CacheLoading, "still loads its keys, and refuses commands"),
         ] {
             let has_it = |it: &StoreNumbers| it.disk_problem.as_deref() == Some(state.name());
             for store in stores.iter().filter(|it| it.numbers.as_ref().is_some_and(has_it)) {
                 let text = format!("store {} {text}", store.name);
-                found.push(Self::of_stores(kind, &[store], text, INFO));
+                found.push(Self::of_stores(kind.clone(), &[store], text, INFO));
             }
         }
         found
@@ -81,18 +81,18 @@ impl Warning {
         };
         let text = format!("store {} {state}", store.name);
         let Some([first, _]) = store.slots.first() else {
-            return Some(Self::of_stores("store-down", &[store], text, INFO));
+            return Some(Self::of_stores(Kind::StoreDown, &[store], text, INFO));
         };
         let text = format!("{text}, and still owns {} of the slots", store.slots_len());
         let command = format!("trine explain slot {first}");
         Some(
-            Self::of_stores("owner-down", &[store], text, &command)
+            Self::of_stores(Kind::OwnerDown, &[store], text, &command)
                 .with("slots", store.slots_len()),
         )
     }
 
     pub(super) fn of_stores(
-        kind: &str,
+        kind: Kind,
         stores: &[&CacheStore],
         text: String,
         command: &str,

@@ -50,6 +50,7 @@ mod slot_cause;
 mod status;
 mod subscribers;
 mod verify;
+mod warning_kind;
 mod warnings;
 mod webhooks;
 
@@ -142,6 +143,7 @@ pub use subscribers::{
     Settling, Subscriber, Subscribers,
 };
 pub use verify::{Repair, ServiceCursor, ServiceDifference, Verification};
+pub use warning_kind::WarningKind;
 pub use warnings::{ServiceName, Warning, Warnings};
 pub use webhooks::{Webhook, Webhooks};
 

@@ -1,7 +1,7 @@
 //! Conditions of the cache in the mode `auto` that need the attention of an operator.
 
 use super::{
-    ShardState, Warning,
+    ShardState, Warning, WarningKind as Kind,
     cache_shards::{acks_name, balance_name, consistency_name, is_up, sorted, spares, store_name},
 };
 use base::NodeId;
@@ -56,7 +56,10 @@ impl Warning {
     pub fn of_step(step: &Step, names: &membership::Names) -> Option<Self> {
         let Action::Postpone(shard) = step.action else { return None };
         let text = format!("the planner must {}", step.describe(|node| names.of(node)));
-        Some(Self::new("move-postponed", Vec::new(), text, "trine cache plan").with("shard", shard))
+        Some(
+            Self::new(Kind::MovePostponed, Vec::new(), text, "trine cache plan")
+                .with("shard", shard),
+        )
     }
 }
 
@@ -76,7 +79,7 @@ impl Layout<'_> {
         sorted(stores.iter().map(|store| store_name(&self.cluster.names, *store))).join(", ")
     }
 
-    fn of_stores(&self, kind: &str, stores: &[StoreName], text: String, command: &str) -> Warning {
+    fn of_stores(&self, kind: Kind, stores: &[StoreName], text: String, command: &str) -> Warning {
         let nodes = self.node_names(stores.iter().map(|store| &store.node));
         Warning::new(kind, nodes, text, command).with("stores", self.store_names(stores))
     }
@@ -99,7 +102,7 @@ impl Layout<'_> {
         };
         let text = format!("shard {shard} may have lost acknowledged writes at {time}. {detail}");
         let command = format!("trine cache acknowledge-loss {shard}");
-        Warning::new("data-loss", Vec::new(), text, &command)
+        Warning::new(Kind::DataLoss, Vec::new(), text, &command)
             .with("shard", shard)
             .with("time", time)
     }
@@ -110,7 +113,7 @@ impl Layout<'_> {
             "store {} has not started, and leaves its files as they are: {reason}",
             self.store_names(&store)
         );
-        self.of_stores("store-damaged", &store, text, &format!("trine cache restart {number}"))
+        self.of_stores(Kind::StoreDamaged, &store, text, &format!("trine cache restart {number}"))
             .with("reason", reason)
     }
 
@@ -169,7 +172,7 @@ impl Layout<'_> {
             None => (format!("elects one among {names}"), SHARDS.to_owned()),
         };
         let text = format!("shard {id} has no primary, and {detail}");
-        Some(self.of_stores("shard-down", stores, text, &command).with("shard", id))
+        Some(self.of_stores(Kind::ShardDown, stores, text, &command).with("shard", id))
     }
 
     /// Warns about a primary that is down while too few voters are up to report it. Its shard never
@@ -190,7 +193,7 @@ impl Layout<'_> {
             self.store_names(&primary),
             voters.len()
         );
-        let warning = self.of_stores("shard-down", &primary, text, MEMBERS);
+        let warning = self.of_stores(Kind::ShardDown, &primary, text, MEMBERS);
         (2 * up <= voters.len()).then(|| warning.with("shard", id))
     }
 
@@ -207,12 +210,12 @@ impl Layout<'_> {
         let (count, wanted) = (synced.len(), usize::from(policy.replicas));
         let (kind, text) = if policy.acks == Acks::Durable && count == 0 {
             let text = "rejects reads and writes, because the cache is linearizable, and no replica is in sync";
-            ("shard-read-only", text.to_owned())
+            (Kind::ShardReadOnly, text.to_owned())
         } else if policy.acks == Acks::Replica && count == 0 {
             let text = "refuses writes, because `acks` is `replica`, and no replica is in sync";
-            ("shard-read-only", text.to_owned())
+            (Kind::ShardReadOnly, text.to_owned())
         } else if count < wanted && count + 1 < self.nodes_of(&shard.cache).len() {
-            ("replicas-lacking", format!("has {count} of {wanted} replicas in sync"))
+            (Kind::ReplicasLacking, format!("has {count} of {wanted} replicas in sync"))
         } else {
             return None;
         };
@@ -235,7 +238,7 @@ impl Layout<'_> {
              cache them in the clients, or spread them over several slots"
         );
         let mut warning =
-            self.of_stores("hot-slot", &[shard.primary?.store], text, "trine cache hot");
+            self.of_stores(Kind::HotSlot, &[shard.primary?.store], text, "trine cache hot");
         warning.values.extend(key.map(|key| ("key".to_owned(), key)));
         Some(warning.with("shard", id).with("slot", slot))
     }
@@ -259,7 +262,7 @@ impl Layout<'_> {
              A spare in another zone replaces a replica {remedy}",
             self.store_names(&shard.stores)
         );
-        let warning = self.of_stores("shard-in-one-zone", &shard.stores, text, command);
+        let warning = self.of_stores(Kind::ShardInOneZone, &shard.stores, text, command);
         Some(warning.with("shard", id).with("zone", zone))
     }
 
@@ -269,7 +272,7 @@ impl Layout<'_> {
             "the cache {cache} needs {needed} nodes for its replicas, but has {}: add nodes, or lower `--cache-replicas`",
             nodes.len()
         );
-        let warning = Warning::new("too-few-nodes", self.node_names(&nodes), text, ADD_NODE);
+        let warning = Warning::new(Kind::TooFewNodes, self.node_names(&nodes), text, ADD_NODE);
         (nodes.len() < needed).then(|| warning.with("cache", cache).with("of", needed))
     }
 
@@ -291,7 +294,7 @@ impl Layout<'_> {
             humantime::format_duration(policy.replace_after),
             balance_name(policy.balance),
         );
-        let warning = Warning::new("cache-settings-differ", nodes, text, SHARDS);
+        let warning = Warning::new(Kind::CacheSettingsDiffer, nodes, text, SHARDS);
         (!warning.nodes.is_empty()).then(|| warning.with("cache", cache))
     }
 
@@ -314,7 +317,7 @@ impl Layout<'_> {
              add the stores that a further shard needs",
             self.store_names(&idle)
         );
-        (!idle.is_empty()).then(|| self.of_stores("spare-stores", &idle, text, SHARDS))
+        (!idle.is_empty()).then(|| self.of_stores(Kind::SpareStores, &idle, text, SHARDS))
     }
 
     /// A failover needs more than half of the voters.
@@ -324,7 +327,7 @@ impl Layout<'_> {
             let text = format!(
                 "the cache has no automatic failover, because that needs {VOTERS_MIN} voters, and the cluster has {all}: add nodes"
             );
-            return vec![Warning::new("no-failover", self.node_names(voters), text, ADD_NODE)];
+            return vec![Warning::new(Kind::NoFailover, self.node_names(voters), text, ADD_NODE)];
         }
         let mut zones: BTreeMap<&str, Vec<NodeId>> = BTreeMap::new();
         for (zone, voter) in voters.iter().filter_map(|voter| Some((self.zone(*voter)?, *voter))) {
@@ -336,7 +339,7 @@ impl Layout<'_> {
                  add nodes in other zones",
                 own.len()
             );
-            Warning::new("voters-in-one-zone", self.node_names(&own), text, ADD_NODE)
+            Warning::new(Kind::VotersInOneZone, self.node_names(&own), text, ADD_NODE)
                 .with("zone", zone)
         };
         zones.into_iter().filter(|(_, own)| 2 * own.len() >= all).map(warn).collect()

@@ -1,5 +1,6 @@
 //! Conditions that need the attention of an operator.
 
+use crate::WarningKind as Kind;
 use base::LimitUsage;
 use edge::HealthState;
 use membership::{Address, Role, State, Stranger};
@@ -30,22 +31,9 @@ pub struct Warnings {
 /// Condition that needs the attention of an operator.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct Warning {
-    /// Kind of the warning: `no-leader`, `node-isolated`, `node-starting`, `node-lagging`,
-    /// `node-down`, `self-preservation`, `clients-lost`, `link-down`, `other-cluster`,
-    /// `key-refused`, `member-expected`, `other-engine`, `join-ignored`, `join-missing`,
-    /// `import-remains`, `registry-differs`, `disk-full`, `disk-filling`, `limit-filling`,
-    /// `two-voters`, `store-damaged`, `clock-wrong`, `certificate-expiring`, `certificate-expired`,
-    /// `peer-certificate-expired`, `configs-unknown`, `configs-unencrypted`, `cache-anonymous`,
-    /// `webhook-inactive`, `webhook-failing`, `webhook-dropped`, `upgrade-pending`,
-    /// `instances-unreachable`, `service-unhealthy` or `service-disabled`. Without the parameter
-    /// `node` also `no-answer`, and for the cache `cache-silent`, `cache-down`, `cache-loading`,
-    /// `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
-    /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and
-    /// `replica-missing`. For the mode `auto`, with or without `node`: `data-loss`, `shard-down`,
-    /// `shard-read-only`, `replicas-lacking`, `too-few-nodes`, `no-failover`, `voters-in-one-zone`,
-    /// `shard-in-one-zone`, `cache-settings-differ`, `hot-slot`, `move-postponed` and
-    /// `spare-stores`.
-    pub kind: String,
+    /// Kind of the condition. With the parameter `node`, those that need the answers of other nodes
+    /// or of stores are left out.
+    pub kind: Kind,
     /// Nodes with this condition.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<String>,
@@ -56,10 +44,7 @@ pub struct Warning {
     pub text: String,
     /// Command that shows details, or that repairs the layout of the cluster.
     pub command: String,
-    /// Further values of the text, for clients that render it in another language: `stores`,
-    /// `addresses`, `instances`, `slots`, `primaries`, `of`, `shard`, `replicas`, `cache`, `zone`,
-    /// `slot`, `key`, `peers`, `reason`, `held_until`, `fallback_until`, `expires`, `skew`,
-    /// `configs`, `webhooks`, `limit`, `percent`, `namespace`.
+    /// The values in the text by name, such as `shard`, for clients that translate it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub values: BTreeMap<String, String>,
 }
@@ -76,10 +61,10 @@ pub struct ServiceName {
 }
 
 impl Warning {
-    pub(super) fn new(kind: &str, mut nodes: Vec<String>, text: String, command: &str) -> Self {
+    pub(super) fn new(kind: Kind, mut nodes: Vec<String>, text: String, command: &str) -> Self {
         nodes.sort_unstable();
         nodes.dedup();
-        let (kind, command) = (kind.to_owned(), command.to_owned());
+        let command = command.to_owned();
         Self { kind, nodes, service: None, text, command, values: BTreeMap::new() }
     }
 
@@ -90,32 +75,27 @@ impl Warning {
 
     /// Warning about a service whose instances are all unhealthy.
     pub fn unhealthy(view: &ServiceView) -> Self {
-        Self::of_service("service-unhealthy", view, "unhealthy")
+        Self::of_service(Kind::ServiceUnhealthy, view, "unhealthy")
     }
 
     /// Warning about a service with callers, but without an instance that they may use.
     pub fn disabled(view: &ServiceView) -> Self {
         let is_disabled = view.instances.iter().all(|instance| !instance.enabled);
         let state = if is_disabled { "disabled" } else { "disabled, unhealthy or of weight 0" };
-        Self::of_service("service-disabled", view, state)
+        Self::of_service(Kind::ServiceDisabled, view, state)
     }
 
     /// Warning about a service whose instances are all in this state.
-    fn of_service(kind: &str, view: &ServiceView, state: &str) -> Self {
+    fn of_service(kind: Kind, view: &ServiceView, state: &str) -> Self {
         let (count, key) = (view.instances.len(), &view.key);
         let instances = if count == 1 { "its instance is" } else { "all its instances are" };
-        Self {
-            kind: kind.to_owned(),
-            nodes: Vec::new(),
-            service: Some(ServiceName {
-                namespace: Arc::clone(&key.namespace),
-                group: Arc::clone(&key.group),
-                name: Arc::clone(&key.name),
-            }),
-            text: format!("{key} cannot be called: {instances} {state}"),
-            command: "trine service get SERVICE".to_owned(),
-            values: BTreeMap::new(),
-        }
+        let text = format!("{key} cannot be called: {instances} {state}");
+        let service = Some(ServiceName {
+            namespace: Arc::clone(&key.namespace),
+            group: Arc::clone(&key.group),
+            name: Arc::clone(&key.name),
+        });
+        Self { service, ..Self::new(kind, Vec::new(), text, "trine service get SERVICE") }
     }
 
     /// Warning that services depend on fallbacks, because many providers were lost together.
@@ -130,7 +110,8 @@ impl Warning {
              services without another instance keep listing theirs ({count} now)"
         );
         let command = "trine service list -A --state unhealthy";
-        let warning = Self::new("clients-lost", Vec::new(), text, command).with("instances", count);
+        let warning =
+            Self::new(Kind::ClientsLost, Vec::new(), text, command).with("instances", count);
         Some(warning.with("fallback_until", crate::rfc3339(now_ms + left.as_millis() as u64)))
     }
 
@@ -149,7 +130,7 @@ impl Warning {
                 "{node} is silent: for another {fallback}, its instances are listed where a service has no other"
             )
         };
-        let warning = Self::new("self-preservation", vec![node], text, MEMBERS)
+        let warning = Self::new(Kind::SelfPreservation, vec![node], text, MEMBERS)
             .with("fallback_until", end(silence.fallback_left));
         if is_held { warning.with("held_until", end(silence.hold_left)) } else { warning }
     }
@@ -164,11 +145,11 @@ impl Warning {
         }
         if status.disk_full {
             let text = format!("the disk of {this} is nearly full: configs cannot be published");
-            found.push(Self::new("disk-full", vec![this.clone()], text, "trine status"));
+            found.push(Self::new(Kind::DiskFull, vec![this.clone()], text, "trine status"));
         } else if status.disk_filling {
             let text = format!("the disk of {this} is filling up: free some space, or enlarge it");
             found.push(Self::new(
-                "disk-filling",
+                Kind::DiskFilling,
                 vec![this.clone()],
                 text,
                 "trine config retention",
@@ -179,10 +160,10 @@ impl Warning {
             if [State::Down, State::Left].contains(&member.state) {
                 let is_down = member.state == State::Down;
                 let text = format!("{node} {}", if is_down { "is down" } else { "was stopped" });
-                found.push(Self::new("node-down", vec![node], text, MEMBERS));
+                found.push(Self::new(Kind::NodeDown, vec![node], text, MEMBERS));
             } else if !member.is_linked {
                 let text = format!("{this} has no link to {node}");
-                found.push(Self::new("link-down", vec![this.clone(), node], text, MEMBERS));
+                found.push(Self::new(Kind::LinkDown, vec![this.clone(), node], text, MEMBERS));
             }
         }
         found.extend(Self::of_formation(&this, &status.cluster));
@@ -190,13 +171,13 @@ impl Warning {
             let node = names.of(*node);
             let text = format!("{this} and {node} differ for {} s", lag.as_secs());
             let pair = vec![this.clone(), node];
-            found.push(Self::new("registry-differs", pair, text, "trine cluster verify"));
+            found.push(Self::new(Kind::RegistryDiffers, pair, text, "trine cluster verify"));
         }
         found.extend(status.counters.limits.iter().filter_map(Self::of_limit));
         if status.voters.len() == 2 {
             let text = "with two voters, the loss of either stops writes of configs and locks: add a third node";
             let voters = names.of_all(&status.voters);
-            found.push(Self::new("two-voters", voters, text.into(), "trine cluster join-token"));
+            found.push(Self::new(Kind::TwoVoters, voters, text.into(), "trine cluster join-token"));
         }
         found.extend(Self::of_upgrade(status));
         found
@@ -213,7 +194,7 @@ impl Warning {
             "{percent} % of the limit `{limit}` is used{}: see docs/operate/runbooks/limit-filling.md",
             place.unwrap_or_default()
         );
-        let mut warning = Self::new("limit-filling", Vec::new(), text, command);
+        let mut warning = Self::new(Kind::LimitFilling, Vec::new(), text, command);
         if let Some(namespace) = namespace {
             warning = warning.with("namespace", namespace);
         }
@@ -225,7 +206,7 @@ impl Warning {
         let text = "the upgrade is not finalized: a rollback is still possible, and some new features are off";
         let command = "trine cluster finalize-upgrade";
         let is_pending = status.ready && !status.cluster.is_finalized();
-        is_pending.then(|| Self::new("upgrade-pending", Vec::new(), text.into(), command))
+        is_pending.then(|| Self::new(Kind::UpgradePending, Vec::new(), text.into(), command))
     }
 
     /// Warning about a node that cannot reach persistent instances that other nodes reach.
@@ -238,14 +219,17 @@ impl Warning {
         let text = format!(
             "{node} cannot reach {count} of the persistent instances that other nodes reach: check its routes and firewall rules"
         );
-        Some(Self::new("instances-unreachable", vec![node], text, MEMBERS).with("instances", count))
+        Some(
+            Self::new(Kind::InstancesUnreachable, vec![node], text, MEMBERS)
+                .with("instances", count),
+        )
     }
 
     /// Warning about a node that starts or lags. `of_status` covers the lack of a leader.
     pub fn of_health(node: String, health: &edge::Health) -> Option<Self> {
         let kind = match health.state {
-            HealthState::Starting => "node-starting",
-            HealthState::Lagging => "node-lagging",
+            HealthState::Starting => Kind::NodeStarting,
+            HealthState::Lagging => Kind::NodeLagging,
             HealthState::Serving | HealthState::NoQuorum | HealthState::Stopping => return None,
         };
         let reason = health.reason()?;
@@ -266,7 +250,7 @@ impl Warning {
         let text = format!(
             "the clock of {this} is {skew} {direction} other nodes: check its time synchronization"
         );
-        Some(Self::new("clock-wrong", vec![this], text, MEMBERS).with("skew", skew))
+        Some(Self::new(Kind::ClockWrong, vec![this], text, MEMBERS).with("skew", skew))
     }
 
     /// Warning about the first certificate to expire among those that a node should have replaced.
@@ -274,9 +258,9 @@ impl Warning {
         let due = status.certificates.iter().filter(|it| it.renewal_ms <= now_ms);
         let certificate = due.min_by_key(|it| it.end_ms)?;
         let (kind, verb) = if certificate.end_ms <= now_ms {
-            ("certificate-expired", "expired")
+            (Kind::CertificateExpired, "expired")
         } else {
-            ("certificate-expiring", "expires")
+            (Kind::CertificateExpiring, "expires")
         };
         let this = status.cluster.names.of(status.node);
         let used_by = certificate.used_by.name();
@@ -302,7 +286,7 @@ impl Warning {
             "applications at {this} use configs that this cluster has never seen ({names}): publish or delete them"
         );
         Some(
-            Self::new("configs-unknown", vec![this], text, "trine config listeners DATA_ID")
+            Self::new(Kind::ConfigsUnknown, vec![this], text, "trine config listeners DATA_ID")
                 .with("configs", names),
         )
     }
@@ -318,7 +302,7 @@ impl Warning {
             "anyone in {networks} can read and change all cache keys at {node}: \
              give the clients a login, and remove `cache.anonymous_from`"
         );
-        let warning = Self::new("cache-anonymous", vec![node], text, "trine user anonymous");
+        let warning = Self::new(Kind::CacheAnonymous, vec![node], text, "trine user anonymous");
         Some(warning.with("addresses", networks))
     }
 
@@ -333,7 +317,7 @@ impl Warning {
              publish them through an SDK with the encryption plugin"
         );
         let command = "trine config history DATA_ID";
-        Some(Self::new("configs-unencrypted", Vec::new(), text, command).with("configs", names))
+        Some(Self::new(Kind::ConfigsUnencrypted, Vec::new(), text, command).with("configs", names))
     }
 
     /// A node that reaches no majority cannot tell whether the others have a leader, so it reports
@@ -343,14 +327,14 @@ impl Warning {
         let this = names.of(status.node);
         if status.unreachable.is_empty() || 2 * status.unreachable.len() < status.voters.len() {
             let text = format!("{this} knows no leader: writes of configs and locks wait");
-            return Self::new("no-leader", vec![this], text, MEMBERS);
+            return Self::new(Kind::NoLeader, vec![this], text, MEMBERS);
         }
         let mut peers = names.of_all(&status.unreachable);
         peers.sort_unstable();
         let peers = peers.join(", ");
         let text =
             format!("{this} cannot reach {peers}: it accepts no writes of configs and locks");
-        Self::new("node-isolated", vec![this], text, MEMBERS).with("peers", peers)
+        Self::new(Kind::NodeIsolated, vec![this], text, MEMBERS).with("peers", peers)
     }
 
     /// Warns if the node seems to have formed a separate cluster by mistake, or would form one
@@ -360,11 +344,11 @@ impl Warning {
         let mut found = Vec::new();
         for &stranger in view.strangers.values().collect::<BTreeSet<_>>() {
             let kind = match stranger {
-                Stranger::OtherCluster | Stranger::OtherLabel => "other-cluster",
-                Stranger::RefusesKey => "key-refused",
-                Stranger::CertificateExpired => "peer-certificate-expired",
-                Stranger::ExpectsMember => "member-expected",
-                Stranger::OtherEngine { .. } => "other-engine",
+                Stranger::OtherCluster | Stranger::OtherLabel => Kind::OtherCluster,
+                Stranger::RefusesKey => Kind::KeyRefused,
+                Stranger::CertificateExpired => Kind::PeerCertificateExpired,
+                Stranger::ExpectsMember => Kind::MemberExpected,
+                Stranger::OtherEngine { .. } => Kind::OtherEngine,
             };
             let matching = view.strangers.iter().filter(|(_, other)| **other == stranger);
             let addresses: Vec<&str> = matching.map(|(address, _)| address.as_str()).collect();
@@ -377,7 +361,7 @@ impl Warning {
                 "{this} is the only member of its cluster, although `join` names {}",
                 seeds.join(", ")
             );
-            found.push(warn("join-ignored", text).with("addresses", seeds.join(", ")));
+            found.push(warn(Kind::JoinIgnored, text).with("addresses", seeds.join(", ")));
         }
         let is_voter = |member: &membership::Member| !member.is_self && member.role == Role::Voter;
         if view.lacks_seeds && view.members.iter().any(is_voter) {
@@ -385,14 +369,14 @@ impl Warning {
                 "{this} would form a new cluster after a loss of its disk: add addresses of other nodes to its \
                  settings, as `join`"
             );
-            found.push(warn("join-missing", text));
+            found.push(warn(Kind::JoinMissing, text));
         }
         if view.founding.data == membership::InitialData::Import && view.me.cluster.is_some() {
             let text = format!(
                 "{this} still has the setting `import`, so a loss of all disks would bring back outdated data: \
                  remove it, and restart the node"
             );
-            found.push(warn("import-remains", text));
+            found.push(warn(Kind::ImportRemains, text));
         }
         found
     }
@@ -428,14 +412,14 @@ impl Warnings {
     /// Adds a warning about the silent nodes and stores whose silence no other warning explains.
     /// Their conditions are unknown, so the list must not look like good news.
     pub fn report_silent(&mut self) {
-        let down = self.items.iter().filter(|item| item.kind == "node-down");
+        let down = self.items.iter().filter(|item| item.kind == Kind::NodeDown);
         let down: Vec<&String> = down.flat_map(|item| &item.nodes).collect();
         let silent: Vec<String> =
             self.silent.iter().filter(|it| !down.contains(it)).cloned().collect();
         if !silent.is_empty() {
             let text =
                 format!("{} did not answer: conditions there are unknown", silent.join(", "));
-            self.items.push(Warning::new("no-answer", silent, text, MEMBERS));
+            self.items.push(Warning::new(Kind::NoAnswer, silent, text, MEMBERS));
         }
     }
 }

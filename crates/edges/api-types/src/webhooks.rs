@@ -1,6 +1,6 @@
 //! The state of webhooks.
 
-use crate::Warning;
+use crate::{Warning, WarningKind as Kind};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -58,13 +58,13 @@ impl Warning {
             (!names.is_empty()).then(|| warning.with("webhooks", names))
         };
         let warnings = [
-            warn("webhook-inactive", "changes are not announced yet", |it| {
+            warn(Kind::WebhookInactive, "changes are not announced yet", |it| {
                 it.state == DeliveryState::Inactive
             }),
-            warn("webhook-failing", "events cannot be delivered", |it| {
+            warn(Kind::WebhookFailing, "events cannot be delivered", |it| {
                 matches!(it.state, DeliveryState::Failing(_))
             }),
-            warn("webhook-dropped", "the full backlog has dropped events", |it| {
+            warn(Kind::WebhookDropped, "the full backlog has dropped events", |it| {
                 it.has_dropped_recently
             }),
         ];

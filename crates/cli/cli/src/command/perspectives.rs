@@ -42,9 +42,9 @@ fn round_trip(member: &Member) -> String {
 pub(super) async fn warnings(client: &Client, format: Format) -> Result<(), Failure> {
     let warnings: Warnings = client.call(Call::get(&["v1", "warnings"])).await?;
     output::write(format, &warnings, || {
-        let mut rows = Rows::new(&["CONDITION", "COMMAND"]);
+        let mut rows = Rows::new(&["CONDITION", "COMMAND", "KIND"]);
         for item in &warnings.items {
-            rows.push([item.text.clone(), item.command.clone()]);
+            rows.push([item.text.clone(), item.command.clone(), item.kind.to_string()]);
         }
         rows
     });

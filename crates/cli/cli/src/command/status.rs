@@ -26,7 +26,8 @@ pub(crate) async fn run(client: &Client, format: Format) -> Result<(), Failure> 
     );
     let mut fields = vec![("cache", cache)];
     match &warnings {
-        Ok(found) => fields.extend(found.items.iter().map(|it| ("warning", it.text.clone()))),
+        Ok(found) => fields
+            .extend(found.items.iter().map(|it| ("warning", format!("{} [{}]", it.text, it.kind)))),
         Err(failure) => fields.push(("warnings", format!("unknown: {}", failure.why()))),
     }
     let report = Report { status, warnings: warnings.ok().map(|found| found.items) };

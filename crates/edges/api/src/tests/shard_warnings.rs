@@ -1,7 +1,7 @@
 //! Tests the warnings of the mode `auto`. `fake_shards::view` explains the layouts.
 
 use super::{fake, fake_shards};
-use api_types::{Warning, Warnings};
+use api_types::{Warning, WarningKind, Warnings};
 use base::NodeId;
 
 const HEALTHY: &str = "1/1,2/2 2/1,3/2 3/1,1/2";
@@ -143,6 +143,6 @@ fn former_shard_of_a_standalone_cache_is_not_down() {
             &membership::View { cache, ..fake::three_nodes() },
             false,
         );
-        assert_eq!(found.iter().any(|it| it.kind == "shard-down"), cache.is_none());
+        assert_eq!(found.iter().any(|it| it.kind == WarningKind::ShardDown), cache.is_none());
     }
 }

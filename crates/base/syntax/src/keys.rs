@@ -6,8 +6,8 @@ mod values;
 
 use crate::{Format, Line, tree::Layout};
 pub(crate) use flatten::flatten;
-pub use names::without_document;
 pub(crate) use names::{item_labels, relaxed};
+pub use names::{property_of, without_document};
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Range,
@@ -27,7 +27,7 @@ pub struct Keys<'a> {
     entries: Vec<Entry>,
     /// Indexes of the entries.
     by_key: BTreeMap<String, usize>,
-    orders: BTreeMap<String, Order>,
+    orders: Vec<Order>,
     secrets: Vec<Range<usize>>,
     memory: usize,
     memory_max: usize,
@@ -51,6 +51,16 @@ pub struct Entry {
     pub(crate) place: usize,
     /// Index of the later entry whose value the application gets instead.
     pub(crate) overridden_by: Option<usize>,
+}
+
+impl Entry {
+    fn is_empty(&self, format: Format) -> bool {
+        match &*self.value {
+            "" | "{}" | "[]" => true,
+            "~" | "null" | "Null" | "NULL" => matches!(format, Format::Yaml | Format::Json),
+            _ => false,
+        }
+    }
 }
 
 /// A key that differs between two contents. At least one of them has it.
@@ -147,7 +157,7 @@ impl Keys<'_> {
         }
         let [old_parents, new_parents] = [self.parents(), after.parents()];
         let is_filled = |old: &Entry| {
-            matches!(&*old.value, "" | "{}" | "[]")
+            old.is_empty(self.format)
                 && new_parents.contains(&*old.key)
                 && !old_parents.contains(&*old.key)
         };
@@ -155,8 +165,9 @@ impl Keys<'_> {
         for old in missing.filter(|old| !self.is_redundant(old) && !is_filled(old)) {
             changes.push(Change { key: &old.key, before: Some(old), after: None });
         }
-        for (key, new) in &after.orders {
-            let Some(old) = self.orders.get(key) else { continue };
+        let old_orders = self.orders_by_key();
+        for (key, new) in after.orders_by_key() {
+            let Some(old) = old_orders.get(key) else { continue };
             if old.shared_with(new).ne(new.shared_with(old)) {
                 changes.push(Change { key, before: Some(&old.entry), after: Some(&new.entry) });
             }
@@ -172,6 +183,10 @@ impl Keys<'_> {
     /// Whether an entry is overridden by the same value.
     fn is_redundant(&self, entry: &Entry) -> bool {
         entry.overridden_by.is_some() && self.winner(entry).value == entry.value
+    }
+
+    fn orders_by_key(&self) -> BTreeMap<&str, &Order> {
+        self.orders.iter().map(|it| (&*it.entry.key, it)).collect()
     }
 
     /// The paths of the places that have children.

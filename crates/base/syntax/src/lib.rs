@@ -28,7 +28,7 @@ mod tree;
 mod xml;
 mod yaml;
 
-pub use keys::{Change, Entry, Keys, without_document};
+pub use keys::{Change, Entry, Keys, property_of, without_document};
 pub use promotion::PromotionError;
 pub use secrets::secret_parts;
 pub use text::{Line, is_invisible, line_end, lines};
@@ -102,6 +102,11 @@ impl Format {
     /// At the first mistake, or where the content exceeds a limit.
     pub fn keys(self, text: &str) -> Result<Keys<'_>, Error> {
         self.keys_within(text, FLATTENED_BYTES_MAX)
+    }
+
+    /// Whether Spring's rules for profiles and the names of keys apply.
+    fn is_of_spring(self) -> bool {
+        matches!(self, Self::Yaml | Self::Properties)
     }
 
     fn keys_within(self, text: &str, memory_max: usize) -> Result<Keys<'_>, Error> {

@@ -78,14 +78,9 @@ impl Node {
         }
     }
 
-    /// The value at a dotted path, however the path is divided into nested keys.
-    pub(crate) fn find(&self, path: &str) -> Option<&Self> {
-        self.members().iter().rev().find_map(|member| {
-            match path.strip_prefix(member.name.as_deref()?)? {
-                "" => Some(&*member.node),
-                rest => member.node.find(rest.strip_prefix('.')?),
-            }
-        })
+    /// The value of a key in a mapping.
+    pub(crate) fn find(&self, key: &str) -> Option<&Self> {
+        Some(&self.members().iter().rfind(|it| it.name.as_deref() == Some(key))?.node)
     }
 }
 

@@ -31,7 +31,7 @@ pub(crate) fn flatten<'a>(
         places: Vec::new(),
         entries: Vec::new(),
         by_key: BTreeMap::new(),
-        orders: BTreeMap::new(),
+        orders: Vec::new(),
         secrets: Vec::new(),
         memory: 0,
         memory_max,
@@ -71,14 +71,40 @@ impl Keys<'_> {
         let mut labels = Vec::new();
         let mut seen = BTreeSet::new();
         for (document, number) in documents.zip(1..) {
-            let label = names::document_label(self.format, &document.node, number);
-            let path = label.as_ref().map(|label| format!("[{label}] ")).unwrap_or_default();
-            self.add_member(document, At { path: &path, ..root })?;
-            if seen.insert(path) {
+            let label = self.add_document(document, number, root)?;
+            if seen.insert(label.clone()) {
                 labels.push(label.unwrap_or_else(|| "(no profile)".to_owned()));
             }
         }
         self.add_order(labels, 0..self.text.len(), At { path: "(documents)", ..root })
+    }
+
+    /// Returns the document's label. It follows from the keys, and is then put before each of them.
+    fn add_document(
+        &mut self,
+        document: &Member,
+        number: usize,
+        root: At<'_>,
+    ) -> Result<Option<String>, Error> {
+        let first_place = self.places.len();
+        let first_entry = self.entries.len();
+        let first_order = self.orders.len();
+        self.add_member(document, root)?;
+        let label = names::document_label(self.format, &self.entries[first_entry..], number);
+        if let Some(label) = &label {
+            let prefix = format!("[{label}] ");
+            let count = self.places[first_place..].len()
+                + self.entries[first_entry..].len()
+                + self.orders[first_order..].len();
+            self.reserve(2 * count * prefix.len(), document.head.start)?;
+            let places = self.places[first_place..].iter_mut().map(|it| &mut it.path);
+            let entries = self.entries[first_entry..].iter_mut().map(|it| &mut it.key);
+            let orders = self.orders[first_order..].iter_mut().map(|it| &mut it.entry.key);
+            for path in places.chain(entries).chain(orders) {
+                *path = [prefix.as_str(), path].concat();
+            }
+        }
+        Ok(label)
     }
 
     /// `at` has the member's path, and its parent's place.
@@ -163,7 +189,7 @@ impl Keys<'_> {
                             setting
                         }
                         ("#text", _) => at.name,
-                        _ => names::without_document(&path),
+                        _ => &path,
                     };
                     self.add_member(member, At { path: &path, name, ..at })?;
                 }
@@ -208,7 +234,7 @@ impl Keys<'_> {
         let shown = Shown { text: labels.join(", "), secrets: Vec::new() };
         self.reserve(size_of::<Order>() + 2 * shown.text.len(), span.start)?;
         let entry = self.entry(shown, span, At { path: &key, ..at });
-        self.orders.insert(key, Order { entry, labels });
+        self.orders.push(Order { entry, labels });
         Ok(())
     }
 

@@ -4,7 +4,7 @@
 //! should stay the same when its neighbours change.
 
 use crate::{
-    Format,
+    Entry, Format,
     tree::{Member, Node},
 };
 use std::collections::BTreeSet;
@@ -17,21 +17,20 @@ const CONDITIONS: [&str; 3] = [
     "spring.profiles",
     "spring.config.activate.oncloudplatform",
 ];
-/// Maximum number of mappings that are searched for a condition. Aliases could multiply them.
-const SEARCHED_MAPS_MAX: usize = 16;
+/// Maximum number of profiles in a name.
+const PROFILES_MAX: usize = 100;
 /// Maximum length of an identifier or profile in a name.
 const LABEL_BYTES_MAX: usize = 100;
 
 /// The path of a key in a mapping. A name is quoted if it could pass for another path. In Spring's
 /// formats, `a.b` and `a[0]` do mean the same as their nested forms.
 pub(super) fn child(format: Format, path: &str, name: &str) -> String {
-    let is_flat = matches!(format, Format::Yaml | Format::Properties);
+    let is_flat = format.is_of_spring();
     let is_odd =
         |c: char| c.is_whitespace() || "\"=!<".contains(c) || (!is_flat && ".[".contains(c));
-    let is_first = path.is_empty() || path.ends_with(' ');
     if name.is_empty() || name.contains(is_odd) {
-        format!("{path}{}{}", if is_first { "" } else { "." }, quoted(name))
-    } else if is_first || name.starts_with('[') {
+        format!("{path}{}{}", if path.is_empty() { "" } else { "." }, quoted(name))
+    } else if path.is_empty() || name.starts_with('[') {
         format!("{path}{name}")
     } else {
         format!("{path}.{name}")
@@ -56,42 +55,34 @@ pub(crate) fn item_labels(items: &[Member]) -> Option<Vec<String>> {
 
 /// A document's profiles, or `None` if it applies everywhere. Documents with the same label form
 /// one set of keys. Only profiles that are unfit for a name leave a document with its number.
-pub(super) fn document_label(format: Format, document: &Node, number: usize) -> Option<String> {
-    let mut profiles = Vec::new();
-    let nodes = CONDITIONS.iter().flat_map(|key| find_relaxed(document, key));
-    for node in nodes.filter(|it| !it.is_map()).take(LABEL_BYTES_MAX + 1) {
-        profiles.extend(node.as_str());
-        profiles.extend(
-            node.members().iter().filter_map(|item| item.node.as_str()).take(LABEL_BYTES_MAX + 1),
-        );
+pub(super) fn document_label(format: Format, entries: &[Entry], number: usize) -> Option<String> {
+    let mut by_condition = CONDITIONS.map(|_| Vec::new());
+    for entry in entries.iter().filter(|it| format.is_of_spring() && !it.is_empty(format)) {
+        let key = relaxed(entry.key.split('[').next().unwrap_or_default());
+        let Some(condition) = CONDITIONS.iter().position(|it| *it == key) else { continue };
+        let list = entry.value.strip_prefix('[').and_then(|it| it.strip_suffix(']'));
+        let profiles = list.map_or_else(|| entry.value.clone(), |it| it.replace(", ", ","));
+        by_condition[condition].push(profiles.replace('"', ""));
     }
-    // Aliases could make the joined text huge.
-    let label = if profiles.len() <= LABEL_BYTES_MAX && profiles.iter().all(|it| is_label(it)) {
-        profiles.join(",")
-    } else {
-        format!("#{number}")
-    };
-    (matches!(format, Format::Yaml | Format::Properties) && !label.is_empty()).then_some(label)
+    let label = by_condition.concat().join(",");
+    if label.is_empty() {
+        return None;
+    }
+    let is_fit = label.split(',').count() <= PROFILES_MAX && label.split(',').all(is_label);
+    Some(if is_fit { label } else { format!("#{number}") })
 }
 
-/// The values at a dotted path in any spelling, including those of `path[0]`, `path[1]` and so on.
-fn find_relaxed<'n>(document: &'n Node, path: &str) -> Vec<&'n Node> {
-    let mut found = Vec::new();
-    let mut pending = vec![(document, path)];
-    for _ in 0..SEARCHED_MAPS_MAX {
-        let Some((map, path)) = pending.pop() else { break };
-        for member in map.members() {
-            let Some(name) = member.name.as_deref().and_then(|it| it.split('[').next()) else {
-                continue;
-            };
-            match path.strip_prefix(&relaxed(name)) {
-                Some("") => found.push(&*member.node),
-                Some(rest) => pending.extend(rest.strip_prefix('.').map(|it| (&*member.node, it))),
-                None => {}
-            }
-        }
-    }
-    found
+/// What a key has in common with its other spellings, in any document, overridden or not.
+#[must_use]
+pub fn property_of(key: &str) -> String {
+    let key = key.split_once(" (overridden").map_or(key, |(name, _)| name);
+    relaxed(&without_document(key).split_inclusive('[').map(without_index).collect::<String>())
+}
+
+/// Turns `0].url` into `].url`.
+fn without_index(part: &str) -> &str {
+    let rest = part.trim_start_matches(|it: char| it.is_ascii_digit());
+    if rest.starts_with(']') { rest } else { part }
 }
 
 /// Spring binds `pool-size`, `pool_size` and `poolSize` to the same property.

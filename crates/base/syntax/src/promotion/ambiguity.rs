@@ -45,7 +45,7 @@ pub(super) fn check_spellings(
     taken: &[Change<'_>],
     left: &[Change<'_>],
 ) -> Result<(), PromotionError> {
-    if !matches!(format, Format::Yaml | Format::Properties) {
+    if !format.is_of_spring() {
         return Ok(());
     }
     let added: BTreeSet<_> =

@@ -74,6 +74,33 @@ fn later_key_without_a_profile_overrides_the_profile() {
     );
 }
 
+#[track_caller]
+fn assert_last_key(text: &str, expected: &str) {
+    assert_eq!(Yaml.keys(text).expect("valid").entries().last().expect("a key").key, expected);
+}
+
+#[test]
+fn profile_is_found_among_many_similar_mappings() {
+    let others = Vec::from_iter((1..40).map(|n| format!("spring{}: {{a: 1}}\n", "-".repeat(n))));
+    assert_last_key(&format!("spring: {{profiles: p}}\n{}u: 1", others.concat()), "[p] u");
+}
+
+#[test]
+fn merged_profile_counts_unless_it_is_overridden() {
+    assert_last_key("x: &x {profiles: p}\nspring: {<<: *x}\nu: 1", "[p] u");
+    assert_last_key("x: &x {profiles: p}\nspring: {<<: *x, profiles: q}\nu: 1", "[q] u");
+}
+
+#[test]
+fn null_is_empty_unless_it_is_a_string() {
+    assert_last_key("spring.profiles: ~\nu: 1", "u");
+    assert_last_key("spring.profiles: 'null'\nu: 1", "[null] u");
+    assert_eq!(changed(Json, r#"{"db": null}"#, r#"{"db": {"x": 1}}"#), ["db.x"]);
+    assert_eq!(changed(Yaml, "db: 'null'", "db: {x: 1}"), ["db.x", "db"]);
+    assert_eq!(changed(Xml, "<db/>", "<db><x>1</x></db>"), ["db.x"]);
+    assert_eq!(changed(Xml, "<db>null</db>", "<db><x>1</x></db>"), ["db.x", "db"]);
+}
+
 #[test]
 fn profiles_are_found_in_any_spelling() {
     let key = "spring.config.activate.onProfile";

@@ -241,7 +241,7 @@ fn key_does_not_get_a_second_spelling() {
 
 #[test]
 fn empty_container_is_filled_without_a_removal() {
-    for target in ["db: {}\n", "db: []\n", "db:\n"] {
+    for target in ["db: {}\n", "db: []\n", "db:\n", "db: null\n", "db: ~\n"] {
         assert_eq!(
             take(target, "db:\n  x: 1\n", "db.x").as_deref(),
             Ok("db:\n  x: 1\n"),

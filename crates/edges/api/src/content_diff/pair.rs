@@ -5,7 +5,7 @@ use crate::op::configs::validation::{Draft, content_type, is_encrypted};
 use api_types::{InvalidSyntax, Obstacle, ObstacleCode};
 use config::{ConfigKey, Details, DetailsPatch, Entry, StampedContent};
 use std::{collections::BTreeSet, sync::Arc};
-use syntax::{Format, Keys, without_document};
+use syntax::{Format, Keys, property_of};
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Version<'a> {
@@ -54,7 +54,7 @@ impl<'a> Pair<'a> {
 
     pub(crate) fn marks(self) -> Marks {
         let keys = self.versions().flat_map(|it| it.details.own_keys.iter());
-        Marks(keys.map(|key| relaxed(key)).collect())
+        Marks(keys.map(|key| property_of(key)).collect())
     }
 
     pub(crate) fn is_encrypted(self) -> bool {
@@ -114,19 +114,6 @@ pub(crate) struct Marks(BTreeSet<String>);
 
 impl Marks {
     pub(crate) fn is_own(&self, key: &str) -> bool {
-        self.0.contains(&relaxed(key))
+        self.0.contains(&property_of(key))
     }
-}
-
-/// Spring binds `pool-size`, `pool_size` and `poolSize` to the same property.
-fn relaxed(key: &str) -> String {
-    let key = key.split_once(" (overridden").map_or(key, |(name, _)| name);
-    let parts = without_document(key).split_inclusive('[').map(without_index);
-    parts.collect::<String>().replace(['-', '_'], "").to_ascii_lowercase()
-}
-
-/// Turns `0].url` into `].url`.
-fn without_index(part: &str) -> &str {
-    let rest = part.trim_start_matches(|it: char| it.is_ascii_digit());
-    if rest.starts_with(']') { rest } else { part }
 }

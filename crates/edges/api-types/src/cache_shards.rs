@@ -266,8 +266,8 @@ impl CacheShards {
             caches: view.map.caches.iter().map(policy).collect(),
             shards: shards.map(|(id, shard)| CacheShard::of(view, names, *id, shard)).collect(),
             spares: sorted(spares(view).map(|store| store_name(names, store))),
-            voters: sorted(names.of_all(&view.map.voters.current)),
-            draining: sorted(names.of_all(&view.map.goals.draining)),
+            voters: names.of_all(&view.map.voters.current),
+            draining: names.of_all(&view.map.goals.draining),
             moves: moves.ended.iter().map(SlotMove::of_ended).chain(open).collect(),
         }
     }
@@ -338,7 +338,7 @@ impl CacheShard {
             epoch: shard.epoch.0,
             primary: shard.primary.map(primary),
             replicas: shard.replicas().map(replica).collect(),
-            reported_by: sorted(names.of_all(view.reports.get(&id).into_iter().flatten())),
+            reported_by: names.of_all(view.reports.get(&id).into_iter().flatten()),
             memory_bytes: None,
             cpu_percent: None,
         }

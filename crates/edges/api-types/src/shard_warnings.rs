@@ -72,7 +72,7 @@ struct Layout<'a> {
 
 impl Layout<'_> {
     fn node_names<'a>(&self, nodes: impl IntoIterator<Item = &'a NodeId>) -> Vec<String> {
-        sorted(self.cluster.names.of_all(nodes))
+        self.cluster.names.of_all(nodes)
     }
 
     fn store_names(&self, stores: &[StoreName]) -> String {

@@ -329,9 +329,7 @@ impl Warning {
             let text = format!("{this} knows no leader: writes of configs and locks wait");
             return Self::new(Kind::NoLeader, vec![this], text, MEMBERS);
         }
-        let mut peers = names.of_all(&status.unreachable);
-        peers.sort_unstable();
-        let peers = peers.join(", ");
+        let peers = names.of_all(&status.unreachable).join(", ");
         let text =
             format!("{this} cannot reach {peers}: it accepts no writes of configs and locks");
         Self::new(Kind::NodeIsolated, vec![this], text, MEMBERS).with("peers", peers)

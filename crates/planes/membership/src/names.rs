@@ -67,9 +67,11 @@ impl Names {
         all.filter(|(_, name)| !shared.contains(name)).collect()
     }
 
-    /// Names of several nodes, in their order.
+    /// Names of several nodes, sorted.
     pub fn of_all<'a>(&self, nodes: impl IntoIterator<Item = &'a NodeId>) -> Vec<String> {
-        nodes.into_iter().map(|node| self.of(*node)).collect()
+        let mut names: Vec<String> = nodes.into_iter().map(|node| self.of(*node)).collect();
+        names.sort_unstable();
+        names
     }
 
     /// Gives `node` the requested name, or the first free one with a suffix. The names of `removed`
@@ -145,7 +147,7 @@ mod tests {
         assert_eq!(grant(10, "web", &[7]), "web");
         assert_eq!(grant(9, "web-2", &[7]), "web-2-2");
         assert_eq!(grant(8, "web", &[7, 10]), "web", "the suffix ends when the name is free");
-        assert_eq!(names.of_all(&[NodeId(7), NodeId(11)]), ["web", "n11"]);
+        assert_eq!(names.of_all(&[NodeId(7), NodeId(11)]), ["n11", "web"]);
     }
 
     #[test]

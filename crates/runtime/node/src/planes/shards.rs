@@ -143,8 +143,7 @@ fn journal_event(notice: &shards::Notice, names: &Names) -> Option<(Vec<ShardId>
                 Cause::Loss => Promotion::Loss,
             };
             let (epoch, primary, former) = (epoch.0, name(primary.store), former.map(name));
-            let mut reported_by = names.of_all(reported_by);
-            reported_by.sort_unstable();
+            let reported_by = names.of_all(reported_by);
             (vec![shard], ShardEvent::Promoted { epoch, primary, former, cause, reported_by })
         }
         shards::Notice::AfterPromotion { shard, primary, event } => {

@@ -39,7 +39,7 @@ macro_rules! rows {
     };
 }
 
-/// All settings.
+/// All settings. The row of a whole field follows those of its parts, and stands for the rest.
 pub(crate) const ROWS: &[SettingRow] = rows! {
     "auth" auth: Reconnect;
     "tls.plaintext" tls_plaintext: Reconnect;
@@ -54,19 +54,19 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "cache.anonymous_from" cache_anonymous_from: Immediate;
     "cache.proxy_protocol_from" cache_proxy_protocol_from: NewConnections;
     "log.level" log_level: Immediate;
-    "data, memory" data: Restart;
+    "data or memory" data: Restart;
     "listen" listen: Restart;
     "nacos_console" nacos_console: Restart;
-    "listen.redis, or another setting of [cache]" cache: Restart;
-    "tls.cert, tls.key, tls.client_ca" tls: Restart;
+    "a setting of [cache], or a Redis listener" cache: Restart;
+    "tls.cert, tls.key or tls.client_ca" tls: Restart;
     "dns" dns: Restart;
-    "ldap, oidc" identity: Restart;
+    "ldap or oidc" identity: Restart;
     "webhooks" webhooks: Restart;
     "name" cluster.name: Restart;
     "advertise" cluster.advertise: Restart;
     "join" cluster.join: Restart;
     "expect" cluster.expect: FirstStart;
-    "import, import_options" cluster.import: Restart;
+    "import or import_options" cluster.import: Restart;
     "the database of Nacos" cluster.founding: FirstStart;
     "join_epoch" cluster.join_epoch: Restart;
     "consensus" cluster.engine: Restart;
@@ -74,9 +74,11 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "cluster_label" cluster.label: Restart;
     "cluster_secret_file" cluster.secret: Restart;
     "next_cluster_secret_file" cluster.next_secret: Restart;
-    "peer_tls_cert, peer_tls_key, peer_tls_ca" cluster.certificates: Restart;
+    "peer_tls_cert, peer_tls_key or peer_tls_ca" cluster.certificates: Restart;
     "admin_password_file" admin_password: FirstStart;
-    "limits, min_password_length, session_lifetime" limits: Restart;
+    "min_password_length" limits.password_chars_min: Restart;
+    "session_lifetime" limits.session_lifetime: Restart;
+    "limits" limits: Restart;
     "election_timeout" election_timeout: Restart;
     "preserve.hold_time" hold_time: Restart;
     "preserve.silence_limit" silence_limit: Restart;
@@ -90,13 +92,20 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
 /// `tls.client_ca` changes the default of `tls.plaintext`. A reload would then allow plaintext
 /// connections while the server still requires client certificates.
 const DEPENDENT: &[(&str, &str)] =
-    &[("tls.plaintext", "tls.cert, tls.key, tls.client_ca"), ("metrics_token_file", "listen")];
+    &[("tls.plaintext", "tls.cert, tls.key or tls.client_ca"), ("metrics_token_file", "listen")];
 
 /// Copies the settings that need no restart from `new` to `current`. Returns which changes were
 /// applied and which need a restart.
 pub(crate) fn apply(new: &Settings, current: &mut Settings) -> Reloaded {
     let mut reloaded = Reloaded::default();
-    let changed: Vec<_> = ROWS.iter().filter(|row| !(row.is_equal)(new, current)).collect();
+    let mut changed = Vec::new();
+    let mut compared = current.clone();
+    for row in ROWS {
+        if !(row.is_equal)(new, &compared) {
+            (row.copy)(new, &mut compared);
+            changed.push(row);
+        }
+    }
     let waits = |name| {
         let needed = DEPENDENT.iter().find(|(dependent, _)| *dependent == name);
         needed.is_some_and(|(_, needed)| changed.iter().any(|row| row.name == *needed))
@@ -173,6 +182,8 @@ mod tests {
         other.metrics_token = Some("token".to_owned());
         other.proxies.reject_forwarded = true;
         other.limits.calls_max += 1;
+        other.limits.password_chars_min += 1;
+        other.limits.session_lifetime += Duration::from_secs(1);
         other.election_timeout += Duration::from_secs(1);
         other.shutdown_delay += Duration::from_secs(1);
         other.hold_time += Duration::from_secs(1);
@@ -207,11 +218,13 @@ mod tests {
     }
 
     #[test]
-    fn reload_names_only_the_changed_setting_of_the_cache() {
+    fn reload_names_only_the_changed_settings() {
         let mut settings = Settings::in_memory("a", Limits::default());
         let mut new = settings.clone();
         new.cache_scripts.time_limit += Duration::from_secs(1);
         assert_eq!(apply(&new, &mut settings).applied, ["cache.script_time_limit"]);
+        new.limits.session_lifetime += Duration::from_secs(1);
+        assert_eq!(apply(&new, &mut settings).need_restart, ["session_lifetime"]);
     }
 
     /// `tls.plaintext` must wait for the restart, because its default depends on `tls.client_ca`.

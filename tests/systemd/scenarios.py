@@ -55,7 +55,7 @@ def deploy(nodes):
 
 def versions(nodes):
     version = workstation("trine --version").split()[1]
-    assert workstation("trine cluster members").count(f"\t{version}\t") == len(nodes)
+    assert workstation("trine cluster members").split().count(version) == len(nodes)
 
 
 def invalid_settings(nodes):

@@ -29,7 +29,7 @@ const ADDRESSES_SHOWN: usize = 3;
 /// Commands for a cluster.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
-    /// Show the members of the cluster, as listed by the server
+    /// Show the members of the cluster; `-o json` adds their ids, start times and subscriptions
     Members,
     /// Create a join token for a new node, and print the command to run there
     #[command(args_conflicts_with_subcommands = true)]
@@ -378,25 +378,11 @@ fn print_rebalance_result(result: &RebalanceResult, dry_run: bool) -> Result<(),
 }
 
 fn member_rows(members: &[Member]) -> Rows {
-    let heading = &[
-        "NODE",
-        "STATE",
-        "ROLE",
-        "LINK",
-        "PEER",
-        "API",
-        "CLIENTS",
-        "SUBSCRIPTIONS",
-        "LAG",
-        "BEHIND",
-        "STARTED",
-        "VERSION",
-        "ID",
-    ];
+    let heading =
+        &["NODE", "STATE", "ROLE", "LINK", "PEER", "API", "CLIENTS", "LAG", "BEHIND", "VERSION"];
     let mut rows = Rows::new(heading);
     for member in members {
         let text = |text: &Option<String>| text.clone().unwrap_or_else(|| "-".to_owned());
-        let count = |count: Option<u32>| text(&count.map(|count| count.to_string()));
         rows.push([
             member.node.clone(),
             member.state.clone(),
@@ -404,13 +390,10 @@ fn member_rows(members: &[Member]) -> Rows {
             link(member).to_owned(),
             text(&member.peer),
             text(&member.api),
-            count(member.clients),
-            count(member.subscriptions),
+            text(&member.clients.map(|count| count.to_string())),
             lag(member),
             behind(member),
-            text(&member.started_at),
             text(&member.version),
-            member.id.clone(),
         ]);
     }
     rows

@@ -11,7 +11,7 @@ use crate::{
     output::{self, Format},
     problem::Failure,
 };
-use api_types::{Cause, EventGap, Explanation, Finding};
+use api_types::{Cause, EventGap, Explanation, Finding, MissingCause};
 use clap::Subcommand;
 use missing_config::Hints;
 use std::io::IsTerminal;
@@ -40,9 +40,9 @@ pub(crate) enum Target {
         service: String,
         /// Address of the instance (ip:port)
         address: String,
-        /// Cluster name of the instance
-        #[arg(long, default_value = "DEFAULT")]
-        cluster: String,
+        /// Cluster name of the instance [default: the one that has this address]
+        #[arg(long)]
+        cluster: Option<String>,
         #[command(flatten)]
         scope: ScopeOptions,
         #[command(flatten)]
@@ -88,7 +88,7 @@ pub(crate) async fn run(client: &Client, format: Format, target: Target) -> Resu
         Target::Instance { service, address, cluster, scope, past, consistency } => {
             Call::get(&["v1", "services", service, "instances", address, "explain"])
                 .query(scope.query())
-                .with("cluster", Some(cluster))
+                .with("cluster", cluster.as_ref())
                 .with("at", past.at.as_ref())
                 .with("consistency", consistency.level())
         }
@@ -104,7 +104,12 @@ pub(crate) async fn run(client: &Client, format: Format, target: Target) -> Resu
         Target::Key { key } => Call::get(&["v1", "cache", "keys", key, "explain"]),
         Target::Slot { slot } => Call::get(&["v1", "cache", "slots", &slot.to_string(), "explain"]),
     };
-    let mut explanation: Explanation = client.call(call).await?;
+    let mut explanation: Explanation = client.call(call.clone()).await?;
+    if let Target::Instance { cluster: None, .. } = target
+        && let Some(cluster) = other_cluster(&explanation)
+    {
+        explanation = client.call(call.with("cluster", Some(cluster))).await?;
+    }
     let hints = match &target {
         Target::Config { data_id, scope, past, .. } if !explanation.exists && past.at.is_none() => {
             let hints = Hints::read(client, data_id, scope).await?;
@@ -139,6 +144,14 @@ pub(crate) async fn run(client: &Client, format: Format, target: Target) -> Resu
         // The silent node may be the one that owns the slot.
         Cause::Slot(_) => output::require_answers(&explanation.history.silent),
         _ => Ok(()),
+    })
+}
+
+/// The cluster name under which the address of a missing instance is listed.
+fn other_cluster(explanation: &Explanation) -> Option<&str> {
+    std::iter::once(&explanation.cause).chain(&explanation.also).find_map(|it| match &it.cause {
+        Cause::Missing(MissingCause::OtherCluster { cluster }) => Some(cluster.as_str()),
+        _ => None,
     })
 }
 

@@ -501,6 +501,16 @@ fn drain_succeeds_only_if_all_callers_confirm() {
 }
 
 #[test]
+fn explain_without_a_cluster_name_finds_the_instance() {
+    let server = Server::logged_in();
+    server.run("instance put web 10.0.0.7:80 --cluster east --once");
+    let found = server.run("explain instance web 10.0.0.7:80");
+    assert!(found.contains(" lists 10.0.0.7:80 "), "{found}");
+    let missing = server.run("explain instance web 10.0.0.7:80 --cluster DEFAULT");
+    assert!(missing.contains("under the cluster name east"), "{missing}");
+}
+
+#[test]
 fn namespace_and_service_commands_create_and_delete() {
     let server = Server::logged_in();
     server.run("ns put team --name Team");

@@ -23,10 +23,10 @@
     cutOff.length > 0 ? t('picture.cut', { names: cutOff.join(', ') }) : t('picture.whole', { n: members.length }),
   )
 
-  /** Second line of a label. The leader's has room for only the number of its clients. */
+  /** Second line of a label. */
   function detail(node: string): string {
     const n = clients[node]
-    if (cluster.leader === node) return n ? `Leader · ${count(n)}` : 'Leader'
+    if (cluster.leader === node) return 'Leader'
     return n === undefined ? '' : t('picture.clients', { n: count(n) })
   }
 </script>

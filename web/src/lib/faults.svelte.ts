@@ -17,6 +17,8 @@ export interface DevNode {
 export interface Faults {
   /** Address of the lab's own port. It serves the console through any running node. */
   lab: string
+  /** Address that leads Redis clients to the primary. */
+  redis?: string
   nodes: DevNode[]
   /** Directions in which bytes are held back. */
   cut: [from: string, to: string][]
@@ -42,6 +44,7 @@ class DevCluster {
   ownNode = $derived(this.#loader?.data?.nodes.find(({ api }) => portOf(api) === location.port)?.node)
   /** The nodes' addresses. SDKs need these, because the lab's port has no gRPC. */
   apis = $derived(this.#loader?.data?.nodes.flatMap(({ api }) => api ?? []))
+  redis = $derived(this.#loader?.data?.redis)
 
   /** Reads once for each login. Must be called while a component starts. */
   start() {

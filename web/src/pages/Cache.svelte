@@ -21,7 +21,9 @@
   import StoreList from '../components/StoreList.svelte'
   import Table from '../components/Table.svelte'
   import Tabs from '../components/Tabs.svelte'
+  import { cluster } from '../lib/cluster.svelte'
   import { curl, showCommand, trine } from '../lib/command.svelte'
+  import { devCluster } from '../lib/faults.svelte'
   import { bytes, count, span } from '../lib/format'
   import { rights } from '../lib/me.svelte'
   import { router } from '../lib/router.svelte'
@@ -75,6 +77,10 @@
   const onlyPrimary = $derived(
     now?.stores.find(({ role, slots }) => role === 'primary' && slotCount(slots) === SIDE * SIDE),
   )
+  /** Without one address for all keys, clients use those in the list of stores. */
+  const address = $derived(
+    devCluster.redis ?? cluster.status?.listen['redis-primary'] ?? (isRedisCluster ? undefined : onlyPrimary?.address),
+  )
   const isMissing = $derived(status.problem?.status === 404)
   const heads = $derived(
     tab === 'keys' ? (['cache.type', 'cache.memory', 'cache.expires'] as const) : (['cache.use'] as const),
@@ -108,6 +114,10 @@
       {#if onlyPrimary}<Replication primary={onlyPrimary} stores={now.stores} />
       {:else}<SlotMap stores={now.stores} hot={hot.data?.keys ?? []} marked={location?.slot} />{/if}
       <dl class="facts">
+        {#if address}<div>
+            <dt>{t('cache.address')}</dt>
+            <dd class="mono">{address}</dd>
+          </div>{/if}
         {#if !isRedisCluster}<div>
             <dt>{t('head.node')}</dt>
             <dd><NodeName node={now.node} /></dd>

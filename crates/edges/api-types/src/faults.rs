@@ -12,6 +12,9 @@ pub const LAB_PORT_OFFSET: u16 = 1;
 pub struct Faults {
     /// Address of the lab's own port, which stays open while nodes are down.
     pub lab: SocketAddr,
+    /// Address that leads Redis clients to the primary, if the cache is one store with replicas.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub redis: Option<SocketAddr>,
     /// All nodes, in the order of their ports.
     pub nodes: Vec<DevNode>,
     /// Directions in which bytes are held back: sender and receiver. A full cut has two entries.

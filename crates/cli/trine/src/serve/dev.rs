@@ -225,7 +225,7 @@ async fn start(
     })?;
     let password = import::prepare_dev(&mut bound).await?.or(shared_password);
     let own = OwnAddresses { lab: lab.address, redis: balancer.as_ref().map(|it| it.address) };
-    let nodes = Box::pin(Nodes::start(bound, own.lab)).await.map_err(failed)?;
+    let nodes = Box::pin(Nodes::start(bound, own)).await.map_err(failed)?;
     tokio::spawn(lab.serve(nodes.routes.clone(), Some(nodes.front())));
     if let Some(balancer) = balancer {
         tokio::spawn(balancer.serve(nodes.backends(), settings[0].limits.clone()));

@@ -1,19 +1,19 @@
 //! `/v1/lab/faults`: checks a change, and passes it to the network or to the nodes.
 
 use super::{
+    OwnAddresses,
     network::Cuts,
     nodes::{Order, Transition},
 };
 use api_types::{DevNode, FaultChange, Faults};
 use server::LabError;
-use std::net::SocketAddr;
 use tokio::sync::{mpsc, oneshot, watch};
 
 const UNCHANGED: &str = "nothing was changed";
 
 /// Access of the lab's routes to the cluster of `trine dev`.
 pub struct FaultControl {
-    pub(super) lab: SocketAddr,
+    pub(super) own: OwnAddresses,
     pub(super) nodes: watch::Receiver<Vec<DevNode>>,
     pub(super) cuts: watch::Sender<Cuts>,
     pub(super) orders: mpsc::Sender<Order>,
@@ -24,7 +24,7 @@ impl FaultControl {
         let nodes = self.nodes.borrow().clone();
         let names = |&(from, to): &(usize, usize)| [from, to].map(|at| nodes[at].node.clone());
         let cut = self.cuts.borrow().iter().map(names).collect();
-        Faults { lab: self.lab, nodes, cut }
+        Faults { lab: self.own.lab, redis: self.own.redis, nodes, cut }
     }
 
     /// Makes a change, and returns the faults after it.

@@ -1,6 +1,7 @@
 //! The nodes of `trine dev`. Each one can end and start again, with its disk and its ports.
 
 use super::{
+    OwnAddresses,
     faults::FaultControl,
     network::{Cuts, RelayDialer},
     redis_cluster,
@@ -64,17 +65,17 @@ pub(super) struct Nodes {
 }
 
 impl Nodes {
-    /// Starts at least one node. `lab` is the address of the lab's port.
+    /// Starts at least one node.
     pub(super) async fn start(
         bound: Vec<BoundServer>,
-        lab: SocketAddr,
+        own: OwnAddresses,
     ) -> Result<Self, StartError> {
         let states = watch::Sender::new(bound.iter().map(describe).collect());
         let (cuts, (sender, orders)) = (watch::Sender::new(Cuts::new()), mpsc::channel(1));
         let ports: Vec<_> = bound.iter().map(ports).collect();
         let nodes_files = redis_cluster::nodes_files(&bound);
         let control =
-            FaultControl { lab, nodes: states.subscribe(), cuts: cuts.clone(), orders: sender };
+            FaultControl { own, nodes: states.subscribe(), cuts: cuts.clone(), orders: sender };
         let routes = Arc::new(Routes::new(Some(control)));
         let mut machines = Vec::new();
         for (node, bound) in bound.into_iter().enumerate() {

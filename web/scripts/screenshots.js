@@ -1,4 +1,4 @@
-// Takes the screenshots of the manual's console tour from `trine dev --demo`, in both languages.
+// Takes the screenshots of the READMEs and the manual from `trine dev --demo`, in both languages.
 // Needs Chromium (or its path in CHROMIUM), a Chinese font, and the default ports of `trine dev`.
 
 import { execFileSync, spawn } from 'node:child_process'
@@ -15,12 +15,12 @@ const LANGUAGES = [
 /** Time for a page to load its data, and for the cluster to react to its start or to a fault. */
 const PAGE_SETTLE_MS = 3_000
 const CLUSTER_SETTLE_MS = 15_000
+/** Time until an instance without heartbeats is removed. */
+const EXPIRY_MS = 35_000
 
 const binary = process.env.TRINE_BIN ?? join(process.env.CARGO_TARGET_DIR ?? '../target', 'debug/trine')
 const browser = await chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium' })
-const dev = spawn(binary, ['dev', '--demo', '--cache-cluster=auto', '-o', 'json'], {
-  stdio: ['ignore', 'pipe', 'ignore'],
-})
+const trine = (line) => execFileSync(binary, ['--server', CONSOLE, ...line.split(' ')])
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
 
 async function capture(name, route, prepare) {
@@ -35,24 +35,49 @@ async function capture(name, route, prepare) {
   }
 }
 
+async function withDemo(options, captureAll) {
+  const dev = spawn(binary, ['dev', '--demo', ...options, '-o', 'json'], { stdio: ['ignore', 'pipe', 'ignore'] })
+  const exited = once(dev, 'exit')
+  try {
+    await once(dev.stdout, 'data', { signal: AbortSignal.timeout(60_000) })
+    await sleep(CLUSTER_SETTLE_MS)
+    await captureAll()
+  } finally {
+    dev.kill('SIGKILL')
+    await exited
+  }
+}
+
+const openInstance = (page) => page.getByRole('button', { name: '192.0.2.21:8080' }).click()
+
+async function drain(page) {
+  const name = /^(Drain|排空)$/
+  // The picture in the other language leaves it drained.
+  trine('instance enable orders 192.0.2.21:8080')
+  await openInstance(page)
+  await page.getByRole('button', { name }).click()
+  await page.getByRole('dialog').getByRole('button', { name }).click()
+  await page.getByText(/8080 (can be stopped|可以安全停止)/).waitFor({ timeout: 60_000 })
+}
+
 try {
-  await once(dev.stdout, 'data', { signal: AbortSignal.timeout(60_000) })
-  await sleep(CLUSTER_SETTLE_MS)
-  await capture('overview', '')
-  await capture('service', 'service/DEFAULT_GROUP/orders', (page) =>
-    page
-      .getByRole('button', { name: /\.\d+:\d+$/ })
-      .first()
-      .click(),
-  )
-  await capture('config', 'config/DEFAULT_GROUP/orders.yaml', (page) =>
-    page.locator('.cm-content').fill('timeout: 5s\nretries: 2\npage-size: 50'),
-  )
-  await capture('cache', 'cache')
-  execFileSync(binary, ['--server', CONSOLE, 'lab', 'split', 'n3'])
-  await sleep(CLUSTER_SETTLE_MS)
-  await capture('cluster', 'cluster')
+  await withDemo([], async () => {
+    await capture('overview', '')
+    await capture('service', 'service/DEFAULT_GROUP/orders', openInstance)
+    await capture('config', 'config/DEFAULT_GROUP/orders.yaml', (page) =>
+      page.locator('.cm-content').fill('timeout: 5s\nretries: 2\npage-size: 50'),
+    )
+    await capture('drain', 'service/DEFAULT_GROUP/orders', drain)
+    trine('instance put coupons 192.0.2.53:8080 --once')
+    await sleep(EXPIRY_MS)
+    await capture('explain', 'explain/instance/DEFAULT_GROUP/coupons/192.0.2.53:8080')
+  })
+  await withDemo(['--cache-cluster=auto'], async () => {
+    await capture('cache', 'cache')
+    trine('lab split n3')
+    await sleep(CLUSTER_SETTLE_MS)
+    await capture('cluster', 'cluster')
+  })
 } finally {
-  dev.kill('SIGKILL')
   await browser.close()
 }

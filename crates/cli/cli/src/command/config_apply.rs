@@ -46,8 +46,8 @@ pub(super) async fn publish(
         (Format::Table, revision) => {
             let revision = revision.map_or(String::new(), |number| format!(", revision {number}"));
             output::message(&match changes.len() {
-                1 => format!("1 config changed{revision}"),
-                count => format!("{count} configs changed together{revision}"),
+                1 => format!("1 config applied{revision}"),
+                count => format!("{count} configs applied together{revision}"),
             });
         }
     }

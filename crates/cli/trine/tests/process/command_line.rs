@@ -233,7 +233,7 @@ fn config_apply_changes_all_configs_or_none() {
     let (one, two) = (file("one.yaml", "a: 1"), file("two.json", "{}"));
     server.run("config put old --content x");
     let errors = server.run_with(&format!("config apply {one} {two} --remove old"), "").2;
-    assert!(errors.starts_with("3 configs changed together, revision "), "{errors}");
+    assert!(errors.starts_with("3 configs applied together, revision "), "{errors}");
     assert_eq!(server.run("config get one.yaml"), "a: 1");
     let list = server.run("config list");
     assert!(list.contains("\ttwo.json\tjson\t") && !list.contains("\told\t"), "{list}");

@@ -7,10 +7,12 @@
 mod decode;
 mod encode;
 mod history;
+mod key_order;
 mod layout;
 pub(crate) mod request_rows;
 pub(crate) mod rows;
 
+pub(crate) use key_order::KeyOrder;
 pub use layout::LoggedCommand;
 
 use crate::{Action, Command, DetailsPatch, Reviewed, apply::Publication};

@@ -33,7 +33,7 @@
 //! | table | key | value |
 //! |---|---|---|
 //! | 0 | namespace, group, data id (`base::push_part` each) | version byte, postcard of `Entry` |
-//! | 1 | key of table 0, then the revision in 8 bytes, big-endian | version byte, a `HistoryRow` (`format/history.rs`) |
+//! | 1 | the revision and the key of table 0 (`format/key_order.rs`) | version byte, a `HistoryRow` (`format/history.rs`) |
 //! | 2 | key of table 0, then the name of the gray version (`beta`, `tag_…`, `rollout`) | version byte, postcard of `Gray` |
 //! | 3 | key of table 0 | version byte, postcard of `Rollout` |
 //! | 4 | as in table 1 | version byte, postcard of a content to which rows of the tables 0 to 2 refer (`format/rows.rs`) |

@@ -2,7 +2,10 @@
 
 use crate::{
     Config, Entry, Gray, GrayRule, HistoryRow, Output, Retention, ViewUpdate,
-    format::rows::{self, ContentRow, DecodedRow, DecodedRows},
+    format::{
+        KeyOrder,
+        rows::{self, ContentRow, DecodedRow, DecodedRows},
+    },
     history::{History, RowSummary},
     review::RequestStore,
 };
@@ -45,7 +48,7 @@ impl Config {
         match row {
             DecodedRow::Current(version, None) => self.restore_version(version),
             DecodedRow::Current(version, Some(content)) => {
-                let key = rows::revision_key(&version.entry.key, content.revision);
+                let key = KeyOrder::ByName.key(&version.entry.key, content.revision);
                 let waiting = self.awaiting_content.entry(key);
                 waiting.or_insert_with(|| Vec::with_capacity(1)).push(version);
             }
@@ -83,7 +86,7 @@ impl Config {
 
     fn restore_history(&mut self, row: &HistoryRow, content: Option<ContentRow>) {
         let key = &row.entry.key;
-        let content_key = content.map(|content| rows::revision_key(key, content.revision));
+        let content_key = content.map(|content| KeyOrder::ByName.key(key, content.revision));
         let waiting = content_key.and_then(|key| self.awaiting_content.get(&key));
         let waiting = waiting.into_iter().flatten().map(|version| &*version.entry);
         let current =

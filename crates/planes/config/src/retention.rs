@@ -285,8 +285,10 @@ impl Config {
         rows: &mut Vec<Deferred<Row>>,
     ) {
         for Dropped { row, unused_content } in self.history.remove(key, revisions) {
-            rows.push(rows::no_history(key, row.revision));
-            rows.extend(unused_content.map(|revision| rows::no_content(key, revision)));
+            for &order in self.key_order.and_older() {
+                rows.push(rows::no_history(order, key, row.revision));
+                rows.extend(unused_content.map(|revision| rows::no_content(order, key, revision)));
+            }
             if row.is_removal() {
                 rows.extend(self.deletions.store(key));
             }

@@ -5,7 +5,7 @@
 //! *inline* instead: it is part of each row. So are contents of any size in the rows of older data
 //! directories and backups.
 
-use super::{history, request_rows::RequestRow};
+use super::{KeyOrder, history, key_order::by_name, request_rows::RequestRow};
 use crate::{
     ConfigKey, Entry, Gray, GrayName, HistoryRow, Retention, Rollout, deleted_names::Page,
     restore::CurrentVersion,
@@ -110,7 +110,9 @@ fn read(Row { table, key, value }: Row) -> Result<DecodedRow, String> {
             let (row, content) = read_history(&key, &value)?;
             Ok(DecodedRow::History(row.into(), content))
         }
-        CONTENTS => Ok(DecodedRow::Content { content: read_content(&key, &value)?, key }),
+        CONTENTS => {
+            Ok(DecodedRow::Content { content: read_content(&key, &value)?, key: by_name(&key) })
+        }
         RETENTION => Ok(DecodedRow::Retention(read_retention(&key, &value)?)),
         ROLLOUTS => Ok(DecodedRow::Rollout(read_rollout(&key, &value)?.into())),
         DELETED_NAMES => Ok(DecodedRow::DeletedNames(read_deleted_names(&key, &value)?.into())),
@@ -132,14 +134,13 @@ pub(crate) fn entry_key(key: &ConfigKey) -> Vec<u8> {
     bytes
 }
 
-pub(crate) fn revision_key(key: &ConfigKey, revision: Revision) -> Vec<u8> {
-    let mut bytes = entry_key(key);
-    bytes.extend_from_slice(&revision.0.to_be_bytes());
-    bytes
-}
-
-pub(crate) fn content(key: &ConfigKey, revision: Revision, content: &Arc<str>) -> Deferred<Row> {
-    let key = revision_key(key, revision);
+pub(crate) fn content(
+    order: KeyOrder,
+    key: &ConfigKey,
+    revision: Revision,
+    content: &Arc<str>,
+) -> Deferred<Row> {
+    let key = order.key(key, revision);
     deferred(content, move |content| Row {
         table: CONTENTS,
         key: key.clone(),
@@ -147,8 +148,8 @@ pub(crate) fn content(key: &ConfigKey, revision: Revision, content: &Arc<str>) -
     })
 }
 
-pub(crate) fn no_content(key: &ConfigKey, revision: Revision) -> Deferred<Row> {
-    Row { table: CONTENTS, key: revision_key(key, revision), value: None }.into()
+pub(crate) fn no_content(order: KeyOrder, key: &ConfigKey, revision: Revision) -> Deferred<Row> {
+    Row { table: CONTENTS, key: order.key(key, revision), value: None }.into()
 }
 
 pub(crate) fn retention(retention: &Retention) -> Deferred<Row> {
@@ -175,16 +176,20 @@ pub(crate) fn no_entry(key: &ConfigKey) -> Deferred<Row> {
     Row { table: ENTRIES, key: entry_key(key), value: None }.into()
 }
 
-pub(crate) fn history(row: &HistoryRow, content: Option<ContentRow>) -> Deferred<Row> {
+pub(crate) fn history(
+    order: KeyOrder,
+    row: &HistoryRow,
+    content: Option<ContentRow>,
+) -> Deferred<Row> {
     deferred(row, move |row| {
-        let key = revision_key(&row.entry.key, row.revision);
+        let key = order.key(&row.entry.key, row.revision);
         let value = history::encode(row.clone(), content);
         Row { table: HISTORY, key, value: Some(value) }
     })
 }
 
-pub(crate) fn no_history(key: &ConfigKey, revision: Revision) -> Deferred<Row> {
-    Row { table: HISTORY, key: revision_key(key, revision), value: None }.into()
+pub(crate) fn no_history(order: KeyOrder, key: &ConfigKey, revision: Revision) -> Deferred<Row> {
+    Row { table: HISTORY, key: order.key(key, revision), value: None }.into()
 }
 
 pub(crate) fn gray_key(key: &ConfigKey, name: &GrayName) -> Vec<u8> {
@@ -251,7 +256,7 @@ pub(crate) fn read_entry(key: &[u8], value: &[u8]) -> Result<Stored<Entry>, Stri
 
 pub(crate) fn read_history(key: &[u8], value: &[u8]) -> Result<Stored<HistoryRow>, String> {
     let (row, content) = history::decode(value).map_err(|why| unreadable(HISTORY, key, &why))?;
-    if revision_key(&row.entry.key, row.revision) != key {
+    if KeyOrder::ByName.key(&row.entry.key, row.revision) != by_name(key) {
         let holds = format!("it holds config {} {}", row.entry.key, row.revision);
         return Err(unreadable(HISTORY, key, &holds));
     }

@@ -1,6 +1,9 @@
 //! Reads history rows and their contents from the state tables.
 
-use crate::{ConfigKey, LoadedRows, format::rows};
+use crate::{
+    ConfigKey, LoadedRows,
+    format::{KeyOrder, rows},
+};
 use base::Revision;
 use std::{
     collections::{BTreeMap, btree_map::Entry},
@@ -22,13 +25,12 @@ impl HistoryRead {
     /// If a row is unreadable, or missing because a snapshot has just replaced the tables.
     pub fn run(&self, get: impl Fn(u8, &[u8]) -> Result<Option<Vec<u8>>, String>) -> LoadedRows {
         let read = |table, revision| {
-            let key = rows::revision_key(&self.key, revision);
-            match get(table, &key)? {
-                Some(value) => Ok((key, value)),
-                None => {
-                    Err(format!("{revision} of {} is not on this node's disk: try again", self.key))
+            for key in KeyOrder::ALL.map(|order| order.key(&self.key, revision)) {
+                if let Some(value) = get(table, &key)? {
+                    return Ok((key, value));
                 }
             }
+            Err(format!("{revision} of {} is not on this node's disk: try again", self.key))
         };
         let mut contents = BTreeMap::new();
         let mut found = Vec::new();

@@ -4,6 +4,7 @@ use crate::{
     Entry, Gray, HistoryRow, Retention, Reviewed, Rollout, StampedContent,
     deleted_names::Page,
     format::{
+        KeyOrder,
         request_rows::{RequestRow, Side},
         rows::{self, ContentRow, Stored},
     },
@@ -47,7 +48,7 @@ fn rows_keep_their_encoding() {
     let history: Format<HistoryRow> = Format {
         name: "history",
         version_at: 0,
-        encode: |row| encode_row(rows::history(row, None).into_value()),
+        encode: |row| encode_row(rows::history(KeyOrder::ByName, row, None).into_value()),
         decode: |bytes| read(bytes, rows::read_history).map(|(inline, _)| inline),
     };
     let mut changes = history_rows();
@@ -91,7 +92,9 @@ fn rows_of_contents_and_retention_keep_their_encoding() {
     let history: Format<Stored<HistoryRow>> = Format {
         name: "history-with-content-row",
         version_at: 0,
-        encode: |(row, content)| encode_row(rows::history(row, *content).into_value()),
+        encode: |(row, content)| {
+            encode_row(rows::history(KeyOrder::ByName, row, *content).into_value())
+        },
         decode: |bytes| read(bytes, rows::read_history),
     };
     history.check(
@@ -110,7 +113,13 @@ fn rows_of_contents_and_retention_keep_their_encoding() {
         version_at: 0,
         encode: |text| {
             encode_row(
-                rows::content(&super::scripts::key("app"), base::Revision(7), text).into_value(),
+                rows::content(
+                    KeyOrder::ByName,
+                    &super::scripts::key("app"),
+                    base::Revision(7),
+                    text,
+                )
+                .into_value(),
             )
         },
         decode: |bytes| read(bytes, rows::read_content),
@@ -148,4 +157,15 @@ fn deleted_names_keep_their_hash_and_encoding() {
         decode: |bytes| read(bytes, rows::read_deleted_names),
     };
     format.check(env!("CARGO_MANIFEST_DIR"), &[Page::of(&super::scripts::key("app"))]);
+}
+
+#[test]
+fn rows_ordered_by_revision_keep_their_encoding() {
+    let history: Format<HistoryRow> = Format {
+        name: "history-by-revision",
+        version_at: 0,
+        encode: |row| encode_row(rows::history(KeyOrder::ByRevision, row, None).into_value()),
+        decode: |bytes| read(bytes, rows::read_history).map(|(inline, _)| inline),
+    };
+    history.check(env!("CARGO_MANIFEST_DIR"), &history_rows()[..1]);
 }

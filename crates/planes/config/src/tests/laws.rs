@@ -361,7 +361,11 @@ fn restored(tables: &Tables, piece: usize) -> Config {
 
 proptest! {
     #[test]
-    fn apply_matches_model_and_rows_restore_state(changes in changes(), piece in 1..9usize) {
+    fn apply_matches_model_and_rows_restore_state(
+        changes in changes(),
+        piece in 1..9usize,
+        finalized: proptest::sample::Index,
+    ) {
         let (mut one, mut two, mut model) = (small(), small(), Model::default());
         let mut tables = Tables::default();
         let mut clock_ms = 0;
@@ -369,6 +373,9 @@ proptest! {
             clock_ms += 10;
             let command = command(change, clock_ms + jitter);
             let index = at as u64 + 1;
+            let protocol = if at < finalized.index(changes.len()) { 5 } else { 6 };
+            one.use_protocol(protocol);
+            two.use_protocol(protocol);
             let applied = one.apply(LogIndex(index), command.clone());
             prop_assert_eq!(&applied, &two.apply(LogIndex(index), command.clone()));
             prop_assert_eq!(&applied.outcome, &model.apply(index, &command));

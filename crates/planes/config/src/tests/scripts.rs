@@ -401,7 +401,9 @@ impl Conversation {
     fn disk(&mut self, how: &str) {
         for (id, read) in std::mem::take(&mut self.loads) {
             let rows = read.run(|table, key| {
-                let mut value = self.tables.0[&(table, key.to_vec())].clone();
+                let Some(mut value) = self.tables.0.get(&(table, key.to_vec())).cloned() else {
+                    return Ok(None);
+                };
                 match how {
                     "ok" => {}
                     "flip" => value[0] ^= 0x40,

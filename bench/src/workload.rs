@@ -99,8 +99,6 @@ pub(crate) enum Workload {
     ThreeShaped,
     /// Three nodes: 100 clients register 1 000 instances each and disconnect; fails on an election
     ThreeBurst,
-    /// Three nodes: share of the time in which a majority writes its tables at once
-    ThreeTables,
     /// Three nodes: writes and reads of the linearizable cache; also with etcd and Redis
     Linearizable,
     /// Three nodes: time from a registration at one node until the others list it
@@ -143,7 +141,6 @@ impl Workload {
                     | Self::Steps
                     | Self::ConcurrentSteps
                     | Self::ThreeBurst
-                    | Self::ThreeTables
                     | Self::ThreeCost
                     | Self::ThreeShaped
                     | Self::Scale

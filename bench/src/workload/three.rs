@@ -6,9 +6,8 @@ mod leader_lost;
 mod listed;
 mod node_lost;
 mod push;
-mod tables;
 
 pub(crate) use self::{
     cost::run as cost, idle::run as idle, leader_lost::run as leader_lost, listed::run as listed,
-    node_lost::run as node_lost, push::run as push, tables::run as tables,
+    node_lost::run as node_lost, push::run as push,
 };

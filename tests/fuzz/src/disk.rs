@@ -57,7 +57,6 @@ impl ModelDisk {
             )
             | QueuedJob::InstallTables(..)
             | QueuedJob::InstallLog(..)
-            | QueuedJob::Stagger(_)
             | QueuedJob::UrgeReclaim
             | QueuedJob::Reclaim(_) => None,
         }

@@ -40,14 +40,12 @@ mod outdated;
 mod restore;
 mod snapshots;
 mod space;
-mod stagger;
 mod survivor;
 mod table_worker;
 
 pub use log_worker::LogWorker;
 pub use restore::{BackupSummary, RestoreError, RestoredNode, restore_backup, verify_backup};
 pub use snapshots::{IncomingSnapshotId, OutgoingSnapshotId, SnapshotDone, SnapshotJob};
-pub use stagger::Stagger;
 pub use survivor::{RecoverError, Survivor};
 pub use table_worker::TableWorker;
 
@@ -83,8 +81,6 @@ pub enum QueuedJob {
     Reclaim(DiskLane),
     /// Make the next `Reclaim` compact the tables even for a small gain.
     UrgeReclaim,
-    /// Change when buffered rows are written. With `None`, they wait until the buffer is full.
-    Stagger(Option<Stagger>),
 }
 
 impl QueuedJob {
@@ -99,7 +95,6 @@ impl QueuedJob {
             | Self::Snapshot(_)
             | Self::Backup(_)
             | Self::InstallTables(..)
-            | Self::Stagger(_)
             | Self::UrgeReclaim => DiskLane::Tables,
             Self::Reclaim(lane) => *lane,
         }

@@ -2,7 +2,7 @@
 //! condition of the disk.
 
 use crate::{
-    DiskLane, Notices, QueuedJob, Settings, Signal, Stagger, Timers,
+    DiskLane, Notices, QueuedJob, Settings, Signal, Timers,
     disk_queue::DiskQueues,
     lanes::Lanes,
     mutex::{Mutex, lock, rank},
@@ -81,10 +81,6 @@ impl DiskJobs {
     /// Adds appended entries to the lead of the log over the tables.
     pub(crate) fn count_appended(&self, bytes: usize) {
         lock(&self.queues).count_appended(bytes);
-    }
-
-    pub(crate) fn cluster_changed(&self, view: &membership::View) {
-        lock(&self.queues).set_stagger(Stagger::of(view));
     }
 
     /// See [`DiskQueues::watch`].

@@ -5,7 +5,7 @@
 //! *lead*, and then gets no jobs. Writes slow down instead of failing.
 
 use crate::{
-    DiskLane, QueuedJob, Stagger,
+    DiskLane, QueuedJob,
     disk::{RECLAIM_INTERVAL, RECLAIM_INTERVAL_FULL},
 };
 use base::{Duration, Instant};
@@ -14,7 +14,7 @@ use node::DiskJob;
 /// The limit of the lead is that of the log, divided by this number.
 const LEAD_DIVISOR: usize = 16;
 /// Rows alone wake the table worker only when this many jobs wait, or after this many bytes of log
-/// entries. That is a small part of its buffer, so that it does not sleep through its turn.
+/// entries.
 const WAKE_JOBS: usize = 64;
 const WAKE_BYTES: usize = 64 << 10;
 
@@ -26,9 +26,6 @@ pub(crate) struct DiskQueues {
     lead_bytes_max: usize,
     /// See [`node::Node::needs_disk_space`].
     needs_space: bool,
-    stagger: Option<Stagger>,
-    /// The value that the table worker has received. A change travels with its next jobs.
-    sent_stagger: Option<Stagger>,
 }
 
 #[derive(Default)]
@@ -59,8 +56,6 @@ impl DiskQueues {
             lead_bytes: 0,
             lead_bytes_max,
             needs_space: false,
-            stagger: None,
-            sent_stagger: None,
         }
     }
 
@@ -81,10 +76,6 @@ impl DiskQueues {
         }
         if lane == DiskLane::Tables {
             self.lead_bytes = 0;
-            if self.sent_stagger != self.stagger {
-                self.sent_stagger = self.stagger;
-                self.tables.jobs.push(QueuedJob::Stagger(self.stagger));
-            }
         }
         let queue = self.queue(lane);
         let compacts =
@@ -102,10 +93,6 @@ impl DiskQueues {
         queue.activity = Activity::Idle;
         queue.pending_since = None;
         releases_log
-    }
-
-    pub(crate) fn set_stagger(&mut self, stagger: Option<Stagger>) {
-        self.stagger = stagger;
     }
 
     pub(crate) fn count_appended(&mut self, bytes: usize) {

@@ -94,7 +94,7 @@ pub use denials::{DenialLog, Denials};
 pub use disk::{
     BackupSummary, DiskDone, DiskLane, DiskWorkers, IncomingSnapshotId, LogWorker, OpenedDisk,
     OutgoingSnapshotId, QueuedJob, RecoverError, RestoreError, RestoredNode, SnapshotDone,
-    SnapshotJob, Stagger, Survivor, TableWorker, restore_backup, verify_backup,
+    SnapshotJob, Survivor, TableWorker, restore_backup, verify_backup,
 };
 pub use disk_jobs::DiskJobs;
 pub use driver::panic_text;

@@ -92,7 +92,6 @@ impl LogWorker {
             | QueuedJob::Snapshot(_)
             | QueuedJob::Backup(_)
             | QueuedJob::InstallTables(..)
-            | QueuedJob::Stagger(_)
             | QueuedJob::UrgeReclaim
             | QueuedJob::Reclaim(_) => unreachable!("not queued for the log"),
         }

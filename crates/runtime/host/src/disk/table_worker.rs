@@ -1,7 +1,7 @@
 //! The worker of the state tables and the warm-start snapshot. No acknowledgement waits for it, so
 //! it collects many rows, and writes them in the order of their keys.
 
-use super::{DiskDone, QueuedJob, Stagger, snapshots::Snapshots, space::Space, take_reclaim};
+use super::{DiskDone, QueuedJob, snapshots::Snapshots, space::Space, take_reclaim};
 use crate::BackupJob;
 use base::{Deferred, LogIndex, Row};
 use naming::WarmStartPiece;
@@ -32,18 +32,7 @@ pub(super) const WARM_START_PIECES_BYTES_MAX: usize = 4 * 1024 * 1024;
 #[derive(Clone, Copy, Default)]
 struct Waiting {
     jobs: usize,
-    entries: u64,
     rows: usize,
-    bytes: usize,
-}
-
-impl Waiting {
-    /// Number of such entries whose rows reach one of the limits.
-    fn capacity(self) -> u64 {
-        let fitting =
-            |used: usize, max: usize| self.entries.saturating_mul(max as u64) / used.max(1) as u64;
-        fitting(self.rows, WAITING_ROWS_MAX).min(fitting(self.bytes, UNSETTLED_BYTES_MAX))
-    }
 }
 
 /// Executes the jobs of [`super::DiskLane::Tables`].
@@ -61,7 +50,6 @@ pub struct TableWorker {
     /// worker writes them before any read of the tables. After a crash, they are restored from the
     /// Raft log.
     waiting: Waiting,
-    stagger: Option<Stagger>,
     /// Pieces of the warm-start snapshot that wait to be written, oldest first.
     warm_start_pieces: VecDeque<WarmStartPiece>,
     pub(super) snapshots: Snapshots,
@@ -80,7 +68,6 @@ impl TableWorker {
             unsettled: Vec::new(),
             unsettled_bytes: 0,
             waiting: Waiting::default(),
-            stagger: None,
             warm_start_pieces: VecDeque::new(),
             snapshots: Snapshots::default(),
             checkpoint,
@@ -145,10 +132,6 @@ impl TableWorker {
             QueuedJob::Snapshot(job) => self.snapshot(job, done),
             QueuedJob::Backup(job) => self.open_backup(job, done),
             QueuedJob::InstallTables(id, write) => self.install(id, write, done),
-            QueuedJob::Stagger(stagger) => {
-                self.stagger = stagger;
-                Ok(())
-            }
             QueuedJob::UrgeReclaim => {
                 self.store.urge_reclaim();
                 Ok(())
@@ -253,22 +236,14 @@ impl TableWorker {
         done: &mut Vec<DiskDone>,
     ) -> Result<(), Error> {
         let bytes = rows.iter().map(row_bytes).sum::<usize>();
-        let previous = self.unsettled.last().map_or(self.checkpoint, |(index, _)| *index);
         self.waiting.jobs += 1;
-        self.waiting.entries += applied.0.saturating_sub(previous.0);
-        self.waiting.bytes += bytes;
         self.waiting.rows += rows.len();
         self.unsettled_bytes += bytes;
         self.unsettled.push((applied, rows));
-        let is_turn = self.stagger.is_some_and(|stagger| {
-            stagger.is_turn((previous, applied), self.waiting.entries, self.waiting.capacity())
-        });
-        // A checkpoint that would fall due before the next turn is made in this one.
-        let expected_bytes = if is_turn { self.waiting.bytes } else { 0 };
-        if self.unsettled_bytes + expected_bytes > UNSETTLED_BYTES_MAX {
+        if self.unsettled_bytes > UNSETTLED_BYTES_MAX {
             return self.checkpoint(done).inspect_err(|_| self.repeat(DiskJob::Checkpoint));
         }
-        if is_turn || self.waiting.rows > WAITING_ROWS_MAX {
+        if self.waiting.rows > WAITING_ROWS_MAX {
             return self.put_waiting();
         }
         Ok(())

@@ -139,29 +139,6 @@ fn small_tables_share_a_piece_when_restored() {
 }
 
 #[test]
-fn voters_write_their_tables_in_turns() {
-    let checkpoints = |stagger| {
-        let place = Location::Memory(storage::MemoryDisk::default());
-        let OpenedDisk { mut workers, .. } = DiskWorkers::open(place).expect("empty");
-        workers.run_all(vec![QueuedJob::Stagger(stagger)]);
-        let entry = |index| {
-            let rows = vec![Row { value: Some(vec![7; 100_000]), ..row(1) }.into()];
-            QueuedJob::Node(DiskJob::Tables { applied: LogIndex(index), rows })
-        };
-        let index = |done| match done {
-            DiskDone::Checkpointed(index) => index.0,
-            other => panic!("not a checkpoint: {other:?}"),
-        };
-        workers.run_all((1..=110).map(entry).collect()).into_iter().map(index).collect::<Vec<_>>()
-    };
-    assert_eq!(checkpoints(None), [42, 84]);
-    assert_eq!(checkpoints(Stagger::new(0, 3)), [32, 64, 96]);
-    assert_eq!(checkpoints(Stagger::new(1, 3)), [22, 54, 86]);
-    // Its first turn, at 11, needs no checkpoint. So it reaches the limit once.
-    assert_eq!(checkpoints(Stagger::new(2, 3)), [42, 75, 107]);
-}
-
-#[test]
 fn large_rows_are_restored_in_several_pieces() {
     let place = Location::Memory(storage::MemoryDisk::default());
     let OpenedDisk { mut workers, .. } = DiskWorkers::open(place).expect("empty");

@@ -156,7 +156,6 @@ impl OutputRouter {
         }
         if let Some(view) = of_cluster {
             self.links.cluster_changed(&view);
-            self.disk.cluster_changed(&view);
         }
     }
 }

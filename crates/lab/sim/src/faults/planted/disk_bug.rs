@@ -204,7 +204,6 @@ pub(crate) fn completions(jobs: &[QueuedJob]) -> Vec<DiskDone> {
             | QueuedJob::Backup(_)
             | QueuedJob::Clock(_)
             | QueuedJob::InstallTables(..)
-            | QueuedJob::Stagger(_)
             | QueuedJob::UrgeReclaim
             | QueuedJob::Reclaim(_) => None,
         })

@@ -178,15 +178,7 @@ impl Changes<'_> {
         }
         // A library that is rejected must cost neither keys nor other libraries.
         target.flush().await?;
-        let mut rejections = Vec::new();
-        for library in self.rewriter.libraries.values() {
-            match target.add_library(library).await {
-                Err(failure) if failure.code() == "conflict" => {
-                    rejections.push(failure.why().to_owned());
-                }
-                result => result?,
-            }
-        }
+        let rejections = self.send_libraries(&mut target).await?;
         target.check_written().await?;
         if rejections.is_empty() {
             return Ok(());
@@ -195,6 +187,28 @@ impl Changes<'_> {
         let next = "free a taken name with FUNCTION DELETE on every primary, or make room, \
                     and repeat the command with --replace";
         Err(Failure::new(Exit::Conflict, "conflict", what, rejections.join("; "), next))
+    }
+
+    /// Returns the reasons for the libraries that stay rejected. Replacing one library can free a
+    /// function name for another, so they are sent again for as long as that helps.
+    async fn send_libraries(&self, target: &mut Target<'_>) -> Result<Vec<String>, Failure> {
+        let mut pending = Vec::from_iter(self.rewriter.libraries.values());
+        loop {
+            let attempts = pending.len();
+            let mut rejections = Vec::new();
+            for library in std::mem::take(&mut pending) {
+                match target.add_library(library).await {
+                    Err(failure) if failure.code() == "conflict" => {
+                        rejections.push(failure.why().to_owned());
+                        pending.push(library);
+                    }
+                    result => result?,
+                }
+            }
+            if pending.len() == attempts {
+                return Ok(rejections);
+            }
+        }
     }
 }
 

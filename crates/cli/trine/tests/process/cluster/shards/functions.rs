@@ -63,4 +63,11 @@ fn taken_function_name_fails_only_the_restore_of_its_library() {
     assert!(format!("{outcome:?}").contains("renamed"), "{outcome:?}");
     let replies = ["exists a", "fcall f 0", "fcall g 0"].map(|line| ask(&cluster, line));
     assert_eq!(replies, [":1", ":7", ":7"]);
+
+    // The name is free once a later library of the backup has been restored.
+    for line in ["function flush", &LOAD.replace("name=l", "name=m")] {
+        ask(&cluster, line);
+    }
+    assert_eq!(cluster.home.run(&format!("{restore} --replace")).0, 0);
+    assert_eq!(["fcall f 0", "fcall g 0"].map(|line| ask(&cluster, line)), [":7", ":7"]);
 }

@@ -67,7 +67,9 @@ class Node(Process):
         self.spawn()
         assert self.process.wait(START_SECONDS_MAX) == 1, self.log()
         log = self.log()
-        reasons = [line for line in log.splitlines() if "start the build that wrote" in line]
+        # It stops at the protocol version, or earlier at a row of the new format.
+        advice = ("start the build that wrote", "if a newer build wrote it, start that build")
+        reasons = [line for line in log.splitlines() if any(it in line for it in advice)]
         assert reasons, log
         print(f"  the old release stops: {reasons[-1]}")
         self.install(NEW)

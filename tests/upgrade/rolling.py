@@ -93,6 +93,12 @@ class Operator:
         print(textwrap.indent(node.trine("cluster finalize-upgrade", error=error), "  "), end="")
         assert node.is_pending()
 
+    def fail_to_finalize_at(self, old, new):
+        """The new command must not believe the old node that nothing is left to finalize."""
+        with tempfile.NamedTemporaryFile("w") as token:
+            print(old.token, file=token, flush=True)
+            new.trine(f"cluster finalize-upgrade --server {old.host} --token-file {token.name}", error="outdated-member")
+
     def fail_to_finalize_without(self, absent, node):
         with self.out_of_service(absent):
             absent.stop()
@@ -105,7 +111,9 @@ class Operator:
         for each in self.nodes:
             each.wait_for("the finalization", lambda: not each.is_pending())
         records = json.loads(node.request("GET", "/v1/audit", event="cluster.finalize_upgrade"))["items"]
-        assert [record["actor"] for record in records if record["result"] == "ok"] == [USER], records
+        # The old n3 has recorded its "already finalized" as a success too.
+        succeeded = [(record["node"], record["actor"]) for record in records if record["result"] == "ok"]
+        assert succeeded == [(node.name, USER), ("n3", USER)], records
 
     def roll_back_too_late(self, node):
         with self.out_of_service(node):
@@ -120,6 +128,7 @@ class Operator:
         yield "the old n3 fails", lambda: self.fail_over(n3)
         yield "approve a request of the old n3, and revert it", lambda: self.team.revert_sprint(n1)
         yield "try to finalize beside the old n3", lambda: self.fail_to_finalize(n1, "outdated-member")
+        yield "try to finalize at the old n3", lambda: self.fail_to_finalize_at(n3, n1)
         yield "upgrade n3", lambda: self.change(NEW, [n3])
         yield "work", lambda: self.work("upgraded", n2)
         yield "protect a namespace, create a token, log out", lambda: self.use_features(n1)

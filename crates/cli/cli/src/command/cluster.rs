@@ -174,11 +174,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::ScaleIn(args) => return scale_in::run(client, &args).await,
         Verb::Recover(args) => return recover::run(format, &args),
         Verb::DeclareDead { node } => return declare_dead(client, format, node).await,
-        Verb::FinalizeUpgrade => {
-            let call = Call::new(Method::POST, &["v1", "cluster", "finalize-upgrade"]);
-            let written: WriteResult = client.call(call).await?;
-            service::print_write_result(format, &written, "finalized", "already finalized");
-        }
+        Verb::FinalizeUpgrade => return finalize_upgrade(client, format).await,
         Verb::TransferLeader { node } => {
             let call = Call::new(Method::PUT, &["v1", "cluster", "leader"]);
             let leader: Leadership = client.call(call.json(&Leadership { node })).await?;
@@ -188,6 +184,27 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             }
         }
     }
+    Ok(())
+}
+
+async fn finalize_upgrade(client: &Client, format: Format) -> Result<(), Failure> {
+    let call = Call::new(Method::POST, &["v1", "cluster", "finalize-upgrade"]);
+    let written: WriteResult = client.call(call).await?;
+    if !written.changed {
+        // A node of the previous release answers for the upgrade before this one.
+        let cluster: Cluster = client.call(Call::get(&["v1", "cluster", "members"])).await?;
+        let versions = BTreeSet::from_iter(cluster.members.iter().flat_map(|it| &it.version));
+        if versions.len() > 1 && cluster.protocol < Some(membership::PROTOCOLS.max) {
+            return Err(Failure::new(
+                Exit::Conflict,
+                "outdated-member",
+                "the upgrade was not finalized",
+                "the node that answered still runs the previous release",
+                "upgrade all nodes; `trine cluster members` shows their versions",
+            ));
+        }
+    }
+    service::print_write_result(format, &written, "finalized", "already finalized");
     Ok(())
 }
 

@@ -43,6 +43,7 @@ pub(super) async fn publish(
     let Some(written) = review.send::<WriteResult>(client, call).await? else { return Ok(()) };
     match (format, written.revision) {
         (Format::Json, _) => output::json(&written),
+        (Format::Table, _) if !written.changed => output::message("nothing changed"),
         (Format::Table, revision) => {
             let revision = revision.map_or(String::new(), |number| format!(", revision {number}"));
             output::message(&match changes.len() {

@@ -82,8 +82,11 @@ fn restarts_of_invited_members_repeat_no_old_events() {
     let all = ids(&cluster, 4);
     cluster.terminate(3);
     let (removed, server) = (all[3].as_str().expect("an id"), format!("http://{}", cluster.api(0)));
-    let (code, _, errors) =
-        cluster.home.run(&format!("cluster remove {removed} --server {server}"));
+    // The members have only just joined, and may still be opening their links to each other.
+    let (code, _, errors) = wait_for("links between the remaining voters", || {
+        let ended = cluster.home.run(&format!("cluster remove {removed} --server {server}"));
+        (!ended.2.contains("no working link")).then_some(ended)
+    });
     assert_eq!(code, 0, "{errors}");
     for node in 0..3 {
         wait_line(&cluster, node, "member removed for good", |line| line["member_id"] == all[3]);

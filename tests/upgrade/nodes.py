@@ -33,6 +33,7 @@ class Node(Process):
         super().__init__(Path(scratch, self.name), [program, "server", *own.split(), *options])
         self.command += ["--admin-password-file=password", "--output=json"]
         self.token = None
+        self.wants_label = True
 
     @property
     def program(self):
@@ -43,7 +44,7 @@ class Node(Process):
 
     def spawn(self):
         self.command = [word for word in self.command if word != LABEL]
-        if self.program == NEW:
+        if self.program == NEW and self.wants_label:
             self.command.append(LABEL)
         super().spawn()
 

@@ -105,6 +105,12 @@ class Operator:
             self.fail_to_finalize(node, f"{absent.name} did not answer")
             absent.start()
 
+    def fail_to_finalize_without_label(self, unlabelled, node):
+        unlabelled.wants_label = False
+        self.change(NEW, [unlabelled])
+        self.fail_to_finalize(node, f"would lose its links to {unlabelled.name}")
+        unlabelled.wants_label = True
+
     def finalize(self, node):
         assert all(each.is_pending() for each in self.nodes)
         assert json.loads(node.trine("cluster finalize-upgrade -o json"))["changed"]
@@ -133,6 +139,7 @@ class Operator:
         yield "work", lambda: self.work("upgraded", n2)
         yield "protect a namespace, create a token, log out", lambda: self.use_features(n1)
         yield "try to finalize while n3 is down", lambda: self.fail_to_finalize_without(n3, n1)
+        yield "try to finalize while n2 has no label", lambda: self.fail_to_finalize_without_label(n2, n1)
         yield "roll back", lambda: self.change(OLD, self.nodes)
         yield "work", lambda: self.work("rolled-back", n2)
         yield "upgrade again", lambda: self.change(NEW, reversed(self.nodes))

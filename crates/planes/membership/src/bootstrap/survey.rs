@@ -137,6 +137,7 @@ mod tests {
                 address: from.me.address.clone().expect("an address"),
                 protocols: PROTOCOLS,
                 engine: Engine::Raft,
+                has_other_label: false,
             };
             for to in nodes.iter_mut().filter(|to| to.me != from.me) {
                 actions.extend(to.linked(NOW, &peer.address, &peer));

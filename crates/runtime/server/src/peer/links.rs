@@ -211,6 +211,8 @@ async fn connect(
         let secret = reply.result.map_err(PeerError::Refused)?;
         let peer = Introduction::decode(&reply.introduction)
             .map_err(|error| PeerError::InvalidIntroduction(error.to_string()))?;
+        let has_other_label = claim.label != peers.host.links.label_claim().label;
+        let peer = Introduction { has_other_label, ..peer };
         let secret = match &secret[..] {
             [] => None,
             bytes => Some(Secret::new(bytes).map_err(PeerError::InvalidIntroduction)?),

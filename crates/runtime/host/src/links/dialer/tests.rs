@@ -23,6 +23,7 @@ fn peer(node: &str, generation: &str, at: &str) -> Introduction {
         address: address(at),
         protocols: membership::PROTOCOLS,
         engine: base::Engine::Raft,
+        has_other_label: false,
     }
 }
 

@@ -138,6 +138,30 @@ mod tests {
         assert_eq!(after(&Instance { service: "t".to_owned(), ..instance() }, 60), 1);
     }
 
+    #[test]
+    fn reuse_is_excused_only_if_both_seemed_live_together() {
+        // The client of machine 1 dies at 10 s, and machine 0 lists its instance at 100 s.
+        let shown = |reused, stop| {
+            let other = Instance { service: "t".to_owned(), ..instance() };
+            let lost = [1, 2].map(|client| (at(10), Event::ConnectionLost { client, machine: 0 }));
+            let event = ClientEvent::Ended(instance(), InstanceEnd::Silent);
+            let rest = vec![
+                (at(10), Event::Client { client: 0, machine: 1, event }),
+                client_event(reused, ClientEvent::RegisterSent(other.clone())),
+                client_event(reused, ClientEvent::Registered(other)),
+                (at(stop), Event::Down { machine: 1, data_kept: true }),
+                listed(100, &["a:1"]),
+            ];
+            let mut history = [registered(1), lost.to_vec(), rest].concat();
+            history.sort_by_key(|(at, _)| *at);
+            found(&[history])
+        };
+        assert_eq!([shown(11, 200), shown(13, 200)], [0, 1]);
+        assert_eq!(shown(20, 30), 0, "its machine had not noticed the death");
+        assert_eq!(shown(20, 40), 1, "its machine had noticed the death");
+        assert_eq!(shown(25, 20), 1, "its machine had stopped before");
+    }
+
     /// Machine 0 is cut off from 5 s until `healed`. The instance ends at 20 s.
     fn minority_history(end: InstanceEnd, healed: u64) -> Vec<TimedEvent> {
         let from = Endpoint::Machine(1);

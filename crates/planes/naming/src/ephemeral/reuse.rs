@@ -6,6 +6,10 @@
 //!
 //! The newcomer can arrive before the dead pod is missed, or after it. So this module indexes both
 //! the recent newcomers and the held records, and each looks for the other.
+//!
+//! Two registrations that seemed live together count as one process with two connections, even if
+//! the newcomer outlives the other. Such a process can be on both sides of a partition, and ending
+//! its fallback could empty a list.
 
 use super::{Ephemeral, KeyedEntry, key::RegistrationKey};
 use crate::{

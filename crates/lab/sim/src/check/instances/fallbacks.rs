@@ -3,7 +3,7 @@
 
 use super::{
     CONVERGE_TIME, Change, InstanceEvent, InstanceHistory, NO_BEATS_TIME, ORPHAN_TIME,
-    ObservedList, SPREAD_TIME, instant_before, none_during,
+    ObservedList, SILENCE_TIME, SPREAD_TIME, instant_before, none_during,
 };
 use crate::history::{Instance, InstanceEnd};
 use base::{Duration, Instant};
@@ -13,6 +13,8 @@ use std::collections::BTreeSet;
 const CLIENTS_MIN: usize = 3;
 /// Time within which a fallback ends after another application has registered its address.
 const REUSE_TIME: Duration = Duration::from_secs(2);
+/// Time after an instance was last heard in which a new one may belong to the same process.
+const SAME_PROCESS_TIME: Duration = Duration::from_secs(2);
 
 impl InstanceHistory {
     pub(crate) fn may_be_fallback(&self, instance: &Instance, observed: &ObservedList) -> bool {
@@ -25,7 +27,7 @@ impl InstanceHistory {
         }
         self.may_have_left_fallback(events, end, observed)
             && self.has_only_returning(observed)
-            && !self.was_ended_by_other(instance, end.at, observed)
+            && !self.was_ended_by_other(instance, end, observed)
     }
 
     /// Rule 3: it was lost together with many others, or during a silence or the hold time after
@@ -78,12 +80,17 @@ impl InstanceHistory {
 
     /// Rules 4 and 5: after the machine had lost the instance, it has listed a live one of the same
     /// service for 15 s, or another service at the same address.
-    fn was_ended_by_other(&self, lost: &Instance, ended: Instant, observed: &ObservedList) -> bool {
+    fn was_ended_by_other(
+        &self,
+        lost: &Instance,
+        end: &InstanceEvent,
+        observed: &ObservedList,
+    ) -> bool {
         let mut faults = self.faults.silences();
         faults.extend(self.faults.of(observed.machine));
         let was_live_for = |events: &[InstanceEvent], time: Duration| {
             let starts = (0..).map(|step| instant_before(observed.from, time + SPREAD_TIME * step));
-            starts.take_while(|from| *from > ended).any(|from| {
+            starts.take_while(|from| *from > end.at).any(|from| {
                 let window = ObservedList { from, to: from.after(time), ..observed.clone() };
                 // During a fault, the other one may only be held. After one, this one may be back.
                 none_during(&faults, instant_before(from, CONVERGE_TIME), observed.to)
@@ -93,7 +100,32 @@ impl InstanceHistory {
         };
         self.instances.iter().filter(|(other, _)| *other != lost).any(|(other, events)| {
             (other.service == lost.service && was_live_for(events, ORPHAN_TIME))
-                || (other.address == lost.address && was_live_for(events, REUSE_TIME))
+                || (other.address == lost.address
+                    && !self.seemed_live_together(end, events, observed)
+                    && was_live_for(events, REUSE_TIME))
         })
+    }
+
+    /// Whether the listing machine must take an ended instance and a newcomer at its address for
+    /// one process with two connections. If the instance's machine stops before it notices the end,
+    /// the others take the instance for live until that stop.
+    fn seemed_live_together(
+        &self,
+        end: &InstanceEvent,
+        newcomer: &[InstanceEvent],
+        observed: &ObservedList,
+    ) -> bool {
+        let unnoticed = match end.change {
+            _ if observed.machine == end.machine => Duration::ZERO,
+            Change::Ended(InstanceEnd::Silent) => SILENCE_TIME,
+            Change::Ended(InstanceEnd::NoBeats) => NO_BEATS_TIME,
+            _ => Duration::ZERO,
+        };
+        let mut stops = self.faults.outages_of(end.machine).map(|outage| outage.from);
+        let stop = stops.find(|at| (end.at..end.at.after(unnoticed)).contains(at));
+        let latest = stop.unwrap_or(end.at).after(SAME_PROCESS_TIME);
+        // A newcomer that has ended and begun again is new once more.
+        let mut lives = newcomer.split_inclusive(|it| matches!(it.change, Change::Ended(_)));
+        lives.rfind(|life| life[0].at <= observed.to).is_some_and(|life| life[0].at <= latest)
     }
 }

@@ -149,6 +149,12 @@ class Load:
         self.problems.clear()
         return problems
 
+    async def await_registered(self):
+        """Waits until no instance is only held. The SDK registers again every 30 s, but skips its turn if its node fails just then."""
+        for provider in self.providers:
+            while await provider.grpc_client_proxy.redo_service.find_instance_redo_data():
+                await asyncio.sleep(INTERVAL_S)
+
     def report(self, problem, detail):
         self.problems[problem].append(f"{time.strftime('%T')} {detail}")
 

@@ -156,6 +156,9 @@ async def play(operator):
         for title, action in operator.steps():
             print(title)
             async with asyncio.timeout(STEP_SECONDS_MAX):
+                # A failure during the hold is the exception for slow SDKs in the guarantees.
+                if title.endswith(" fails"):
+                    await load.await_registered()
                 await asyncio.to_thread(action)
                 await asyncio.to_thread(operator.verify)
                 problems = await load.verify()

@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn reuse_is_excused_only_if_both_seemed_live_together() {
+    fn reuse_is_excused_only_within_the_start_of_one_process() {
         // The client of machine 1 dies at 10 s, and machine 0 lists its instance at 100 s.
         let shown = |reused, stop| {
             let other = Instance { service: "t".to_owned(), ..instance() };
@@ -157,9 +157,7 @@ mod tests {
             found(&[history])
         };
         assert_eq!([shown(11, 200), shown(13, 200)], [0, 1]);
-        assert_eq!(shown(20, 30), 0, "its machine had not noticed the death");
-        assert_eq!(shown(20, 40), 1, "its machine had noticed the death");
-        assert_eq!(shown(25, 20), 1, "its machine had stopped before");
+        assert_eq!(shown(20, 30), 1, "its machine has stopped before it noticed the death");
     }
 
     /// Machine 0 is cut off from 5 s until `healed`. The instance ends at 20 s.

@@ -7,9 +7,9 @@
 //! The newcomer can arrive before the dead pod is missed, or after it. So this module indexes both
 //! the recent newcomers and the held records, and each looks for the other.
 //!
-//! Two registrations that seemed live together count as one process with two connections, even if
-//! the newcomer outlives the other. Such a process can be on both sides of a partition, and ending
-//! its fallback could empty a list.
+//! Two registrations that were live together belong to one process with two connections. If the
+//! node of the first fails just after the second has arrived, nobody knows whether they were. Then
+//! the first is held but leaves no fallback, so that neither case is worse than in Nacos.
 
 use super::{Ephemeral, KeyedEntry, key::RegistrationKey};
 use crate::{
@@ -17,7 +17,7 @@ use crate::{
     context::Context,
     preservation::{
         endpoints::{Endpoint, EndpointIndex, endpoint},
-        listing::{Cause, Loss, Scope},
+        listing::{Cause, Scope},
     },
 };
 use base::{Duration, Instant};
@@ -32,6 +32,9 @@ use std::{
 const STARTUP_TIME: Duration = Duration::from_secs(1);
 /// Time by which a node can outlive its last sign of life in gossip.
 const LAST_SEEN_ERROR_MAX: Duration = Duration::from_secs(2);
+/// Time for which peers can take a dead client for live: 30 s until its node times it out, and 10 s
+/// until they notice that this node has restarted.
+const UNNOTICED_TIME_MAX: Duration = Duration::from_secs(40);
 /// Time within which a registration reaches all connected nodes.
 const AGE_MAX: Duration = Duration::from_secs(10);
 /// Beyond this number, the oldest newcomer is forgotten.
@@ -74,6 +77,20 @@ impl Newcomer {
     fn has_outlived(&self, (key, entry): KeyedEntry<'_>) -> bool {
         let margin = if self.is_recent() { LAST_SEEN_ERROR_MAX } else { Duration::ZERO };
         self.displaces((key, entry)) && entry.last_seen.after(margin) < self.at
+    }
+
+    /// Whether a lost record may have been dead when this newcomer arrived, and leaves no fallback.
+    fn ends_fallback(&self, record @ (_, entry): KeyedEntry<'_>, cause: Cause) -> bool {
+        match cause {
+            Cause::Restored { .. } => self.displaces(record),
+            // The `last_seen` of an orphan is the last sign of life of its node, not of its client.
+            Cause::HoldEnded if self.is_recent() => {
+                self.displaces(record) && entry.last_seen < self.at.after(UNNOTICED_TIME_MAX)
+            }
+            Cause::HoldEnded | Cause::Closed | Cause::Moved | Cause::NoBeats => {
+                self.has_outlived(record)
+            }
+        }
     }
 }
 
@@ -145,14 +162,12 @@ impl Reuse {
         &mut self,
         context: &Context,
         record @ (key, _): KeyedEntry<'_>,
-        loss: Loss,
+        cause: Cause,
     ) {
         let endpoint = endpoint(key);
         let rest = self.newcomers.range((endpoint.clone(), Arc::default())..);
         let mut there = rest.take_while(|((other, _), _)| *other == endpoint);
-        if there
-            .any(|(_, it)| it.has_outlived(record) || (loss.is_restored() && it.displaces(record)))
-        {
+        if there.any(|(_, it)| it.ends_fallback(record, cause)) {
             self.displaced.insert(context.time.instant(), record);
         }
     }

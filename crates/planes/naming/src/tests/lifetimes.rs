@@ -128,6 +128,23 @@ fn address_that_is_taken_before_the_timeout_leaves_no_fallback() {
     assert_lists(&node, "web", "2 3");
 }
 
+/// Within its timeout, node 0 could still take a dead client for live. Later, it has heard it.
+#[test]
+fn address_that_is_taken_before_its_node_fails_leaves_no_fallback() {
+    for (seconds, expected) in [(25, ""), (45, "1")] {
+        let mut net = cluster();
+        register_in(&mut net, 0, "shop");
+        net.wait(Duration::from_secs(60));
+        register_in(&mut net, 1, "db");
+        net.wait(Duration::from_secs(seconds));
+        split(&mut net, [0, 1, 1]);
+        net.wait(Duration::from_secs(160));
+        assert_eq!(net.shown(2), ["1"], "it may be one process, so the hold stays");
+        net.wait(Duration::from_secs(20));
+        assert_eq!(net.shown(2).join(" "), expected, "wrong list after {seconds} s");
+    }
+}
+
 #[test]
 fn returning_process_keeps_its_other_services() {
     let mut node = with_providers();

@@ -3,7 +3,7 @@
 
 use super::{
     CONVERGE_TIME, Change, InstanceEvent, InstanceHistory, NO_BEATS_TIME, ORPHAN_TIME,
-    ObservedList, SILENCE_TIME, SPREAD_TIME, instant_before, none_during,
+    ObservedList, SPREAD_TIME, instant_before, none_during,
 };
 use crate::history::{Instance, InstanceEnd};
 use base::{Duration, Instant};
@@ -101,31 +101,17 @@ impl InstanceHistory {
         self.instances.iter().filter(|(other, _)| *other != lost).any(|(other, events)| {
             (other.service == lost.service && was_live_for(events, ORPHAN_TIME))
                 || (other.address == lost.address
-                    && !self.seemed_live_together(end, events, observed)
+                    && !came_together(end, events, observed)
                     && was_live_for(events, REUSE_TIME))
         })
     }
+}
 
-    /// Whether the listing machine must take an ended instance and a newcomer at its address for
-    /// one process with two connections. If the instance's machine stops before it notices the end,
-    /// the others take the instance for live until that stop.
-    fn seemed_live_together(
-        &self,
-        end: &InstanceEvent,
-        newcomer: &[InstanceEvent],
-        observed: &ObservedList,
-    ) -> bool {
-        let unnoticed = match end.change {
-            _ if observed.machine == end.machine => Duration::ZERO,
-            Change::Ended(InstanceEnd::Silent) => SILENCE_TIME,
-            Change::Ended(InstanceEnd::NoBeats) => NO_BEATS_TIME,
-            _ => Duration::ZERO,
-        };
-        let mut stops = self.faults.outages_of(end.machine).map(|outage| outage.from);
-        let stop = stops.find(|at| (end.at..end.at.after(unnoticed)).contains(at));
-        let latest = stop.unwrap_or(end.at).after(SAME_PROCESS_TIME);
-        // A newcomer that has ended and begun again is new once more.
-        let mut lives = newcomer.split_inclusive(|it| matches!(it.change, Change::Ended(_)));
-        lives.rfind(|life| life[0].at <= observed.to).is_some_and(|life| life[0].at <= latest)
-    }
+/// Whether a newcomer came so soon after the end of an instance at its address that both can belong
+/// to one starting process.
+fn came_together(end: &InstanceEvent, newcomer: &[InstanceEvent], observed: &ObservedList) -> bool {
+    let latest = end.at.after(SAME_PROCESS_TIME);
+    // A newcomer that has ended and begun again is new once more.
+    let mut lives = newcomer.split_inclusive(|it| matches!(it.change, Change::Ended(_)));
+    lives.rfind(|life| life[0].at <= observed.to).is_some_and(|life| life[0].at <= latest)
 }

@@ -145,6 +145,22 @@ fn address_that_is_taken_before_its_node_fails_leaves_no_fallback() {
     }
 }
 
+/// One process has two connections to node 0, and only the first one reaches another node.
+#[test]
+fn service_that_returns_without_a_fallback_is_no_newcomer() {
+    let mut net = cluster();
+    register_in(&mut net, 0, "db");
+    net.wait(Duration::from_secs(5));
+    register_on(&mut net, 0, connection(0, 2), &client(1));
+    net.wait(Duration::from_secs(15));
+    split(&mut net, [0, 1, 1]);
+    net.wait(Duration::from_secs(190));
+    assert_eq!(net.shown(2), ["1"]);
+    register_in(&mut net, 1, "db");
+    net.wait(Duration::from_secs(5));
+    assert_eq!(net.shown(2), ["1"], "its other service has lost its fallback");
+}
+
 #[test]
 fn returning_process_keeps_its_other_services() {
     let mut node = with_providers();

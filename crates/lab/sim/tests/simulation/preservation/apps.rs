@@ -8,12 +8,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 const LOOKS_PER_BEAT: u64 = 20;
+/// After one more to a minority, the majority would hear nothing for 30 s: the exception to R5.
+const BEATS_IN_A_ROW_MAX: u8 = 4;
 
 pub struct Apps {
     pub world: World,
     /// The port of each HTTP provider, with the machines among which it picks one for each
     /// heartbeat.
     pub beating: BTreeMap<u16, Vec<usize>>,
+    /// For each port, the machine of its last heartbeat, and how many in a row went there.
+    streaks: BTreeMap<u16, (usize, u8)>,
     machines: usize,
     looks: u64,
     rng: Rng,
@@ -25,7 +29,8 @@ impl Apps {
         let mut world = World::cluster(seeded(seed), machines, settings, false);
         assert!(world.run_until(secs(30), World::is_ready));
         world.run(secs(15));
-        Self { world, beating: BTreeMap::new(), machines, looks: 0, rng: seeded(seed) }
+        let (beating, streaks) = Default::default();
+        Self { world, beating, streaks, machines, looks: 0, rng: seeded(seed) }
     }
 
     /// Starts a provider with a gRPC connection. Returns the number of its client.
@@ -108,7 +113,7 @@ impl Apps {
             self.looks += 1;
             if self.looks.is_multiple_of(LOOKS_PER_BEAT) {
                 for (port, machines) in self.beating.clone() {
-                    let machine = machines[self.rng.below(machines.len() as u64) as usize];
+                    let machine = self.pick(port, &machines);
                     self.http(machine, Method::PUT, "instance/beat", port);
                 }
             }
@@ -119,6 +124,17 @@ impl Apps {
             }
         }
         true
+    }
+
+    /// The machine for the next heartbeat of a provider.
+    fn pick(&mut self, port: u16, machines: &[usize]) -> usize {
+        let index = self.rng.below(machines.len() as u64) as usize;
+        let (last, count) = self.streaks.entry(port).or_default();
+        let is_too_often = machines[index] == *last && *count >= BEATS_IN_A_ROW_MAX;
+        let machine = machines[(index + usize::from(is_too_often)) % machines.len()];
+        *count = if machine == *last { count.saturating_add(1) } else { 1 };
+        *last = machine;
+        machine
     }
 
     pub fn keeps(&mut self, seconds: u64, counts: &[usize]) -> bool {

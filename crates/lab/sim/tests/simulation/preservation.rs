@@ -76,6 +76,24 @@ fn side_without_heartbeats_keeps_healthy_instances() {
     });
 }
 
+/// Node 0 hears the first instance while it is alone, which does not show that the instance can
+/// reach the later majority. The second instance would displace a fallback.
+#[test]
+fn heartbeat_from_before_the_majority_does_not_shorten_the_hold() {
+    let mut apps = Apps::new(1, 3, None);
+    apps.start_beating(2, &[0]);
+    apps.world.split(&[&[0], &[1], &[2]]);
+    apps.pass(30);
+    apps.beating.insert(1, vec![2]);
+    apps.world.heal_network();
+    apps.world.split(TWO_PLUS_ONE);
+    assert!(apps.keeps(100, &[2; 3]));
+    apps.beating.remove(&1);
+    apps.http(0, Method::PUT, "instance/beat", 1);
+    apps.pass(32);
+    assert_eq!(apps.counts(), [1, 1, 2], "a heartbeat to the majority does");
+}
+
 #[test]
 fn node_that_restarts_in_a_partition_keeps_its_lists() {
     assert_needs_preservation(|apps, sides| {

@@ -133,6 +133,7 @@ pub(crate) struct Silences {
     previous: BTreeMap<NodeId, Peer>,
     last_silent_at: Option<Instant>,
     last_healed_at: Option<Instant>,
+    last_without_majority_at: Option<Instant>,
     /// The hold time after the return from the last lasting silence.
     aftermath_until: Instant,
     next_review: Instant,
@@ -263,6 +264,9 @@ impl Silences {
     /// everything that a peer did. Equal lists would be too much to ask, because the silence itself
     /// can hold an orphan that the peer has hidden.
     pub(crate) fn review(&mut self, now: Instant, covered_at: impl Fn(NodeId) -> Option<Instant>) {
+        if !self.has_majority() {
+            self.last_without_majority_at = Some(now);
+        }
         for (node, peer) in &mut self.peers {
             let State::Silent(silent) = peer.state else { continue };
             self.last_silent_at = Some(now);
@@ -350,6 +354,11 @@ impl Silences {
     pub(crate) fn has_majority(&self) -> bool {
         let present = self.peers.values().filter(|it| matches!(it.state, State::Present { .. }));
         2 * (present.count() + 1) > self.peers.len() + 1
+    }
+
+    /// Whether this node has had a majority at that time, and ever since.
+    pub(crate) fn has_majority_since(&self, at: Instant) -> bool {
+        self.has_majority() && self.last_without_majority_at < Some(at)
     }
 
     /// Whether the cluster may be working without this node. Its own network is then the likely

@@ -58,6 +58,8 @@ fn subscriber_keeps_the_provider_of_the_other_side() {
 fn heartbeats_to_random_nodes_keep_instances_everywhere() {
     assert_needs_preservation(|apps, sides| {
         apps.start_beating(12, &[0, 1, 2]);
+        // Without a majority, R5 has no exception.
+        apps.minority = (sides.len() == 2).then_some(2);
         apps.world.split(sides);
         outlasts_partition(apps, all_list(12))
     });

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 const LOOKS_PER_BEAT: u64 = 20;
-/// After one more to a minority, the majority would hear nothing for 30 s: the exception to R5.
+/// After one more to the minority, the majority would hear nothing for 30 s: the exception to R5.
 const BEATS_IN_A_ROW_MAX: u8 = 4;
 
 pub struct Apps {
@@ -16,8 +16,10 @@ pub struct Apps {
     /// The port of each HTTP provider, with the machines among which it picks one for each
     /// heartbeat.
     pub beating: BTreeMap<u16, Vec<usize>>,
-    /// For each port, the machine of its last heartbeat, and how many in a row went there.
-    streaks: BTreeMap<u16, (usize, u8)>,
+    /// A machine that gets at most [`BEATS_IN_A_ROW_MAX`] heartbeats of a provider in a row.
+    pub minority: Option<usize>,
+    /// For each port, the number of its latest heartbeats that all went to `minority`.
+    streaks: BTreeMap<u16, u8>,
     machines: usize,
     looks: u64,
     rng: Rng,
@@ -30,7 +32,7 @@ impl Apps {
         assert!(world.run_until(secs(30), World::is_ready));
         world.run(secs(15));
         let (beating, streaks) = Default::default();
-        Self { world, beating, streaks, machines, looks: 0, rng: seeded(seed) }
+        Self { world, beating, minority: None, streaks, machines, looks: 0, rng: seeded(seed) }
     }
 
     /// Starts a provider with a gRPC connection. Returns the number of its client.
@@ -129,11 +131,10 @@ impl Apps {
     /// The machine for the next heartbeat of a provider.
     fn pick(&mut self, port: u16, machines: &[usize]) -> usize {
         let index = self.rng.below(machines.len() as u64) as usize;
-        let (last, count) = self.streaks.entry(port).or_default();
-        let is_too_often = machines[index] == *last && *count >= BEATS_IN_A_ROW_MAX;
+        let streak = self.streaks.entry(port).or_default();
+        let is_too_often = Some(machines[index]) == self.minority && *streak == BEATS_IN_A_ROW_MAX;
         let machine = machines[(index + usize::from(is_too_often)) % machines.len()];
-        *count = if machine == *last { count.saturating_add(1) } else { 1 };
-        *last = machine;
+        *streak = if Some(machine) == self.minority { *streak + 1 } else { 0 };
         machine
     }
 

@@ -192,15 +192,7 @@ async fn content(counter: &Callgrind, nodes: &[Server], bytes: usize) -> Result<
     let work = async {
         for (node, number) in nodes.iter().cycle().zip([1, 2, 2]) {
             let content = config::plain(number, bytes);
-            // Under Valgrind, a write can take longer than the node waits for its outcome, or meet
-            // an election.
-            for _ in 0..PUBLISH_TRIES_MAX {
-                let mut publisher = Http::open(node.api).await?;
-                if config::publish_http(&mut publisher, "large", &content).await.is_ok() {
-                    break;
-                }
-                tokio::time::sleep(SETTLE * 2).await;
-            }
+            publish_large(node, &content).await?;
             for node in nodes {
                 config::wait_until_readable(node.api, "large", &content).await?;
             }
@@ -208,4 +200,18 @@ async fn content(counter: &Callgrind, nodes: &[Server], bytes: usize) -> Result<
         config::inspect(&mut Http::open(nodes[0].api).await?, "large").await
     };
     counter.count(&Vec::from_iter(nodes.iter().map(|node| node.pid)), work).await
+}
+
+/// Under Valgrind, a write can take longer than the node waits for its outcome, or meet an
+/// election. So only the last try must succeed.
+async fn publish_large(node: &Server, content: &str) -> Result<(), WrongReply> {
+    let publish =
+        async || config::publish_http(&mut Http::open(node.api).await?, "large", content).await;
+    for _ in 1..PUBLISH_TRIES_MAX {
+        if publish().await.is_ok() {
+            return Ok(());
+        }
+        tokio::time::sleep(SETTLE * 2).await;
+    }
+    publish().await
 }

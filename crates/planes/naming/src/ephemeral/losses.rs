@@ -124,10 +124,8 @@ impl Ephemeral {
         }
         entry.state = RecordState::Hidden;
         let is_witnessed = was_living && !context.silences.was_any_silent(at, LATE_NEWS_TIME);
-        // Such a record stays unlisted. Without it, a client that returns would be a newcomer.
-        let is_replaced = cause == Cause::HoldEnded && self.reuse.may_be_replaced((key, &entry));
-        let loss = Loss { cause, at, is_witnessed, mass_loss_until: None, is_replaced };
-        self.reuse.note_lost(context, (key, &entry), loss);
+        let loss = Loss { cause, at, is_witnessed, mass_loss_until: None, is_replaced: false };
+        self.reuse.note_lost(context, (key, &entry), cause);
         self.lost.insert(context, key, entry, loss);
     }
 

@@ -17,7 +17,7 @@ use crate::{
     context::Context,
     preservation::{
         endpoints::{Endpoint, EndpointIndex, endpoint},
-        listing::{Cause, Loss, Scope},
+        listing::{Cause, Scope},
     },
 };
 use base::{Duration, Instant};
@@ -79,11 +79,18 @@ impl Newcomer {
         self.displaces((key, entry)) && entry.last_seen.after(margin) < self.at
     }
 
-    /// Like `has_outlived`, for an orphan, whose `last_seen` only shows that its node was alive.
-    fn may_have_outlived(&self, (key, entry): KeyedEntry<'_>) -> bool {
-        self.is_recent()
-            && self.displaces((key, entry))
-            && entry.last_seen < self.at.after(UNNOTICED_TIME_MAX)
+    /// Whether a lost record may have been dead when this newcomer arrived, and leaves no fallback.
+    fn ends_fallback(&self, record @ (_, entry): KeyedEntry<'_>, cause: Cause) -> bool {
+        match cause {
+            Cause::Restored { .. } => self.displaces(record),
+            // The `last_seen` of an orphan is the last sign of life of its node, not of its client.
+            Cause::HoldEnded if self.is_recent() => {
+                self.displaces(record) && entry.last_seen < self.at.after(UNNOTICED_TIME_MAX)
+            }
+            Cause::HoldEnded | Cause::Closed | Cause::Moved | Cause::NoBeats => {
+                self.has_outlived(record)
+            }
+        }
     }
 }
 
@@ -155,24 +162,14 @@ impl Reuse {
         &mut self,
         context: &Context,
         record @ (key, _): KeyedEntry<'_>,
-        loss: Loss,
+        cause: Cause,
     ) {
-        let ends =
-            |it: &Newcomer| it.has_outlived(record) || (loss.is_restored() && it.displaces(record));
-        if self.newcomers_at(endpoint(key)).any(ends) {
+        let endpoint = endpoint(key);
+        let rest = self.newcomers.range((endpoint.clone(), Arc::default())..);
+        let mut there = rest.take_while(|((other, _), _)| *other == endpoint);
+        if there.any(|(_, it)| it.ends_fallback(record, cause)) {
             self.displaced.insert(context.time.instant(), record);
         }
-    }
-
-    /// Whether the client of an orphan may have been dead when a newcomer took its address.
-    pub(super) fn may_be_replaced(&self, orphan @ (key, _): KeyedEntry<'_>) -> bool {
-        self.newcomers_at(endpoint(key)).any(|it| it.may_have_outlived(orphan))
-    }
-
-    /// The last one of each namespace.
-    fn newcomers_at(&self, endpoint: Endpoint) -> impl Iterator<Item = &Newcomer> {
-        let rest = self.newcomers.range((endpoint.clone(), Arc::default())..);
-        rest.take_while(move |((other, _), _)| *other == endpoint).map(|(_, it)| it)
     }
 
     fn remember(&mut self, place: Place, newcomer: Newcomer) {

@@ -85,7 +85,7 @@ pub(crate) struct Loss {
     pub(crate) is_witnessed: bool,
     /// Set once the loss has turned out to be part of a mass loss.
     pub(crate) mass_loss_until: Option<Instant>,
-    /// Whether live instances, of its service or at its address, have ended the fallback.
+    /// Whether live instances have ended the fallback.
     pub(crate) is_replaced: bool,
 }
 

@@ -145,20 +145,22 @@ fn address_that_is_taken_before_its_node_fails_leaves_no_fallback() {
     }
 }
 
-/// One process has two connections to node 0, and only the first one reaches another node.
+/// The address goes from `db` to `shop`, and back to a new pod of `db`.
 #[test]
-fn service_that_returns_without_a_fallback_is_no_newcomer() {
+fn address_that_goes_back_to_its_first_service_ends_the_fallback() {
     let mut net = cluster();
     register_in(&mut net, 0, "db");
-    net.wait(Duration::from_secs(5));
-    register_on(&mut net, 0, connection(0, 2), &client(1));
+    net.wait(Duration::from_secs(60));
+    register_in(&mut net, 1, "shop");
     net.wait(Duration::from_secs(15));
     split(&mut net, [0, 1, 1]);
-    net.wait(Duration::from_secs(190));
+    net.wait(Duration::from_secs(200));
+    net.step(1, Input::Closed(connection(1, 1)));
+    net.wait(Duration::from_secs(10));
     assert_eq!(net.shown(2), ["1"]);
-    register_in(&mut net, 1, "db");
-    net.wait(Duration::from_secs(5));
-    assert_eq!(net.shown(2), ["1"], "its other service has lost its fallback");
+    register_in(&mut net, 2, "db");
+    net.wait(Duration::from_secs(2));
+    assert!(net.shown(2).is_empty(), "calls of `shop` reach `db`");
 }
 
 #[test]

@@ -59,6 +59,11 @@ impl Time {
         instant.after(self.paused)
     }
 
+    /// Whether a result of [`Self::on_real_clock`] is certain to lie after the last pause.
+    pub(crate) fn is_after_last_pause(&self, instant: Instant) -> bool {
+        self.unsettled_until <= instant
+    }
+
     /// Whether messages of clients may be old.
     pub(crate) fn is_unsettled(&self) -> bool {
         self.now.instant < self.unsettled_until

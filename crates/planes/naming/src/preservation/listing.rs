@@ -196,8 +196,9 @@ fn end_of_beat_hold(
     let hold_time = context.settings.hold_time;
     // A client that has reached the majority during the silence would probably reach it again.
     let newest_silence = silences.all(now).map(|silence| silence.age).min();
-    let knows_the_way =
-        silences.has_majority_since(last_beat) && newest_silence > Some(now.since(last_beat));
+    let knows_the_way = context.time.is_after_last_pause(last_beat)
+        && silences.has_majority_since(last_beat)
+        && newest_silence > Some(now.since(last_beat));
     Some(last_beat.after(if knows_the_way { short_hold.min(hold_time) } else { hold_time }))
 }
 

@@ -3,7 +3,7 @@
 use super::{
     handoff::{connection, register_on},
     healing::{cluster, split},
-    net::{Net, client, register, service as shop},
+    net::{Net, beat, client, register, service as shop},
     scripts::{Conversation, service, show},
 };
 use crate::{ClientId, Input, Request, Settings};
@@ -161,6 +161,23 @@ fn address_that_goes_back_to_its_first_service_ends_the_fallback() {
     register_in(&mut net, 2, "db");
     net.wait(Duration::from_secs(2));
     assert!(net.shown(2).is_empty(), "calls of `shop` reach `db`");
+}
+
+/// The activity clock makes a heartbeat look newer by the length of each later pause.
+#[test]
+fn pause_does_not_shorten_the_hold_of_an_earlier_heartbeat() {
+    let mut net = cluster();
+    let one = net.client_of(1);
+    net.request(1, register(&one));
+    net.request(1, beat(&one));
+    split(&mut net, [0, 1, 1]);
+    net.wait(Duration::from_secs(2));
+    net.pause(1);
+    net.wait(Duration::from_secs(8));
+    net.resume();
+    net.wait(Duration::from_secs(60));
+    register_on(&mut net, 1, connection(1, 1), &client(200));
+    assert_eq!(net.shown(1).len(), 2, "it is no longer held");
 }
 
 #[test]

@@ -39,7 +39,9 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     copy.begin_turn(now);
     assert_eq!(content(&mut copy), content(&mut keyspace));
     run_line(&mut keyspace, b"flushall", Protocol::V2);
-    while keyspace.deadline().is_some() {
+    // The store may still wake up for the expiry of a key that was deleted.
+    while let Some(deadline) = keyspace.deadline() {
+        now = now.after(deadline.since(now.instant));
         keyspace.begin_turn(now);
     }
     assert_eq!(keyspace.heap_size(), empty);

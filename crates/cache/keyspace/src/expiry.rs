@@ -34,10 +34,8 @@ impl Sweep {
         (self.at, self.slot) = (None, 0);
     }
 
+    /// A sweep that is under way is due at once, because only its end raises `next_expiry`.
     fn deadline(&self, keys: &KeyMap, now: Now) -> Option<Instant> {
-        if self.at.is_some() || self.slot > 0 {
-            return Some(now.instant);
-        }
         let wait = Duration::from_millis(keys.next_expiry().saturating_sub(now.unix_ms));
         (keys.next_expiry() != NEVER).then(|| now.instant.after(wait).max(self.rest_until))
     }

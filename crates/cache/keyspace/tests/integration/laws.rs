@@ -166,3 +166,24 @@ fn expired_keys_disappear_within_a_second() {
     }
     assert!(keyspace.is_empty() && turns < 5000, "{} keys after {turns} turns", keyspace.len());
 }
+
+#[test]
+fn sweep_rests_while_the_clock_is_set_back() {
+    let mut keyspace = store(6);
+    for number in 0..5000 {
+        send(&mut keyspace, &format!("set {number} 1 px 60000"));
+    }
+    keyspace.begin_turn(now());
+    let mut time = now().after(Duration::from_secs(60));
+    keyspace.begin_turn(time);
+    assert!((1..5000).contains(&keyspace.len()), "the sweep is not under way");
+    time.unix_ms -= 30_000;
+    let mut turns = 0;
+    while let Some(deadline) = keyspace.deadline() {
+        time = time.after(deadline.since(time.instant));
+        keyspace.begin_turn(time);
+        turns += 1;
+        assert!(turns < 1000, "the store spins");
+    }
+    assert!(keyspace.is_empty());
+}

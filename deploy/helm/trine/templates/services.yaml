@@ -15,9 +15,10 @@ spec:
   type: {{ .Values.service.type }}
   selector: {{- include "trine.selector" . | nindent 4 }}
   ports:
+    {{- /* Keep the names: an upgrade that renames a port refuses connections until its endpoints have followed. */}}
     - { name: api, port: 8848, targetPort: api{{ with $nodePort }}, nodePort: {{ . }}{{ end }} }
     # An SDK's session is its connection, so a service mesh must not balance single gRPC calls.
-    - { name: tcp-sdk, appProtocol: tcp, port: 9848, targetPort: grpc{{ with $nodePort }}, nodePort: {{ add . 1000 }}{{ end }} }
+    - { name: grpc, appProtocol: tcp, port: 9848, targetPort: grpc{{ with $nodePort }}, nodePort: {{ add . 1000 }}{{ end }} }
     {{- if include "trine.hasPrimaryEndpoint" . }}
     - { name: redis, appProtocol: tcp, port: 6379, targetPort: redis-primary }
     {{- else if .Values.cache.enabled }}
@@ -37,7 +38,7 @@ spec:
   selector: {{- include "trine.selector" . | nindent 4 }}
   ports:
     - { name: api, port: 8848, targetPort: api }
-    - { name: tcp-sdk, appProtocol: tcp, port: 9848, targetPort: grpc }
+    - { name: grpc, appProtocol: tcp, port: 9848, targetPort: grpc }
     - { name: peer, appProtocol: tcp, port: 7848, targetPort: peer }
     {{- if .Values.metrics.enabled }}
     - { name: metrics, port: 9090, targetPort: metrics }

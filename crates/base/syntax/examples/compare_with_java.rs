@@ -85,7 +85,7 @@ fn compare_properties(keys: &Keys<'_>, text: &str, case: &Value) -> Option<Strin
     if found != case["properties"] {
         return Some(format!("Trine reads {found}, Java {}", case["properties"]));
     }
-    // Spring reads bytes as Latin-1, and ignores a blank key.
+    // Spring reads bytes as Latin-1. It trims a key, and ignores a blank one.
     let ascii = |text: &str| text.replace(|c: char| !c.is_ascii(), "");
     let mut documents = BTreeSet::new();
     let mut values = BTreeMap::new();
@@ -94,15 +94,14 @@ fn compare_properties(keys: &Keys<'_>, text: &str, case: &Value) -> Option<Strin
         if property.key.ends_with("[]") {
             return None;
         }
-        if property.key.contains(|c| c > ' ') {
+        let key = property.key.trim_matches(|c| c <= ' ');
+        if !key.is_empty() {
             documents.insert(property.document);
-            values.insert((documents.len(), property.key), ascii(&entry.value));
+            values.insert((documents.len(), key.to_owned()), ascii(&entry.value));
         }
     }
-    let ours = values
-        .into_iter()
-        .map(|((number, key), value)| (number, ascii(key.trim_matches(|c| c <= ' ')), value))
-        .collect();
+    let ours =
+        values.into_iter().map(|((number, key), value)| (number, ascii(&key), value)).collect();
     let mut spring = BTreeSet::new();
     for (document, number) in case["documents"].as_array().expect("documents").iter().zip(1..) {
         for (key, value) in document.as_object().expect("properties") {

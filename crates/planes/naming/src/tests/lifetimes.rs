@@ -147,7 +147,7 @@ fn address_that_is_taken_before_its_node_fails_leaves_no_fallback() {
 
 /// The address goes from `db` to `shop`, and back to a new pod of `db`.
 #[test]
-fn address_that_goes_back_to_its_first_service_ends_the_fallback() {
+fn address_back_at_its_first_service_ends_the_fallback() {
     let mut net = cluster();
     register_in(&mut net, 0, "db");
     net.wait(Duration::from_secs(60));

@@ -2,7 +2,7 @@
 
 use crate::{
     history::Event,
-    world::{Channel, CheckFailure, Endpoint, QueuedEvent, WINDOW_BYTES, World},
+    world::{CheckFailure, Endpoint, QueuedEvent, WINDOW_BYTES, World},
 };
 use base::Duration;
 
@@ -12,6 +12,9 @@ pub enum NetworkFault {
     Cut(Endpoint, Endpoint),
     /// Mends the direction from the first endpoint to the second.
     Mend(Endpoint, Endpoint),
+    /// Delivers at most this many of the oldest messages that wait on each connection of a cut
+    /// direction. The direction stays cut.
+    ReleaseSome(Endpoint, Endpoint, usize),
     /// Cuts all connections between different groups. A client that is in a group can reach only
     /// the machines of that group.
     Split(Vec<Vec<Endpoint>>),
@@ -50,6 +53,7 @@ impl World {
         match fault {
             NetworkFault::Cut(from, to) => self.set_cut(from, to, true),
             NetworkFault::Mend(from, to) => self.set_cut(from, to, false),
+            NetworkFault::ReleaseSome(from, to, count) => self.release_some(from, to, count),
             NetworkFault::Split(groups) => {
                 for (from, to) in pairs_across(&groups) {
                     self.set_cut(from, to, true);
@@ -148,14 +152,21 @@ impl World {
     /// Mends a direction. Messages that waited are delivered first.
     fn mend(&mut self, from: Endpoint, to: Endpoint) {
         self.record(Event::LinkChanged { from, to, cut: false });
-        let blocked = self.network.blocked.iter();
-        let channels: Vec<Channel> = blocked
-            .filter(|(_, blocked)| (blocked.from, blocked.to) == (from, to))
-            .map(|(channel, _)| *channel)
-            .collect();
-        for channel in channels {
+        for channel in self.network.blocked_channels(from, to) {
             let at = self.now.after(self.latency(from, to));
             self.queue.push(at, QueuedEvent::Release(channel));
+        }
+    }
+
+    fn release_some(&mut self, from: Endpoint, to: Endpoint, count: usize) {
+        if self.network.passes(from, to) {
+            return;
+        }
+        // For the checkers, the direction works for an instant.
+        self.record(Event::LinkChanged { from, to, cut: false });
+        self.record(Event::LinkChanged { from, to, cut: true });
+        for channel in self.network.blocked_channels(from, to) {
+            self.release_oldest(channel, count);
         }
     }
 }

@@ -69,6 +69,12 @@ impl Network {
         !self.cut.contains(&(from, to))
     }
 
+    /// The connections on which messages wait in this direction.
+    pub(crate) fn blocked_channels(&self, from: Endpoint, to: Endpoint) -> Vec<Channel> {
+        let blocked = self.blocked.iter().filter(|(_, it)| (it.from, it.to) == (from, to));
+        blocked.map(|(channel, _)| *channel).collect()
+    }
+
     /// Time for which these bytes occupy a lane between two nodes.
     pub(crate) fn transfer_time(&self, from: usize, to: usize, bytes: usize) -> Duration {
         let Some(bytes_per_s) = self.bandwidths.get(&(from, to)) else { return Duration::ZERO };
@@ -125,12 +131,7 @@ impl World {
         let Some((channel, from, to)) = self.channel_of(&event) else { return Some(event) };
         let passes = !self.network.blocked.contains_key(&channel)
             && self.network.passes_event(from, to, &event);
-        if let QueuedEvent::Machine(
-            _,
-            MachineEvent::Peer(PeerLinkEvent::Frame { tapped: Some(number), .. }),
-        )
-        | QueuedEvent::Cache(CacheEvent::Packet { tapped: Some(number), .. }) = event
-        {
+        if let Some(number) = tap_number(&event) {
             if self.network.dropped.remove(&number) {
                 if let QueuedEvent::Machine(
                     _,
@@ -185,5 +186,26 @@ impl World {
                 self.dispatch(event);
             }
         }
+    }
+
+    /// Delivers the oldest messages that wait on a connection, although its direction is cut.
+    pub(crate) fn release_oldest(&mut self, channel: Channel, count: usize) {
+        for _ in 0..count {
+            let blocked = self.network.blocked.get_mut(&channel);
+            let Some(event) = blocked.and_then(|it| it.events.pop_front()) else { return };
+            if let Some(number) = tap_number(&event) {
+                self.tap.report(Tapped::Arrived(number));
+            }
+            self.dispatch(event);
+        }
+    }
+}
+
+/// The number by which the tap knows a message.
+fn tap_number(event: &QueuedEvent) -> Option<u64> {
+    match event {
+        QueuedEvent::Machine(_, MachineEvent::Peer(PeerLinkEvent::Frame { tapped, .. }))
+        | QueuedEvent::Cache(CacheEvent::Packet { tapped, .. }) => *tapped,
+        _ => None,
     }
 }

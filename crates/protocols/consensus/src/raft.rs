@@ -41,6 +41,7 @@ mod inspect;
 mod members;
 mod memory_log;
 mod probes;
+mod read_requests;
 mod ready;
 mod recover;
 mod snapshots;
@@ -64,6 +65,7 @@ use base::{Instant, LogIndex, NodeId, Now, RecoveredLog};
 use gate::{Decision, Gate};
 use memory_log::MemoryLog;
 use raft::{Config, RawNode, ReadOnlyOption, StateRole, eraftpb};
+use read_requests::ReadRequests;
 use recover::Start;
 use snapshots::Snapshots;
 
@@ -71,6 +73,7 @@ pub(crate) struct Raft {
     replica: Replica,
     raw: RawNode<MemoryLog>,
     snapshots: Snapshots,
+    read_requests: ReadRequests,
     /// Time of the last change of term or role, with the new term and role. Seeds the randomized
     /// election timeout, see `pin_election_timeout`.
     timeout_drawn: (Instant, u64, StateRole),
@@ -234,6 +237,7 @@ impl Raft {
             replica: Replica::new(settings, now, durable.into(), members, applied),
             raw,
             snapshots: Snapshots::default(),
+            read_requests: ReadRequests::default(),
             timeout_drawn: (now.instant, hard_state.term, StateRole::Follower),
             leaderless_terms: 0,
         };
@@ -289,6 +293,9 @@ impl Raft {
             }
         }
         self.note_accepted_probe(from, &message);
+        if message.kind == MessageKind::ReadIndex {
+            message.context.0 = self.read_requests.context_for(&message.context.0).into();
+        }
         // The engine refuses replies from nodes that are no longer members.
         let taken = self.raw.step(message.into_engine(from.0, self.replica.id().0));
         taken.map_err(|_| MessageFault::Invalid("its sender is not a member"))
@@ -360,10 +367,16 @@ impl Raft {
     fn start_reads(&mut self) {
         // Until the leader has committed an entry of its own term, the engine silently drops reads.
         if self.is_leader() && !self.raw.raft.commit_to_current_term() {
-            return;
+            // A round from before its election would stay overdue, and keep waking the node.
+            return self.replica.reads.give_up_rounds();
         }
         if let Some(name) = self.replica.start_reads(self.leadership()) {
-            self.raw.read_index(name.to_vec());
+            let context = if self.is_leader() {
+                self.read_requests.context_for(&name)
+            } else {
+                name.to_vec()
+            };
+            self.raw.read_index(context);
         }
     }
 

@@ -61,11 +61,11 @@ impl Reads {
         true
     }
 
-    /// Starts a new round, or repeats the newest round if it is overdue. Returns the round's name
-    /// (the ReadIndex context that its heartbeats carry), or `None` if nothing is due.
+    /// Starts a new round, or repeats the newest round if it is overdue. Returns the round's name,
+    /// or `None` if nothing is due.
     ///
     /// A repeated round keeps its name, because a late answer to the first request is equally
-    /// valid.
+    /// valid. So a leader must not identify its heartbeats by this name.
     pub(crate) fn start(
         &mut self,
         now: Instant,

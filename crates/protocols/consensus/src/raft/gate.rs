@@ -6,7 +6,7 @@ use super::{
     Message, MessageKind,
     memory_log::{Mark, MemoryLog, chain},
 };
-use crate::{HaltReason, MessageFault, codec::NUMBER_MAX};
+use crate::{HaltReason, MessageFault, codec::NUMBER_MAX, reads::RoundName};
 use base::{LogIndex, NodeId};
 use raft::{RawNode, StateRole};
 
@@ -203,7 +203,7 @@ fn check_form(message: &Message) -> Result<(), &'static str> {
     if message.kind != MessageKind::Append && !message.entries.is_empty() {
         return Err("this message type has no entries");
     }
-    if message.kind == MessageKind::ReadIndex && message.context.0.is_empty() {
+    if message.kind == MessageKind::ReadIndex && message.context.0.len() != size_of::<RoundName>() {
         return Err("it names no read round");
     }
     // The engine reports term 0 for an index that is not in its log. An append with `log_term` 0

@@ -4,6 +4,7 @@
 use super::{
     Message, MessageKind, Raft,
     members::conf_change,
+    read_requests::round_name,
     wire::{HardState, LogEntry, changes_of, data_of, encode},
 };
 use crate::Members;
@@ -40,7 +41,7 @@ impl Raft {
             self.send(message, !(is_of_read && term_is_durable));
         }
         for state in ready.take_read_states() {
-            self.replica.confirm_reads(&state.request_ctx, state.index);
+            self.replica.confirm_reads(round_name(&state.request_ctx), state.index);
         }
         let committed = ready.take_committed_entries();
         let number = ready.number();
@@ -54,6 +55,9 @@ impl Raft {
     fn send(&mut self, message: raft::eraftpb::Message, after_persist: bool) {
         let to = NodeId(message.to);
         let Some(mut message) = Message::from_engine(message) else { return };
+        if message.kind == MessageKind::ReadIndexReply {
+            message.context.0 = round_name(&message.context.0).into();
+        }
         let checked = match message.kind {
             MessageKind::Append => Some(message.index),
             kind => kind.is_of_vote().then_some(message.commit),

@@ -159,10 +159,10 @@ pub enum MessageKind {
     PreVoteReply,
     /// Snapshot for a follower that needs compacted entries. The rows are sent separately.
     Snapshot,
-    /// Heartbeat of the leader. Its context names the current ReadIndex round (see `reads.rs`). If
-    /// lost, the next heartbeat replaces it.
+    /// Heartbeat of the leader. Its context names the newest read request (see
+    /// `read_requests.rs`). If lost, the next heartbeat replaces it.
     Heartbeat,
-    /// Answer to `Heartbeat`, with the same read round.
+    /// Answer to `Heartbeat`, with the same context.
     HeartbeatReply,
     /// Tells the target of a leadership transfer to start an election at once.
     TimeoutNow,

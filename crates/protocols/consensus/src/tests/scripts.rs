@@ -120,6 +120,7 @@ testkit::scripts! {
         snapshot_is_acknowledged_after_install
         isolated_leader_steps_down
         node_with_unpersisted_log_does_not_campaign
+        late_heartbeat_reply_confirms_no_later_read
     }
     Group::<Paxos>::new() => {
         paxos_replies_wait_for_fsync

@@ -2,7 +2,10 @@
 //! only after a disk write is durable.
 
 use super::*;
-use crate::content::{Blob, Content};
+use crate::{
+    content::{Blob, Content},
+    reads::RoundName,
+};
 use std::{collections::BTreeMap, fmt::Write as _};
 use testkit::{Subject, Wait};
 use wire::{HardState, LogEntry, SnapshotMeta, decode_record};
@@ -33,11 +36,14 @@ pub struct Conversation {
     disk: Disk,
     writes: Vec<(WriteId, LogWrite)>,
     now: Now,
+    /// The distinct contexts of the heartbeats so far. Scripts call them `round 1`, `round 2`, ….
+    rounds: Vec<Box<[u8]>>,
 }
 
 /// Parses a message and its sender. Only the needed fields are given:
-/// `kind from 2 term 5 prev 1/1 entries 2:x,3:y commit 2 last 1/1 index 4 reject hint 3`
-fn parse(words: &[&str]) -> (NodeId, Message) {
+/// `kind from 2 term 5 prev 1/1 entries 2:x,3:y commit 2 last 1/1 index 4 reject hint 3`.
+/// A heartbeat reply repeats one of `rounds` (`round 1`), and a read request has a `name`.
+fn parse(words: &[&str], rounds: &[Box<[u8]>]) -> (NodeId, Message) {
     let mut fields = BTreeMap::new();
     let mut rest = words[1..].iter();
     while let Some(name) = rest.next() {
@@ -59,6 +65,8 @@ fn parse(words: &[&str]) -> (NodeId, Message) {
         "prevote-reply" => MessageKind::PreVoteReply,
         "snapshot" => MessageKind::Snapshot,
         "heartbeat" => MessageKind::Heartbeat,
+        "heartbeat-reply" => MessageKind::HeartbeatReply,
+        "read-index" => MessageKind::ReadIndex,
         "timeout-now" => MessageKind::TimeoutNow,
         _ => testkit::unknown(words),
     };
@@ -70,6 +78,13 @@ fn parse(words: &[&str]) -> (NodeId, Message) {
     message.reject_hint = number("hint");
     if fields.contains_key("index") {
         message.index = number("index");
+    }
+    if let Some(round) = (number("round") as usize).checked_sub(1) {
+        message.context = Blob(rounds[round].clone());
+    }
+    if kind == MessageKind::ReadIndex {
+        let name: RoundName = std::array::from_fn(|_| number("name") as u8);
+        message.context = Blob(name.into());
     }
     for text in fields.get("entries").into_iter().flat_map(|text| text.split(',')) {
         let (index, data) = text.split_once(':').unwrap();
@@ -114,7 +129,7 @@ impl Subject for Conversation {
                 self.node = Consensus::recover(self.settings.clone(), self.now, recovered).unwrap();
             }
             _ => {
-                let (from, message) = parse(words);
+                let (from, message) = parse(words, &self.rounds);
                 self.node.step(self.now, Input::Message { from, message: message.into() });
             }
         }
@@ -136,7 +151,25 @@ impl Conversation {
         let settings = Settings::new(NodeId(1), voters, 1);
         let node =
             Consensus::recover(settings.clone(), Now::START, RecoveredLog::default()).unwrap();
-        Self { node, settings, disk: Disk::default(), writes: Vec::new(), now: Now::START }
+        let disk = Disk::default();
+        Self { node, settings, disk, writes: Vec::new(), now: Now::START, rounds: Vec::new() }
+    }
+
+    fn show_context(&mut self, Message { kind, context: Blob(context), .. }: &Message) -> String {
+        match kind {
+            MessageKind::Heartbeat if !context.is_empty() => {
+                if !self.rounds.contains(context) {
+                    self.rounds.push(context.clone());
+                }
+                let position = self.rounds.iter().position(|it| it == context).unwrap();
+                format!(" round={}", position + 1)
+            }
+            MessageKind::ReadIndexReply => {
+                let name = RoundName::try_from(&context[..]).expect("the name of a round");
+                format!(" name={}", name[0])
+            }
+            _ => String::new(),
+        }
     }
 
     fn output(&mut self) -> String {
@@ -180,8 +213,9 @@ impl Conversation {
             Output::Send { to, mut message } => {
                 let message = message.as_raft_mut().unwrap();
                 let no = if message.reject { " no" } else { "" };
-                let kind = message.kind;
-                format!("→ {to} {kind:?} term={} index={}{no}", message.term, message.index)
+                let Message { kind, term, index, .. } = *message;
+                let context = self.show_context(message);
+                format!("→ {to} {kind:?} term={term} index={index}{no}{context}")
             }
             Output::Apply { index, data, proposal, .. } => {
                 let data = String::from_utf8(data.to_vec()).unwrap();

@@ -214,6 +214,26 @@ fn full_log_refuses_proposals_until_checkpoint(engine: Engine) {
     assert_eq!(refusals(&world).len(), before, "the checkpoint came by itself");
 }
 
+/// The world fails if the node asks to be woken without letting time pass.
+fn pending_read_of_a_new_sole_voter_is_confirmed(engine: Engine) {
+    let mut world = World::new(engine, 22, &[1, 2]);
+    world.run(5000);
+    let leader = world.leader().unwrap();
+    let heir = 3 - leader;
+    world.slow_disks.insert(heir, Duration::from_millis(150));
+    change(&mut world, leader, 1, vec![MemberChange::Remove(NodeId(leader))]);
+    let is_alone = |world: &World| {
+        world.nodes[&heir].running.as_ref().unwrap().members().is_sole_voter(NodeId(heir))
+    };
+    for request in 1..=1000 {
+        world.read(heir, request);
+        world.run(5);
+    }
+    assert!(is_alone(&world));
+    let is_last = |output: &Output| matches!(output, Output::ReadReady { id: RequestId(1000), .. });
+    assert!(world.outputs.iter().any(|(_, output)| is_last(output)));
+}
+
 fn read_index_covers_earlier_acknowledged_writes(engine: Engine) {
     let mut world = World::new(engine, 9, &[1, 2, 3]);
     world.run(3000);
@@ -449,6 +469,7 @@ for_each_engine! {
     invalid_member_changes_are_refused
     follower_behind_compacted_log_gets_snapshot
     full_log_refuses_proposals_until_checkpoint
+    pending_read_of_a_new_sole_voter_is_confirmed
     read_index_covers_earlier_acknowledged_writes
     simultaneous_reads_share_round_and_later_read_waits
     reads_fail_in_minority_and_without_leader

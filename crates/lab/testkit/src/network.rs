@@ -48,7 +48,9 @@ fn chance(per_mille: u64, rng: &mut Rng) -> bool {
 #[derive(Clone, Copy, Debug)]
 struct Link {
     is_up: bool,
-    is_stalled: bool,
+    is_held: bool,
+    /// Number of messages that arrive although the link is held.
+    released: usize,
     /// Number of upcoming messages to drop.
     losses: usize,
     last_arrival: Instant,
@@ -121,7 +123,8 @@ impl<N: Clone + Ord, M: Clone> Network<N, M> {
     fn link(&mut self, from: &N, to: &N) -> &mut Link {
         self.links.entry((from.clone(), to.clone())).or_insert(Link {
             is_up: !self.is_stream,
-            is_stalled: false,
+            is_held: false,
+            released: 0,
             losses: 0,
             last_arrival: Instant::START,
         })
@@ -137,12 +140,16 @@ impl<N: Clone + Ord, M: Clone> Network<N, M> {
     pub fn receive(&mut self, now: Instant) -> Option<(N, N, M)> {
         let next = self.next().filter(|(arrival, ..)| *arrival <= now)?.clone();
         let message = self.in_transit.remove(&next)?;
+        if let Some(link) = self.links.get_mut(&(next.1.clone(), next.2.clone())) {
+            link.released = link.released.saturating_sub(1);
+        }
         Some((next.1, next.2, message))
     }
 
     fn next(&self) -> Option<&(Instant, N, N, u64)> {
         self.in_transit.keys().find(|(_, from, to, _)| {
-            self.links.get(&(from.clone(), to.clone())).is_none_or(|link| !link.is_stalled)
+            let link = self.links.get(&(from.clone(), to.clone()));
+            link.is_none_or(|link| !link.is_held || link.released > 0)
         })
     }
 
@@ -178,13 +185,41 @@ impl<N: Clone + Ord, M: Clone> Network<N, M> {
     /// Keeps all messages of a link in transit until it is resumed, as in a partition that a TCP
     /// connection survives.
     pub fn stall(&mut self, a: &N, b: &N) {
-        self.link(a, b).is_stalled = true;
-        self.link(b, a).is_stalled = true;
+        self.hold(a, b);
+        self.hold(b, a);
     }
 
-    /// Resumes all stalled links.
+    /// Keeps the messages of one direction in transit until it is resumed.
+    pub fn hold(&mut self, from: &N, to: &N) {
+        let link = self.link(from, to);
+        link.is_held = true;
+        link.released = 0;
+    }
+
+    /// Lets the next messages of a held direction arrive. Later ones stay held.
+    pub fn release(&mut self, from: &N, to: &N, count: usize) {
+        self.link(from, to).released = count;
+    }
+
+    /// Resumes one direction.
+    pub fn resume_one_way(&mut self, from: &N, to: &N) {
+        self.link(from, to).is_held = false;
+    }
+
+    /// Resumes all links that are stalled or held.
     pub fn resume(&mut self) {
-        self.links.values_mut().for_each(|link| link.is_stalled = false);
+        self.links.values_mut().for_each(|link| link.is_held = false);
+    }
+
+    /// Repeats the oldest messages that are in transit in one direction. Their copies arrive after
+    /// this delay, as those of a sender that has reconnected.
+    pub fn repeat(&mut self, now: Instant, (from, to): (&N, &N), count: usize, delay: Duration) {
+        let in_transit = self.in_transit.iter();
+        let oldest = in_transit.filter(|((_, a, b, _), _)| (a, b) == (from, to)).take(count);
+        let copies: Vec<M> = oldest.map(|(_, message)| message.clone()).collect();
+        for message in copies {
+            self.post(now.after(delay), from, to, message);
+        }
     }
 
     /// Loses the next messages in one direction.
@@ -254,6 +289,21 @@ mod tests {
         assert_eq!(network.deadline(), None);
         network.resume();
         assert_eq!(received(&mut network), [1]);
+    }
+
+    #[test]
+    fn held_direction_releases_its_oldest_messages() {
+        let mut network = linked(MS);
+        network.hold(&1, &2);
+        for message in 1..=3 {
+            network.send(Instant::START, &1, &2, message);
+        }
+        network.send(Instant::START, &2, &1, 9);
+        network.repeat(Instant::START, (&1, &2), 1, MS);
+        network.release(&1, &2, 2);
+        assert_eq!(received(&mut network), [1, 2, 9]);
+        network.resume_one_way(&1, &2);
+        assert_eq!(received(&mut network), [3, 1]);
     }
 
     #[test]

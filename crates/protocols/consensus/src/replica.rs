@@ -2,6 +2,7 @@
 
 use crate::{
     Data, HaltReason, Members, Message, MessageFault, Output, Settings, WriteId,
+    content::ENTRY_OVERHEAD_BYTES,
     early_election::EarlyElection,
     proposals::Proposals,
     reads::{Reads, RoundName},
@@ -18,7 +19,7 @@ pub(crate) const FIRST_SNAPSHOT_INDEX: u64 = 1;
 /// A checkpoint is requested when the log exceeds `log_bytes_max` divided by this number.
 const CHECKPOINT_AT: usize = 2;
 /// After a checkpoint, the log must grow by `log_bytes_max` divided by this number before the next
-/// one is requested.
+/// one is requested, unless it is nearly full.
 const REPEAT_AFTER: usize = 8;
 /// Compaction keeps about `log_bytes_max` divided by this number, so that slightly slower followers
 /// still receive entries.
@@ -250,7 +251,13 @@ impl Replica {
     /// Ends a checkpoint, after the compaction that it has allowed.
     pub(crate) fn checkpoint_completed(&mut self, log_bytes: usize) {
         self.checkpoints.is_requested = false;
-        self.checkpoints.next_at = log_bytes + self.settings.log_bytes_max / REPEAT_AFTER;
+        let grown = log_bytes + self.settings.log_bytes_max / REPEAT_AFTER;
+        self.checkpoints.next_at = grown.min(self.nearly_full());
+    }
+
+    /// Size above which the log may refuse an entry, and so may never grow any further.
+    fn nearly_full(&self) -> usize {
+        (self.settings.log_bytes_max / 4 * 3).saturating_sub(ENTRY_OVERHEAD_BYTES)
     }
 
     pub(crate) fn expire_entries(&mut self, through: LogIndex) {
@@ -270,7 +277,8 @@ impl Replica {
         snapshots: impl Iterator<Item = u64>,
     ) -> u64 {
         let bytes_max = self.settings.log_bytes_max;
-        let limit = snapshots.filter(|_| log_bytes <= bytes_max / 4 * 3).fold(checkpoint, u64::min);
+        let limit =
+            snapshots.filter(|_| log_bytes <= self.nearly_full()).fold(checkpoint, u64::min);
         let (mut through, mut left) = (start, log_bytes);
         for size in sizes {
             let is_kept = left <= bytes_max / KEEP && through >= self.checkpoints.expired;

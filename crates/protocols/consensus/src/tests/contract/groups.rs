@@ -214,6 +214,25 @@ fn full_log_refuses_proposals_until_checkpoint(engine: Engine) {
     assert_eq!(refusals(&world).len(), before, "the checkpoint came by itself");
 }
 
+/// The checkpoint comes while the log is nearly full of entries that are not committed yet.
+fn full_log_is_compacted_after_a_useless_checkpoint(engine: Engine) {
+    let mut world = small_log(engine, 21);
+    let leader = world.leader().unwrap();
+    let followers = || (1..=3).filter(move |id| *id != leader);
+    followers().for_each(|id| world.network.hold(&id, &leader));
+    for n in 1..=40 {
+        world.propose(leader, n, &"x".repeat(200));
+        world.run(10);
+    }
+    assert!(refusals(&world).contains(&Refusal::LogFull));
+    world.checkpoint(leader);
+    world.network.resume();
+    world.run(1000);
+    world.propose(leader, 99, &"x".repeat(200));
+    world.run(1000);
+    assert!(world.applied_proposals().contains(&99));
+}
+
 /// The world fails if the node asks to be woken without letting time pass.
 fn pending_read_of_a_new_sole_voter_is_confirmed(engine: Engine) {
     let mut world = World::new(engine, 22, &[1, 2]);
@@ -469,6 +488,7 @@ for_each_engine! {
     invalid_member_changes_are_refused
     follower_behind_compacted_log_gets_snapshot
     full_log_refuses_proposals_until_checkpoint
+    full_log_is_compacted_after_a_useless_checkpoint
     pending_read_of_a_new_sole_voter_is_confirmed
     read_index_covers_earlier_acknowledged_writes
     simultaneous_reads_share_round_and_later_read_waits

@@ -63,13 +63,13 @@ use crate::{
     log::{Log, records},
     message::{Body, OTHER_ENGINE},
     protocol::Protocol,
-    replica::{Leadership, Replica},
+    replica::{Leadership, Replica, mix},
     window::Window,
 };
 use base::{LogIndex, NodeId, Now, RecoveredLog};
 use election::Election;
 use history::{Position, Zxid};
-use session::Session;
+use session::{OpenedSessions, Session};
 use std::collections::{BTreeMap, BTreeSet};
 
 type Epoch = u64;
@@ -87,6 +87,8 @@ pub(crate) struct Zab {
     round: u64,
     /// Id of the newest session that this node has opened.
     last_session: u64,
+    /// Outlives a leadership, because a follower's packets can.
+    opened_sessions: OpenedSessions,
     /// Number of discoveries that this node has given up since it last knew a leader.
     failed_discoveries: u64,
     state: State,
@@ -186,7 +188,9 @@ impl Zab {
             accepted_epoch: state.accepted_epoch,
             current_epoch: state.current_epoch,
             round: 1,
-            last_session: replica.generation,
+            // Two nodes that swap their roles must not use the same ids.
+            last_session: mix(replica.generation, replica.id().0),
+            opened_sessions: OpenedSessions::default(),
             failed_discoveries: 0,
             state: State::Looking(Election::default()),
             replica,

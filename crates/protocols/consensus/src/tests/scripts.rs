@@ -30,6 +30,11 @@ impl<E: Engine> Subject for Group<E> {
             }
             ["lose", "all"] => self.in_flight.clear(),
             [node, "loses", name] => drop(self.take(id(node), name)),
+            [node, "receives", name, "twice"] => {
+                let message = self.take(id(node), name);
+                self.in_flight.push((id(node), message.clone()));
+                self.handle(id(node), &message);
+            }
             [node, "receives", name] => {
                 let message = self.take(id(node), name);
                 self.handle(id(node), &message);
@@ -131,5 +136,6 @@ testkit::scripts! {
         zab_diff_is_durable_before_its_ack
         zab_trunc_removes_uncommitted_entry
         zab_gap_ends_session
+        zab_ended_session_stays_closed
     }
 }

@@ -26,6 +26,9 @@ impl Zab {
                 if leader.phase > LeaderPhase::Connection && accepted_epoch > self.accepted_epoch {
                     return self.look();
                 }
+                if !self.opened_sessions.insert(from, id) {
+                    return self.replica.send(from, Message::Close { id });
+                }
                 let mut session = Session::new(id);
                 session.received = 1;
                 let phase = PeerPhase::FollowerInfo(accepted_epoch);
@@ -84,8 +87,8 @@ impl Zab {
         let is_voter = self.electorate().is_voter(from);
         let State::Leading(leader) = &mut self.state else { return Err(UNEXPECTED) };
         let peer = leader.peers.get_mut(&from).ok_or(UNEXPECTED)?;
-        // A repeated `FOLLOWERINFO` can open an ended session again, which then receives the
-        // `ACKEPOCH` of the first.
+        // After a restart of this node, a repeated `FOLLOWERINFO` can open an ended session again,
+        // which then receives the `ACKEPOCH` of the first.
         if peer.phase < PeerPhase::LeaderInfo || ack.epoch < self.accepted_epoch {
             self.end_session(from);
             return Ok(());

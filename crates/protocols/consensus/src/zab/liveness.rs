@@ -127,8 +127,8 @@ impl Zab {
                 leader.peers.get_mut(&from).filter(|it| it.session.id == reply.session)
         {
             peer.session.delivered = reply.received;
-            // A late `FOLLOWERINFO` can open an old session again, whose late replies must confirm
-            // nothing.
+            // After a restart of this node, a late `FOLLOWERINFO` can open an old session again,
+            // whose late replies must confirm nothing.
             let number = if reply.epoch == self.accepted_epoch { reply.number } else { 0 };
             leader.heartbeats.answer(from, number);
         }

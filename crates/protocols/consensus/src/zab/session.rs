@@ -5,6 +5,10 @@
 use super::{Follower, FollowerPhase, Message, State, Zab, message::Packet};
 use crate::MessageFault;
 use base::NodeId;
+use std::collections::{BTreeMap, VecDeque};
+
+/// Number of sessions with one follower that a leader remembers.
+const OPENED_SESSIONS_MAX: usize = 64;
 
 pub(super) const UNEXPECTED: MessageFault =
     MessageFault::Invalid("the packet does not fit the phase of its session");
@@ -41,6 +45,26 @@ impl Session {
     pub(super) fn ping(&mut self) -> Option<Message> {
         let is_overdue = self.delivered < std::mem::replace(&mut self.due, self.sent);
         is_overdue.then(|| self.wrap(Packet::Ping))
+    }
+}
+
+/// The ids of the latest sessions that this node has opened as a leader, for each follower.
+#[derive(Clone, Debug, Default)]
+pub(super) struct OpenedSessions(BTreeMap<NodeId, VecDeque<u64>>);
+
+impl OpenedSessions {
+    /// Records a session. Returns false if it was opened before. It must then stay closed, because
+    /// its numbers would start again, and both sides would take old packets for new ones.
+    pub(super) fn insert(&mut self, follower: NodeId, id: u64) -> bool {
+        let ids = self.0.entry(follower).or_default();
+        if ids.contains(&id) {
+            return false;
+        }
+        if ids.len() == OPENED_SESSIONS_MAX {
+            ids.pop_front();
+        }
+        ids.push_back(id);
+        true
     }
 }
 

@@ -130,8 +130,9 @@ fn read_during_a_change_of_leader() {
     .search::<Zab>();
 }
 
-/// n1 has led twice, and n2 has replaced it. A repeated `FOLLOWERINFO` and a heartbeat's reply of
-/// n3, both from the first time, are still under way. They must not confirm a read.
+/// n1 has led before and after a restart, and n2 has replaced it. A repeated `FOLLOWERINFO` and a
+/// heartbeat's reply of n3, both from the first time, are still under way. They must not confirm a
+/// read.
 #[test]
 fn late_messages_of_an_ended_session() {
     Scenario {
@@ -141,7 +142,7 @@ fn late_messages_of_an_ended_session() {
             Deliver("FOLLOWERINFO", 1),
             Do(1, Wait),
             Deliver("Heartbeat", 3),
-            Do(1, TimeOut),
+            Do(1, Crash),
             Do(2, Follow(1)),
             Settle(&[1, 2]),
             Do(2, TimeOut),

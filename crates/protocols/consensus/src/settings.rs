@@ -46,7 +46,8 @@ pub struct Settings {
     pub election_timeout: Duration,
     /// Interval between heartbeats of the leader.
     pub heartbeat_interval: Duration,
-    /// Maximum time that a linearizable read waits for the leader's confirmation.
+    /// Maximum time that a linearizable read waits for the leader's confirmation. Clients wait
+    /// far less, but a node behind a slow link needs the late answer to learn that it is current.
     pub read_timeout: Duration,
     /// Maximum size of the data of one proposal, in bytes.
     pub entry_bytes_max: usize,
@@ -65,7 +66,7 @@ impl Settings {
             seed,
             election_timeout: ELECTION_TIMEOUT,
             heartbeat_interval: Duration::from_millis(100),
-            read_timeout: Duration::from_millis(500),
+            read_timeout: Duration::from_secs(5),
             entry_bytes_max: 16 << 20,
             log_bytes_max: 64 << 20,
         }

@@ -80,7 +80,7 @@ fn leader_deposed_by_wrong_hints_confirms_no_read() {
         world.run(200);
         assert!(world.leads(ids[0]) && world.leads(ids[1]));
         world.read(ids[0], 7);
-        world.run(1_000);
+        world.run(2_500);
         assert!(world.outputs.contains(&(ids[0], Output::ReadFailed { id: RequestId(7) })));
     });
 }

@@ -312,7 +312,7 @@ fn reads_fail_in_minority_and_without_leader(engine: Engine) {
     let leader = world.leader().unwrap();
     world.cut(&[&[leader]]);
     world.read(leader, 2);
-    world.run(600);
+    world.run(2500);
     assert!(world.outputs.contains(&(leader, failed(2))), "no majority confirms");
 }
 

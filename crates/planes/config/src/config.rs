@@ -20,7 +20,6 @@ use md5::{Digest, Md5};
 use plane::{Outbox, Usage, Watchers, WorkBudget};
 use std::{
     collections::{BTreeMap, VecDeque},
-    ops::Bound,
     sync::Arc,
 };
 
@@ -88,11 +87,8 @@ pub struct Config {
     pub(crate) driver: Driver,
     pub(crate) change_requests: RequestStore,
     pub(crate) restoring: bool,
-    /// False between `Input::CatchingUp` and `Input::CaughtUp`.
-    pub(crate) is_caught_up: bool,
-    /// Start of the configs whose listeners still have to be checked after `Input::CaughtUp`.
-    pub(crate) unchecked_from: Option<Bound<Arc<ConfigKey>>>,
-    pub(crate) withheld: crate::notify::Withheld,
+    /// The views contain everything that was committed before this time.
+    pub(crate) confirmed: Option<Instant>,
     pub(crate) listeners: Listeners,
     pub(crate) outbox: Outbox<ConfigKey, Listener>,
     pub(crate) budget: WorkBudget,
@@ -148,9 +144,7 @@ impl Config {
             driver: Driver::default(),
             change_requests: RequestStore::default(),
             restoring: false,
-            is_caught_up: true,
-            unchecked_from: None,
-            withheld: crate::notify::Withheld::default(),
+            confirmed: None,
             listeners: Listeners::default(),
             outbox: Outbox::default(),
             budget: WorkBudget::new(settings.work_per_wake),
@@ -186,10 +180,10 @@ impl Config {
             Input::Restore(piece) => self.restore(piece),
             Input::Reset => self.reset(),
             Input::Restored => self.finish_restore(),
-            Input::CatchingUp => self.is_caught_up = false,
-            Input::CaughtUp => self.finish_catch_up(),
-            Input::Unconfirmed => self.withheld.begin(),
-            Input::Confirmed => self.notify_withheld(),
+            Input::Confirmed(at) => {
+                self.confirmed = Some(at);
+                self.notify_confirmed();
+            }
             Input::Loaded { id, rows } => self.loaded(id, rows),
             Input::Leads(is_leader) => self.set_leader(now, is_leader),
             Input::Applied => self.update_step_timers(now),
@@ -202,8 +196,7 @@ impl Config {
             }
             Input::Wake => {
                 self.budget.refill();
-                self.check_after_catch_up();
-                self.deliver();
+                self.notify_confirmed();
                 self.observe_rollouts(now);
             }
         }
@@ -219,7 +212,7 @@ impl Config {
     pub fn deadline(&self) -> Option<Instant> {
         let is_idle = self.outbox.is_empty()
             && !self.watchers.is_announcing()
-            && self.unchecked_from.is_none();
+            && self.next_confirmed().is_none();
         if is_idle { self.driver.deadline() } else { Some(self.now) }
     }
 
@@ -272,8 +265,8 @@ impl Config {
             Request::CheckMany { patches } => {
                 self.check_many(patches).map(Reply::Checked).map(reply)
             }
-            Request::Listen { listener, items, audience } => {
-                self.listen((to, listener), items, audience).map(reply)
+            Request::Listen { listener, items, audience, is_confirmed } => {
+                self.listen((to, listener), items, audience, is_confirmed).map(reply)
             }
             Request::Received { listener, key, md5 } => {
                 self.listeners.set_held_md5((to, listener), &key, md5);
@@ -318,6 +311,7 @@ impl Config {
         listener: (ConnectionId, u64),
         items: Vec<(ConfigKey, Arc<str>)>,
         audience: Audience,
+        is_confirmed: bool,
     ) -> Result<Reply, Refusal> {
         let mut current = BTreeMap::new();
         let mut differing = Vec::new();
@@ -327,8 +321,12 @@ impl Config {
             let md5 = if has_content(&held) && self.is_unknown(&key) {
                 kept.push(key.clone());
                 Arc::clone(&held)
+            } else if is_confirmed {
+                self.visible_md5(&key, &audience)
             } else {
-                self.reportable_md5(&key, &held, &audience)
+                // It may be newer than this node's: md5s have no order, and an empty one may stand
+                // for a deletion.
+                Arc::clone(&held)
             };
             let differs = md5 != held;
             if current.insert(key.clone(), (held, md5)).is_none() && differs {
@@ -338,6 +336,9 @@ impl Config {
         self.listeners.listen(listener, current, audience, self.settings.listeners_max)?;
         for key in kept {
             self.listeners.keep(listener, key);
+        }
+        if !is_confirmed {
+            self.listeners.withhold(listener, self.now);
         }
         Ok(Reply::Listening(differing))
     }

@@ -111,9 +111,10 @@
 //!
 //! # Catching up
 //!
-//! A restarted node may have older contents than its clients, and passes through further old ones
-//! while it applies the log. So it notifies no listener between `CatchingUp` and `CaughtUp`, and
-//! then all whose content differs.
+//! A node that has restarted or lags may have older contents than its clients, and passes through
+//! further old ones while it applies the log. So a listener whose request no quorum has confirmed
+//! is *withheld*: it is not notified until the node has everything that was committed before the
+//! listener came. A confirmation that began earlier does not prove that.
 //!
 //! # Left out
 //!

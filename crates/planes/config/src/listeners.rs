@@ -2,10 +2,9 @@
 //! the client has, and the md5 of the version that the client should have.
 
 use crate::{Audience, ConfigKey, KeyListener, Refusal, Reply};
-use base::ConnectionId;
+use base::{ConnectionId, Instant};
 use std::{
     collections::{BTreeMap, BTreeSet},
-    ops::Bound,
     sync::Arc,
 };
 
@@ -45,6 +44,11 @@ pub(crate) struct Listeners {
     by_key: BTreeMap<Arc<ConfigKey>, BTreeSet<Listener>>,
     /// The part of `by_key` that keeps the content of unknown configs, and is not notified.
     keeping: BTreeMap<Arc<ConfigKey>, BTreeSet<Listener>>,
+    /// The listeners that may have newer contents than this node, each with the time at which it
+    /// last named its contents. They are not notified.
+    withheld: BTreeMap<Listener, Instant>,
+    /// The same, oldest first.
+    withheld_by_time: BTreeSet<(Instant, Listener)>,
     /// Number of (listener, config key) pairs.
     len: usize,
     /// Number of such pairs that were requested or removed since the start.
@@ -103,12 +107,41 @@ impl Listeners {
         self.keeping.keys()
     }
 
+    pub fn withholds_any(&self) -> bool {
+        !self.withheld.is_empty()
+    }
+
     fn stop_keeping(&mut self, listener: Listener, key: &ConfigKey) {
         let Some(listeners) = self.keeping.get_mut(key) else { return };
         listeners.remove(&listener);
         if listeners.is_empty() {
             self.keeping.remove(key);
         }
+    }
+
+    /// Exempts a listener from all notifications, until `stop_withholding`.
+    pub fn withhold(&mut self, listener: Listener, now: Instant) {
+        self.stop_withholding(listener);
+        if self.by_listener.contains_key(&listener) {
+            self.withheld.insert(listener, now);
+            self.withheld_by_time.insert((now, listener));
+        }
+    }
+
+    pub fn stop_withholding(&mut self, listener: Listener) {
+        if let Some(since) = self.withheld.remove(&listener) {
+            self.withheld_by_time.remove(&(since, listener));
+        }
+    }
+
+    /// The listener that is withheld longest, if it came no later than this time.
+    pub fn withheld_until(&self, at: Instant) -> Option<Listener> {
+        let oldest = self.withheld_by_time.first().filter(|(since, _)| *since <= at);
+        oldest.map(|(_, listener)| *listener)
+    }
+
+    fn is_withheld(&self, listener: Listener) -> bool {
+        self.withheld.contains_key(&listener)
     }
 
     /// Sets the md5 of the content that a listener holds, if it still listens to the key.
@@ -129,6 +162,7 @@ impl Listeners {
         };
         if own.is_empty() {
             self.by_listener.remove(&listener);
+            self.stop_withholding(listener);
         }
         self.len -= ended.len();
         self.work_done += ended.len() as u64;
@@ -168,7 +202,8 @@ impl Listeners {
         let mut changed = Vec::new();
         let keeping = self.keeping.get(key);
         for listener in self.by_key.get(key).into_iter().flatten() {
-            if keeping.is_some_and(|keeping| keeping.contains(listener)) {
+            let is_keeping = keeping.is_some_and(|keeping| keeping.contains(listener));
+            if is_keeping || self.is_withheld(*listener) {
                 continue;
             }
             let listened = self.by_listener.get_mut(listener).and_then(|own| own.get_mut(key));
@@ -183,16 +218,24 @@ impl Listeners {
         BTreeSet::from_iter(changed)
     }
 
-    /// The first key from `start` on that has listeners, and their number.
-    pub fn next_key(&self, start: Bound<&Arc<ConfigKey>>) -> Option<(Arc<ConfigKey>, usize)> {
-        let mut rest = self.by_key.range::<Arc<ConfigKey>, _>((start, Bound::Unbounded));
-        rest.next().map(|(key, listeners)| (Arc::clone(key), listeners.len()))
+    /// Updates the md5 that a listener should have, after it was withheld. Returns whether it needs
+    /// a notification. Meanwhile, it may have fetched any version that the node has passed through.
+    pub fn update_md5(&mut self, listener: Listener, key: &ConfigKey, md5: Arc<str>) -> bool {
+        if self.keeping.get(key).is_some_and(|keeping| keeping.contains(&listener)) {
+            return false;
+        }
+        let listened = self.by_listener.get_mut(&listener).and_then(|own| own.get_mut(key));
+        let listened = listened.expect("one of its keys");
+        let differs = listened.md5 != md5 || listened.held_md5 != md5;
+        listened.md5 = md5;
+        differs
     }
 
-    /// The listeners of a key that hold another md5 than they should have.
-    pub fn holding_other_md5(&self, key: &ConfigKey) -> BTreeSet<Listener> {
-        let differing = self.to(key).filter(|(_, listened)| listened.held_md5 != listened.md5);
-        differing.map(|(listener, _)| listener).collect()
+    pub fn keys_of(
+        &self,
+        listener: Listener,
+    ) -> impl Iterator<Item = (&Arc<ConfigKey>, &ListenedKey)> {
+        self.by_listener.get(&listener).into_iter().flatten()
     }
 
     pub fn get(&self, listener: Listener, key: &ConfigKey) -> Option<&ListenedKey> {

@@ -3,100 +3,57 @@
 //! A change decides at once which listeners it affects. Delivery costs much more than that, so it
 //! uses the work budget, and `Input::Wake` continues it.
 
-use crate::{Audience, Config, ConfigKey, Effect, Output, config::subject};
-use std::{collections::BTreeSet, ops::Bound, sync::Arc};
+use crate::{Config, ConfigKey, Effect, Output, config::subject, listeners::Listener};
+use base::Instant;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
-/// Maximum number of configs whose differences wait for a quorum. Further ones are reported at
-/// once, marked as stale.
-const WITHHELD_MAX: usize = 65_536;
-/// Number of checked listeners at which a node that has caught up turns to other work.
+/// Number of checked keys of withheld listeners at which the node turns to other work.
 const CHECKS_PER_WAKE: usize = 4_096;
 
-/// The configs for which a listener has brought another md5 since `Input::Unconfirmed`. `None`
-/// while the state is confirmed.
-#[derive(Debug, Default)]
-pub(crate) struct Withheld(Option<BTreeSet<ConfigKey>>);
-
-impl Withheld {
-    pub(crate) fn begin(&mut self) {
-        self.0.get_or_insert_default();
-    }
-
-    fn contains(&self, key: &ConfigKey) -> bool {
-        self.0.as_ref().is_some_and(|keys| keys.contains(key))
-    }
-
-    /// Returns false if the difference must be reported now.
-    fn add(&mut self, key: &ConfigKey) -> bool {
-        let Some(keys) = &mut self.0 else { return false };
-        if keys.len() < WITHHELD_MAX {
-            keys.insert(key.clone());
-        }
-        keys.contains(key)
-    }
-}
-
 impl Config {
-    /// The md5 that a new listener should have. It is the one that it holds, if that may be newer
-    /// than this node's: md5s have no order, and an empty one may stand for a deletion.
-    pub(crate) fn reportable_md5(
-        &mut self,
-        key: &ConfigKey,
-        held: &Arc<str>,
-        audience: &Audience,
-    ) -> Arc<str> {
-        let visible = self.visible_md5(key, audience);
-        if visible == *held {
-            return visible;
-        }
-        let is_withheld = !self.is_caught_up || self.withheld.add(key);
-        if is_withheld { Arc::clone(held) } else { visible }
-    }
-
-    /// True between `Input::Unconfirmed` and `Input::Confirmed`.
+    /// Whether `Input::Confirmed` with this time would end the wait of a listener.
     #[must_use]
-    pub fn is_unconfirmed(&self) -> bool {
-        self.withheld.0.is_some()
+    pub fn awaits_confirmation(&self, at: Instant) -> bool {
+        self.listeners.withheld_until(at).is_some()
     }
 
-    pub(crate) fn notify_withheld(&mut self) {
-        for key in self.withheld.0.take().unwrap_or_default() {
-            self.notify(&key);
-        }
+    /// The next withheld listener that cannot have newer contents than this node.
+    pub(crate) fn next_confirmed(&self) -> Option<Listener> {
+        self.listeners.withheld_until(self.confirmed?)
     }
 
-    /// Sends the notifications that were withheld while the node was catching up.
-    pub(crate) fn finish_catch_up(&mut self) {
-        self.is_caught_up = true;
-        self.unchecked_from = Some(Bound::Unbounded);
-        self.check_after_catch_up();
-    }
-
-    /// Checks the listeners of the next configs. `Input::Wake` continues with the others.
-    pub(crate) fn check_after_catch_up(&mut self) {
+    /// Ends the wait of the next confirmed listeners. `Input::Wake` continues with the others.
+    pub(crate) fn notify_confirmed(&mut self) {
+        let mut outdated: BTreeMap<Arc<ConfigKey>, BTreeSet<Listener>> = BTreeMap::new();
         let mut checked = 0;
-        while checked < CHECKS_PER_WAKE {
-            let Some(start) = self.unchecked_from.take() else { return };
-            let Some((key, listeners)) = self.listeners.next_key(start.as_ref()) else { return };
-            // These listeners may have fetched any of the versions that the node has passed
-            // through.
-            let uncertain = self.listeners.holding_other_md5(&key);
-            self.outbox.push(&key, uncertain);
-            // The node may have lost its quorum again since it caught up.
-            if !self.withheld.contains(&key) {
-                self.notify(&key);
+        while checked < CHECKS_PER_WAKE
+            && let Some(listener) = self.next_confirmed()
+        {
+            self.listeners.stop_withholding(listener);
+            let visible: Vec<_> = self
+                .listeners
+                .keys_of(listener)
+                .map(|(key, listened)| (key.clone(), self.visible_md5(key, &listened.audience)))
+                .collect();
+            checked += visible.len();
+            for (key, md5) in visible {
+                if self.listeners.update_md5(listener, &key, md5) {
+                    outdated.entry(key).or_default().insert(listener);
+                }
             }
-            checked += listeners;
-            self.unchecked_from = Some(Bound::Excluded(key));
         }
+        for (key, listeners) in outdated {
+            self.outbox.push(&key, listeners);
+        }
+        self.deliver();
     }
 
     /// Notifies each listener of `key` for which the md5 of the visible version (gray or formal)
     /// has changed.
     pub(crate) fn notify(&mut self, key: &ConfigKey) {
-        if !self.is_caught_up {
-            return;
-        }
         if !self.is_unknown(key) {
             self.listeners.release(key);
         }

@@ -32,6 +32,9 @@ pub enum Request {
         /// Properties of the client. They select the gray or formal version whose md5 is compared
         /// with the md5 in `items`.
         audience: Audience,
+        /// False if the client may have newer contents than this node. The listener then learns of
+        /// no difference until [`crate::Input::Confirmed`] names a time after this request.
+        is_confirmed: bool,
     },
     /// Record that a listener has received the content of a key. Without this request, listener
     /// lists would show an outdated md5, because some SDKs report their new md5 only minutes later.

@@ -32,15 +32,9 @@ pub enum Input {
     /// The restore is complete. The plane removes the views of old entries that the new state
     /// lacks, and notifies their listeners. The first `apply` after a restore implies this input.
     Restored,
-    /// The node has started, so its state may be older than the contents that clients have.
-    /// Notifications of listeners wait until `CaughtUp`.
-    CatchingUp,
-    /// The node has applied everything that was committed before its start.
-    CaughtUp,
-    /// No quorum has confirmed a read, so a new listener may have newer configs than this node.
-    Unconfirmed,
-    /// A quorum has confirmed this node's state.
-    Confirmed,
+    /// The views contain everything that was committed before this time. See
+    /// [`crate::Config::awaits_confirmation`].
+    Confirmed(base::Instant),
     /// Answer to an `Effect::Load`.
     Loaded {
         /// Id of the `Load`.

@@ -69,7 +69,7 @@ impl Config {
     /// Empty while this node may simply be behind.
     #[must_use]
     pub fn kept_configs(&self) -> KeptConfigs {
-        if !self.is_caught_up || self.is_unconfirmed() {
+        if self.listeners.withholds_any() {
             return KeptConfigs::default();
         }
         let keys = self.listeners.kept_keys();

@@ -443,9 +443,6 @@ impl Node {
                     self.step_consensus(consensus::Input::ReadIndex { id })
                 }
                 reads::Output::Fresh { waiter, staleness, unconfirmed, level } => {
-                    if unconfirmed.is_some() {
-                        self.step_config(config::Input::Unconfirmed);
-                    }
                     let (applied, served_by) = (self.published_index(), self.id);
                     let freshness = Freshness { level, staleness, applied, served_by, unconfirmed };
                     self.finish_read(waiter, Reply::Fresh(freshness));

@@ -108,9 +108,6 @@ impl Node {
             awaits_providers: self.health.awaits_providers(),
             clock: self.clocks.agreed(),
         };
-        let has_just_caught_up = read_status.caught_up && !self.read_status.caught_up;
-        let is_confirmed = read_status.confirmed != self.read_status.confirmed
-            || read_status.sole_voter && !self.read_status.sole_voter;
         if read_status != self.read_status {
             self.read_status = read_status;
             self.step_proposals(proposals::Input::SoleVoter(read_status.sole_voter));
@@ -119,12 +116,10 @@ impl Node {
         }
         // The status is published first, because the edges read it when they handle the
         // notifications.
-        if has_just_caught_up {
-            self.step_config(config::Input::CaughtUp);
-            self.pump_planes();
-        }
-        if is_confirmed && self.planes.config.is_unconfirmed() {
-            self.step_config(config::Input::Confirmed);
+        let is_current = read_status.sole_voter && read_status.caught_up;
+        let confirmed = if is_current { Some(self.now.instant) } else { read_status.confirmed };
+        if let Some(at) = confirmed.filter(|at| self.planes.config.awaits_confirmation(*at)) {
+            self.step_config(config::Input::Confirmed(at));
             self.pump_planes();
         }
     }

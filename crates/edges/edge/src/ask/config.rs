@@ -66,8 +66,8 @@ requests! {
     StopRollout { key: ConfigKey, author: Author } [Request::write(Action::StopRollout { key }, author)]
         -> bool { Reply::Outcome(Outcome::Removed { existed }) => existed }
     ReadRollout { key: ConfigKey } -> Option<Arc<Rollout>> { Reply::Rollout(rollout) => rollout }
-    Listen { listener: u64, items: Vec<(ConfigKey, Arc<str>)>, audience: Audience } -> Vec<ConfigKey>
-        { Reply::Listening(changed) => changed }
+    Listen { listener: u64, items: Vec<(ConfigKey, Arc<str>)>, audience: Audience, is_confirmed: bool }
+        -> Vec<ConfigKey> { Reply::Listening(changed) => changed }
     Listeners { key: ConfigKey } -> Vec<KeyListener> { Reply::Listeners(listeners) => listeners }
     Deleted { after: ConfigKey } -> Vec<config::Deletion> { Reply::Deleted(deletions) => deletions }
     Changes { query: config::ChangeQuery } -> config::ChangePage { Reply::Changes(page) => *page }

@@ -105,6 +105,7 @@ fn listen(context: &mut Context<'_>, items: Vec<Item>) -> Next {
         listener: STREAM_LISTENER,
         items: md5s,
         audience: context.audience(),
+        is_confirmed: context.is_current(),
     };
     Step::try_ask(request, move |context, changed| {
         // Removes the new keys of a refused request from the connection. An accepted request adds

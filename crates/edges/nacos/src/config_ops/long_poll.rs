@@ -139,7 +139,9 @@ impl LongPoll {
         let poll = Arc::new(self);
         context.call.poll = Some(Arc::clone(&poll));
         context.call.release = Some(Request::Unlisten { listener, keys: Vec::new() });
-        Step::ask(ask::config::Listen { listener, items, audience }, move |context, changed| {
+        let is_confirmed = context.is_current();
+        let listen = ask::config::Listen { listener, items, audience, is_confirmed };
+        Step::ask(listen, move |context, changed| {
             if !changed.is_empty() {
                 return respond(poll.response(&changed));
             }

@@ -35,7 +35,7 @@ fn grpc_gray_version_is_selected_by_tag_and_address() {
         unary 1 ConfigQueryResponse {"resultCode":200,"errorCode":0,"content":"tagged","encryptedDataKey":"","contentType":"text","md5":"2","lastModified":1795232693996,"tag":"blue","beta":false,"success":true}
         unary 2 ConfigQueryResponse {"resultCode":200,"errorCode":0,"content":"other","encryptedDataKey":"","contentType":"text","md5":"3","lastModified":1795232693996,"tag":"red","beta":false,"success":true}
         unary 3 ConfigQueryResponse {"resultCode":500,"errorCode":300,"message":"config data not exist","lastModified":0,"beta":false,"success":false}
-        ask q1 Config(Listen { listener: 0, items: [(ConfigKey { namespace: "public", group: "G", data_id: "a" }, "3")], audience: Audience { addresses: ["10.0.0.9", "172.17.0.5"], tag: Some("red"), labels: [("ClientVersion", "Test:1")], agent: "Test:1", application: "" } })
+        ask q1 Config(Listen { listener: 0, items: [(ConfigKey { namespace: "public", group: "G", data_id: "a" }, "3")], audience: Audience { addresses: ["10.0.0.9", "172.17.0.5"], tag: Some("red"), labels: [("ClientVersion", "Test:1")], agent: "Test:1", application: "" }, is_confirmed: true })
         unary 4 ConfigChangeBatchListenResponse {"resultCode":200,"errorCode":0,"changedConfigs":[],"success":true}
         unary 5 ConfigQueryResponse {"resultCode":200,"errorCode":0,"content":"beta","encryptedDataKey":"","contentType":"text","md5":"4","lastModified":1795232693996,"beta":true,"success":true}
         ask q2 Config(Received { listener: 0, key: ConfigKey { namespace: "public", group: "G", data_id: "a" }, md5: "4" })
@@ -100,18 +100,18 @@ fn long_poll_is_held_until_change_or_timeout() {
             "
         )),
         r#"
-        ask q1 Config(Listen { listener: 2, items: [(ConfigKey { namespace: "public", group: "G", data_id: "a" }, "1"), (ConfigKey { namespace: "ns", group: "G", data_id: "b" }, "")], audience: Audience { addresses: ["10.0.0.9"], tag: None, labels: [], agent: "", application: "" } })
+        ask q1 Config(Listen { listener: 2, items: [(ConfigKey { namespace: "public", group: "G", data_id: "a" }, "1"), (ConfigKey { namespace: "ns", group: "G", data_id: "b" }, "")], audience: Audience { addresses: ["10.0.0.9"], tag: None, labels: [], agent: "", application: "" }, is_confirmed: true })
         http 1 200 application/json;charset=UTF-8 linearizable@7 | b%02G%02ns%01\n
         ask q2 Config(Unlisten { listener: 2, keys: [] })
-        ask q3 Config(Listen { listener: 3, items: [(ConfigKey { namespace: "public", group: "G", data_id: "a" }, "1")], audience: Audience { addresses: ["10.0.0.9"], tag: None, labels: [], agent: "", application: "" } })
+        ask q3 Config(Listen { listener: 3, items: [(ConfigKey { namespace: "public", group: "G", data_id: "a" }, "1")], audience: Audience { addresses: ["10.0.0.9"], tag: None, labels: [], agent: "", application: "" }, is_confirmed: true })
         http 2 200 application/json;charset=UTF-8 linearizable@7
         ask q4 Config(Unlisten { listener: 3, keys: [] })
-        ask q5 Config(Listen { listener: 4, items: [(ConfigKey { namespace: "public", group: "G", data_id: "a" }, "1")], audience: Audience { addresses: ["10.0.0.9"], tag: None, labels: [], agent: "", application: "" } })
+        ask q5 Config(Listen { listener: 4, items: [(ConfigKey { namespace: "public", group: "G", data_id: "a" }, "1")], audience: Audience { addresses: ["10.0.0.9"], tag: None, labels: [], agent: "", application: "" }, is_confirmed: true })
         http 3 200 application/json;charset=UTF-8 linearizable@7 | a%02G%02public%01\n
         ask q6 Config(Unlisten { listener: 4, keys: [] })
-        ask q7 Config(Listen { listener: 5, items: [(ConfigKey { namespace: "public", group: "G", data_id: "a" }, "1")], audience: Audience { addresses: ["10.0.0.9"], tag: None, labels: [], agent: "", application: "" } })
+        ask q7 Config(Listen { listener: 5, items: [(ConfigKey { namespace: "public", group: "G", data_id: "a" }, "1")], audience: Audience { addresses: ["10.0.0.9"], tag: None, labels: [], agent: "", application: "" }, is_confirmed: true })
         ask q8 Config(Unlisten { listener: 5, keys: [] })
-        ask q9 Config(Listen { listener: 6, items: [(ConfigKey { namespace: "public", group: "G", data_id: "a" }, "1")], audience: Audience { addresses: ["10.0.0.9"], tag: None, labels: [], agent: "", application: "" } })
+        ask q9 Config(Listen { listener: 6, items: [(ConfigKey { namespace: "public", group: "G", data_id: "a" }, "1")], audience: Audience { addresses: ["10.0.0.9"], tag: None, labels: [], agent: "", application: "" }, is_confirmed: true })
         http 5 200 application/json;charset=UTF-8 linearizable@7
         ask q10 Config(Unlisten { listener: 6, keys: [] })
         "#,

@@ -39,7 +39,7 @@ fn overlapping_changes_spare_listeners_that_see_none_of_them() {
     let config = &mut Config::new(Settings { work_per_wake: BUDGET, ..Settings::default() });
     for listener in 0..70 {
         let (items, audience) = (vec![(key("k"), "".into())], crate::Audience::default());
-        ask(config, Request::Listen { listener, items, audience });
+        ask(config, Request::Listen { listener, items, audience, is_confirmed: true });
     }
     // As after gray versions for other clients.
     (0..20).for_each(|_| config.notify(&key("k")));
@@ -48,15 +48,16 @@ fn overlapping_changes_spare_listeners_that_see_none_of_them() {
 }
 
 #[test]
-fn listeners_are_checked_in_portions_after_catching_up() {
+fn confirmed_listeners_are_checked_in_portions() {
     let config = &mut Config::new(Settings::default());
-    config.step(Now::START, Input::CatchingUp);
-    let mut items: Vec<_> = (0..5_000).map(|n| (key(&format!("a{n}")), "".into())).collect();
-    items.push((key("k"), "".into()));
-    ask(config, Request::Listen { listener: 1, items, audience: crate::Audience::default() });
+    let many = (0..5_000).map(|n| (key(&format!("a{n}")), "".into())).collect();
+    for (listener, items) in [(0, many), (1, vec![(key("k"), "".into())])] {
+        let audience = crate::Audience::default();
+        ask(config, Request::Listen { listener, items, audience, is_confirmed: false });
+    }
     change(config, 1);
 
-    config.step(Now::START, Input::CaughtUp);
+    config.step(Now::START, Input::Confirmed(Now::START.instant));
     assert!(notified(config).is_empty());
     assert!(config.deadline().is_some());
     config.step(Now::START, Input::Wake);
@@ -70,7 +71,7 @@ proptest! {
         let config = &mut Config::new(Settings { work_per_wake: BUDGET, ..Settings::default() });
         for listener in 0..count {
             let (items, audience) = (vec![(key("k"), "".into())], crate::Audience::default());
-            ask(config, Request::Listen { listener, items, audience });
+            ask(config, Request::Listen { listener, items, audience, is_confirmed: true });
         }
         let (mut ever, mut latest) = (BTreeSet::new(), Vec::new());
         for (index, wakes) in (1..).zip(&wakes) {

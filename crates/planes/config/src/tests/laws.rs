@@ -428,7 +428,12 @@ fn listen(config: &mut Config, client: u64, held: &BTreeMap<(u64, u8), Arc<str>>
         (key(&id.to_string()), md5)
     };
     let items = (0..4).map(item).collect();
-    let request = crate::Request::Listen { listener: 0, items, audience: audience(client) };
+    let request = crate::Request::Listen {
+        listener: 0,
+        items,
+        audience: audience(client),
+        is_confirmed: true,
+    };
     config.step(Now::START, Input::Request { from, id: RequestId(1), request });
 }
 

@@ -106,7 +106,15 @@ fn batch_publishes_views_before_notifications() {
     config.apply(LogIndex(1), single(&change("old", Some("1"), None)));
     outputs(&mut config);
     let items = ["a", "b", "old"].map(|id| (key(id), Arc::from(""))).to_vec();
-    ask(&mut config, Request::Listen { listener: 0, items, audience: crate::Audience::default() });
+    ask(
+        &mut config,
+        Request::Listen {
+            listener: 0,
+            items,
+            audience: crate::Audience::default(),
+            is_confirmed: true,
+        },
+    );
     outputs(&mut config);
     let changes = vec![
         change("a", Some("x"), Some("")),

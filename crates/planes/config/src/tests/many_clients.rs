@@ -49,7 +49,11 @@ fn audience(address: &str) -> Audience {
 
 fn listen(config: &mut Config, from: u64, address: &str, data_ids: Range<u64>, held: &str) {
     let items = data_ids.map(|id| (key(&id.to_string()), md5_hex(held).into())).collect();
-    ask(config, from, Request::Listen { listener: 0, items, audience: audience(address) });
+    ask(
+        config,
+        from,
+        Request::Listen { listener: 0, items, audience: audience(address), is_confirmed: true },
+    );
 }
 
 /// Each client listens to the config `0`, and has its number as its address.

@@ -59,7 +59,8 @@ impl Simulation {
         config.step(Now::START, Input::Leads(true));
         for client in 1..9_u64 {
             let (listener, items) = (0, vec![(key("a"), "".into())]);
-            let request = Request::Listen { listener, items, audience: audience(client) };
+            let request =
+                Request::Listen { listener, items, audience: audience(client), is_confirmed: true };
             let from = connection(&client.to_string());
             config.step(Now::START, Input::Request { from, id: RequestId(1), request });
         }

@@ -20,7 +20,7 @@
 //!   unhealthy instance
 //! * `restore`: restores the state from all rows; `snapshot KEY…`: does the same, but keeps only
 //!   the entries of these keys
-//! * `catching-up`, `caught-up`: the inputs of these names
+//! * `listen-unconfirmed`: as `listen`; `confirmed AGE`: confirms the state of `AGE` seconds ago
 //! * `quota BYTES`, `listeners-max COUNT`: change the settings
 //!
 //! The transcript shows an md5 as `md5(CONTENT)`.
@@ -31,7 +31,9 @@ use crate::{
     PastVersion, Pattern, Reply, Request, RolloutGuard, RolloutPlan, Settings, StampedChange,
     ViewUpdate, md5_hex,
 };
-use base::{ConnectionId, Duration, HybridTime, LogIndex, NodeId, Now, RequestId, Revision, Row};
+use base::{
+    ConnectionId, Duration, HybridTime, Instant, LogIndex, NodeId, Now, RequestId, Revision, Row,
+};
 use std::{
     collections::{BTreeMap, VecDeque},
     fmt::Write,
@@ -205,10 +207,13 @@ impl Subject for Conversation {
                 }];
                 self.ask(from, Request::write(Action::record_past(versions), Author::default()));
             }
-            ["catching-up"] => self.config.step(self.now, Input::CatchingUp),
-            ["caught-up"] => self.config.step(self.now, Input::CaughtUp),
+            ["confirmed", age] => {
+                let age = Duration::from_secs(age.parse().expect("a number"));
+                let at = Instant::START.after(self.now.instant.since(Instant::START) - age);
+                self.config.step(self.now, Input::Confirmed(at));
+            }
             ["commit"] => self.commit(),
-            ["listen", who, ref items @ ..] => {
+            [verb @ ("listen" | "listen-unconfirmed"), who, ref items @ ..] => {
                 let item = |item: &&str| {
                     let (data_id, held) = item.split_once('=').expect("KEY=CONTENT");
                     (key(data_id), self.md5(held).into())
@@ -228,6 +233,7 @@ impl Subject for Conversation {
                             .collect(),
                         ..Audience::default()
                     },
+                    is_confirmed: verb == "listen",
                 };
                 self.ask(who.split('.').next().expect("CONN"), request);
             }
@@ -596,6 +602,7 @@ testkit::scripts! {
         answer_about_former_rollout_is_ignored
         received_content_counts_as_held
         listeners_are_notified_only_after_catch_up
+        listener_waits_for_a_confirmation_that_began_after_it
         past_versions_are_recorded_before_first_publish
     }
 }

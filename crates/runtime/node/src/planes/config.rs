@@ -10,9 +10,7 @@ impl Plane for Config {
     type Effect = Effect;
 
     fn create(start: &PlaneStart<'_>) -> Self {
-        let mut config = Self::new(start.settings.config);
-        config.step(start.now, Input::CatchingUp);
-        config
+        Self::new(start.settings.config)
     }
 
     fn command_protocol(command: &Command) -> u16 {

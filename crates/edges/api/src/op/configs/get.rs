@@ -57,9 +57,11 @@ fn get(cx: &Context<'_>, key: &ConfigKey) -> Next {
 }
 
 fn listen(cx: &Context<'_>, key: ConfigKey, call: CallId, is_resumed: bool) -> Next {
+    // A new watch has no content, and the stream of a resumed one waits for its own confirmation.
+    let is_confirmed = cx.views.is_caught_up();
     let md5 = if is_resumed && cx.views.is_config_unknown(&key) {
         RESUMED_MD5.into()
-    } else if cx.views.is_caught_up() {
+    } else if is_confirmed {
         // Listens with the current md5, so that only later changes cause a notification.
         cx.views.config(&key).map_or_else(|| "".into(), |entry| Arc::clone(&entry.md5))
     } else {
@@ -70,7 +72,8 @@ fn listen(cx: &Context<'_>, key: ConfigKey, call: CallId, is_resumed: bool) -> N
     let (items, audience) = (vec![(key.clone(), md5)], config::Audience::default());
     // Changes before the answer need no notification, because the first event is made from the
     // newest view.
-    Step::ask(ask::config::Listen { listener: call.0, items, audience }, move |_, _| {
-        stream(Watch::Config { key, changed: true, sent: None, is_resumed })
-    })
+    Step::ask(
+        ask::config::Listen { listener: call.0, items, audience, is_confirmed },
+        move |_, _| stream(Watch::Config { key, changed: true, sent: None, is_resumed }),
+    )
 }

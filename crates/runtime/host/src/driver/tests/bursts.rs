@@ -144,7 +144,12 @@ fn listen(from: ConnectionId) -> Input {
         data_id: id.to_string().into(),
     };
     let items = (0..LARGE).map(|id| (key(id), "".into())).collect();
-    let listen = config::Request::Listen { listener: 0, items, audience: Audience::default() };
+    let listen = config::Request::Listen {
+        listener: 0,
+        items,
+        audience: Audience::default(),
+        is_confirmed: true,
+    };
     request(from, Request::Config(listen))
 }
 

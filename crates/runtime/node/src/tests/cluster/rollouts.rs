@@ -17,7 +17,8 @@ fn rollout_step_counts_listeners_of_all_nodes() {
         |at: u64| Audience { addresses: vec![at.to_string().into()], ..Audience::default() };
     for (listener, node) in (0..150).zip(nodes.iter().cycle()) {
         let items = vec![(config_key("k"), "".into())];
-        let listen = Request::Listen { listener, items, audience: audience(listener) };
+        let listen =
+            Request::Listen { listener, items, audience: audience(listener), is_confirmed: true };
         cluster.ask(*node, edge::Request::Config(listen));
     }
     let start = Request::write(

@@ -6,6 +6,7 @@ use world::World;
 
 mod bulk_lanes;
 mod contract;
+mod evidence;
 mod scripts;
 mod search;
 mod untrusted;

@@ -19,6 +19,7 @@ macro_rules! for_each_engine {
     };
 }
 
+mod adversary;
 mod connectivity;
 mod early_election;
 mod groups;

@@ -12,7 +12,7 @@
 //! engine. A state that differs from a visited one only by having fewer messages in flight is not
 //! visited again: the other state can do the same, by losing them.
 //!
-//! Left out: snapshots and changes of the members, which `contract/safety.rs` covers with random
+//! Left out: snapshots and changes of the members, which `contract/adversary.rs` covers with random
 //! schedules.
 #![expect(clippy::disallowed_types, reason = "hash tables are only looked up, never iterated")]
 

@@ -1,7 +1,10 @@
 //! Simulated nodes, whose disks lose unsynced writes, on a network with delays, losses and
 //! partitions.
 
-use super::bulk_lanes::BulkLanes;
+use super::{
+    bulk_lanes::BulkLanes,
+    evidence::{Evidence, News},
+};
 use crate::*;
 use base::{
     Duration, Engine, Instant, Lane, LogIndex, LogWrite, NodeId, Now, ProposalId, RecoveredLog,
@@ -51,8 +54,14 @@ impl Node {
     }
 }
 
-/// Encoded message, with the rows of a snapshot.
-type Packet = (Vec<u8>, Option<(u64, State)>);
+#[derive(Clone)]
+pub struct Packet {
+    /// The encoded message.
+    bytes: Vec<u8>,
+    /// The rows of a snapshot.
+    rows: Option<(u64, State)>,
+    news: News,
+}
 
 pub struct World {
     pub engine: Engine,
@@ -67,6 +76,8 @@ pub struct World {
     pub slow_disks: BTreeMap<u64, Duration>,
     disk_due: BTreeMap<u64, Instant>,
     pub trace: Vec<String>,
+    /// Set by the environment variable `TRACE`.
+    prints_trace: bool,
     pub outputs: Vec<(u64, Output)>,
     /// Data applied at each index, identical on all nodes.
     pub first_applied: BTreeMap<u64, Vec<u8>>,
@@ -75,6 +86,9 @@ pub struct World {
     votes: BTreeMap<(u64, u64), u64>,
     /// For each read, the last index with data that any node had applied when it began.
     reads: BTreeMap<u64, u64>,
+    evidence: Evidence,
+    /// Nodes whose timers and disks stand still.
+    paused: BTreeSet<u64>,
     /// Leader of each term.
     leaders: BTreeMap<u64, u64>,
     /// Maps the process number of each copy to the node id that it uses. While there are copies,
@@ -92,6 +106,7 @@ pub const FAULTS: Faults = Faults {
 
 impl World {
     /// ZAB receives links that keep the order of messages, because its sessions end otherwise.
+    #[allow(clippy::disallowed_methods)]
     pub fn new(engine: Engine, seed: u64, voters: &[u64]) -> Self {
         let faults =
             if engine == Engine::Zab { Faults::none(FAULTS.delay_max / 2) } else { FAULTS };
@@ -105,11 +120,14 @@ impl World {
             slow_disks: BTreeMap::new(),
             disk_due: BTreeMap::new(),
             trace: Vec::new(),
+            prints_trace: std::env::var_os("TRACE").is_some(),
             outputs: Vec::new(),
             first_applied: BTreeMap::new(),
             log_bytes_max: 64 << 20,
             votes: BTreeMap::new(),
             reads: BTreeMap::new(),
+            evidence: Evidence::default(),
+            paused: BTreeSet::new(),
             leaders: BTreeMap::new(),
             copies: BTreeMap::new(),
             crash_at: None,
@@ -200,6 +218,23 @@ impl World {
         self.disk_due.remove(&id);
     }
 
+    /// Stops a process, as `SIGSTOP` does. The messages to it are held until the caller resumes
+    /// their links, which it may do long after [`Self::resume`].
+    pub fn pause(&mut self, id: u64) {
+        self.paused.insert(id);
+        for other in self.nodes.keys() {
+            self.network.hold(other, &id);
+        }
+    }
+
+    pub fn resume(&mut self, id: u64) {
+        self.paused.remove(&id);
+    }
+
+    pub fn is_paused(&self, id: u64) -> bool {
+        self.paused.contains(&id)
+    }
+
     pub fn step(&mut self, id: u64, input: Input) {
         if let Some(running) = &mut self.nodes.get_mut(&id).unwrap().running {
             running.step(self.now, input);
@@ -215,8 +250,16 @@ impl World {
         loop {
             let node = self.nodes.get_mut(&id).unwrap();
             let Some(running) = &mut node.running else { return };
-            let Some(output) = running.poll() else { return running.check_invariants() };
-            self.trace.push(format!("{} n{id} {output:?}", self.now.instant));
+            let output = running.poll();
+            if running.is_leader() {
+                self.evidence.leads_with(running.members());
+            }
+            let Some(output) = output else { return running.check_invariants() };
+            let line = format!("{} n{id} {output:?}", self.now.instant);
+            if self.prints_trace {
+                println!("{line}");
+            }
+            self.trace.push(line);
             self.execute(id, output.clone());
             self.outputs.push((id, output));
         }
@@ -281,6 +324,9 @@ impl World {
                     index.0 >= needed,
                     "read {read} gets index {index}, but {needed} was applied"
                 );
+                if self.copies.is_empty() {
+                    self.evidence.assert_confirms(id, read);
+                }
             }
             Output::Restore { index } => {
                 // After a copied node has voted, a snapshot can replace entries of later terms.
@@ -320,11 +366,11 @@ impl World {
 
     fn send(&mut self, from: u64, to: u64, message: &Message, rows: Option<(u64, State)>) {
         let to = self.process(from, to);
-        let bytes = message.encode();
+        let packet = Packet { bytes: message.encode(), rows, news: self.evidence.send(from) };
         if let Some(lanes) = self.bulk_lanes.as_mut().filter(|_| message.lane() == Lane::Bulk) {
-            return lanes.push(self.now.instant, from, to, bytes.len(), (bytes, rows));
+            return lanes.push(self.now.instant, from, to, packet.bytes.len(), packet);
         }
-        self.network.send(self.now.instant, &from, &to, (bytes, rows));
+        self.network.send(self.now.instant, &from, &to, packet);
     }
 
     /// Completes the write in progress, if there is one.
@@ -337,7 +383,7 @@ impl World {
         true
     }
 
-    fn deliver(&mut self, from: u64, to: u64, (bytes, rows): Packet) {
+    fn deliver(&mut self, from: u64, to: u64, Packet { bytes, rows, news }: Packet) {
         let Some(node) = self.nodes.get_mut(&to) else { return };
         let message = Message::decode(&bytes).unwrap();
         // As the real driver, accepts no second snapshot while one is being installed.
@@ -345,6 +391,7 @@ impl World {
             return;
         }
         node.staged = rows.or(node.staged.take());
+        self.evidence.receive(to, &news);
         let from = NodeId(self.copies.get(&from).copied().unwrap_or(from));
         self.step(to, Input::Message { from, message });
     }
@@ -361,7 +408,7 @@ impl World {
             while let Some((from, to, packet)) = self.network.receive(now) {
                 self.deliver(from, to, packet);
             }
-            let ids: Vec<u64> = self.nodes.keys().copied().collect();
+            let ids: Vec<u64> = self.unpaused().collect();
             for id in ids {
                 if self.disk_due.get(&id).is_some_and(|due| *due <= now) {
                     self.fsync(id);
@@ -374,9 +421,13 @@ impl World {
         }
     }
 
+    fn unpaused(&self) -> impl Iterator<Item = u64> {
+        self.nodes.keys().copied().filter(|id| !self.is_paused(*id))
+    }
+
     fn deadline(&self) -> Option<Instant> {
-        let running = self.nodes.values().filter_map(|node| node.running.as_ref());
-        let disks = self.disk_due.values().copied();
+        let running = self.unpaused().filter_map(|id| self.nodes[&id].running.as_ref());
+        let disks = self.unpaused().filter_map(|id| self.disk_due.get(&id).copied());
         let lanes = self.bulk_lanes.iter().filter_map(BulkLanes::deadline);
         let messages = lanes.chain(self.network.deadline());
         running.filter_map(Consensus::deadline).chain(disks).chain(messages).min()
@@ -433,6 +484,7 @@ impl World {
 
     pub fn read(&mut self, id: u64, request: u64) {
         self.reads.insert(request, self.first_applied.keys().last().copied().unwrap_or(0));
+        self.evidence.begin_read(RequestId(request));
         self.step(id, Input::ReadIndex { id: RequestId(request) });
     }
 }

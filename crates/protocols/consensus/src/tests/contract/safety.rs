@@ -1,6 +1,6 @@
-//! Random crashes, partitions, message loss and changes of the members. The simulated world asserts
-//! one leader per term, one content per index, the order of applied terms, and the freshness of
-//! reads.
+//! Crashes at every write, and random crashes, partitions and message loss. The simulated world
+//! asserts one leader per term, one content per index, the order of applied terms, and the
+//! freshness of reads.
 
 use super::*;
 use std::collections::BTreeSet;
@@ -149,93 +149,9 @@ fn same_seed_produces_same_trace(engine: Engine) {
     assert_ne!(first.trace, other.trace);
 }
 
-/// Five nodes change their votes and suffer faults in quick succession, on a network that also
-/// reorders and repeats.
-fn churn(engine: Engine, seed: u64) -> World {
-    let mut world = World::new(engine, seed, &[]);
-    world.log_bytes_max = 6000;
-    for id in 1..=5 {
-        world.add(id, if id <= 3 { &[1, 2, 3] } else { &[] });
-    }
-    let calm = world.network.faults;
-    let mut rng = base::Rng::from_seed(testkit::seed_bytes(seed.wrapping_add(7)));
-    for n in 1..=1500 {
-        world.run(rng.below(if n % 10 == 0 { 600 } else { 8 }));
-        let (id, other) = (1 + rng.below(5), 1 + rng.below(5));
-        let leader = world.leader().unwrap_or(id);
-        match rng.below(40) {
-            0 => world.crash(if other <= 2 { leader } else { id }),
-            1 | 2 => world.start_dead(),
-            3..=5 => drop(world.network.cut_one_way(&id, &other)),
-            6 => world.heal(),
-            7 => {
-                world.network.faults =
-                    testkit::Faults { lost_per_mille: 100, doubled_per_mille: 100, ..world::FAULTS }
-            }
-            8 | 9 => world.network.faults = calm,
-            10 => world.step(leader, Input::TransferLeader { to: NodeId(id) }),
-            11..=13 => {
-                let toggle = |(id, is_voter)| {
-                    if is_voter {
-                        MemberChange::AddVoter(NodeId(id))
-                    } else {
-                        MemberChange::AddLearner(NodeId(id))
-                    }
-                };
-                let changes =
-                    [(id, rng.below(3) > 0), (other, rng.below(3) > 0)].map(toggle).to_vec();
-                world.step(leader, Input::ChangeMembers { id: ProposalId(n), changes });
-            }
-            14..=19 => world.read(id, n),
-            20..=25 => world.propose(id, n, &format!("w{n}")),
-            _ => world.propose(leader, n, &format!("w{n}")),
-        }
-    }
-    world.heal();
-    world.network.faults = calm;
-    world.start_dead();
-    world.run(15_000);
-    world
-}
-
-fn changes_of_members_under_faults_keep_writes(engine: Engine) {
-    let (mut acknowledged, mut changes) = (0, 0);
-    for seed in testkit::seeds(testkit::cases(vec![0], vec![0, 1, 2, 3, 4, 5, 6, 7, 51, 64])) {
-        let world = churn(engine, seed);
-        let leader = world.leader().unwrap_or_else(|| panic!("seed {seed}: no leader"));
-        let texts = world.texts(leader);
-        for member in world.nodes[&leader].running.as_ref().unwrap().members().all() {
-            assert_eq!(world.texts(member.0), texts, "seed {seed}: {member} differs");
-        }
-        let count =
-            |id: &ProposalId| texts.iter().filter(|it| **it == format!("w{}", id.0)).count();
-        for (node, output) in &world.outputs {
-            match output {
-                Output::Apply { proposal: Some(id), .. } => {
-                    assert_eq!(count(id), 1, "seed {seed}: {id}")
-                }
-                Output::Lost { id } | Output::Refused { id, .. } => {
-                    assert_eq!(count(id), 0, "seed {seed}: {id}")
-                }
-                Output::MembersChanged { proposal: Some(_), .. } => changes += 1,
-                Output::Halt(reason) => panic!("seed {seed}: n{node}: {reason}"),
-                _ => {}
-            }
-        }
-        acknowledged += texts.len();
-    }
-    assert!(
-        testkit::seeds_are_overridden()
-            || !testkit::runs_all_cases()
-            || acknowledged > 1000 && changes > 50,
-        "{acknowledged}, {changes}"
-    );
-}
-
 for_each_engine! {
     sole_voter_crash_at_any_write_keeps_acknowledged_writes
     voter_crash_at_any_write_keeps_acknowledged_writes
     random_faults_keep_acknowledged_writes
     same_seed_produces_same_trace
-    changes_of_members_under_faults_keep_writes
 }

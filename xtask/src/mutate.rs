@@ -7,6 +7,7 @@
 
 mod budgets;
 mod consensus;
+mod late;
 mod lifetimes;
 mod linearizable;
 mod list;
@@ -21,6 +22,8 @@ use std::{
     path::{Path, PathBuf},
     process::Command,
 };
+
+const ADVERSARY: &str = "adversary_breaks_no_rule";
 
 /// A bug that can be planted.
 pub struct Mutation {
@@ -47,6 +50,8 @@ pub enum Test {
     Sim(&'static str, &'static str),
     /// An exhaustive search of `consensus`: its engine, and its name.
     Search(&'static str, &'static str),
+    /// The random schedules of `consensus` for this engine.
+    Adversary(&'static str),
     /// A test of `naming`: its file in `src/tests/`, and its name.
     Naming(&'static str, &'static str),
     /// A test of `shards`: its file in `src/tests/`, and its name.
@@ -61,6 +66,9 @@ impl Test {
             Self::Search(engine, name) => {
                 (format!("crates/protocols/consensus/src/tests/search/{engine}.rs"), name)
             }
+            Self::Adversary(_) => {
+                ("crates/protocols/consensus/src/tests/contract/adversary.rs".to_owned(), ADVERSARY)
+            }
             Self::Naming(file, name) => (format!("crates/planes/naming/src/tests/{file}.rs"), name),
             Self::Shards(file, name) => (format!("crates/planes/shards/src/tests/{file}.rs"), name),
         }
@@ -71,6 +79,7 @@ impl Test {
         match self {
             Self::Sim(file, name) => format!("{file}::{name}"),
             Self::Search(engine, name) => format!("tests::search::{engine}::{name}"),
+            Self::Adversary(engine) => format!("tests::contract::adversary::{engine}::{ADVERSARY}"),
             Self::Naming(file, name) | Self::Shards(file, name) => format!("tests::{file}::{name}"),
         }
     }
@@ -78,7 +87,7 @@ impl Test {
     fn cargo_target(self) -> Vec<&'static str> {
         match self {
             Self::Sim(..) => vec!["-p", "sim", "--test", "simulation"],
-            Self::Search(..) => vec!["-p", "consensus", "--lib"],
+            Self::Search(..) | Self::Adversary(_) => vec!["-p", "consensus", "--lib"],
             Self::Naming(..) => vec!["-p", "naming", "--lib"],
             Self::Shards(..) => vec!["-p", "shards", "--lib"],
         }
@@ -97,6 +106,7 @@ pub fn mutations() -> impl Iterator<Item = &'static Mutation> {
         linearizable::MUTATIONS,
         tolerances::MUTATIONS,
         budgets::MUTATIONS,
+        late::MUTATIONS,
     ]
     .into_iter()
     .flatten()

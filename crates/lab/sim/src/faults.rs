@@ -2,11 +2,13 @@
 
 mod backup;
 mod cluster_profile;
+mod late;
 mod network;
 mod planted;
 mod profile;
 
 pub use cluster_profile::Drill;
+pub use late::{Ambush, Hold};
 pub use network::NetworkFault;
 pub use planted::PlantedBug;
 
@@ -78,6 +80,10 @@ pub enum Fault {
         client: usize,
         /// Whether its connection stays open, but carries no more messages.
         silent: bool,
+    },
+    /// The connection of a client is closed, so it moves to the next machine.
+    ClientMoves {
+        client: usize,
     },
     /// Providers of another service get the addresses with which a dead client has ended.
     AddressesReused {
@@ -166,6 +172,7 @@ impl World {
                     host.expire_election_timer(state.now(self.now));
                 }
             }
+            Fault::ClientMoves { client } => self.reset_client_link(client),
             Fault::ClientDies { client, silent } => {
                 self.with_client(client, |client, _| Client::die(client, silent));
                 self.clients[client].alive = false;

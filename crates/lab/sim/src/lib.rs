@@ -24,6 +24,7 @@
 //!            a full, slow or hung disk, a changed wall clock, a pause, network cuts, a slow link, a blocked peer
 //!            port, stale DNS, clients that disappear
 //!   backup      restores a copy of a disk that the host rejects as damaged; a cluster member gets an empty disk
+//!   late        holds one direction and releases it in parts, at a random time or at a vote, a read or a write
 //!   profile     plan of a run, derived from its seed: clients, delays, and faults with their times
 //!   planted     bugs planted on purpose, to test the checkers
 //! cache      stores of a Redis Cluster on the machines, beside their nodes, with clients, faults and laws of their own
@@ -51,7 +52,7 @@
 //! durable     acknowledged writes exist at the end; on a single machine also after each start,
 //!             before any client can write
 //! listen      a listener never reads older content after newer content; it is notified of each acknowledged change,
-//!             and reads the change after the notification
+//!             and reads the change after the notification; a node that may be behind the listener reports no change
 //! living      every service list contains all living instances, also the first list after `kill -9`
 //! gone        no service list shows an instance for too long after its end
 //! versions    the versions of pushed lists never decrease, also across restarts
@@ -129,7 +130,7 @@ pub use clients::{
     BeatWorkload, ConfigWorkload, LevelRead, LevelResponse, LevelResult, LockWorkload,
     NamingWorkload, parse_level_response,
 };
-pub use faults::{DiskFile, Drill, Fault, NetworkFault, PlantedBug};
+pub use faults::{Ambush, DiskFile, Drill, Fault, Hold, NetworkFault, PlantedBug};
 pub use history::{
     ClientEvent, ConfigOp, Event, Instance, InstanceEnd, LockEvent, Outcome, PersistentStep,
     ServiceList,

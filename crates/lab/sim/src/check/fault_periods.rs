@@ -27,6 +27,9 @@ const PAXOS_PHASE_TIME: Duration = Duration::from_millis(500);
 /// 500 ms, and needs up to four messages in sequence: to the leader, to a quorum, and both replies.
 const SLOW: Duration = Duration::from_millis(125);
 
+/// One-way latency from which a link counts as interrupted, because messages queue up on it.
+const BACKLOG: Duration = Duration::from_secs(2);
+
 /// Messages in sequence until a reset link delivers again: those of the handshake, and the first
 /// one after it.
 const RECONNECT_MESSAGES: u32 = 6;
@@ -64,6 +67,9 @@ pub(crate) struct FaultPeriods {
     resynchronizations: BTreeMap<usize, Vec<Span>>,
     /// Times with a latency of `SLOW` or more.
     slow: BTreeMap<(usize, usize), Vec<Span>>,
+    /// Times with a latency of `BACKLOG` or more, until the last of those messages has arrived.
+    backlogs: BTreeMap<(usize, usize), Vec<Span>>,
+    latencies: BTreeMap<(usize, usize), Duration>,
     /// Times in which a disk was full or stalled.
     unwritable: BTreeMap<usize, Vec<Span>>,
     /// Times in which a machine knew no leader.
@@ -164,6 +170,21 @@ impl FaultPeriods {
         if max >= SLOW {
             spans.push(Span { from: at, to: None });
         }
+        let backlogs = self.backlogs.entry((from, to)).or_default();
+        let former = self.latencies.insert((from, to), max).unwrap_or_default();
+        if let Some(open) = backlogs.last_mut().filter(|last| last.to.is_none()) {
+            open.to = Some(at.after(former));
+        }
+        if max >= BACKLOG {
+            backlogs.push(Span { from: at, to: None });
+        }
+    }
+
+    /// Cuts and backlogs of the directions that `wanted` selects.
+    fn interruptions(&self, wanted: impl Fn(usize, usize) -> bool) -> impl Iterator<Item = Span> {
+        let directions = self.cuts.iter().chain(&self.backlogs);
+        let chosen = directions.filter(move |((from, to), _)| wanted(*from, *to));
+        chosen.flat_map(|(_, spans)| spans.iter().copied())
     }
 
     /// Adds the faults whose duration is known in advance. They come last, because `read` expects
@@ -240,8 +261,8 @@ impl FaultPeriods {
 
     /// Faults of two machines and of the network between them.
     pub(crate) fn between(&self, a: usize, b: usize) -> Vec<Span> {
-        let cuts = [(a, b), (b, a)].into_iter().filter_map(|pair| self.cuts.get(&pair)).flatten();
-        self.of(a).chain(self.of(b)).chain(cuts.copied()).collect()
+        let cuts = self.interruptions(|from, to| [(a, b), (b, a)].contains(&(from, to)));
+        self.of(a).chain(self.of(b)).chain(cuts).collect()
     }
 
     /// Whether this machine belonged to a working quorum from shortly before `from` until `to`.
@@ -266,8 +287,7 @@ impl FaultPeriods {
         if !self.is_cluster {
             return Vec::new();
         }
-        let cuts = self.cuts.iter().filter(|((a, b), _)| [*a, *b].contains(&machine));
-        self.of(machine).chain(cuts.flat_map(|(_, spans)| spans.iter().copied())).collect()
+        self.of(machine).chain(self.interruptions(|a, b| [a, b].contains(&machine))).collect()
     }
 
     /// Outages, pauses and full disks of all machines, and all cuts between machines.
@@ -276,8 +296,8 @@ impl FaultPeriods {
             return Vec::new();
         }
         let spans = self.outages.values().chain(self.pauses.values());
-        let spans = spans.chain(self.cuts.values()).chain(self.unwritable.values());
-        spans.flatten().copied().collect()
+        let spans = spans.chain(self.unwritable.values()).flatten().copied();
+        spans.chain(self.interruptions(|_, _| true)).collect()
     }
 
     /// Times in which one machine may have been silent for another. The end of a process is no
@@ -286,14 +306,8 @@ impl FaultPeriods {
         if !self.is_cluster {
             return Vec::new();
         }
-        let mut silences: Vec<Span> = self
-            .pauses
-            .values()
-            .chain(self.cuts.values())
-            .chain(self.slow.values())
-            .flatten()
-            .copied()
-            .collect();
+        let spans = self.pauses.values().chain(self.slow.values()).flatten().copied();
+        let mut silences: Vec<Span> = spans.chain(self.interruptions(|_, _| true)).collect();
         let outages: Vec<Span> = self.outages.values().flatten().copied().collect();
         let faults = [&silences[..], &outages].concat();
         silences.extend(outages.into_iter().filter(|outage| {
@@ -316,8 +330,8 @@ impl FaultPeriods {
         if !self.is_cluster {
             return Vec::new();
         }
-        let spans = self.outages.values().chain(self.pauses.values()).chain(self.cuts.values());
-        spans.flatten().copied().chain(self.unwritable_disk(machine)).collect()
+        let spans = self.outages.values().chain(self.pauses.values()).flatten().copied();
+        spans.chain(self.interruptions(|_, _| true)).chain(self.unwritable_disk(machine)).collect()
     }
 
     /// Times in which this machine may have been opening a new ZAB session, or reconnecting slowly.
@@ -488,5 +502,20 @@ mod tests {
             assert_eq!(none_during(&pair, at(from), at(to)), expected, "{from} to {to}");
         }
         assert!(none_during(&faults.between(0, 2), at(8), at(99)));
+    }
+
+    #[test]
+    fn backlog_is_a_fault_until_its_messages_have_arrived() {
+        let latency =
+            |to, ms| Event::LatencyChanged { from: 0, to, max: Duration::from_millis(ms) };
+        let faults = FaultPeriods::read(&[
+            (at(5), latency(1, 3_000)),
+            (at(5), latency(2, 1_900)),
+            (at(10), latency(1, 2)),
+        ]);
+        assert!(!none_during(&faults.between(0, 1), at(12), at(12)));
+        assert!(none_during(&faults.between(0, 1), at(14), at(99)));
+        assert!(none_during(&faults.between(0, 2), at(0), at(99)), "a slow link excuses nothing");
+        assert!(!faults.was_unreachable(0, 1, at(6), at(7)), "messages still arrive");
     }
 }

@@ -12,7 +12,10 @@
 //!         client may have fetched it after the notification of an earlier one.
 //! back    The reply to a listen request reports no change if the client has the newest state, which may be a deletion.
 //!         This also holds for replies marked as stale.
+//! proof   A node reports a change only after it has applied all that the client may have seen before it listened.
 //! ```
+
+mod evidence;
 
 use super::{
     Counts, Findings, History,
@@ -151,6 +154,7 @@ pub(crate) fn check(history: &History) -> Findings {
     for change in &listeners.reported_changes {
         findings.violations.extend(change.violation(epochs_of(&change.key)));
     }
+    findings.violations.extend(evidence::premature_notifications(history));
     findings
 }
 

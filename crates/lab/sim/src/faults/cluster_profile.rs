@@ -5,7 +5,7 @@
 use crate::{
     clients::NamingWorkload,
     faults::{
-        Fault, NetworkFault,
+        Ambush, Fault, Hold, NetworkFault,
         profile::{
             FAULT_PHASE, Profile, random_bit_flip, random_lost_fsyncs, random_survivors,
             service_names,
@@ -102,6 +102,9 @@ impl Drill {
         Self { from_secs: 60, phase_secs: 760, ..Self::of("lifetimes", &["client-ends"], 1) };
     /// Disks and links keep working badly, or only in part.
     pub const GRAY: Self = Self { phase_secs: 45, ..Self::of("gray", &GRAY_KINDS, 4) };
+    /// Messages and disks are late, while clients read and move from machine to machine. Each seed
+    /// leaves out some kinds of faults.
+    pub const LATE: Self = Self { phase_secs: 40, readers: 4, ..Self::of("late", &LATE_KINDS, 16) };
 
     const fn of(name: &'static str, kinds: &'static [&'static str], faults: u64) -> Self {
         Self {
@@ -116,7 +119,7 @@ impl Drill {
         }
     }
 
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::CRASHES,
         Self::PARTITIONS,
         Self::LOST_FSYNCS,
@@ -125,6 +128,7 @@ impl Drill {
         Self::LOCKS,
         Self::READS,
         Self::GRAY,
+        Self::LATE,
         Self::SILENCE,
         Self::LIFETIMES,
         Self::BOOTSTRAP,
@@ -167,6 +171,12 @@ const KINDS: [&str; 15] = [
 /// Gray failures: the process runs, and no operation returns an error.
 const GRAY_KINDS: [&str; 5] =
     ["hung-disk", "slow-disk", "narrow-link", "blocked-port", "stale-dns"];
+
+/// Faults that delay something, and those that give the delay a chance to do harm.
+const LATE_KINDS: [&str; 7] = ["hold", "ambush", "slow", "slow-disk", "backlog", "kill", "reset"];
+
+/// Mean time for which a moving client stays at a machine.
+const STAY_TIME: Duration = Duration::from_secs(2);
 
 /// Faults that may be combined with lost fsyncs, because none of them stops another node.
 const KINDS_BESIDE_LOST_FSYNC: [&str; 4] = ["clock-jump", "client-ends", "slow", "reset"];
@@ -212,9 +222,33 @@ impl ClusterProfile {
             profile.add_lasting_partition(Instant::START.after(from), rng);
         } else if drill.name == Drill::LIFETIMES.name {
             profile.add_dying_zone(Instant::START.after(from), rng);
+        } else if drill.name == Drill::LATE.name {
+            profile.leave_out_some_kinds(rng);
+            profile.add_moving_clients((from, drill.phase()), rng);
         }
         profile.add_faults(rng, drill.faults, (from, drill.phase() - Duration::from_secs(5)));
         profile
+    }
+
+    /// Swarm testing (Groce et al., 2012): one kind of fault can hide the harm of another.
+    fn leave_out_some_kinds(&mut self, rng: &mut Rng) {
+        let kept = self.kinds[rng.below(self.kinds.len() as u64) as usize];
+        self.kinds.retain(|kind| *kind == kept || rng.below(2) == 0);
+    }
+
+    /// One config client writes often. The others keep moving to the next machine, which may be
+    /// behind the last one.
+    fn add_moving_clients(&mut self, (from, until): (Duration, Duration), rng: &mut Rng) {
+        self.base.config[0].pause = Duration::from_millis(150);
+        self.base.config[0].requests_max = 300;
+        for client in self.base.config_clients().skip(1) {
+            let mut at = from;
+            while at < until {
+                let moves = PlannedFault::Machine(0, Fault::ClientMoves { client });
+                self.faults.push((Instant::START.after(at), moves));
+                at += Duration::from_millis(rng.below(2 * STAY_TIME.as_millis() as u64));
+            }
+        }
     }
 
     /// Adds a partition that lasts until the faults end, and clients whose instances live long
@@ -357,7 +391,13 @@ impl ClusterProfile {
                 network(NetworkFault::Slow(here, there, range))
             }
             "reset" => network(NetworkFault::Reset(machine, other)),
-            _ => unreachable!("not in `KINDS`"),
+            "hold" => network(NetworkFault::Hold(machine, other, Hold::random(rng))),
+            // Less than the clients write.
+            "backlog" => {
+                network(NetworkFault::Backlog(10_000 + rng.below(30_000), later.since(at)))
+            }
+            "ambush" => network(NetworkFault::Ambush(Ambush::random(rng))),
+            _ => unreachable!("not a kind of fault"),
         };
         self.faults.push((at, planned));
     }

@@ -1,5 +1,6 @@
 //! Faults of the network.
 
+use super::{Ambush, Hold};
 use crate::{
     history::Event,
     world::{CheckFailure, Endpoint, QueuedEvent, WINDOW_BYTES, World},
@@ -15,6 +16,10 @@ pub enum NetworkFault {
     /// Delivers at most this many of the oldest messages that wait on each connection of a cut
     /// direction. The direction stays cut.
     ReleaseSome(Endpoint, Endpoint, usize),
+    /// Delays the messages from the first machine to the second.
+    Hold(usize, usize, Hold),
+    /// Waits for a certain message between any two machines, and delays it.
+    Ambush(Ambush),
     /// Cuts all connections between different groups. A client that is in a group can reach only
     /// the machines of that group.
     Split(Vec<Vec<Endpoint>>),
@@ -31,6 +36,8 @@ pub enum NetworkFault {
     ResetClients,
     /// Limits the bytes per second on each lane from the first node to the second.
     Bandwidth(usize, usize, u64),
+    /// Limits the bytes per second from the present leader to one follower, for this time.
+    Backlog(u64, Duration),
     /// For this time, the node can dial but cannot be dialed. The links that others have dialed to
     /// it break.
     BlockPeerPort(usize, Duration),
@@ -54,6 +61,8 @@ impl World {
             NetworkFault::Cut(from, to) => self.set_cut(from, to, true),
             NetworkFault::Mend(from, to) => self.set_cut(from, to, false),
             NetworkFault::ReleaseSome(from, to, count) => self.release_some(from, to, count),
+            NetworkFault::Hold(from, to, hold) => self.hold(from, to, hold),
+            NetworkFault::Ambush(ambush) => self.network.ambushes.push(ambush),
             NetworkFault::Split(groups) => {
                 for (from, to) in pairs_across(&groups) {
                     self.set_cut(from, to, true);
@@ -80,6 +89,9 @@ impl World {
                 self.network.bandwidths.insert((from, to), bytes_per_s);
                 let max = self.network.transfer_time(from, to, WINDOW_BYTES);
                 self.record(Event::LatencyChanged { from, to, max });
+            }
+            NetworkFault::Backlog(bytes_per_s, duration) => {
+                self.hold_follower_back(bytes_per_s, duration)
             }
             NetworkFault::BlockPeerPort(machine, duration) => {
                 self.network.blocked_ports.insert(machine, self.now.after(duration));
@@ -110,6 +122,7 @@ impl World {
     }
 
     pub(crate) fn reset_network(&mut self) {
+        self.network.ambushes.clear();
         self.network.blocked_checks.clear();
         self.network.blocked_ports.clear();
         self.network.stale_names.clear();

@@ -141,6 +141,12 @@ impl Profile {
         vec![LockWorkload { keys: names("lock", 2), pause, ttl }; count]
     }
 
+    /// The numbers of the config clients.
+    pub(crate) fn config_clients(&self) -> std::ops::Range<usize> {
+        let first = self.naming.len() + self.beat.len() + self.operators.len();
+        first..first + self.config.len()
+    }
+
     /// Number of clients that may have ephemeral instances.
     pub(crate) fn clients_with_instances(&self) -> u64 {
         (self.naming.len() + self.beat.len()) as u64

@@ -181,11 +181,13 @@ impl World {
 
     /// Closes all connections of clients at both ends.
     pub(crate) fn reset_client_links(&mut self) {
-        for index in 0..self.clients.len() {
-            if self.clients[index].alive && self.clients[index].link.is_some() {
-                self.send(index, ClientOutput::Disconnect);
-                self.with_client(index, |client, now| client.receive(now, ClientInput::Closed));
-            }
+        (0..self.clients.len()).for_each(|index| self.reset_client_link(index));
+    }
+
+    pub(crate) fn reset_client_link(&mut self, index: usize) {
+        if self.clients[index].alive && self.clients[index].link.is_some() {
+            self.send(index, ClientOutput::Disconnect);
+            self.with_client(index, |client, now| client.receive(now, ClientInput::Closed));
         }
     }
 

@@ -6,6 +6,7 @@
 
 use crate::{
     cache::CacheEvent,
+    faults::Ambush,
     world::{
         CheckFailure, LinkId, MachineEvent, QueuedEvent, Tapped, World, peer_links::PeerLinkEvent,
     },
@@ -54,6 +55,8 @@ pub(crate) struct Network {
     pub(crate) ip_changes: BTreeMap<usize, u8>,
     /// Messages that wait for a cut to be mended, by direction.
     pub(crate) blocked: BTreeMap<Channel, BlockedChannel>,
+    /// Faults that wait for a certain message.
+    pub(crate) ambushes: Vec<Ambush>,
     /// Tap numbers of the messages in flight that will not arrive.
     dropped: BTreeSet<u64>,
 }

@@ -213,6 +213,7 @@ impl World {
                 *last = at;
                 let message = || Some(TappedMessage::Frame { from, to, bytes: bytes.clone() });
                 let tapped = self.tap.report_sent(at, message);
+                self.spring_ambushes(from, to, &bytes);
                 self.send_peer(at, to, PeerLinkEvent::Frame { link: id, lane, bytes, tapped });
                 if first {
                     self.schedule_frame_timeout(id, from, lane, self.now);

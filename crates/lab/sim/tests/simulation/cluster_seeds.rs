@@ -15,6 +15,11 @@ fn seed_of_five_nodes_passes() {
     assert_sweep_passes(RunSettings::new(0, 5), testkit::seeds([1]));
 }
 
+#[test]
+fn late_messages_break_no_guarantee() {
+    assert_sweep_passes(drill(Drill::LATE), testkit::seeds(2..=7));
+}
+
 fn pass_drills(engine: Engine) {
     let five_nodes = RunSettings { machines: 5, ..drill(Drill::PARTITIONS) };
     for settings in Drill::ALL.map(drill).into_iter().chain([five_nodes]) {

@@ -230,6 +230,36 @@ fn listener_at_a_partitioned_node_keeps_its_content() {
     }
 }
 
+/// A follower is several large configs behind when a client with the newest content moves to it.
+/// Before the fix, each entry that it applied, and each older read round, notified the client.
+#[test]
+fn listener_at_a_lagging_node_keeps_its_content() {
+    let mut world = World::cluster(seeded(1), 3, WorldSettings::default(), false);
+    assert!(world.run_until(Duration::from_secs(20), World::is_ready));
+    let [leader, behind, _] = leader_first(&world);
+    world.inject_network(NetworkFault::Bandwidth(leader, behind, 250_000));
+    let pause = Duration::from_millis(20);
+    let writer = world.add_config_client_of(
+        vec![leader],
+        ConfigWorkload { keys: keys(1), pause, ..publisher(20, 200_000) },
+    );
+    let listener = world.add_config_client_of(
+        vec![leader, behind],
+        ConfigWorkload { keys: keys(1), pause, only_publishes: false, ..publisher(0, 0) },
+    );
+    assert!(world.run_until(Duration::from_secs(5), |world| world.is_finished(writer)));
+    world.run(Duration::from_millis(200));
+    world.plan_on(leader, world.now(), Fault::ClientMoves { client: listener });
+    world.run(Duration::from_secs(20));
+
+    let is_withheld = |(_, event): &(Instant, Event)| {
+        let Event::Client { machine, event, .. } = event else { return false };
+        *machine == behind && matches!(event, ClientEvent::ListenReplied { stale: true, .. })
+    };
+    assert!(world.history().iter().any(is_withheld), "the follower was not behind");
+    assert_sound(&world, "a lagging node");
+}
+
 /// The disk of a follower takes up to 200 ms, and each message up to 80 ms. Before the fix, a read
 /// waited for the follower's own writes, for the writes of a quorum and for the previous read, so
 /// most replies were stale.

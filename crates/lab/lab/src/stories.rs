@@ -49,6 +49,7 @@ pub static STORIES: &[StoryFile] = stories! {
         "sally": "protocols/consensus/src/raft/ready.rs",
         "bob-and-tom": "protocols/consensus/src/raft.rs",
         "older-term": "protocols/consensus/src/raft.rs",
+        "late-answer": "protocols/consensus/src/raft/read_requests.rs",
         "log-matching": "protocols/consensus/src/raft/memory_log.rs",
         "old-log-cannot-lead": "protocols/consensus/src/raft.rs",
         "batching": "protocols/consensus/src/writes.rs",

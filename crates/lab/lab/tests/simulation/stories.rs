@@ -137,7 +137,7 @@ macro_rules! stories {
 
 stories! {
     introduction
-    cold_start election sally bob_and_tom older_term log_matching old_log_cannot_lead batching transfer star
+    cold_start election sally bob_and_tom older_term late_answer log_matching old_log_cannot_lead batching transfer star
     responsible_node new_node verify_and_repair node_dies two_plus_one
     rumour join_and_fail slot_map moved failover three_plus_three
     auto_failover linearizable_cache slot_move hot_shard

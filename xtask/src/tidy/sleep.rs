@@ -12,6 +12,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "crates/cache/store/tests/integration/conversations/redis.rs",
         "records the replies of a real Redis, in real time",
     ),
+    ("crates/cli/cli/src/command/lock_run/tests.rs", "a server takes a moment for each reply"),
     (
         "crates/runtime/server/tests/sockets/attacks/bodies.rs",
         "a slow client waits between its packets",

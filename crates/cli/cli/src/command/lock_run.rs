@@ -1,7 +1,8 @@
 //! `trine lock run KEY -- COMMAND`: runs a command while a lock is held.
 //!
 //! The client counts the lease from just before it sends each request, so the lease never ends
-//! earlier on the server than on the client. The lock is renewed after a third of its ttl.
+//! earlier on the server than on the client. The lock is renewed after a third of its ttl. After a
+//! wait that long, the command starts only once a renewal has succeeded.
 //!
 //! If renewals fail until only a sixth of the ttl is left, the command gets SIGTERM, and then
 //! SIGKILL at the end of the lease. If the server reports that the lock is lost, the command gets
@@ -46,6 +47,8 @@ struct Lease {
     /// command gets SIGKILL.
     until: Instant,
     renew_at: Instant,
+    /// Whether the server has reported the lock as lost, so there is nothing to release.
+    is_lost: bool,
 }
 
 /// Reason why the command ended.
@@ -87,28 +90,33 @@ pub(crate) async fn run(
 ) -> Result<ExitCode, Failure> {
     let owner = args.owner()?;
     let (grant, requested_at) = acquire(client, args, &owner).await?;
-    let mut lease = Lease::new(args, &grant, requested_at);
-    // The lease is measured from the start of the request, so little of it may be left after a long
-    // wait. Renew it before the command starts.
-    if requested_at.elapsed() > lease.ttl / 3
-        && let RenewalOutcome::Lost(why) = lease.renew(client).await
-    {
-        return Err(lost_error(&lease, &why));
-    }
-    let child = match spawn(command, &lease) {
-        Ok(child) => child,
-        Err(failure) => {
-            lease.release(client).await;
-            return Err(failure);
-        }
-    };
-    let (status, outcome) = supervise(client, &mut lease, child).await?;
+    run_and_release(client, Lease::new(&grant, requested_at), command).await
+}
+
+/// Releases the lock on every path, because other clients would otherwise wait for it to expire.
+async fn run_and_release(
+    client: &Client,
+    mut lease: Lease,
+    command: &[OsString],
+) -> Result<ExitCode, Failure> {
+    let result = run_with_lease(client, &mut lease, command).await;
+    lease.release(client).await;
+    result
+}
+
+async fn run_with_lease(
+    client: &Client,
+    lease: &mut Lease,
+    command: &[OsString],
+) -> Result<ExitCode, Failure> {
+    lease.renew_if_late(client).await.map_err(|why| not_started_error(lease, &why))?;
+    // Listens first, because a later error or signal would leave the command unsupervised.
+    let signals = StopSignals::listen().map_err(|error| process_error(&error))?;
+    let child = spawn(command, lease)?;
+    let (status, outcome) = supervise(client, lease, child, signals).await?;
     match outcome {
-        Outcome::Exited => {
-            lease.release(client).await;
-            Ok(exit_code(status))
-        }
-        Outcome::Stopped(why) => Err(lost_error(&lease, &why)),
+        Outcome::Exited => Ok(exit_code(status)),
+        Outcome::Stopped(why) => Err(lost_error(lease, &why)),
     }
 }
 
@@ -133,9 +141,9 @@ async fn supervise(
     client: &Client,
     lease: &mut Lease,
     child: Child,
+    mut signals: StopSignals,
 ) -> Result<(ExitStatus, Outcome), Failure> {
     let mut job = Job::new(child);
-    let mut signals = StopSignals::listen().map_err(|error| process_error(&error))?;
     let outcome = loop {
         tokio::select! {
             biased;
@@ -145,7 +153,7 @@ async fn supervise(
             stop = signals.recv() => if stop != Stop::Interrupt || !io::stdin().is_terminal() {
                 job.send(stop);
             },
-            renewal = lease.renew_when_due(client) => match renewal {
+            renewal = lease.renew_when_due(client, lease.stop_at()) => match renewal {
                 RenewalOutcome::Renewed => {}
                 RenewalOutcome::Unreachable => {}
                 RenewalOutcome::Lost(why) => {
@@ -179,23 +187,44 @@ enum RenewalOutcome {
 }
 
 impl Lease {
-    fn new(args: &LockArgs, grant: &Grant, requested_at: Instant) -> Self {
+    fn new(grant: &Grant, requested_at: Instant) -> Self {
         let ttl = Duration::from_millis(grant.ttl_ms);
-        let (key, token) = (args.key.clone(), grant.token);
-        Self { key, token, ttl, until: requested_at + ttl, renew_at: requested_at + ttl / 3 }
+        Self {
+            key: grant.key.to_string(),
+            token: grant.token,
+            ttl,
+            until: requested_at + ttl,
+            renew_at: requested_at + ttl / 3,
+            is_lost: false,
+        }
     }
 
-    /// Waits until the next renewal is due, and renews. Safe to cancel and to call again.
-    async fn renew_when_due(&mut self, client: &Client) -> RenewalOutcome {
+    /// Time at which the command gets SIGTERM, unless a renewal has succeeded.
+    fn stop_at(&self) -> Instant {
+        self.until - self.ttl / 6
+    }
+
+    /// Renews a lock that has just been granted, until most of its lease is certain to remain.
+    ///
+    /// The lease counts from the request, so a long wait may have used it up. But the server has
+    /// begun it only now, and no command runs yet. So the attempts may take a whole ttl.
+    async fn renew_if_late(&mut self, client: &Client) -> Result<(), String> {
+        let deadline = Instant::now() + self.ttl;
+        while self.until < Instant::now() + self.ttl * 2 / 3 {
+            if let RenewalOutcome::Lost(why) = self.renew_when_due(client, deadline).await {
+                return Err(why);
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits until the next renewal is due, and renews. The lock counts as lost if no attempt can
+    /// succeed before `deadline`. Safe to cancel and to call again.
+    async fn renew_when_due(&mut self, client: &Client, deadline: Instant) -> RenewalOutcome {
         sleep_until(self.renew_at).await;
-        self.renew(client).await
-    }
-
-    async fn renew(&mut self, client: &Client) -> RenewalOutcome {
         let requested_at = Instant::now();
         let renewal = Renewal { token: self.token, ttl_ms: Some(millis(self.ttl)) };
         let call = Call::new(Method::POST, &["v1", "locks", &self.key]).json(&renewal);
-        let deadline = (self.until - self.ttl / 6).max(requested_at);
         let failure = match timeout_at(deadline, client.call::<Grant>(call)).await {
             Ok(Ok(_)) => {
                 self.until = requested_at + self.ttl;
@@ -206,6 +235,7 @@ impl Lease {
             Err(_) => return RenewalOutcome::Lost("the server did not answer in time".into()),
         };
         if failure.code() == "not-held" {
+            self.is_lost = true;
             self.until = Instant::now() + GRACE;
             return RenewalOutcome::Lost(failure.why().to_owned());
         }
@@ -220,12 +250,25 @@ impl Lease {
     /// Releases the lock, so that other clients need not wait for it to expire. A failure is only
     /// reported, because the lock expires anyway.
     async fn release(&self, client: &Client) {
+        if self.is_lost {
+            return;
+        }
         let call =
             Call::new(Method::DELETE, &["v1", "locks", &self.key]).with("token", Some(self.token));
         if let Err(failure) = client.call::<WriteResult>(call).await {
             output::message(&format!("the lock {} was not released: {}", self.key, failure.why()));
         }
     }
+}
+
+fn not_started_error(lease: &Lease, why: &str) -> Failure {
+    Failure::new(
+        Exit::Conflict,
+        "lock-lost",
+        format!("the lock {} was lost before the command started", lease.key),
+        why,
+        "run the command again; use a longer --ttl if the server was slow",
+    )
 }
 
 fn lost_error(lease: &Lease, why: &str) -> Failure {
@@ -247,3 +290,6 @@ fn process_error(error: &io::Error) -> Failure {
         "check the limits of this shell (`ulimit -a`)",
     )
 }
+
+#[cfg(test)]
+mod tests;

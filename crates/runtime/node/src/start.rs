@@ -209,6 +209,10 @@ impl Node {
         if self.lifecycle.phase() != Phase::Joining || self.planes.naming.is_restoring() {
             return;
         }
+        // The applied index is that of a snapshot before the planes have its rows.
+        if !self.is_whole() {
+            return;
+        }
         if self.reads.catch_up_index().is_none_or(|index| index > self.applied.index()) {
             return;
         }

@@ -118,6 +118,8 @@ pub(super) struct Cluster {
     cut: BTreeSet<(NodeId, NodeId)>,
     /// Nodes that neither process nor send anything, while their links stay up.
     hung: BTreeSet<NodeId>,
+    /// Nodes whose table worker is stuck, with the results of its jobs.
+    stuck_tables: BTreeMap<NodeId, Vec<Input>>,
     /// Time by which the wall clock of a node is ahead.
     ahead: BTreeMap<NodeId, Duration>,
     /// `Recovered::clock_high_water` of the next node that is started.
@@ -154,6 +156,7 @@ impl Cluster {
             links: Network::streams(LATENCY),
             cut: BTreeSet::new(),
             hung: BTreeSet::new(),
+            stuck_tables: BTreeMap::new(),
             ahead: BTreeMap::new(),
             high_water: HybridTime::default(),
             names: BTreeMap::new(),
@@ -322,7 +325,7 @@ impl Cluster {
                 let view = (disk.log.applied, disk.tables.clone());
                 let through = Some(view.0);
                 self.snapshots.insert((id, to), view);
-                self.step(id, Input::SnapshotOpened { to, through });
+                self.finish_table_job(id, Input::SnapshotOpened { to, through });
             }
             Output::SendSnapshot { to, through, message } => {
                 let snapshot = self.snapshots.remove(&(id, to)).expect("a view was opened");
@@ -334,7 +337,7 @@ impl Cluster {
             Output::Disk(DiskJob::Restore { .. }) => {
                 let rows = disk.tables.rows();
                 self.step(id, Input::restore(rows));
-                self.step(id, Input::Restored);
+                self.finish_table_job(id, Input::Restored);
             }
             Output::ReportHealth(report) => {
                 let peers: Vec<NodeId> =
@@ -391,6 +394,13 @@ impl Cluster {
             | Output::Deliver(_)
             | Output::Disk(DiskJob::Load { .. } | DiskJob::WarmStart(_)) => {}
             Output::Notice(notice) => self.notices.push((id, notice)),
+        }
+    }
+
+    fn finish_table_job(&mut self, id: NodeId, result: Input) {
+        match self.stuck_tables.get_mut(&id) {
+            Some(results) => results.push(result),
+            None => self.step(id, result),
         }
     }
 

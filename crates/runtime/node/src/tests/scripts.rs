@@ -24,6 +24,7 @@ testkit::scripts! {
         isolated_node_reports_its_staleness
         write_during_election_waits_for_new_leader
         lagging_node_receives_a_snapshot
+        restart_catches_up_only_after_whole_snapshot
         refusal_for_former_run_is_ignored
         write_inside_snapshot_has_unknown_outcome
         explain_merges_journals_and_names_silent_nodes

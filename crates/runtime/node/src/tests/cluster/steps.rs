@@ -148,6 +148,17 @@ impl Subject for Cluster {
                 let id = self.named(name);
                 self.hung.insert(id);
             }
+            // The node can neither open a snapshot nor finish reading one.
+            ["tables", name, "stuck"] => {
+                let id = self.named(name);
+                self.stuck_tables.insert(id, Vec::new());
+            }
+            ["tables", name, "free"] => {
+                let id = self.named(name);
+                for result in self.stuck_tables.remove(&id).expect("they are stuck") {
+                    self.step(id, result);
+                }
+            }
             ["start", name] => {
                 let id = self.named(name);
                 self.start(id);

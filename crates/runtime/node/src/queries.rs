@@ -5,7 +5,7 @@
 //! not reply in time, because their part is missing.
 
 use crate::{requests::Waiter, rollouts::Observation};
-use base::{Duration, Instant, NodeId};
+use base::{Duration, HybridTime, Instant, NodeId};
 use config::ConfigKey;
 use edge::{NodeRead, NodeResponse, NodeWrite, QuotaOwner, Reply, Unavailable};
 use journal::{Event, Subject};
@@ -194,8 +194,9 @@ enum QueryKind {
 }
 
 impl Queries {
-    pub(crate) fn new(me: NodeId) -> Self {
-        Self { me, last: 0, pending: BTreeMap::new(), outputs: VecDeque::new() }
+    /// The ids count from `generation`, so a reply to an earlier run matches no query of this one.
+    pub(crate) fn new(me: NodeId, generation: HybridTime) -> Self {
+        Self { me, last: generation.0, pending: BTreeMap::new(), outputs: VecDeque::new() }
     }
 
     pub(crate) fn step(&mut self, now: Instant, input: Input) {
@@ -452,7 +453,7 @@ mod tests {
 
     #[test]
     fn largest_read_fails_if_too_many_bytes_are_held() {
-        let mut queries = Queries::new(NodeId(1));
+        let mut queries = Queries::new(NodeId(1), HybridTime(0));
         let nodes = BTreeSet::from([NodeId(1), NodeId(2)]);
         for id in 1..=3 {
             let waiter = Waiter { to: crate::NO_CLIENT, id: base::RequestId(id) };
@@ -485,11 +486,11 @@ mod tests {
     fn client_at_query_limit_leaves_room_for_others() {
         let user = |name: &str| Principal::User(name.into());
         let expected = [QUERIES_MAX / 2, 0, QUERIES_MAX / 4, QUERIES_MAX / 8];
-        let mut queries = Queries::new(NodeId(1));
+        let mut queries = Queries::new(NodeId(1), HybridTime(0));
         // The limit is per user, so `ann` gets no further slots from a second address.
         let users = [("ann", "a"), ("ann", "b"), ("bob", "a"), ("eve", "a")];
         assert_eq!(users.map(|(name, from)| fill(&mut queries, &user(name), from)), expected);
-        let mut queries = Queries::new(NodeId(1));
+        let mut queries = Queries::new(NodeId(1), HybridTime(0));
         let addresses = ["10.0.0.1", "10.0.0.1", "10.0.0.2", "10.0.0.3"];
         assert_eq!(addresses.map(|from| fill(&mut queries, &Principal::Open, from)), expected);
     }

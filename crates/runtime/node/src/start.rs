@@ -118,7 +118,7 @@ impl Node {
             backlog: Backlog::default(),
             commit_index: crate::commit_index::CommitIndexTimers::default(),
             reads: Reads::new(now.instant, applied),
-            queries: crate::queries::Queries::new(id),
+            queries: crate::queries::Queries::new(id, generation),
             agreements: crate::agreement::Agreements::new(now),
             read_status: ReadStatus::default(),
             applied: AppliedState::new(applied),

@@ -1,6 +1,7 @@
 //! Several nodes with simulated disks and links.
 
 mod locks;
+mod queries;
 mod rollouts;
 mod steps;
 mod time;

@@ -84,6 +84,7 @@ pub(crate) struct HealthChecks {
 
 impl HealthChecks {
     pub(crate) fn new(now: Now, node: NodeId, clock: HybridClock) -> Self {
+        let inquiries = Inquiries::new(clock.last());
         // A status stays valid without the node that ran the check. It must stay listed too,
         // because only listed records are compared with the peers.
         let statuses = Distro::new(now, node, clock).with_orphan_listed_time(|_| ORPHAN_KEEP_TIME);
@@ -91,7 +92,7 @@ impl HealthChecks {
             statuses,
             local_statuses: BTreeMap::new(),
             schedule: CheckSchedule::default(),
-            inquiries: Inquiries::default(),
+            inquiries,
         }
     }
 

@@ -112,10 +112,12 @@ pub(crate) struct Peers {
 }
 
 impl Peers {
-    pub(crate) fn new(now: Instant) -> Self {
+    /// Requests are numbered from `generation` on, so a reply to an earlier run matches none of
+    /// them.
+    pub(crate) fn new(now: Instant, generation: HybridTime) -> Self {
         Self {
-            forwarding: Forwarding::default(),
-            verifications: Verifications::default(),
+            forwarding: Forwarding::new(generation),
+            verifications: Verifications::new(generation),
             catch_up: CatchUpProgress::new(now),
             handoff: None,
         }

@@ -46,13 +46,14 @@ impl Naming {
     /// the node may have issued (see [`warm_start_high_water`]).
     #[must_use]
     pub fn new(settings: Settings, now: Now, node: NodeId, clock: HybridClock) -> Self {
+        let generation = clock.last();
         Self {
             context: Context::new(settings, now, node),
             health_checks: HealthChecks::new(now, node, clock.clone()),
             ephemeral: Ephemeral::new(now, node, clock),
             replicated: Replicated::default(),
             views: Views::default(),
-            peers: Peers::new(now.instant),
+            peers: Peers::new(now.instant, generation),
             warm_start: WarmStart::default(),
             rebuild: Rebuild::default(),
             next_job: 0,

@@ -2,7 +2,7 @@
 
 use super::{CheckKey, verdict::Finding};
 use crate::{context::Context, peers::PeerBody};
-use base::{Duration, Instant, NodeId};
+use base::{Duration, HybridTime, Instant, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -49,7 +49,7 @@ impl Inquiry {
 }
 
 /// The open inquiries of this node.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Inquiries {
     last_number: u64,
     /// By number, so also in the order of their start.
@@ -57,6 +57,11 @@ pub(super) struct Inquiries {
 }
 
 impl Inquiries {
+    /// The numbers count from `generation`, so an opinion for an earlier run matches no inquiry.
+    pub(super) fn new(generation: HybridTime) -> Self {
+        Self { last_number: generation.0, open: BTreeMap::new() }
+    }
+
     pub(super) fn count(&self) -> usize {
         self.open.len()
     }
@@ -93,8 +98,7 @@ impl Inquiries {
         request: &OpinionRequest,
         opinion: Opinion,
     ) -> Option<Conclusion> {
-        // The key can differ if the request was sent before a restart.
-        let inquiry = self.open.get_mut(&request.number).filter(|it| it.key == request.key)?;
+        let inquiry = self.open.get_mut(&request.number)?;
         inquiry.awaited.take(&from)?;
         match opinion {
             Opinion::Reached => {

@@ -154,6 +154,10 @@ pub(crate) struct Forwarding {
 }
 
 impl Forwarding {
+    pub(super) fn new(generation: HybridTime) -> Self {
+        Self { last_number: generation.0, ..Self::default() }
+    }
+
     pub(super) fn deadline(&self) -> Option<Instant> {
         self.due.first().map(|(at, _)| *at)
     }

@@ -27,7 +27,7 @@ use crate::{
     },
     view::Views,
 };
-use base::{ConnectionId, Deferred, Duration, Instant, NodeId, RequestId};
+use base::{ConnectionId, Deferred, Duration, HybridTime, Instant, NodeId, RequestId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -141,13 +141,17 @@ struct Verification {
 }
 
 /// Comparisons that wait for replies.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Verifications {
     last_number: u64,
     running: BTreeMap<u64, Verification>,
 }
 
 impl Verifications {
+    pub(super) fn new(generation: HybridTime) -> Self {
+        Self { last_number: generation.0, running: BTreeMap::new() }
+    }
+
     pub(super) fn deadline(&self) -> Option<Instant> {
         // All comparisons have the same timeout, so the oldest one is due first.
         self.running.values().find(|one| !one.waiting_for.is_empty()).map(|one| one.due)

@@ -407,6 +407,22 @@ fn forwards_over_limit_are_executed_locally() {
     assert_eq!((net.nodes[0].forwards_pending(), net.replies.len()), (0, FORWARDS_PENDING_MAX + 1));
 }
 
+/// n3 has read a request of n1, but replies only after n1 has restarted.
+#[test]
+fn reply_to_former_run_confirms_no_request() {
+    let mut net = three();
+    let one = net.client_of(2);
+    net.restart(0, &Settings::default());
+    net.link_all();
+    net.lossy_links = vec![(0, 2)];
+    let request = net.send(0, register(&one));
+    let late = PeerBody::ForwardReply(ForwardReply::forged(1, HybridTime(1)));
+    net.step(0, Input::Peer { from: id(2), message: PeerMessage(late) });
+    net.wait(FORWARD_TIMEOUT * 2);
+    assert_eq!(net.reply(request), Some(Reply::Done));
+    assert_eq!(net.shown(0).len(), 1, "an acknowledged registration is lost");
+}
+
 #[test]
 fn invalid_forward_messages_change_nothing() {
     let mut net = three();

@@ -15,6 +15,7 @@ const STORES: &str = "crates/planes/shards/src/stores.rs";
 const VOTER: &str = "crates/planes/shards/src/voter.rs";
 
 const TWO_LEASES: &str = "two leases at";
+const EARLY_VOTE: &str = "a voter voted early";
 const INCOMPLETE_REPLICA: &str = "a listed replica lacks a write";
 
 pub const MUTATIONS: &[Mutation] = &[
@@ -26,7 +27,7 @@ pub const MUTATIONS: &[Mutation] = &[
             replacement: "",
         }],
         test: Shards("leases", "vote_waits_for_the_end_of_the_old_lease"),
-        finding: TWO_LEASES,
+        finding: EARLY_VOTE,
     },
     Mutation {
         name: "shards-half-of-the-votes",
@@ -76,7 +77,7 @@ pub const MUTATIONS: &[Mutation] = &[
             replacement: "true",
         }],
         test: Shards("leases", "restarted_voter_waits_before_it_votes"),
-        finding: TWO_LEASES,
+        finding: EARLY_VOTE,
     },
     Mutation {
         name: "shards-former-voters-dropped-at-once",
@@ -88,7 +89,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "shards-voter-uses-old-map",
         edits: &[Edit { file: PEERS, text: "if !self.is_caught_up {", replacement: "if false {" }],
         test: Shards("leases", "restarted_voter_confirms_nothing_with_its_old_map"),
-        finding: TWO_LEASES,
+        finding: "a voter went back",
     },
     Mutation {
         name: "shards-answer-for-newer-list-counts",

@@ -1,9 +1,15 @@
 //! The invariants of the crate. They are checked against the committed log and the stores, never
 //! against a node's opinion.
+//!
+//! A lost write needs many coincidences, so the laws check the evidence too: a lease counts whether
+//! or not a client writes, and a wrong answer of a voter whether or not it completes a majority.
 
 use super::store::{Store, Write};
-use crate::{Acks, Cause, Command, Epoch, Lineage, Map, Primary, Run, Shard, StoreName};
-use base::{Instant, LogIndex};
+use crate::{
+    Acks, Cause, Command, Epoch, LEASE, Lineage, Map, Message, Primary, Run, Shard, StoreName,
+    message::{Body, Grant},
+};
+use base::{Instant, LogIndex, NodeId};
 use std::collections::BTreeMap;
 
 type Stores = BTreeMap<StoreName, Store>;
@@ -25,6 +31,13 @@ pub struct Laws {
     promised: BTreeMap<Lineage, Write>,
     /// For each shard, the last epoch that has begun with a recorded loss.
     losses: BTreeMap<Lineage, Epoch>,
+    /// The shard of every epoch.
+    lineages: BTreeMap<Epoch, Lineage>,
+    /// For each shard, the last epoch that has had a lease.
+    leased: BTreeMap<Lineage, Epoch>,
+    /// For each voter and shard, the real time of its last confirmation of each epoch. Unlike the
+    /// voter's own record, it survives a restart.
+    confirmed: BTreeMap<(NodeId, Lineage), BTreeMap<Epoch, Instant>>,
 }
 
 impl Laws {
@@ -40,6 +53,7 @@ impl Laws {
         for (id, shard) in self.map.shards.iter().filter(|(_, shard)| shard.epoch == index) {
             let primary = shard.primary.expect("an epoch has a primary");
             self.primaries.insert(index, primary);
+            self.lineages.insert(index, shard.lineage);
             if primary.cause == Cause::Loss {
                 self.losses.insert(shard.lineage, index);
                 self.promised.remove(&shard.lineage);
@@ -65,13 +79,39 @@ impl Laws {
         }
     }
 
-    /// Invariant 2, after a store has obeyed an order. Only then can a lease begin or grow.
+    /// Checks a message when it is sent, because it may arrive at any later time.
+    pub fn check_message(&mut self, now: Instant, from: NodeId, it: &Message, stores: &Stores) {
+        if let Body::Confirm { grants, .. } = &it.body {
+            for grant in grants {
+                self.check_grant(now, from, *grant, stores);
+            }
+        }
+    }
+
+    /// A voter's part in invariant 2: it never supports two epochs of a shard at once.
+    fn check_grant(&mut self, now: Instant, voter: NodeId, grant: Grant, stores: &Stores) {
+        let Grant { epoch, is_vote } = grant;
+        let confirmed = self.confirmed.entry((voter, self.lineages[&epoch])).or_default();
+        confirmed.insert(epoch, now);
+        for (other, at) in confirmed {
+            assert!(*other <= epoch, "a voter went back: {voter} to {epoch} at {now}");
+            let is_supported = *other < epoch
+                && now.since(*at) < LEASE
+                && stores[&self.primaries[other].store].leads(*other);
+            assert!(!is_vote || !is_supported, "a voter voted early: {voter} at {now}");
+        }
+    }
+
+    /// Invariant 2, after a store has obeyed an order. Only then can a lease begin or grow. A
+    /// paused store counts, because it may resume at any moment.
     pub fn check_lease(&mut self, now: Instant, name: StoreName, stores: &Stores) {
         let store = &stores[&name];
         let Some(lease) = store.lease(now) else { return };
         let holds = |store: &Store| store.lease(now).is_some_and(|it| it.lineage == lease.lineage);
         let holders: Vec<_> = stores.iter().filter(|it| holds(it.1)).map(|it| it.0).collect();
         assert!(holders.len() == 1, "two leases at {now}: {holders:?}");
+        let last = self.leased.insert(lease.lineage, lease.epoch);
+        assert!(last <= Some(lease.epoch), "the replaced {name:?} has a lease again at {now}");
         if self.epochs.contains_key(&lease.epoch) {
             return;
         }

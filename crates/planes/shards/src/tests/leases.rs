@@ -1,4 +1,5 @@
-//! One schedule for each rule of the leases. Without the rule, the schedule ends with two leases.
+//! One schedule for each rule of the leases. Without the rule, the schedule ends with two leases,
+//! unless the laws catch the voter's wrong answer first.
 
 use super::{N1, N2, N3, ms, secs, store_of, world::World};
 use crate::{Acks, Cause};

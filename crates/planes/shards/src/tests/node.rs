@@ -124,11 +124,14 @@ impl World {
 
     fn carry_out(&mut self, id: NodeId, output: Output) {
         match output {
-            Output::ProposeInternal(command) => self.propose(id, &command),
+            Output::ProposeInternal(command) => self.propose(id, command),
             Output::Publish(view) if view.map.version > LogIndex(0) => {
                 self.laws.check_map(&view.map)
             }
-            Output::Effect(Effect::Peer(to, message)) => self.send(id, to, &message),
+            Output::Effect(Effect::Peer(to, message)) => {
+                self.laws.check_message(self.now, id, &message, &self.stores);
+                self.send(id, to, &message);
+            }
             Output::Effect(Effect::Announce(bytes)) if self.drops_failure_reports => {
                 let failures = Default::default();
                 let announcement = Announcement { failures, ..Announcement::decode(&bytes) };

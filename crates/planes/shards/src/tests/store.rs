@@ -88,6 +88,11 @@ impl Store {
         self.leading.as_ref().filter(|leading| self.clock.read(now) < leading.lease_end)
     }
 
+    /// Whether it would acknowledge writes of this epoch if it had a lease.
+    pub fn leads(&self, epoch: Epoch) -> bool {
+        self.leading.as_ref().is_some_and(|leading| leading.epoch == epoch)
+    }
+
     pub fn position(&self) -> Option<Position> {
         self.keys.stream.map(|(lineage, epoch)| Position { lineage, epoch, offset: self.end() })
     }
@@ -165,7 +170,7 @@ impl Store {
     }
 
     fn admits(&self, replica: StoreName, epoch: Epoch) -> bool {
-        self.leading.as_ref().is_some_and(|leading| leading.epoch == epoch)
+        self.leads(epoch)
             && self.view.map.shard_of(replica).is_some_and(|(_, shard)| shard.epoch == epoch)
     }
 

@@ -10,7 +10,7 @@ use crate::{
 };
 use base::{ConnectionId, Duration, HybridTime, Instant, LogIndex, NodeId, RequestId, Rng};
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     sync::Arc,
 };
 use testkit::{EventQueue, Faults};
@@ -22,6 +22,7 @@ pub fn encoded_bytes(message: &Message) -> usize {
     ENVELOPE_BYTES + postcard::to_extend(message, Vec::new()).unwrap().len()
 }
 
+#[derive(Clone)]
 pub enum Event {
     Message {
         from: NodeId,
@@ -69,6 +70,9 @@ pub struct World {
     pub proposal_faults: Faults,
     /// Links that lose all new messages, as sender and receiver.
     pub cuts: BTreeSet<(NodeId, NodeId)>,
+    /// Links that hold back their messages and proposals, oldest first. Unlike a TCP connection,
+    /// they keep them through a restart of either node.
+    pub held: BTreeMap<(NodeId, NodeId), VecDeque<Event>>,
     /// Further delay of single links.
     pub delays: BTreeMap<(NodeId, NodeId), Duration>,
     pub drops_failure_reports: bool,
@@ -93,6 +97,7 @@ impl World {
             message_faults: Faults::none(ms(1)),
             proposal_faults: Faults::none(ms(5)),
             cuts: BTreeSet::new(),
+            held: BTreeMap::new(),
             delays: BTreeMap::new(),
             drops_failure_reports: false,
             drops_maps: false,
@@ -135,8 +140,23 @@ impl World {
         self.nodes[&id].plane.is_some() && self.nodes[&id].paused_until <= self.now
     }
 
+    /// Whether the log, gossip and replication pass in this direction now.
     pub fn is_linked(&self, from: NodeId, to: NodeId) -> bool {
-        !self.cuts.contains(&(from, to))
+        !self.cuts.contains(&(from, to)) && !self.held.contains_key(&(from, to))
+    }
+
+    /// Holds back everything that is sent in this direction from now on.
+    pub fn hold(&mut self, from: NodeId, to: NodeId) {
+        if from != to {
+            self.held.entry((from, to)).or_default();
+        }
+    }
+
+    /// Lets held events arrive, in their order.
+    pub fn deliver(&mut self, events: impl IntoIterator<Item = Event>) {
+        for event in events {
+            self.events.schedule(self.now, event);
+        }
     }
 
     pub fn cut(&mut self, one: NodeId, other: NodeId) {
@@ -151,27 +171,31 @@ impl World {
     pub fn send(&mut self, from: NodeId, to: NodeId, message: &Message) {
         self.node(from).sent_bytes += encoded_bytes(message);
         self.node(from).sent_messages += 1;
-        if !self.is_linked(from, to) || self.drops_maps && message.is_map() {
+        if self.drops_maps && message.is_map() {
             return;
         }
         let sent = self.now.after(self.delays.get(&(from, to)).copied().unwrap_or_default());
-        self.post(self.message_faults, sent, || Event::Message {
-            from,
-            to,
-            message: message.clone(),
-        });
+        let event = Event::Message { from, to, message: message.clone() };
+        self.post((from, to), self.message_faults, sent, event);
     }
 
-    pub fn propose(&mut self, from: NodeId, command: &Command) {
-        if self.leader.is_some_and(|leader| self.is_linked(from, leader)) {
-            self.post(self.proposal_faults, self.now, || Event::Commit(command.clone()));
+    pub fn propose(&mut self, from: NodeId, command: Command) {
+        if let Some(leader) = self.leader {
+            self.post((from, leader), self.proposal_faults, self.now, Event::Commit(command));
         }
     }
 
-    fn post(&mut self, faults: Faults, sent: Instant, event: impl Fn() -> Event) {
-        for _ in 0..u8::from(!faults.loses(&mut self.rng)) + u8::from(faults.doubles(&mut self.rng))
-        {
-            self.events.schedule(sent.after(faults.delay(&mut self.rng)), event());
+    fn post(&mut self, link: (NodeId, NodeId), faults: Faults, sent: Instant, event: Event) {
+        if self.cuts.contains(&link) {
+            return;
+        }
+        if let Some(held) = self.held.get_mut(&link) {
+            return held.push_back(event);
+        }
+        let copies =
+            usize::from(!faults.loses(&mut self.rng)) + usize::from(faults.doubles(&mut self.rng));
+        for event in std::iter::repeat_n(event, copies) {
+            self.events.schedule(sent.after(faults.delay(&mut self.rng)), event);
         }
     }
 

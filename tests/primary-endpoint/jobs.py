@@ -1,13 +1,17 @@
 """A Celery application. Run as a program, it submits numbered jobs until the file `stop` exists."""
 
+import contextlib
 import itertools
 import os
+import socket
 import time
 
 from celery import Celery
-from kombu.transport.redis import QoS
+from redis import Connection
 
 INTERVAL_S = 0.1
+# Time in which the primary endpoint delivers its last replies.
+DRAIN_S = 2
 
 app = Celery("jobs")
 
@@ -17,14 +21,31 @@ def record(file: str, number: int) -> None:
         numbers.write(f"{number}\n")
 
 
-def note_arrival(qos: QoS, message, tag: str, append=QoS.append) -> None:
-    """After `BRPOP`, a worker stores the job as unacknowledged. It drops the job if that second command fails."""
-    if message.headers.get("task") == "work":
-        record("arrived", int(message.headers["id"]))
-    append(qos, message, tag)
+class RecordingSocket(socket.socket):
+    """Appends all that the broker sends to a file. A job in such a file has left Trine, whatever the worker does with it."""
+
+    def recv(self, size: int) -> bytes:
+        data = super().recv(size)
+        with open(f"received-{os.getpid()}-{self.fileno()}", "ab") as file:
+            file.write(data)
+        return data
+
+    def shutdown(self, _how: int) -> None:
+        """When one connection fails, a worker closes the others unread. The reply to its `BRPOP` may be on its way."""
+        with contextlib.suppress(OSError):
+            super().shutdown(socket.SHUT_WR)
+        self.settimeout(DRAIN_S)
+        while self.recv(65536):
+            pass
 
 
-QoS.append = note_arrival
+def connect_and_record(connection: Connection, connect=Connection._connect) -> RecordingSocket:
+    recording = RecordingSocket(fileno=connect(connection).detach())
+    recording.settimeout(connection.socket_timeout)
+    return recording
+
+
+Connection._connect = connect_and_record
 
 
 @app.task(name="work")

@@ -151,7 +151,7 @@ def main() -> int:
         workers = Workers(cache, name)
         fault(cache, workers)
         cache.await_healthy()
-        cells, problems = workers.finish(interruptions)
+        cells, problems = workers.finish(interruptions, graceful=fault in (handovers, rolling_restart))
         rows.append([title, *cells])
         failures += [f"{title}: {problem}" for problem in problems]
     print_table(["Fault", *COLUMNS], rows)

@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import re
 import subprocess
 import sys
 
@@ -11,7 +12,7 @@ from cluster import WAIT_S, until
 
 HERE = pathlib.Path(__file__).resolve().parent
 WORKER = "-m celery --app jobs worker --concurrency 1 --loglevel info --hostname"
-COLUMNS = ["Workers that exited", "Refused", "Accepted", "Ran", "Still in the broker", "Dropped by a worker", "Lost in transit", "Ran twice"]
+COLUMNS = ["Workers that exited", "Refused", "Accepted", "Ran", "Still in the broker", "Dropped by a worker", "Lost in Trine", "Ran twice"]
 
 
 class Workers:
@@ -47,13 +48,18 @@ class Workers:
         path = self.directory / file
         return path.read_text().split() if path.exists() else []
 
+    def received(self) -> set[str]:
+        """The jobs that have reached a worker's socket."""
+        texts = [path.read_text() for path in self.directory.glob("received-*")]
+        return {number for text in texts for number in re.findall(r'"id": "(\d+)"', text)}
+
     def in_broker(self) -> set[str]:
         """Celery delivers the unacknowledged jobs again after its visibility timeout."""
         queued = [json.loads(text) for text in self.broker.lrange("celery", 0, -1)]
         unacknowledged = [json.loads(text)[0] for text in self.broker.hvals("unacked")]
         return {message["headers"]["id"] for message in queued + unacknowledged}
 
-    def finish(self, interruptions: int) -> tuple[list, list[str]]:
+    def finish(self, interruptions: int, graceful: bool) -> tuple[list, list[str]]:
         """Returns the cells for `COLUMNS`, and the problems."""
         self.await_progress()
         # The fault has broken this connection.
@@ -70,10 +76,16 @@ class Workers:
         runs = self.numbers("ran")
         missing = accepted - set(runs)
         lost = missing - self.in_broker()
-        arrived = set(self.numbers("arrived"))
+        received = self.received()
+        dropped = lost & received
+        lost_in_trine = lost - received
         problems = [f"the worker `{name}` has exited" for name in exited]
         # A job is unprotected from `BRPOP` until the worker's next command.
         if len(lost) > interruptions * len(self.workers):
-            problems.append(f"these jobs were lost: {sorted(lost)}")
-        counts = map(len, [self.numbers("refused"), accepted, accepted - missing, missing - lost, lost & arrived, lost - arrived])
+            problems.append(f"too many jobs were lost: {sorted(dropped)} by workers, and {sorted(lost_in_trine)} in Trine")
+        if graceful and lost_in_trine:
+            problems.append(f"Trine has accepted these jobs, but sent them to no worker: {sorted(lost_in_trine)}")
+        if unrecorded := set(runs) - received:
+            problems.append(f"these jobs ran, but are in no record of a socket: {sorted(unrecorded)}")
+        counts = map(len, [self.numbers("refused"), accepted, accepted - missing, missing - lost, dropped, lost_in_trine])
         return [f"{len(exited)} of {len(self.workers)}", *counts, len(runs) - len(set(runs))], problems

@@ -1,8 +1,17 @@
 package linearizability
 
 import (
+	"math/rand/v2"
 	"os"
 	"syscall"
+	"time"
+)
+
+const (
+	// With this delay, a leader repeats its requests before their answers arrive, but no timeout expires.
+	lateBy = 150 * time.Millisecond
+	// Longest time by which clients overtake the packets of other nodes. Their reads still wait when these arrive.
+	headStartMax = 200 * time.Millisecond
 )
 
 // A fault lasts until the clients have made progress in spite of it, so no test depends on the machine's speed.
@@ -17,6 +26,18 @@ var partition = fault{"partition the primary", func(w *workload, primary int) {
 	w.heal()
 }}
 
+// The replaced primary wakes up to new requests of clients, and then to answers from before its pause.
+var lateAnswers = fault{"pause the primary while its answers are late", func(w *workload, primary int) {
+	w.delayOutput(primary, lateBy)
+	w.awaitProgress(noNode)
+	w.delayInput(primary, held)
+	must(w.t, w.processes[primary].Process.Signal(syscall.SIGSTOP))
+	w.awaitProgress(primary)
+	must(w.t, w.processes[primary].Process.Signal(syscall.SIGCONT))
+	time.Sleep(rand.N(headStartMax))
+	w.release()
+}}
+
 var nodeFaults = []fault{
 	partition,
 	{"cut one link of the primary", func(w *workload, primary int) {
@@ -29,6 +50,17 @@ var nodeFaults = []fault{
 		w.awaitProgress(primary)
 		must(w.t, w.processes[primary].Process.Signal(syscall.SIGCONT))
 	}},
+	{"hold the primary's packets", func(w *workload, primary int) {
+		w.delayOutput(primary, held)
+		w.awaitProgress(primary)
+		w.release()
+	}},
+	{"hold the packets to the primary", func(w *workload, primary int) {
+		w.delayInput(primary, held)
+		w.awaitProgress(primary)
+		w.release()
+	}},
+	lateAnswers,
 	{"kill the primary", func(w *workload, primary int) {
 		kill(w.processes[primary])
 		w.awaitProgress(primary)

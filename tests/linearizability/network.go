@@ -14,17 +14,21 @@ const (
 	nodeCount    = 3
 	waitTimeout  = 3 * time.Minute
 	pollInterval = 250 * time.Millisecond
+	// Address of the test itself.
+	hubHost = "10.0.0.254"
 )
 
 func nodeName(node int) string { return fmt.Sprintf("n%d", node+1) }
 func nodeHost(node int) string { return fmt.Sprintf("10.0.0.%d", node+1) }
 func nextNode(node int) int    { return (node + 1) % nodeCount }
+func peersOf(node int) []int   { return []int{nextNode(node), nextNode(nextNode(node))} }
 
 // A network has a namespace for each node. The test reaches all nodes through a bridge, even during a partition.
 type network struct {
 	t *testing.T
 	// Holds logs and data. It remains if the test fails.
 	directory string
+	router    *router
 }
 
 func newNetwork(t *testing.T) *network {
@@ -33,11 +37,11 @@ func newNetwork(t *testing.T) *network {
 	}
 	directory, err := os.MkdirTemp("", "linearizability-")
 	must(t, err)
-	n := &network{t, directory}
+	n := &network{t: t, directory: directory}
 	n.run("mount -t tmpfs tmpfs /run")
 	n.run("ip link set lo up")
 	n.run("ip link add name hub address 02:00:00:00:00:01 up type bridge")
-	n.run("ip address add 10.0.0.254/24 dev hub")
+	n.run("ip address add %s/24 dev hub", hubHost)
 	for node := range nodeCount {
 		name := nodeName(node)
 		n.run("ip netns add %s", name)
@@ -47,6 +51,7 @@ func newNetwork(t *testing.T) *network {
 		n.run("ip -n %s link set lo up", name)
 	}
 	t.Cleanup(n.remove)
+	n.startRouter()
 	return n
 }
 
@@ -111,7 +116,7 @@ func (n *network) cut(node int, peers ...int) {
 }
 
 func (n *network) isolate(node int) {
-	n.cut(node, nextNode(node), nextNode(nextNode(node)))
+	n.cut(node, peersOf(node)...)
 }
 
 func (n *network) heal() {

@@ -37,22 +37,42 @@ impl<P> Pipe<P> {
     pub fn receive(&mut self) -> Option<P> {
         self.packets.pop_front()
     }
+
+    /// Whether all packets have been received.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.packets.is_empty()
+    }
 }
 
-/// Pairs of nodes that cannot reach each other.
+/// Directions in which the network holds all packets back.
 #[derive(Debug, Default)]
 pub struct Cuts(BTreeSet<(usize, usize)>);
 
 impl Cuts {
-    /// Whether two nodes are cut from each other.
+    /// Whether at least one direction between two nodes is cut.
     #[must_use]
     pub fn between(&self, a: usize, b: usize) -> bool {
-        self.0.contains(&(a.min(b), a.max(b)))
+        self.holds(a, b) || self.holds(b, a)
+    }
+
+    /// Whether the direction from one node to another is cut.
+    #[must_use]
+    pub fn holds(&self, from: usize, to: usize) -> bool {
+        self.0.contains(&(from, to))
+    }
+
+    /// Cuts the direction from one node to another.
+    pub fn hold(&mut self, from: usize, to: usize) {
+        self.0.insert((from, to));
     }
 
     /// Cuts a node from other nodes, in both directions.
     pub fn cut(&mut self, a: usize, others: impl IntoIterator<Item = usize>) {
-        self.0.extend(others.into_iter().map(|b| (a.min(b), a.max(b))));
+        for b in others {
+            self.hold(a, b);
+            self.hold(b, a);
+        }
     }
 
     /// Separates the nodes for which `side` is true from the others. Replaces all earlier cuts.
@@ -79,6 +99,13 @@ mod tests {
         let mut pipe = Pipe::default();
         assert_eq!([pipe.send(late, 'a'), pipe.send(early, 'b')], [late, late]);
         assert_eq!([pipe.receive(), pipe.receive(), pipe.receive()], [Some('a'), Some('b'), None]);
+    }
+
+    #[test]
+    fn hold_cuts_one_direction() {
+        let mut cuts = Cuts::default();
+        cuts.hold(2, 1);
+        assert!(cuts.holds(2, 1) && !cuts.holds(1, 2) && cuts.between(1, 2));
     }
 
     #[test]

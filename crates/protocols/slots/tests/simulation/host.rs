@@ -4,15 +4,24 @@ use base::{Duration, Instant, Now, Rng};
 use slots::{
     Bus, NodeAddress, NodesFile, Output, Settings, SlotMap, SlotSet, StoreId, StoreReport,
 };
+use std::collections::VecDeque;
 use std::net::{IpAddr, SocketAddr};
 
 pub const NODE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The default of Redis. Only with such a timeout does a lease outlast a planned failover.
+pub const LONG_NODE_TIMEOUT: Duration = Duration::from_secs(15);
 pub const BUS_PORT: u16 = 16379;
+/// Parts of the stream that a replica applies in one tick. A backlog takes time to drain.
+const STREAM_PARTS_PER_TICK: usize = 8;
 
 /// One store with its bus, its disk and a simple model of its replication.
 pub struct Host {
     pub ip: IpAddr,
     pub bus: Option<Bus>,
+    /// Id of the store at its last start.
+    pub id: Option<StoreId>,
+    /// Whether its last `CLUSTER FAILOVER` has bypassed the primary, and may lose writes.
+    pub is_forced: bool,
     /// Number of process starts. It identifies events that were meant for an earlier process.
     pub generation: u64,
     pub boot: Instant,
@@ -36,6 +45,10 @@ pub struct Host {
     /// Number of ticks, to check the slot map only now and then.
     ticks: u64,
     pub offset: u64,
+    /// Offset of the last write that the store has acknowledged since its promotion.
+    pub acknowledged: u64,
+    /// Offsets on their way from the primary, each with its earliest arrival.
+    pub stream: VecDeque<(Instant, u64)>,
     pub primary_contact: Option<Instant>,
     pub writes_paused_until: Option<Instant>,
     /// A requested pause of writes: its end, and the offset at which it begins. The pause begins a
@@ -43,7 +56,7 @@ pub struct Host {
     pub pause_request: Option<(Instant, u64)>,
     /// Number of Pub/Sub messages that the bus has delivered.
     pub published: usize,
-    /// Slots for which the store may acknowledge writes, and the end of its lease in simulation
+    /// Slots for which the store has a lease, and the end of its lease in simulation
     /// time (not on the host's clock).
     pub lease: Option<(SlotSet, Instant)>,
     /// Slots that the store migrates. They are exempt from the lease check, because the store
@@ -57,6 +70,8 @@ impl Host {
         Self {
             ip: IpAddr::from([10, 0, 0, index as u8 + 1]),
             bus: None,
+            id: None,
+            is_forced: false,
             generation: 0,
             boot: Instant::START,
             stopped_until: None,
@@ -70,6 +85,8 @@ impl Host {
             slot_map: None,
             ticks: 0,
             offset: 0,
+            acknowledged: 0,
+            stream: VecDeque::new(),
             primary_contact: None,
             writes_paused_until: None,
             pause_request: None,
@@ -91,18 +108,20 @@ impl Host {
     }
 
     /// Starts the process with the nodes file on disk.
-    pub fn start(&mut self, now: Instant) {
+    pub fn start(&mut self, now: Instant, node_timeout: Duration) {
         self.boot = now;
         self.generation += 1;
         (self.following, self.logged_in) = (None, None);
         self.primary_contact = None;
+        self.stream.clear();
         self.writes_paused_until = None;
         self.pause_request = None;
         let announce = NodeAddress { ip: None, port: 6379, plain_port: 0, bus_port: BUS_PORT };
         let mut settings = Settings::new(announce);
-        settings.node_timeout = NODE_TIMEOUT;
+        settings.node_timeout = node_timeout;
         let file = self.disk.as_ref().map(|text| NodesFile::parse(text.as_bytes()).unwrap());
         self.bus = Some(Bus::new(settings, file.as_ref(), self.clock(now), self.rng.fork()));
+        self.id = self.bus.as_ref().map(Bus::id);
     }
 
     /// Ends the process. After a power failure, writes without `fsync` are lost.
@@ -135,9 +154,15 @@ impl Host {
                 self.slot_map = Some(map);
             }
             Output::DeleteKeys(slots) => self.deleted = &self.deleted | &slots,
-            Output::Follow { primary, .. } => self.following = Some(primary),
+            Output::Follow { primary, .. } => {
+                self.following = Some(primary);
+                self.stream.clear();
+            }
             Output::Publish { .. } => self.published += 1,
-            Output::Lead => self.following = None,
+            Output::Lead => {
+                self.following = None;
+                self.acknowledged = 0;
+            }
             Output::PauseWrites(until) => self.pause_request = Some((until, self.offset + 3)),
             Output::ResumeWrites => {
                 self.pause_request = None;
@@ -162,23 +187,46 @@ impl Host {
         assert!(published == fresh, "outdated: {:?}, not {:?}", published.owners, fresh.owners);
     }
 
-    /// Records for which slots the store would acknowledge writes, and until when.
+    /// Records for which slots the store has a lease, and until when.
     pub fn note_lease(&mut self, now: Instant) {
         let clock = self.clock(now).instant;
         let bus = self.bus.as_ref().expect("the process runs");
-        let paused = self.writes_paused_until.is_some_and(|until| clock < until);
         // A stranger takes slots without regard to leases.
-        let lease =
-            bus.write_lease().filter(|until| !paused && *until > clock && self.knows_password);
+        let lease = bus.write_lease().filter(|until| *until > clock && self.knows_password);
         self.lease =
             lease.map(|until| (bus.shard_slots() - &self.migrating, now.after(until.since(clock))));
     }
 
+    /// Slots for which the store would acknowledge a write that arrives now. A stopped process
+    /// counts too, because a client can be the first that it hears when it resumes.
+    pub fn writable_slots(&self, now: Instant) -> Option<&SlotSet> {
+        let (slots, until) = self.lease.as_ref()?;
+        (now < *until && !self.is_paused(now)).then_some(slots)
+    }
+
+    fn is_paused(&self, now: Instant) -> bool {
+        self.writes_paused_until.is_some_and(|until| self.clock(now).instant < until)
+    }
+
+    /// Applies the next parts of the replication stream that have arrived.
+    pub fn read_stream(&mut self, now: Instant) {
+        let arrived = self.stream.iter().take_while(|(arrival, _)| *arrival <= now);
+        let count = arrived.take(STREAM_PARTS_PER_TICK).count();
+        let last = self.stream.drain(..count).next_back();
+        if let Some((_, offset)) = last {
+            self.offset = offset;
+            self.primary_contact = Some(self.clock(now).instant);
+        }
+    }
+
     /// Executes one write, unless writes are paused.
-    pub fn write(&mut self) {
-        self.offset += u64::from(self.writes_paused_until.is_none());
+    pub fn write(&mut self, now: Instant) {
+        self.offset += u64::from(!self.is_paused(now));
+        if self.writable_slots(now).is_some() {
+            self.acknowledged = self.offset;
+        }
         if let Some((until, offset)) = self.pause_request
-            && offset <= self.offset
+            && (offset <= self.offset || self.is_paused(now))
         {
             self.writes_paused_until = Some(until);
         }

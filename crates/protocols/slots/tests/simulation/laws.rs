@@ -3,6 +3,7 @@
 use super::host::Host;
 use super::world::vote;
 use base::Instant;
+use journal::OwnerCause;
 use slots::{Bus, StoreId};
 use std::collections::BTreeMap;
 
@@ -37,17 +38,35 @@ impl Laws {
         assert_eq!(previous, None, "second winner of epoch {}", bus.info().my_epoch);
     }
 
-    /// At most one store may acknowledge writes for a slot.
-    pub fn check_leases(&self, hosts: &[Host], changed: usize, now: Instant) {
-        let Some((slots, _)) = &hosts[changed].lease else { return };
+    /// At no moment can two stores acknowledge a write for one slot, even if no client writes.
+    pub fn check_leases(hosts: &[Host], changed: usize, now: Instant) {
+        let Some(slots) = hosts[changed].writable_slots(now) else { return };
         for (index, other) in hosts.iter().enumerate().filter(|(index, _)| *index != changed) {
-            if let Some((others, until)) = &other.lease {
-                let shared = slots & others;
+            if let Some(others) = other.writable_slots(now) {
                 assert!(
-                    *until <= now || shared.is_empty(),
-                    "{now}: hosts {changed} and {index} both acknowledge writes for {shared}"
+                    slots.is_disjoint(others),
+                    "one lease: at {now}, hosts {changed} and {index} can both write {}",
+                    slots & others
                 );
             }
         }
+    }
+
+    /// The winner of a planned failover has every write that its primary has acknowledged.
+    pub fn check_handover(hosts: &[Host], winner: usize) {
+        let host = &hosts[winner];
+        let bus = host.bus.as_ref().expect("the winner runs");
+        let change = bus.shard_slots().iter().next().and_then(|slot| bus.owner_change(slot));
+        let Some(change) = change.filter(|it| it.cause == OwnerCause::ManualFailover) else {
+            return;
+        };
+        let is_primary = |other: &&Host| other.id == change.previous;
+        let primary = hosts.iter().find(is_primary).expect("a failover replaces a store");
+        assert!(
+            host.is_forced || primary.acknowledged <= host.offset,
+            "handover: host {winner} leads at offset {}, but {} is acknowledged",
+            host.offset,
+            primary.acknowledged
+        );
     }
 }

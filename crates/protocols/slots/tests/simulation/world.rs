@@ -5,9 +5,10 @@ use super::laws::Laws;
 use super::network::{Connection, End};
 use base::{Duration, Instant, Now, Rng};
 use slots::{
-    Body, Bus, Command, CommandError, Keys, LinkId, Message, Output, Publication, ReplicaLogin,
-    SlotSet, StoreId,
+    Body, Bus, Command, CommandError, FailoverMode, Keys, LinkId, Message, Output, Publication,
+    ReplicaLogin, SlotSet, StoreId,
 };
+use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash};
 use std::net::SocketAddr;
 use testkit::{Cuts, EventQueue, RETRANSMISSION};
@@ -24,7 +25,10 @@ enum Event {
 pub struct World {
     pub now: Instant,
     pub hosts: Vec<Host>,
+    pub node_timeout: Duration,
     pub cuts: Cuts,
+    /// Additional latency from one host to another.
+    pub delays: BTreeMap<(usize, usize), Duration>,
     pub laws: Laws,
     pub rng: Rng,
     connections: Vec<Connection>,
@@ -38,6 +42,10 @@ pub struct World {
 
 impl World {
     pub fn new(seed: u64, hosts: usize) -> Self {
+        Self::with_node_timeout(seed, hosts, NODE_TIMEOUT)
+    }
+
+    pub fn with_node_timeout(seed: u64, hosts: usize, node_timeout: Duration) -> Self {
         let mut bytes = [0; 32];
         bytes[..8].copy_from_slice(&seed.to_le_bytes());
         let mut rng = Rng::from_seed(bytes);
@@ -45,7 +53,9 @@ impl World {
         let mut world = Self {
             now: Instant::from_nanos(1_000_000_000),
             hosts,
+            node_timeout,
             cuts: Cuts::default(),
+            delays: BTreeMap::new(),
             laws: Laws::default(),
             rng,
             connections: Vec::new(),
@@ -67,7 +77,7 @@ impl World {
     }
 
     pub fn start(&mut self, host: usize) {
-        self.hosts[host].start(self.now);
+        self.hosts[host].start(self.now, self.node_timeout);
         let generation = self.hosts[host].generation;
         self.schedule(Duration::ZERO, Event::Tick { host, generation });
         self.carry_out(host);
@@ -87,6 +97,9 @@ impl World {
     }
 
     pub fn run(&mut self, host: usize, command: Command) -> Result<bool, CommandError> {
+        if let Command::Failover(mode) = command {
+            self.hosts[host].is_forced = mode != FailoverMode::Coordinated;
+        }
         let result = self.step(host, |bus, now| bus.run(now, command, Keys::default()));
         result.expect("the process runs")
     }
@@ -142,6 +155,16 @@ impl World {
         Duration::from_micros(100 + self.rng.below(2000))
     }
 
+    fn delay(&self, from: usize, to: usize) -> Duration {
+        self.delays.get(&(from, to)).copied().unwrap_or_default()
+    }
+
+    /// Ends all cuts and delays.
+    pub fn heal(&mut self) {
+        self.cuts.heal();
+        self.delays.clear();
+    }
+
     fn handle(&mut self, event: Event) {
         let host = match event {
             Event::Tick { host, .. } => host,
@@ -186,25 +209,28 @@ impl World {
         self.schedule(delay, Event::Tick { host, generation });
     }
 
-    /// Copies the offset of the primary, if the primary can be reached. On a primary, executes a
-    /// write.
+    /// Continues the replication stream of a replica. On a primary, executes a write.
     fn replicate(&mut self, index: usize) {
         let host = &mut self.hosts[index];
         let Some(primary) = host.following else {
-            return host.write();
+            return host.write(self.now);
         };
         let found = (0..self.hosts.len()).find(|other| {
             let host = &self.hosts[*other];
             host.bus.as_ref().is_some_and(|bus| bus.id() == primary) && host.stopped_until.is_none()
         });
-        if let Some(other) = found.filter(|other| !self.cuts.between(index, *other)) {
-            let login = ReplicaLogin { id: Some(self.id(index)), ip: None, port: 0 };
-            if self.hosts[index].knows_password && self.hosts[index].logged_in != Some(primary) {
-                self.hosts[index].logged_in = Some(primary);
-                self.step(other, |bus, now| bus.replica_logged_in(now, login));
-            }
-            self.hosts[index].offset = self.hosts[other].offset;
-            self.hosts[index].primary_contact = Some(self.hosts[index].clock(self.now).instant);
+        let Some(other) = found else { return };
+        let login = ReplicaLogin { id: Some(self.id(index)), ip: None, port: 0 };
+        let logs_in =
+            self.hosts[index].knows_password && self.hosts[index].logged_in != Some(primary);
+        if logs_in && !self.cuts.between(index, other) {
+            self.hosts[index].logged_in = Some(primary);
+            self.step(other, |bus, now| bus.replica_logged_in(now, login));
+        }
+        let part = (self.now.after(self.delay(other, index)), self.hosts[other].offset);
+        self.hosts[index].stream.push_back(part);
+        if !self.cuts.holds(other, index) {
+            self.hosts[index].read_stream(self.now);
         }
     }
 
@@ -236,6 +262,7 @@ impl World {
                         (&output, &self.hosts[host].bus, self.forge)
                     {
                         self.laws.check_winner(bus);
+                        Laws::check_handover(&self.hosts, host);
                     }
                     self.hosts[host].carry_out(output);
                 }
@@ -243,7 +270,7 @@ impl World {
         }
         self.hosts[host].note_lease(self.now);
         if !self.forge {
-            self.laws.check_leases(&self.hosts, host, self.now);
+            Laws::check_leases(&self.hosts, host, self.now);
         }
     }
 
@@ -259,11 +286,12 @@ impl World {
 
     fn send(&mut self, host: usize, link: LinkId, frame: Vec<u8>) {
         let Some((index, end)) = self.find(host, link) else { return };
+        let receiver = self.connections[index].ends[1 - end].host;
         if !self.forge {
-            self.laws.check_vote(&frame, self.connections[index].ends[1 - end].host);
+            self.laws.check_vote(&frame, receiver);
         }
         self.bytes_sent += frame.len();
-        let earliest = self.now.after(self.latency());
+        let earliest = self.now.after(self.latency() + self.delay(host, receiver));
         let arrival = self.connections[index].frames[1 - end].send(earliest, frame);
         self.events.schedule(arrival, Event::Deliver { connection: index, end: 1 - end });
     }
@@ -310,7 +338,7 @@ impl World {
         if connection.closed || self.hosts[receiver.host].generation != receiver.generation {
             return;
         }
-        if self.cuts.between(receiver.host, sender.host) {
+        if self.cuts.holds(sender.host, receiver.host) {
             return self.schedule(RETRANSMISSION, Event::Deliver { connection: index, end });
         }
         let Some(mut frame) = self.connections[index].frames[end].receive() else { return };
@@ -348,13 +376,14 @@ impl World {
         if connection.closed {
             return;
         }
-        if self.cuts.between(host.host, other.host) {
+        // TCP delivers the end of a connection after its data.
+        let is_current = self.hosts[host.host].generation == host.generation;
+        let has_data = is_current && !connection.frames[end].is_empty();
+        if has_data || self.cuts.holds(other.host, host.host) {
             return self.schedule(RETRANSMISSION, Event::Close { connection: index, end });
         }
         self.connections[index].closed = true;
-        if let Some(link) =
-            host.link.filter(|_| self.hosts[host.host].generation == host.generation)
-        {
+        if let Some(link) = host.link.filter(|_| is_current) {
             self.step(host.host, |bus, now| bus.link_closed(now, link));
         }
     }
@@ -381,8 +410,8 @@ impl World {
             let primary = self.id((host - primaries) % primaries);
             self.run(host, Command::Replicate(primary)).unwrap();
         }
-        self.pass_until(Duration::from_secs(10), World::is_settled);
-        self.pass(NODE_TIMEOUT);
+        self.pass_until(self.node_timeout * 5, World::is_settled);
+        self.pass(self.node_timeout);
     }
 
     /// Whether all running stores agree on roles and slots, and serve clients.

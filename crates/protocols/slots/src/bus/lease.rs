@@ -7,6 +7,10 @@
 //! and an election both need a majority, so at least one voter takes part in both. The lease
 //! therefore ends before any replica can win.
 //!
+//! A primary counts towards its own majority, so it has no lease while it has an open vote for its
+//! own successor. It is not enough to leave the primary out of the count, because another voter of
+//! that election may have been replaced since.
+//!
 //! All voters must implement the lease. It does not protect against `CLUSTER FAILOVER FORCE` and
 //! `TAKEOVER`.
 
@@ -32,10 +36,11 @@ impl Bus {
     /// End of the lease that a majority of the voters has granted. For each voter, `ping` returns
     /// the send time of the latest ping whose answer counts.
     fn lease_end(&self, ping: impl Fn(&Member) -> Option<Instant>) -> Option<Instant> {
-        let others = self.members.voters().filter(|voter| {
-            voter.id != self.id()
-                && !self.open_votes.may_replace(voter.id, voter.config_epoch, &voter.slots)
-        });
+        if self.may_be_replaced(self.members.me()) {
+            return None;
+        }
+        let others = self.members.voters().filter(|voter| voter.id != self.id());
+        let others = others.filter(|voter| !self.may_be_replaced(voter));
         let mut pings: Vec<Instant> = others.filter_map(ping).collect();
         pings.sort_unstable_by(|a, b| b.cmp(a));
         // This store counts towards the majority, so it needs one answer fewer than the quorum.
@@ -44,6 +49,11 @@ impl Bus {
             needed => *pings.get(needed - 1)?,
         };
         Some(start.after(self.settings.node_timeout * 4 / 5))
+    }
+
+    /// Whether this store has an open vote for a successor of `voter`.
+    fn may_be_replaced(&self, voter: &Member) -> bool {
+        self.open_votes.may_replace(voter.id, voter.config_epoch, &voter.slots)
     }
 
     /// Records a voter's answer to the ping that was sent at time `ping`. The answer extends the

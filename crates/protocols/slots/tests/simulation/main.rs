@@ -2,6 +2,7 @@
 
 mod faults;
 mod host;
+mod late_messages;
 mod laws;
 mod meet;
 mod network;

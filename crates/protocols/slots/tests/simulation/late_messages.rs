@@ -1,0 +1,72 @@
+//! Failovers whose messages arrive late. The laws of `laws.rs` are checked after every event.
+//!
+//! Hosts 0, 1 and 2 begin as primaries, and hosts 3, 4 and 5 as their replicas.
+
+use super::host::LONG_NODE_TIMEOUT;
+use super::world::World;
+use base::Duration;
+use slots::{Command, FailoverMode};
+
+fn seconds(count: u64) -> Duration {
+    Duration::from_secs(count)
+}
+
+fn cluster() -> World {
+    let mut world = World::with_node_timeout(1, 6, LONG_NODE_TIMEOUT);
+    world.form_cluster(3);
+    world
+}
+
+impl World {
+    fn plan_failover(&mut self, replica: usize) {
+        self.run(replica, Command::Failover(FailoverMode::Coordinated)).unwrap();
+    }
+
+    fn await_candidacy(&mut self, replica: usize) {
+        self.pass_until(seconds(60), |world| world.bus(replica).candidacy().is_some());
+    }
+
+    fn await_promotion(&mut self, replica: usize) {
+        self.pass_until(seconds(60), |world| world.hosts[replica].following.is_none());
+    }
+
+    fn can_write(&self, host: usize) -> bool {
+        self.hosts[host].writable_slots(self.now).is_some()
+    }
+
+    fn heal_and_settle(&mut self) {
+        self.heal();
+        self.pass_until(seconds(60), World::is_settled);
+    }
+}
+
+/// Host 3 wins with the votes of hosts 0 and 1, and is cut off together with host 1 before host 0
+/// learns the result. Neither host 2, which has not voted, nor a successor of host 1 may give
+/// host 0 a lease.
+#[test]
+fn primary_that_voted_for_its_successor_has_no_lease() {
+    let mut world = cluster();
+    world.cuts.hold(3, 2);
+    world.plan_failover(3);
+    world.await_promotion(3);
+    world.cuts.split(6, |host| host == 1 || host == 3);
+    world.pass(seconds(10));
+    assert!(!world.can_write(0) && world.can_write(3));
+    world.heal_and_settle();
+}
+
+/// The candidate dies after it has requested votes. No other store can know whether it has won.
+#[test]
+fn primary_waits_for_lost_candidate_until_it_is_forgotten() {
+    let mut world = cluster();
+    let candidate = world.id(3);
+    world.plan_failover(3);
+    world.await_candidacy(3);
+    world.kill(3, true);
+    world.pass(LONG_NODE_TIMEOUT * 4);
+    assert!(!world.can_write(0));
+    for host in [0, 1, 2, 4, 5] {
+        world.run(host, Command::Forget(candidate)).unwrap();
+    }
+    world.pass_until(seconds(5), |world| world.can_write(0));
+}

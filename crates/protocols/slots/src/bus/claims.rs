@@ -1,6 +1,6 @@
 //! Claims to slots. The claim with the highest epoch wins.
 
-use super::{Bus, Election, OwnerCause};
+use super::{Bus, OwnerCause};
 use crate::message::Header;
 use crate::{SlotSet, StoreId};
 use alloc::format;
@@ -113,7 +113,6 @@ impl Bus {
         self.members.iter_mut().for_each(|member| member.refused_claim = None);
         // Votes for the slots of the previous primary must not count for the slots of the new
         // primary.
-        self.election = Election::default();
         self.reset_manual_failover();
         self.follow_primary();
         self.changed_durably();

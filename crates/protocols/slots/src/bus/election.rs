@@ -81,6 +81,8 @@ impl Bus {
     /// Takes the next steps of a failover that are possible now: schedules an election, requests
     /// votes, or replaces the primary.
     pub(super) fn proceed_with_failover(&mut self) {
+        // After a suspension, votes can arrive before the next tick.
+        self.expire_manual_failover();
         self.compare_paused_offset();
         let Some(primary) = self.replaceable_primary() else { return };
         let (now, timeout) = (self.now.instant, self.election_timeout());
@@ -222,7 +224,6 @@ impl Bus {
         let slots = self.members[primary].slots.clone();
         self.members.promote(me);
         self.give_slots(&slots, me, cause);
-        self.election = Election::default();
         self.reset_manual_failover();
         self.begin_lease_wait();
         self.output(Output::Lead);

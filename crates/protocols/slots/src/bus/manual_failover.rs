@@ -1,7 +1,7 @@
 //! `CLUSTER FAILOVER`: a replica replaces a working primary. The primary first pauses writes, so
 //! that nothing is lost.
 
-use super::{Bus, Output, StoreReport};
+use super::{Bus, Election, Output, StoreReport};
 use crate::StoreId;
 use crate::message::{Body, Header, MessageFlags};
 use alloc::format;
@@ -46,7 +46,6 @@ impl Bus {
     /// Starts a manual failover on the replica. With `force`, the primary is not involved.
     pub(super) fn start_manual_failover(&mut self, primary: StoreId, force: bool) {
         self.reset_manual_failover();
-        self.election = super::Election::default();
         self.manual_failover.end = Some(self.now.instant.after(TIMEOUT));
         self.manual_failover.ready = force;
         if force {
@@ -137,7 +136,10 @@ impl Bus {
         }
     }
 
+    /// Ends a manual failover, and with it any election of this store. Its votes were granted only
+    /// because the primary had paused, so they must not count afterwards.
     pub(super) fn reset_manual_failover(&mut self) {
+        self.election = Election::default();
         self.end_lease_wait();
         let failover = core::mem::take(&mut self.manual_failover);
         if failover.replica.is_some() {

@@ -70,3 +70,15 @@ fn primary_waits_for_lost_candidate_until_it_is_forgotten() {
     }
     world.pass_until(seconds(5), |world| world.can_write(0));
 }
+
+/// The candidate is suspended beyond the end of its attempt. It then finds the votes in its sockets
+/// before its next tick.
+#[test]
+fn suspended_candidate_does_not_win_after_its_deadline() {
+    let mut world = cluster();
+    world.plan_failover(3);
+    world.await_candidacy(3);
+    world.hosts[3].stopped_until = Some(world.now.after(seconds(6)));
+    world.pass(seconds(7));
+    assert!(world.hosts[3].following.is_some());
+}

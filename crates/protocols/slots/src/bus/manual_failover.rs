@@ -1,7 +1,7 @@
 //! `CLUSTER FAILOVER`: a replica replaces a working primary. The primary first pauses writes, so
 //! that nothing is lost.
 
-use super::{Bus, Election, Output, StoreReport};
+use super::{Bus, Election, LinkId, Output, StoreReport};
 use crate::StoreId;
 use crate::message::{Body, Header, MessageFlags};
 use alloc::format;
@@ -21,10 +21,26 @@ pub struct ManualFailover {
     pause: Option<Instant>,
     /// On the primary: whether the replica was informed of the pause.
     announced: bool,
+    /// On the replica: its request to pause.
+    request: Option<PauseRequest>,
     /// On the replica: offset at which the primary has paused.
     primary_offset: Option<u64>,
     /// On the replica: whether it may request votes.
     ready: bool,
+}
+
+/// Position of a `ManualFailoverStart` among the pings of its connection. Messages do not name
+/// their attempt, but the primary answers a later ping only after it has handled the request.
+#[derive(Clone, Copy, Debug)]
+struct PauseRequest {
+    link: LinkId,
+    previous_ping: Option<Instant>,
+}
+
+impl PauseRequest {
+    fn precedes(self, link: LinkId, ping: Instant) -> bool {
+        self.link == link && self.previous_ping < Some(ping)
+    }
 }
 
 impl ManualFailover {
@@ -34,6 +50,12 @@ impl ManualFailover {
 
     pub fn can_start(&self) -> bool {
         self.is_active() && self.ready
+    }
+
+    /// Whether the replica still lacks the final offset, and `header` announces a pause.
+    fn needs_offset_of(&self, header: &Header) -> bool {
+        let is_paused = header.message_flags.all(MessageFlags::PAUSED);
+        is_paused && self.request.is_some() && self.primary_offset.is_none()
     }
 
     /// Whether the replica still processes the last writes of the primary.
@@ -51,10 +73,19 @@ impl Bus {
         if force {
             self.changes.election = true;
         } else {
-            let link = self.members[primary].link;
-            self.send(link, Body::ManualFailoverStart, MessageFlags::default());
+            self.request_pause(primary);
         }
         self.log(format!("manual failover started primary={primary} force={force}"));
+    }
+
+    /// Sends the primary the request to pause. If it cannot be sent, the attempt times out.
+    fn request_pause(&mut self, primary: StoreId) {
+        let Some(link) = self.members[primary].link.filter(|link| self.can_send(*link)) else {
+            return;
+        };
+        let previous_ping = self.links[&link].last_ping;
+        self.manual_failover.request = Some(PauseRequest { link, previous_ping });
+        self.send(Some(link), Body::ManualFailoverStart, MessageFlags::default());
     }
 
     /// Pauses writes on the primary. The final replication offset is sent to the replica later,
@@ -90,12 +121,21 @@ impl Bus {
         }
     }
 
-    /// Stores the offset at which the primary has paused.
-    pub(super) fn receive_paused_offset(&mut self, sender: StoreId, header: &Header) {
+    /// Asks a primary that announces a pause for its offset. The announcement itself may belong to
+    /// an earlier attempt, after which the primary has acknowledged more writes.
+    pub(super) fn request_paused_offset(&mut self, sender: StoreId, header: &Header) {
         let from_primary = self.members.me().primary == Some(sender);
-        let paused = header.message_flags.all(MessageFlags::PAUSED);
+        if from_primary && self.manual_failover.needs_offset_of(header) {
+            self.ping(sender);
+        }
+    }
+
+    /// Takes the offset at which the primary has paused from its answer to the ping that was sent
+    /// at time `ping`.
+    pub(super) fn receive_paused_offset(&mut self, link: LinkId, ping: Instant, header: &Header) {
         let failover = &mut self.manual_failover;
-        if failover.is_active() && from_primary && paused && failover.primary_offset.is_none() {
+        let is_current = failover.request.is_some_and(|request| request.precedes(link, ping));
+        if is_current && failover.needs_offset_of(header) {
             failover.primary_offset = Some(header.offset);
             self.changes.election = true;
         }

@@ -55,7 +55,6 @@ impl Bus {
             sender.config_epoch = header.config_epoch;
             self.changed_durably();
         }
-        self.receive_paused_offset(id, header);
         Some(id)
     }
 
@@ -84,6 +83,7 @@ impl Bus {
         if let Some(sender) = sender.filter(|sender| *sender != self.id()) {
             if matches!(body, Body::Ping(_)) {
                 self.update_address(link, sender, header);
+                self.request_paused_offset(sender, header);
             }
             self.members[sender].checks_replicas =
                 header.message_flags.all(MessageFlags::CHECKS_REPLICAS);
@@ -115,6 +115,7 @@ impl Bus {
         let (ping, Some(member)) = (link.pings.pop_front(), link.member) else { return };
         if let Some(ping) = ping {
             self.extend_lease(member, ping, header);
+            self.receive_paused_offset(id, ping, header);
             if header.primary.is_some() && self.open_votes.settle_lost(member, ping) {
                 self.changed();
             }

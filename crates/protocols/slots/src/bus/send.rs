@@ -57,7 +57,7 @@ impl Bus {
         }
     }
 
-    fn can_send(&self, link: LinkId) -> bool {
+    pub(super) fn can_send(&self, link: LinkId) -> bool {
         !self.store_hangs() && self.links.get(&link).is_some_and(|link| link.open)
     }
 

@@ -82,3 +82,19 @@ fn suspended_candidate_does_not_win_after_its_deadline() {
     world.pass(seconds(7));
     assert!(world.hosts[3].following.is_some());
 }
+
+/// The offset of the first pause arrives during the second attempt. The primary has acknowledged
+/// more writes in between.
+#[test]
+fn repeated_failover_ignores_offset_of_first_attempt() {
+    let mut world = cluster();
+    world.delays.insert((0, 3), seconds(7));
+    world.plan_failover(3);
+    world.pass(seconds(6));
+    world.plan_failover(3);
+    world.pass(seconds(10));
+    world.heal();
+    world.pass(seconds(10));
+    world.plan_failover(3);
+    world.await_promotion(3);
+}

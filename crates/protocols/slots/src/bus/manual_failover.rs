@@ -7,7 +7,8 @@ use crate::message::{Body, Header, MessageFlags};
 use alloc::format;
 use base::{Duration, Instant};
 
-const TIMEOUT: Duration = Duration::from_secs(5);
+/// Time in which a replica must win, counted from the command.
+pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
 /// Time for which the primary pauses writes. The replica must win within [`TIMEOUT`], which is
 /// shorter, so the two never accept writes at the same time.
 const PAUSE: Duration = Duration::from_secs(10);

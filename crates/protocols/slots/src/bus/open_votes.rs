@@ -44,6 +44,11 @@ impl OpenVotes {
         })
     }
 
+    /// Time after which a candidate with an open vote cannot win any more.
+    pub fn deadline(&self, candidate: StoreId) -> Option<Instant> {
+        self.0.iter().find(|vote| vote.saved.candidate == candidate).map(|vote| vote.deadline)
+    }
+
     /// Removes the votes of decided elections: none of the contested slots still belongs to the old
     /// primary, or to another owner with an older epoch. Returns whether a vote was removed.
     pub fn settle_won(&mut self, members: &Members) -> bool {

@@ -2,7 +2,7 @@
 
 use super::member::Member;
 use super::members::Members;
-use super::{Bus, Output};
+use super::{Bus, Output, manual_failover};
 use crate::{NodeAddress, NodeDescription, NodeFlags, NodesFile, SlotSet, StoreId};
 use base::Instant;
 
@@ -63,7 +63,7 @@ impl Bus {
             member.is_trusted =
                 member.id == shard || is_in_shard || file.trusted.contains(&member.id);
         }
-        let settled = self.now.instant.after(self.election_timeout());
+        let settled = self.now.instant.after(self.election_timeout().max(manual_failover::TIMEOUT));
         self.open_votes.restore(&file.open_votes, &self.members, settled);
         self.follow_primary();
     }

@@ -1,9 +1,10 @@
 //! Votes for replicas that want to replace their primary.
 
-use super::Bus;
+use super::{Bus, manual_failover};
 use crate::StoreId;
 use crate::message::{Body, Header, MessageFlags};
 use alloc::format;
+use base::Duration;
 
 impl Bus {
     pub(super) fn receive_vote_request(&mut self, candidate: StoreId, header: &Header) {
@@ -54,10 +55,24 @@ impl Bus {
         if newer { Err("its slots have a newer owner") } else { Ok(primary.id) }
     }
 
+    /// Whether a ping would now show that a candidate has lost. Its primary waits for that.
+    pub(super) fn needs_result_of(&self, candidate: StoreId) -> bool {
+        let Some(deadline) = self.open_votes.deadline(candidate) else { return false };
+        let link = self.members[candidate].link.map(|link| &self.links[&link]);
+        let last_ping = link.and_then(|link| link.last_ping);
+        deadline < self.now.instant && last_ping.is_some_and(|ping| ping <= deadline)
+    }
+
+    /// Time in which a candidate can still win with a vote for this request.
+    fn vote_validity(&self, request: &Header) -> Duration {
+        let is_manual = request.message_flags.all(MessageFlags::FORCE_ACK);
+        if is_manual { manual_failover::TIMEOUT } else { self.election_timeout() }
+    }
+
     fn vote(&mut self, candidate: StoreId, primary: StoreId, header: &Header) {
         self.last_vote_epoch = self.current_epoch;
         self.members[primary].voted = Some((self.now.instant, candidate));
-        let settled = self.now.instant.after(self.election_timeout());
+        let settled = self.now.instant.after(self.vote_validity(header));
         self.open_votes.add(primary, candidate, self.current_epoch, header.slots.clone(), settled);
         self.log(format!("vote granted candidate={candidate} epoch={}", self.current_epoch));
         self.changed_durably();

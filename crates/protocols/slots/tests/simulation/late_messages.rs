@@ -98,3 +98,17 @@ fn repeated_failover_ignores_offset_of_first_attempt() {
     world.plan_failover(3);
     world.await_promotion(3);
 }
+
+/// The votes are granted after the candidate has given up.
+#[test]
+fn votes_of_failed_attempt_stop_writes_only_briefly() {
+    let mut world = cluster();
+    world.plan_failover(3);
+    world.pass_until(seconds(1), |world| !world.can_write(0));
+    world.delays.extend([((3, 1), seconds(5)), ((3, 2), seconds(5))]);
+    world.await_candidacy(3);
+    world.delays.clear();
+    world.pass_until(seconds(11), |world| world.can_write(0));
+    world.pass(LONG_NODE_TIMEOUT * 2);
+    assert!(world.can_write(0));
+}

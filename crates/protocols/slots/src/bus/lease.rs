@@ -30,7 +30,8 @@ impl Bus {
     #[must_use]
     pub fn write_lease(&self) -> Option<Instant> {
         let is_owner = self.members.me().is_voter();
-        self.lease_end(|voter| voter.lease_ping).filter(|_| is_owner)
+        let end = self.lease_end(|voter| voter.lease_ping).filter(|_| is_owner)?;
+        Some(self.manual_failover.limit_lease(end))
     }
 
     /// End of the lease that a majority of the voters has granted. For each voter, `ping` returns

@@ -53,6 +53,12 @@ impl ManualFailover {
         self.is_active() && self.ready
     }
 
+    /// Shortens a lease of the primary to the end of the attempt. The store ends its pause by
+    /// itself, even if the bus is suspended or waits for the disk.
+    pub fn limit_lease(&self, lease_end: Instant) -> Instant {
+        self.end.map_or(lease_end, |end| end.min(lease_end))
+    }
+
     /// Whether the replica still lacks the final offset, and `header` announces a pause.
     fn needs_offset_of(&self, header: &Header) -> bool {
         let is_paused = header.message_flags.all(MessageFlags::PAUSED);

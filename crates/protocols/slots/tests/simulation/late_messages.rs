@@ -112,3 +112,18 @@ fn votes_of_failed_attempt_stop_writes_only_briefly() {
     world.pass(LONG_NODE_TIMEOUT * 2);
     assert!(world.can_write(0));
 }
+
+/// The store's pause ends by itself. Its bus is suspended, so it cannot end the lease in time.
+#[test]
+fn lease_of_suspended_primary_ends_with_its_pause() {
+    let mut world = cluster();
+    world.pass_until(seconds(5), |world| {
+        world.hosts[0].lease.as_ref().is_some_and(|(_, end)| end.since(world.now) > seconds(11))
+    });
+    world.plan_failover(3);
+    world.await_candidacy(3);
+    world.hosts[0].stopped_until = Some(world.now.after(seconds(14)));
+    world.pass(seconds(14));
+    assert!(world.can_write(3));
+    world.heal_and_settle();
+}

@@ -2,8 +2,8 @@
 //! that nothing is lost.
 
 use super::{Bus, Election, LinkId, Output, StoreReport};
-use crate::StoreId;
 use crate::message::{Body, Header, MessageFlags};
+use crate::{SavedVote, StoreId};
 use alloc::format;
 use base::{Duration, Instant};
 
@@ -106,8 +106,16 @@ impl Bus {
         self.manual_failover.replica = Some(replica);
         let pause = self.now.instant.after(PAUSE);
         self.manual_failover.pause = Some(pause);
+        self.changed_durably();
         self.output(Output::PauseWrites(pause));
         self.log(format!("writes paused for manual failover replica={replica}"));
+    }
+
+    /// The pause of this primary, as the nodes file keeps it. The replica may win while the primary
+    /// restarts, so the primary must then wait for the result as if it had voted.
+    pub(super) fn saved_pause(&self) -> Option<SavedVote> {
+        let candidate = self.members.get(self.manual_failover.replica?)?.id;
+        Some(SavedVote { primary: self.id(), candidate, epoch: self.current_epoch })
     }
 
     /// Whether the latest `StoreReport` confirms the pause, so that its offset is final. A report
@@ -190,6 +198,7 @@ impl Bus {
         self.end_lease_wait();
         let failover = core::mem::take(&mut self.manual_failover);
         if failover.replica.is_some() {
+            self.changed_durably();
             self.output(Output::ResumeWrites);
             // The replica may already have won, so answers to earlier pings must not extend the
             // lease.

@@ -72,8 +72,8 @@ impl OpenVotes {
         self.0.retain(|vote| vote.saved.candidate != id && vote.saved.primary != id);
     }
 
-    pub fn saved(&self) -> Vec<SavedVote> {
-        self.0.iter().map(|vote| vote.saved).collect()
+    pub fn saved(&self) -> impl Iterator<Item = SavedVote> {
+        self.0.iter().map(|vote| vote.saved)
     }
 
     /// Restores the votes from the nodes file.

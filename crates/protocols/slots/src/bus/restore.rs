@@ -79,7 +79,7 @@ impl Bus {
             nodes: members.map(|member| self.describe(member)).collect(),
             current_epoch: self.current_epoch,
             last_vote_epoch: self.last_vote_epoch,
-            open_votes: self.open_votes.saved(),
+            open_votes: self.open_votes.saved().chain(self.saved_pause()).collect(),
             sealed: self.sealed,
         }
     }

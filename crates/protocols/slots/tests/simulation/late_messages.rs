@@ -127,3 +127,16 @@ fn lease_of_suspended_primary_ends_with_its_pause() {
     assert!(world.can_write(3));
     world.heal_and_settle();
 }
+
+/// The primary restarts while the requests for votes are on their way.
+#[test]
+fn restarted_primary_remembers_its_pause() {
+    let mut world = cluster();
+    world.plan_failover(3);
+    world.delays.extend([((3, 1), seconds(4)), ((3, 2), seconds(4))]);
+    world.await_candidacy(3);
+    world.kill(0, true);
+    world.start(0);
+    world.await_promotion(3);
+    world.heal_and_settle();
+}

@@ -135,11 +135,14 @@ impl Bus {
         let mut flags = MessageFlags::default();
         let replaced = sender.is_some_and(|sender| !self.confirms_owner(sender, header));
         flags.add_if(replaced, MessageFlags::REPLACED);
-        let confirmed = self.lease_end(|voter| voter.confirming_ping);
-        let confirmed = confirmed.is_some_and(|end| self.now.instant < end);
-        flags.add_if(!confirmed, MessageFlags::UNCONFIRMED);
+        flags.add_if(!self.is_confirmed(), MessageFlags::UNCONFIRMED);
         let gossip = self.gossip();
         self.send(Some(link), Body::Pong(gossip), flags);
+    }
+
+    /// Whether a majority has recently confirmed that this store still owns its slots.
+    pub(super) fn is_confirmed(&self) -> bool {
+        self.lease_end(|voter| voter.confirming_ping).is_some_and(|end| self.now.instant < end)
     }
 
     /// Whether the sender owns the slots that it claims, as far as this store knows.

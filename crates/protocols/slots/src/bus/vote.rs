@@ -36,6 +36,10 @@ impl Bus {
         if self.last_vote_epoch == self.current_epoch {
             return Err("already voted in this epoch");
         }
+        // The candidate may not know that this store has a successor, which extends leases.
+        if !self.is_confirmed() {
+            return Err("this store may have been replaced");
+        }
         if !header.message_flags.all(MessageFlags::FORCE_ACK) {
             if !primary.has_failed() {
                 return Err("its primary has not failed");

@@ -2,8 +2,8 @@
 
 use base::{Duration, Now, Rng};
 use slots::{
-    Body, Bus, Header, Message, MessageFlags, NodeAddress, NodeFlags, NodesFile, Output, Settings,
-    SlotSet, StoreId,
+    Body, Bus, Gossip, Header, Message, MessageFlags, NodeAddress, NodeFlags, NodesFile, Output,
+    Settings, SlotSet, StoreId,
 };
 
 const ME: &str = "0000000000000000000000000000000000000001";
@@ -24,6 +24,43 @@ fn first_file() -> String {
     )
 }
 
+fn id(text: &str) -> StoreId {
+    text.parse().unwrap()
+}
+
+fn primary_header(primary: usize) -> Header {
+    Header {
+        current_epoch: 3,
+        config_epoch: 2 + primary as u64,
+        offset: 1,
+        sender: id(PRIMARIES[primary]),
+        slots: SlotSet::from_iter([2 + primary as u16]),
+        primary: None,
+        address: NodeAddress::default(),
+        flags: NodeFlags::PRIMARY,
+        cluster_ok: false,
+        message_flags: MessageFlags::default(),
+    }
+}
+
+/// Opens the connections of a voter, and lets the other primaries answer its pings.
+fn confirm(bus: &mut Bus, now: Now) {
+    let outputs: Vec<_> = std::iter::from_fn(|| bus.poll()).collect();
+    let links = outputs.iter().filter_map(|output| match output {
+        Output::Connect { link, .. } => Some(*link),
+        _ => None,
+    });
+    // The bus connects in the order of the ids, so the primaries come first.
+    for (index, link) in links.enumerate() {
+        bus.link_opened(now, link);
+        if index < PRIMARIES.len() {
+            let body = Body::Pong(Gossip { entries: Vec::new(), extensions: Vec::new() });
+            bus.receive(now, link, Message { header: primary_header(index), body });
+        }
+    }
+    while bus.poll().is_some() {}
+}
+
 /// Starts a voter with a nodes file, and passes it the request of a candidate for epoch 4. Returns
 /// its outputs.
 fn request_vote(file: &str, candidate: usize) -> Vec<Output> {
@@ -32,26 +69,15 @@ fn request_vote(file: &str, candidate: usize) -> Vec<Output> {
     let mut bus = Bus::new(settings, Some(&file), Now::START, Rng::from_seed([0; 32]));
     let now = Now::START.after(Duration::from_millis(100));
     bus.tick(now);
-    let links: Vec<_> = std::iter::from_fn(|| bus.poll())
-        .filter_map(
-            |output| if let Output::Connect { link, .. } = output { Some(link) } else { None },
-        )
-        .collect();
-    links.into_iter().for_each(|link| bus.link_opened(now, link));
-    while bus.poll().is_some() {}
+    confirm(&mut bus, now);
 
-    let id = |text: &str| text.parse::<StoreId>().unwrap();
     let header = Header {
         current_epoch: 4,
-        config_epoch: 2 + candidate as u64,
-        offset: 1,
         sender: id(CANDIDATES[candidate]),
-        slots: SlotSet::from_iter([2 + candidate as u16]),
         primary: Some(id(PRIMARIES[candidate])),
-        address: NodeAddress::default(),
         flags: NodeFlags::REPLICA,
-        cluster_ok: false,
         message_flags: MessageFlags::FORCE_ACK,
+        ..primary_header(candidate)
     };
     let ip = [10, 0, 0, 9].into();
     let link = bus.link_accepted(now, ip, ip);

@@ -50,7 +50,7 @@ fn primary_that_voted_for_its_successor_has_no_lease() {
     world.plan_failover(3);
     world.await_promotion(3);
     world.cuts.split(6, |host| host == 1 || host == 3);
-    world.pass(seconds(10));
+    world.pass(LONG_NODE_TIMEOUT * 5);
     assert!(!world.can_write(0) && world.can_write(3));
     world.heal_and_settle();
 }
@@ -138,5 +138,20 @@ fn restarted_primary_remembers_its_pause() {
     world.kill(0, true);
     world.start(0);
     world.await_promotion(3);
+    world.heal_and_settle();
+}
+
+/// Host 4 has replaced host 1, but hosts 1 and 3 do not know this. Host 3 must not replace host 0
+/// with the votes of hosts 1 and 2, because host 4 still extends the lease of host 0.
+#[test]
+fn replaced_voter_elects_nobody() {
+    let mut world = cluster();
+    world.cuts.split(6, |host| host == 1 || host == 3);
+    world.await_promotion(4);
+    world.pass(LONG_NODE_TIMEOUT * 3);
+    world.cuts.split(6, |host| host == 0 || host == 4);
+    world.cuts.cut(1, [2, 5]);
+    world.pass(LONG_NODE_TIMEOUT * 10);
+    assert!(world.can_write(0));
     world.heal_and_settle();
 }

@@ -50,6 +50,9 @@
 //!   ([`Bus::write_lease`]). The lease ends before another store can win the same slots. Redis has
 //!   no lease: a primary that is cut off continues to acknowledge writes for a while, and these
 //!   writes are lost later.
+//! * **Open votes.** A voter that does not know the result of an election extends no lease for its
+//!   slots, and the voter's successor inherits that. A store votes only while a majority confirms
+//!   it.
 //! * **Order of elections.** If several primaries fail, their replicas request votes one after
 //!   another. In Redis, simultaneous candidates split the votes.
 //! * **Introductions.** All members learn of a new store at once, and the new store receives the

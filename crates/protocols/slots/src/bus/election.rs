@@ -1,5 +1,6 @@
 //! Elections: a replica replaces its failed primary if a majority of the voters agrees.
 
+use super::member::Member;
 use super::{Bus, Output, OwnerCause};
 use crate::message::{Body, Header, Message, MessageFlags};
 use crate::{NodeFlags, StoreId};
@@ -98,6 +99,8 @@ impl Bus {
             return;
         }
         let epoch = self.election.epoch.unwrap_or_else(|| self.request_votes());
+        // A replaced voter's vote no longer keeps its successor from extending the lease.
+        self.election.votes.retain(|id| self.members.get(*id).is_some_and(Member::is_voter));
         if self.election.votes.len() >= self.election.quorum.max(self.members.quorum()) {
             self.log(format!("election won epoch={epoch} primary={primary}"));
             let me = self.members.me_mut();
@@ -108,6 +111,7 @@ impl Bus {
             } else {
                 OwnerCause::Failover
             });
+            self.open_votes.inherit(&self.members, now);
         } else if self.election.retry.take_if(|retry| *retry <= now).is_some() {
             self.election.retries += 1;
             self.election.votes.clear();

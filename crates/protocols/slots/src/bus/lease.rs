@@ -62,7 +62,9 @@ impl Bus {
     /// `lease_start`.
     pub(super) fn extend_lease(&mut self, voter: StoreId, ping: Instant, header: &Header) {
         let flags = header.message_flags;
-        if ping >= self.lease_start && !flags.all(MessageFlags::REPLACED) {
+        // A replica knows nothing of the votes that it inherits with its promotion.
+        let is_primary = header.primary.is_none();
+        if is_primary && ping >= self.lease_start && !flags.all(MessageFlags::REPLACED) {
             let voter = &mut self.members[voter];
             voter.confirming_ping = Some(ping);
             if !flags.all(MessageFlags::UNCONFIRMED) {

@@ -2,8 +2,12 @@
 //!
 //! Each candidate that received such a vote may have won. Until the result is known, this store
 //! must not extend the write lease of any other store that claims the candidate's slots.
+//!
+//! A store that wins an election does not know the votes of its predecessor. It therefore inherits
+//! an open vote for every replica of the other voters. One round trip usually closes them all.
 
 use super::members::Members;
+use crate::message::{Header, MessageFlags};
 use crate::nodes_file::SavedVote;
 use crate::{SlotSet, StoreId};
 use alloc::vec::Vec;
@@ -18,20 +22,54 @@ struct OpenVote {
     slots: SlotSet,
     /// After this time, the candidate cannot win any more.
     deadline: Instant,
+    /// If a majority confirms the primary after this time, the candidate has not won.
+    lease_deadline: Instant,
+}
+
+impl OpenVote {
+    /// Whether an answer shows that the candidate has not won and cannot win: the candidate is
+    /// still a replica, or a majority still confirms the owner of the slots.
+    fn is_lost(&self, ping: Instant, answer: &Header) -> bool {
+        if answer.primary.is_some() {
+            return answer.sender == self.saved.candidate && ping > self.deadline;
+        }
+        let flags = answer.message_flags;
+        // The replica of a paused primary can win without regard to the lease.
+        let is_confirmed =
+            !flags.all(MessageFlags::UNCONFIRMED) && !flags.all(MessageFlags::PAUSED);
+        let is_rival =
+            answer.sender != self.saved.candidate && !answer.slots.is_disjoint(&self.slots);
+        is_rival && is_confirmed && ping >= self.lease_deadline
+    }
 }
 
 impl OpenVotes {
+    /// Adds a vote of this store.
     pub fn add(
         &mut self,
-        primary: StoreId,
-        candidate: StoreId,
-        epoch: u64,
+        saved: SavedVote,
         slots: SlotSet,
         deadline: Instant,
+        lease_deadline: Instant,
     ) {
         // A candidate that requests another vote has lost its earlier election.
-        self.0.retain(|vote| vote.saved.candidate != candidate);
-        self.0.push(OpenVote { saved: SavedVote { primary, candidate, epoch }, slots, deadline });
+        self.0.retain(|vote| vote.saved.candidate != saved.candidate);
+        self.0.push(OpenVote { saved, slots, deadline, lease_deadline });
+    }
+
+    /// Adds the votes that the predecessor of this store may have granted. They expire at once,
+    /// because a candidate that knows this store as a voter no longer counts them.
+    pub fn inherit(&mut self, members: &Members, now: Instant) {
+        let me = members.me();
+        for primary in members.voters().filter(|voter| voter.id != me.id) {
+            for candidate in members.replicas(primary.id).map(|replica| replica.id) {
+                if self.deadline(candidate).is_none() {
+                    let saved =
+                        SavedVote { primary: primary.id, candidate, epoch: me.config_epoch };
+                    self.add(saved, primary.slots.clone(), now, now);
+                }
+            }
+        }
     }
 
     /// Whether a candidate with an open vote may have taken some of `slots` from `owner`, whose
@@ -60,11 +98,10 @@ impl OpenVotes {
         })
     }
 
-    /// Removes the vote for a candidate that has lost. Call it when the candidate answers as a
-    /// replica to a ping that was sent at time `ping`. If that time is after the vote's deadline,
-    /// the candidate can no longer win. Returns whether a vote was removed.
-    pub fn settle_lost(&mut self, candidate: StoreId, ping: Instant) -> bool {
-        self.retain(|vote| vote.saved.candidate != candidate || ping <= vote.deadline)
+    /// Removes the votes for candidates that have lost, according to the answer to a ping that was
+    /// sent at time `ping`. Returns whether a vote was removed.
+    pub fn settle_lost(&mut self, ping: Instant, answer: &Header) -> bool {
+        self.retain(|vote| !vote.is_lost(ping, answer))
     }
 
     /// Removes votes that concern a removed store.
@@ -80,7 +117,7 @@ impl OpenVotes {
     pub fn restore(&mut self, votes: &[SavedVote], members: &Members, deadline: Instant) {
         for saved in votes {
             if let Some(primary) = members.get(saved.primary) {
-                self.0.push(OpenVote { saved: *saved, slots: primary.slots.clone(), deadline });
+                self.add(*saved, primary.slots.clone(), deadline, deadline);
             }
         }
     }

@@ -116,7 +116,7 @@ impl Bus {
         if let Some(ping) = ping {
             self.extend_lease(member, ping, header);
             self.receive_paused_offset(id, ping, header);
-            if header.primary.is_some() && self.open_votes.settle_lost(member, ping) {
+            if self.open_votes.settle_lost(ping, header) {
                 self.changed();
             }
         }

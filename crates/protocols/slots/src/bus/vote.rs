@@ -1,8 +1,8 @@
 //! Votes for replicas that want to replace their primary.
 
 use super::{Bus, manual_failover};
-use crate::StoreId;
 use crate::message::{Body, Header, MessageFlags};
+use crate::{SavedVote, StoreId};
 use alloc::format;
 use base::Duration;
 
@@ -76,8 +76,11 @@ impl Bus {
     fn vote(&mut self, candidate: StoreId, primary: StoreId, header: &Header) {
         self.last_vote_epoch = self.current_epoch;
         self.members[primary].voted = Some((self.now.instant, candidate));
-        let settled = self.now.instant.after(self.vote_validity(header));
-        self.open_votes.add(primary, candidate, self.current_epoch, header.slots.clone(), settled);
+        let vote = SavedVote { primary, candidate, epoch: self.current_epoch };
+        let deadline = self.now.instant.after(self.vote_validity(header));
+        // After `CLUSTER FAILOVER FORCE`, the primary keeps its lease for a while.
+        let lease_deadline = deadline.after(self.settings.node_timeout);
+        self.open_votes.add(vote, header.slots.clone(), deadline, lease_deadline);
         self.log(format!("vote granted candidate={candidate} epoch={}", self.current_epoch));
         self.changed_durably();
         let link = self.members[candidate].link;

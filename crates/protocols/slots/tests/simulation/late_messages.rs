@@ -155,3 +155,19 @@ fn replaced_voter_elects_nobody() {
     assert!(world.can_write(0));
     world.heal_and_settle();
 }
+
+/// Host 3 replaces host 0 with the votes of hosts 1 and 2. Host 4 misses that, and then replaces
+/// host 1. It must not give host 0 a lease.
+#[test]
+fn new_voter_respects_votes_of_its_predecessor() {
+    let mut world = cluster();
+    world.cuts.cut(0, 1..6);
+    world.cuts.cut(3, [4]);
+    world.await_promotion(3);
+    world.plan_failover(4);
+    world.await_promotion(4);
+    world.cuts.split(6, |host| host == 0 || host == 4);
+    world.pass(LONG_NODE_TIMEOUT * 4);
+    assert!(!world.can_write(0) && world.can_write(3));
+    world.heal_and_settle();
+}

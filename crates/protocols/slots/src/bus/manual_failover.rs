@@ -170,10 +170,8 @@ impl Bus {
         // Until the store has all keys of its primary, it reports the offset of its previous
         // replication stream. That offset must not be compared.
         let has_keys = primary_contact.is_some();
-        if failover.is_waiting()
-            && has_keys
-            && failover.primary_offset.is_some_and(|paused| paused <= offset)
-        {
+        // A higher offset belongs to a stream from before the primary's restart.
+        if failover.is_waiting() && has_keys && failover.primary_offset == Some(offset) {
             failover.ready = true;
         }
     }

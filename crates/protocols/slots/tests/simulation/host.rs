@@ -47,6 +47,8 @@ pub struct Host {
     pub offset: u64,
     /// Offset of the last write that the store has acknowledged since its promotion.
     pub acknowledged: u64,
+    /// Whether the connection for the stream is broken, while the bus works.
+    pub is_stream_down: bool,
     /// Offsets on their way from the primary, each with its earliest arrival.
     pub stream: VecDeque<(Instant, u64)>,
     pub primary_contact: Option<Instant>,
@@ -86,6 +88,7 @@ impl Host {
             ticks: 0,
             offset: 0,
             acknowledged: 0,
+            is_stream_down: false,
             stream: VecDeque::new(),
             primary_contact: None,
             writes_paused_until: None,

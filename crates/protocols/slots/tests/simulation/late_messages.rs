@@ -171,3 +171,18 @@ fn new_voter_respects_votes_of_its_predecessor() {
     assert!(!world.can_write(0) && world.can_write(3));
     world.heal_and_settle();
 }
+
+/// A restarted primary counts its offset from 0 until a replica connects. The old offset of its
+/// replica is higher, but the replica lacks the new writes.
+#[test]
+fn offset_of_earlier_stream_starts_no_election() {
+    let mut world = cluster();
+    world.hosts[3].is_stream_down = true;
+    world.kill(0, false);
+    world.hosts[0].offset = 0;
+    world.start(0);
+    world.pass(seconds(3));
+    world.plan_failover(3);
+    world.pass(seconds(6));
+    assert!(world.hosts[3].following.is_some());
+}

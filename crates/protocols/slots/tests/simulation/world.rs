@@ -229,7 +229,7 @@ impl World {
         }
         let part = (self.now.after(self.delay(other, index)), self.hosts[other].offset);
         self.hosts[index].stream.push_back(part);
-        if !self.cuts.holds(other, index) {
+        if !self.cuts.holds(other, index) && !self.hosts[index].is_stream_down {
             self.hosts[index].read_stream(self.now);
         }
     }

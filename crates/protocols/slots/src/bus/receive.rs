@@ -116,9 +116,7 @@ impl Bus {
         if let Some(ping) = ping {
             self.extend_lease(member, ping, header);
             self.receive_paused_offset(id, ping, header);
-            if self.open_votes.settle_lost(ping, header) {
-                self.changed();
-            }
+            self.close_lost_votes(ping, header);
         }
         let member = &mut self.members[member];
         member.pong_received = Some(self.now.instant);

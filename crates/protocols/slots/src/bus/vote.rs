@@ -1,10 +1,11 @@
 //! Votes for replicas that want to replace their primary.
 
+use super::member::Member;
 use super::{Bus, manual_failover};
 use crate::message::{Body, Header, MessageFlags};
 use crate::{SavedVote, StoreId};
 use alloc::format;
-use base::Duration;
+use base::{Duration, Instant};
 
 impl Bus {
     pub(super) fn receive_vote_request(&mut self, candidate: StoreId, header: &Header) {
@@ -26,7 +27,7 @@ impl Bus {
     fn check_vote(&self, candidate: StoreId, header: &Header) -> Result<StoreId, &'static str> {
         let (now, timeout) = (self.now.instant, self.settings.node_timeout);
         let recent =
-            |time: Option<base::Instant>, limit| time.is_some_and(|time| now.since(time) < limit);
+            |time: Option<Instant>, limit| time.is_some_and(|time| now.since(time) < limit);
         let candidate = &self.members[candidate];
         let primary = candidate.primary.filter(|_| candidate.is_replica());
         let primary = &self.members[primary.ok_or("its primary is unknown")?];
@@ -57,6 +58,16 @@ impl Bus {
         }
         let newer = self.newer_owner(candidate.id, header).is_some();
         if newer { Err("its slots have a newer owner") } else { Ok(primary.id) }
+    }
+
+    /// Closes the votes that the answer to a ping shows to be lost.
+    pub(super) fn close_lost_votes(&mut self, ping: Instant, answer: &Header) {
+        // A candidate that follows an unexpected primary may have won, and been replaced since.
+        let is_known_primary = |id| self.members.get(id).is_some_and(Member::is_primary);
+        if answer.primary.is_none_or(is_known_primary) && self.open_votes.settle_lost(ping, answer)
+        {
+            self.changed();
+        }
     }
 
     /// Whether a ping would now show that a candidate has lost. Its primary waits for that.

@@ -186,3 +186,30 @@ fn offset_of_earlier_stream_starts_no_election() {
     world.pass(seconds(6));
     assert!(world.hosts[3].following.is_some());
 }
+
+/// Hosts 3 and 6 replicate host 0, and replace it one after the other. Host 2 has voted in the
+/// first election, and then hears only that its candidate is a replica.
+#[test]
+fn vote_stays_open_if_its_winner_was_replaced_since() {
+    let mut world = World::with_node_timeout(1, 7, LONG_NODE_TIMEOUT);
+    world.form_cluster(3);
+    world.cuts.cut(0, 1..7);
+    world.pass_until(seconds(60), |world| {
+        [3, 6].iter().any(|it| world.hosts[*it].following.is_none())
+    });
+    let [first, second] = if world.hosts[3].following.is_none() { [3, 6] } else { [6, 3] };
+    world.cuts.cut(2, [3, 6]);
+    world.pass(seconds(10));
+    world.plan_failover(second);
+    world.await_promotion(second);
+    world.pass(seconds(2));
+    // The old connections would still deliver the first claim.
+    world.kill(2, false);
+    world.start(2);
+    world.heal();
+    world.cuts.cut(0, [1, 3, 4, 5, 6]);
+    world.cuts.cut(2, [second]);
+    world.pass(LONG_NODE_TIMEOUT * 4);
+    assert!(!world.can_write(0) && world.hosts[first].following.is_some());
+    world.heal_and_settle();
+}

@@ -358,6 +358,16 @@ tests:
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineCacheDown"}', value: 1 }]
 
+  - name: a primary waits for a lost candidate
+    interval: 30s
+    input_series:
+      - { series: 'trine_cache_cluster_down{job="trine", instance="n1", store="1"}', values: "0x40" }
+      - { series: 'trine_cache_lease_missing{job="trine", instance="n1", store="1"}', values: "1x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineCacheDown"}', value: 1 }]
+
   - name: one node cannot reach the primary
     interval: 30s
     input_series:

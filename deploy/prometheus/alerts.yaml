@@ -390,13 +390,13 @@ groups:
           runbook: docs/operate/runbooks/shard-down.md
 
       - alert: TrineCacheDown
-        expr: trine_cache_cluster_down{job="trine"} == 1 unless on (job) quantile by (job) (0.5, trine_cache_shards_down{job="trine"}) > 0
+        expr: (trine_cache_cluster_down{job="trine"} == 1 or trine_cache_lease_missing{job="trine"} == 1) unless on (job) quantile by (job) (0.5, trine_cache_shards_down{job="trine"}) > 0
         for: 1m
         labels:
           severity: critical
         annotations:
           summary: Store {{ $labels.store }} of {{ $labels.instance }} rejects commands
-          description: It is partitioned from most nodes, or its Redis Cluster has slots without a working owner.
+          description: It is partitioned from most nodes, it waits for the result of a failover, or its Redis Cluster has slots without a working owner.
           command: trine cluster warnings
           runbook: docs/operate/runbooks/shard-down.md
 

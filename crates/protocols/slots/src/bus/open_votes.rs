@@ -87,6 +87,12 @@ impl OpenVotes {
         self.0.iter().find(|vote| vote.saved.candidate == candidate).map(|vote| vote.deadline)
     }
 
+    /// Candidates for the slots of `primary` whose elections have ended, with an unknown result.
+    pub fn overdue(&self, primary: StoreId, now: Instant) -> Vec<StoreId> {
+        let votes = self.0.iter().filter(|it| it.saved.primary == primary && it.deadline < now);
+        votes.map(|vote| vote.saved.candidate).collect()
+    }
+
     /// Removes the votes of decided elections: none of the contested slots still belongs to the old
     /// primary, or to another owner with an older epoch. Returns whether a vote was removed.
     pub fn settle_won(&mut self, members: &Members) -> bool {

@@ -11,6 +11,8 @@ const RANDOM_PING_TICKS: u64 = 10;
 /// Number of stores that are drawn for a random ping. The store whose latest pong is oldest
 /// receives the ping.
 const RANDOM_PING_CANDIDATES: usize = 5;
+/// Number of ticks between two warnings about a lasting condition.
+const WARNING_TICKS: u64 = 150;
 
 impl Bus {
     /// Does the work that is due. The host calls this method at [`Self::deadline`].
@@ -29,6 +31,9 @@ impl Bus {
         if self.ticks.is_multiple_of(RANDOM_PING_TICKS) {
             self.list_replicas();
             self.ping_random_member();
+        }
+        if self.ticks.is_multiple_of(WARNING_TICKS) {
+            self.warn_of_overdue_candidates();
         }
         for id in self.members.others() {
             self.check_member(id);

@@ -70,6 +70,16 @@ impl Bus {
         }
     }
 
+    /// Names the candidates that keep this primary from getting a lease. If one never returns, only
+    /// an operator can end the wait.
+    pub(super) fn warn_of_overdue_candidates(&mut self) {
+        for candidate in self.open_votes.overdue(self.id(), self.now.instant) {
+            self.warn(format!(
+                "writes refused until a replica reports the result of its failover candidate={candidate}"
+            ));
+        }
+    }
+
     /// Whether a ping would now show that a candidate has lost. Its primary waits for that.
     pub(super) fn needs_result_of(&self, candidate: StoreId) -> bool {
         let Some(deadline) = self.open_votes.deadline(candidate) else { return false };

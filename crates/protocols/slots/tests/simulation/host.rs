@@ -56,6 +56,7 @@ pub struct Host {
     /// A requested pause of writes: its end, and the offset at which it begins. The pause begins a
     /// few writes after the request, because a real store runs in its own thread.
     pub pause_request: Option<(Instant, u64)>,
+    pub log: Vec<String>,
     /// Number of Pub/Sub messages that the bus has delivered.
     pub published: usize,
     /// Slots for which the store has a lease, and the end of its lease in simulation
@@ -93,6 +94,7 @@ impl Host {
             primary_contact: None,
             writes_paused_until: None,
             pause_request: None,
+            log: Vec::new(),
             published: 0,
             lease: None,
             migrating: SlotSet::default(),

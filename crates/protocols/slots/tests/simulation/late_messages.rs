@@ -65,6 +65,8 @@ fn primary_waits_for_lost_candidate_until_it_is_forgotten() {
     world.kill(3, true);
     world.pass(LONG_NODE_TIMEOUT * 4);
     assert!(!world.can_write(0));
+    let warning = format!("result of its failover candidate={candidate}");
+    assert!(world.hosts[0].log.iter().any(|line| line.ends_with(&warning)));
     for host in [0, 1, 2, 4, 5] {
         world.run(host, Command::Forget(candidate)).unwrap();
     }

@@ -256,7 +256,10 @@ impl World {
                 }
                 Output::Disconnect(link) => self.disconnect(host, link),
                 Output::Send { link, frame } => self.send(host, link, frame.to_vec()),
-                Output::Log(_, text) => self.log(format_args!("{host}: {text}")),
+                Output::Log(_, text) => {
+                    self.log(format_args!("{host}: {text}"));
+                    self.hosts[host].log.push(text);
+                }
                 output => {
                     if let (Output::Lead, Some(bus), false) =
                         (&output, &self.hosts[host].bus, self.forge)

@@ -6,6 +6,7 @@
 //! taken for a proof.
 
 mod budgets;
+mod bus;
 mod consensus;
 mod late;
 mod lifetimes;
@@ -48,6 +49,8 @@ pub struct Edit {
 pub enum Test {
     /// A test of `sim`: its file in `tests/simulation/`, and its name.
     Sim(&'static str, &'static str),
+    /// A test of the simulation of `slots`: its file in `tests/simulation/`, and its name.
+    Bus(&'static str, &'static str),
     /// An exhaustive search of `consensus`: its engine, and its name.
     Search(&'static str, &'static str),
     /// The random schedules of `consensus` for this engine.
@@ -63,6 +66,9 @@ impl Test {
     pub fn source(self) -> (String, &'static str) {
         match self {
             Self::Sim(file, name) => (format!("crates/lab/sim/tests/simulation/{file}.rs"), name),
+            Self::Bus(file, name) => {
+                (format!("crates/protocols/slots/tests/simulation/{file}.rs"), name)
+            }
             Self::Search(engine, name) => {
                 (format!("crates/protocols/consensus/src/tests/search/{engine}.rs"), name)
             }
@@ -77,7 +83,8 @@ impl Test {
     /// The name by which cargo knows the test.
     fn name(self) -> String {
         match self {
-            Self::Sim(file, name) => format!("{file}::{name}"),
+            Self::Bus("main", name) => name.to_owned(),
+            Self::Sim(file, name) | Self::Bus(file, name) => format!("{file}::{name}"),
             Self::Search(engine, name) => format!("tests::search::{engine}::{name}"),
             Self::Adversary(engine) => format!("tests::contract::adversary::{engine}::{ADVERSARY}"),
             Self::Naming(file, name) | Self::Shards(file, name) => format!("tests::{file}::{name}"),
@@ -87,6 +94,7 @@ impl Test {
     fn cargo_target(self) -> Vec<&'static str> {
         match self {
             Self::Sim(..) => vec!["-p", "sim", "--test", "simulation"],
+            Self::Bus(..) => vec!["-p", "slots", "--test", "simulation"],
             Self::Search(..) | Self::Adversary(_) => vec!["-p", "consensus", "--lib"],
             Self::Naming(..) => vec!["-p", "naming", "--lib"],
             Self::Shards(..) => vec!["-p", "shards", "--lib"],
@@ -98,6 +106,7 @@ impl Test {
 pub fn mutations() -> impl Iterator<Item = &'static Mutation> {
     [
         list::MUTATIONS,
+        bus::MUTATIONS,
         consensus::PAXOS,
         consensus::ZAB,
         shards::MUTATIONS,

@@ -67,6 +67,11 @@ impl Cuts {
         self.0.insert((from, to));
     }
 
+    /// Mends the direction from one node to another.
+    pub fn mend(&mut self, from: usize, to: usize) {
+        self.0.remove(&(from, to));
+    }
+
     /// Cuts a node from other nodes, in both directions.
     pub fn cut(&mut self, a: usize, others: impl IntoIterator<Item = usize>) {
         for b in others {

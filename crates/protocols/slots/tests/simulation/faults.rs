@@ -1,73 +1,266 @@
-//! Random faults, drawn from a seed.
+//! An adversary that draws faults from a seed.
+//!
+//! A failover goes wrong only if several faults meet in one shard within milliseconds. Four things
+//! make that likely:
+//!
+//! * Each seed uses only some kinds of fault (swarm testing), so that no kind hides another.
+//! * Faults prefer the stores of one shard, the *target*.
+//! * A fault often waits for a [`Milestone`] of a failover.
+//! * A *trap* holds a direction from the moment at which it carries a milestone.
+//!
+//! TCP neither duplicates nor reorders, so only the operator repeats a request.
 
-use super::host::NODE_TIMEOUT;
 use super::world::World;
-use base::Duration;
-use slots::{Command, FailoverMode};
+use base::{Duration, Rng};
+use slots::{Command, FailoverMode, HEADER_BYTES, MessageFlags, SLOTS, SlotSet};
+
+/// Longer than the pause of a planned failover, the longest time that does not depend on the node
+/// timeout.
+const LONG_TIME: Duration = Duration::from_secs(12);
+/// Longer than a planned failover may take.
+const ATTEMPT_TIME: Duration = Duration::from_secs(6);
+/// Maximum number of faults before everything is repaired.
+const FAULTS_PER_ROUND_MAX: u64 = 6;
+
+/// A message that advances a failover.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Milestone {
+    PauseRequest,
+    Pause,
+    VoteRequest,
+    Vote,
+    /// The claim of the winner, or an `UPDATE`.
+    Result,
+}
+
+const MILESTONES: [Milestone; 5] = [
+    Milestone::PauseRequest,
+    Milestone::Pause,
+    Milestone::VoteRequest,
+    Milestone::Vote,
+    Milestone::Result,
+];
+
+impl Milestone {
+    /// Classifies a frame without decoding it. Bytes 12 and 13 contain the message type, and the
+    /// header ends with the flags.
+    pub fn of_frame(frame: &[u8], is_from_winner: bool) -> Option<Self> {
+        let flags = MessageFlags([frame[HEADER_BYTES - 3], 0, 0]);
+        match frame[13] {
+            5 => Some(Self::VoteRequest),
+            6 => Some(Self::Vote),
+            7 => Some(Self::Result),
+            8 => Some(Self::PauseRequest),
+            _ if is_from_winner => Some(Self::Result),
+            _ => flags.all(MessageFlags::PAUSED).then_some(Self::Pause),
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Fault {
+    Kill,
+    Restart,
+    /// Suspends a process.
+    Stop,
+    HangStore,
+    /// Holds one direction until the network is healed.
+    Hold,
+    /// Adds latency to one direction.
+    Delay,
+    /// Delivers some of the frames that are held or delayed.
+    Release,
+    Isolate,
+    /// Divides the hosts into two sides, and holds both directions between them.
+    Split,
+    /// Like `Split`, for one direction.
+    HoldSide,
+    Heal,
+    PlannedFailover,
+}
+
+const FAULTS: [Fault; 12] = [
+    Fault::Kill,
+    Fault::Restart,
+    Fault::Stop,
+    Fault::HangStore,
+    Fault::Hold,
+    Fault::Delay,
+    Fault::Release,
+    Fault::Isolate,
+    Fault::Split,
+    Fault::HoldSide,
+    Fault::Heal,
+    Fault::PlannedFailover,
+];
+
+pub struct Adversary<'a> {
+    world: &'a mut World,
+    rng: Rng,
+    /// The kinds of fault of this seed. A kind that is listed twice is twice as likely.
+    faults: Vec<Fault>,
+    sets_traps: bool,
+    /// A replica and its primary, at the start of the round.
+    target: [usize; 2],
+}
+
+impl<'a> Adversary<'a> {
+    pub fn new(world: &'a mut World) -> Self {
+        let mut rng = world.rng.fork();
+        let mut faults = vec![Fault::PlannedFailover; rng.below(4) as usize];
+        while faults.is_empty() || rng.below(3) > 0 {
+            faults.push(FAULTS[rng.below(FAULTS.len() as u64) as usize]);
+        }
+        let sets_traps = rng.below(3) > 0;
+        world.log(format_args!("faults {faults:?} traps={sets_traps}"));
+        Self { world, rng, faults, sets_traps, target: [0; 2] }
+    }
+
+    /// Causes some faults, then repairs everything and waits until the cluster works again. Returns
+    /// the number of faults.
+    pub fn play_round(&mut self) -> u64 {
+        if self.sets_traps {
+            self.set_traps();
+        }
+        self.choose_target();
+        let count = 1 + self.rng.below(FAULTS_PER_ROUND_MAX);
+        for _ in 0..count {
+            let index = self.below(self.faults.len());
+            let fault = self.faults[index];
+            self.cause(fault);
+            self.wait_after(fault);
+        }
+        self.world.pass(LONG_TIME);
+        self.world.repair();
+        count
+    }
+
+    /// Sets a trap for a quarter of all pairs of milestone and receiver.
+    fn set_traps(&mut self) {
+        for receiver in 0..self.world.hosts.len() {
+            for milestone in MILESTONES {
+                if self.rng.below(4) == 0 {
+                    let time = self.time() + self.time();
+                    self.world.traps.insert((milestone, receiver), time);
+                }
+            }
+        }
+    }
+
+    fn choose_target(&mut self) {
+        let hosts = &self.world.hosts;
+        let pair = |replica: usize| {
+            let primary = hosts[replica].following?;
+            Some([replica, hosts.iter().position(|host| host.id == Some(primary))?])
+        };
+        let pairs: Vec<_> = (0..hosts.len()).filter_map(pair).collect();
+        self.target = pairs[self.below(pairs.len())];
+    }
+
+    /// Waits until the next fault is due: for a random time, or for a milestone.
+    fn wait_after(&mut self, fault: Fault) {
+        let milestone = MILESTONES[self.below(MILESTONES.len())];
+        let limit = match self.rng.below(8) {
+            0..=3 if fault == Fault::PlannedFailover => ATTEMPT_TIME,
+            0 => self.world.node_timeout * 2,
+            1 | 2 => return,
+            _ => {
+                let time = self.time();
+                return self.world.pass(time);
+            }
+        };
+        self.world.milestone = None;
+        self.world.pass_unless(limit, |world| world.milestone == Some(milestone));
+    }
+
+    fn cause(&mut self, fault: Fault) {
+        let host = self.host();
+        let other = self.host_except(host);
+        let time = self.time();
+        let bits = self.rng.next_u64();
+        let world = &mut *self.world;
+        let hosts = world.hosts.len();
+        let is_inside = |it: &usize| *it == host || *it != other && bits >> it & 1 == 0;
+        let side: Vec<usize> = (0..hosts).filter(is_inside).collect();
+        world.log(format_args!("{fault:?} host={host} other={other} side={side:?} {time:?}"));
+        match fault {
+            Fault::Kill | Fault::Restart if world.hosts[host].bus.is_none() => world.start(host),
+            Fault::Kill => world.kill(host, bits.is_multiple_of(2)),
+            Fault::Restart => {
+                world.kill(host, bits.is_multiple_of(2));
+                world.start(host);
+            }
+            Fault::Stop => world.hosts[host].stopped_until = Some(world.now.after(time)),
+            Fault::HangStore => world.hosts[host].store_hangs ^= true,
+            Fault::Hold => world.cuts.hold(host, other),
+            Fault::Delay => drop(world.delays.insert((host, other), time)),
+            Fault::Release => world.release(host, other, 1 + bits as usize % 8),
+            Fault::Isolate => world.cuts.cut(host, 0..hosts),
+            Fault::Split => world.cuts.split(hosts, |it| side.contains(&it)),
+            Fault::HoldSide => {
+                for to in (0..hosts).filter(|to| !side.contains(to)) {
+                    side.iter().for_each(|from| world.cuts.hold(*from, to));
+                }
+            }
+            Fault::Heal => world.heal(),
+            Fault::PlannedFailover if bits.is_multiple_of(4) => world.try_failover(host),
+            Fault::PlannedFailover => world.try_failover(self.target[0]),
+        }
+    }
+
+    /// A random host, which is one of the target in most cases.
+    fn host(&mut self) -> usize {
+        let choice = self.below(3);
+        self.target.get(choice).copied().unwrap_or_else(|| self.below(self.world.hosts.len()))
+    }
+
+    fn host_except(&mut self, excluded: usize) -> usize {
+        std::iter::repeat_with(|| self.host()).find(|host| *host != excluded).expect("endless")
+    }
+
+    /// A random time, from a round trip to more than every timeout.
+    fn time(&mut self) -> Duration {
+        let limits =
+            [Duration::from_millis(300), LONG_TIME, LONG_TIME, self.world.node_timeout * 3];
+        let limit = limits[self.below(limits.len())];
+        Duration::from_micros(self.rng.below(limit.as_micros() as u64))
+    }
+
+    fn below(&mut self, limit: usize) -> usize {
+        self.rng.below(limit as u64) as usize
+    }
+}
 
 impl World {
-    /// Causes `count` random faults, then repairs everything and waits until the cluster works
-    /// again.
-    pub fn survive_faults(&mut self, count: usize) {
-        for _ in 0..count {
-            self.cause_fault();
-            let pause = self.rng.below(NODE_TIMEOUT.as_millis() as u64 * 3);
-            self.pass(Duration::from_millis(pause));
+    /// Sends `CLUSTER FAILOVER` to a store, if its process can receive it.
+    fn try_failover(&mut self, host: usize) {
+        if self.hosts[host].bus.is_some() && self.hosts[host].stopped_until.is_none() {
+            let result = self.run(host, Command::Failover(FailoverMode::Coordinated));
+            self.log(format_args!("failover {host} {result:?}"));
         }
-        self.cuts.heal();
+    }
+
+    /// Ends all faults, and waits until the stores agree and every slot can be written.
+    fn repair(&mut self) {
+        self.log(format_args!("repair"));
+        self.traps.clear();
+        self.heal();
         for host in 0..self.hosts.len() {
             self.hosts[host].store_hangs = false;
             if self.hosts[host].bus.is_none() {
                 self.start(host);
             }
         }
-        self.pass_until(Duration::from_secs(60), World::is_settled);
+        let limit = self.now.after(LONG_TIME * 2 + self.node_timeout * 8);
+        while !self.works() {
+            assert!(self.now < limit, "not repaired: {}", self.describe());
+            self.pass(self.node_timeout / 4);
+        }
     }
 
-    fn cause_fault(&mut self) {
-        let hosts = self.hosts.len();
-        let host = self.rng.below(hosts as u64) as usize;
-        let running = self.hosts[host].bus.is_some();
-        match self.rng.below(10) {
-            0..=2 if running => {
-                let power_failure = self.rng.below(2) == 0;
-                self.log(format_args!("kill {host} power_failure={power_failure}"));
-                self.kill(host, power_failure);
-            }
-            0..=2 => {
-                self.log(format_args!("start {host}"));
-                self.start(host);
-            }
-            3 => {
-                let other = self.rng.below(hosts as u64) as usize;
-                self.log(format_args!("cut {host} from {other}"));
-                self.cuts.cut(host, [other]);
-            }
-            4 => {
-                let sides = self.rng.next_u64();
-                self.log(format_args!("cut {:b}", sides % (1 << hosts)));
-                self.cuts.split(hosts, |host| sides >> host & 1 == 0);
-            }
-            5 | 6 => {
-                self.log(format_args!("heal"));
-                self.cuts.heal();
-            }
-            7 if running => {
-                let time =
-                    Duration::from_millis(self.rng.below(NODE_TIMEOUT.as_millis() as u64 * 3));
-                self.log(format_args!("stop {host} for {time:?}"));
-                self.hosts[host].stopped_until = Some(self.now.after(time));
-            }
-            8 if running && self.hosts[host].stopped_until.is_none() => {
-                let result = self.run(host, Command::Failover(FailoverMode::Coordinated));
-                self.log(format_args!("failover {host} {result:?}"));
-            }
-            9 => {
-                self.log(format_args!("store {host} hangs or continues"));
-                self.hosts[host].store_hangs ^= true;
-            }
-            _ => {}
-        }
+    fn works(&self) -> bool {
+        let writable = self.hosts.iter().filter_map(|host| host.writable_slots(self.now));
+        writable.map(SlotSet::len).sum::<usize>() == SLOTS && self.is_settled()
     }
 
     pub fn log(&self, text: std::fmt::Arguments<'_>) {

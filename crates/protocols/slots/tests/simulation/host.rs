@@ -34,6 +34,8 @@ pub struct Host {
     disk: Option<String>,
     cached: Option<String>,
     pub following: Option<StoreId>,
+    /// Time of the latest promotion.
+    pub promoted: Option<Instant>,
     /// Whether the store can log in to its primary.
     pub knows_password: bool,
     /// Primary to which this process has logged in.
@@ -82,6 +84,7 @@ impl Host {
             disk: None,
             cached: None,
             following: None,
+            promoted: None,
             knows_password: true,
             logged_in: None,
             deleted: SlotSet::default(),

@@ -13,7 +13,8 @@ mod trust;
 mod world;
 
 use base::Duration;
-use host::NODE_TIMEOUT;
+use faults::Adversary;
+use host::{LONG_NODE_TIMEOUT, NODE_TIMEOUT};
 use journal::FailoverObstacle;
 use slots::{Command, FailoverMode, NodesFile, SlotChange};
 use std::hash::Hasher;
@@ -356,14 +357,15 @@ fn forged_messages_leave_consistent_views() {
 
 #[test]
 fn cluster_survives_random_faults() {
-    for seed in testkit::seeds(0..3) {
-        let primaries = if seed % 3 == 2 { 5 } else { 3 };
-        println!("seed {seed}: {primaries} primaries");
-        let mut world = World::new(seed, primaries * 2);
+    for seed in testkit::seeds(0..30) {
+        let (primaries, hosts) = [(3, 6), (3, 6), (3, 6), (3, 7), (5, 10)][seed as usize % 5];
+        let node_timeout = [NODE_TIMEOUT, LONG_NODE_TIMEOUT][seed as usize % 2];
+        let mut world = World::with_node_timeout(seed, hosts, node_timeout);
         world.form_cluster(primaries);
         let before = world.bus(0).info().current_epoch;
-        world.survive_faults(20);
+        let mut adversary = Adversary::new(&mut world);
+        let faults: u64 = (0..8).map(|_| adversary.play_round()).sum();
         let epochs = world.bus(0).info().current_epoch - before;
-        assert!(epochs <= 40, "{epochs} epochs for 20 faults");
+        assert!(epochs <= 4 * faults, "{epochs} epochs for {faults} faults");
     }
 }

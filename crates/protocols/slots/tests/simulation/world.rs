@@ -1,5 +1,6 @@
 //! A cluster in virtual time.
 
+use super::faults::Milestone;
 use super::host::{Host, NODE_TIMEOUT};
 use super::laws::Laws;
 use super::network::{Connection, End};
@@ -19,6 +20,7 @@ enum Event {
     Connect { connection: usize, address: SocketAddr },
     Deliver { connection: usize, end: usize },
     Close { connection: usize, end: usize },
+    Mend { from: usize, to: usize },
 }
 
 /// All hosts, the network and the virtual time.
@@ -36,6 +38,10 @@ pub struct World {
     pub trace: DefaultHasher,
     /// Whether some messages are changed on their way.
     pub forge: bool,
+    /// The latest step of a failover, at which a fault can be aimed.
+    pub milestone: Option<Milestone>,
+    /// A milestone on its way to a host holds its direction for this time.
+    pub traps: BTreeMap<(Milestone, usize), Duration>,
     /// Size of all frames that the hosts have sent.
     pub bytes_sent: usize,
 }
@@ -62,6 +68,8 @@ impl World {
             events: EventQueue::default(),
             trace: DefaultHasher::new(),
             forge: false,
+            milestone: None,
+            traps: BTreeMap::new(),
             bytes_sent: 0,
         };
         (0..world.hosts.len()).for_each(|host| world.start(host));
@@ -117,10 +125,18 @@ impl World {
 
     /// Lets time pass.
     pub fn pass(&mut self, duration: Duration) {
+        self.pass_unless(duration, |_| false);
+    }
+
+    /// Lets time pass, but stops after the first event at which `condition` holds.
+    pub fn pass_unless(&mut self, duration: Duration, condition: impl Fn(&Self) -> bool) {
         let end = self.now.after(duration);
         while let Some((time, event)) = self.events.pop_until(end) {
             self.now = time;
             self.handle(event);
+            if condition(self) {
+                return;
+            }
         }
         self.now = end;
     }
@@ -167,6 +183,7 @@ impl World {
 
     fn handle(&mut self, event: Event) {
         let host = match event {
+            Event::Mend { from, to } => return self.cuts.mend(from, to),
             Event::Tick { host, .. } => host,
             Event::Connect { connection, .. } => self.connections[connection].ends[0].host,
             Event::Deliver { connection, end } | Event::Close { connection, end } => {
@@ -184,6 +201,7 @@ impl World {
             Event::Connect { connection, address } => self.connect(connection, address),
             Event::Deliver { connection, end } => self.deliver(connection, end),
             Event::Close { connection, end } => self.close(connection, end),
+            Event::Mend { .. } => unreachable!("it needs no host"),
         }
     }
 
@@ -267,6 +285,9 @@ impl World {
                         self.laws.check_winner(bus);
                         Laws::check_handover(&self.hosts, host);
                     }
+                    if output == Output::Lead {
+                        self.hosts[host].promoted = Some(self.now);
+                    }
                     self.hosts[host].carry_out(output);
                 }
             }
@@ -293,10 +314,26 @@ impl World {
         if !self.forge {
             self.laws.check_vote(&frame, receiver);
         }
+        let is_from_winner = self.hosts[host].promoted == Some(self.now);
+        if let Some(milestone) = Milestone::of_frame(&frame, is_from_winner) {
+            self.reach(milestone, host, receiver);
+        }
         self.bytes_sent += frame.len();
         let earliest = self.now.after(self.latency() + self.delay(host, receiver));
         let arrival = self.connections[index].frames[1 - end].send(earliest, frame);
         self.events.schedule(arrival, Event::Deliver { connection: index, end: 1 - end });
+    }
+
+    /// Notes a milestone, and springs its trap.
+    fn reach(&mut self, milestone: Milestone, from: usize, to: usize) {
+        self.milestone = Some(milestone);
+        if let Some(&time) = self.traps.get(&(milestone, to))
+            && !self.cuts.holds(from, to)
+        {
+            self.log(format_args!("trap holds {milestone:?} from {from} to {to} for {time:?}"));
+            self.cuts.hold(from, to);
+            self.schedule(time, Event::Mend { from, to });
+        }
     }
 
     fn disconnect(&mut self, host: usize, link: LinkId) {
@@ -338,12 +375,41 @@ impl World {
     fn deliver(&mut self, index: usize, end: usize) {
         let connection = &self.connections[index];
         let (receiver, sender) = (connection.ends[end], connection.ends[1 - end]);
-        if connection.closed || self.hosts[receiver.host].generation != receiver.generation {
+        if !self.has_frames(index, end) {
             return;
         }
         if self.cuts.holds(sender.host, receiver.host) {
             return self.schedule(RETRANSMISSION, Event::Deliver { connection: index, end });
         }
+        self.deliver_frame(index, end);
+    }
+
+    /// Whether frames are on their way to an end whose process has not been replaced.
+    fn has_frames(&self, index: usize, end: usize) -> bool {
+        let connection = &self.connections[index];
+        let receiver = connection.ends[end];
+        !connection.closed
+            && !connection.frames[end].is_empty()
+            && self.hosts[receiver.host].generation == receiver.generation
+    }
+
+    /// Delivers the next `count` frames of each connection in one direction, even if it is cut.
+    pub fn release(&mut self, from: usize, to: usize, count: usize) {
+        for index in 0..self.connections.len() {
+            let hosts = self.connections[index].ends.map(|end| end.host);
+            let Some(end) = (0..2).find(|end| hosts[*end] == to && hosts[1 - end] == from) else {
+                continue;
+            };
+            for _ in 0..count {
+                if self.has_frames(index, end) && self.hosts[to].stopped_until.is_none() {
+                    self.deliver_frame(index, end);
+                }
+            }
+        }
+    }
+
+    fn deliver_frame(&mut self, index: usize, end: usize) {
+        let receiver = self.connections[index].ends[end];
         let Some(mut frame) = self.connections[index].frames[end].receive() else { return };
         (self.now, &frame).hash(&mut self.trace);
         if self.forge {
@@ -380,12 +446,11 @@ impl World {
             return;
         }
         // TCP delivers the end of a connection after its data.
-        let is_current = self.hosts[host.host].generation == host.generation;
-        let has_data = is_current && !connection.frames[end].is_empty();
-        if has_data || self.cuts.holds(other.host, host.host) {
+        if self.has_frames(index, end) || self.cuts.holds(other.host, host.host) {
             return self.schedule(RETRANSMISSION, Event::Close { connection: index, end });
         }
         self.connections[index].closed = true;
+        let is_current = self.hosts[host.host].generation == host.generation;
         if let Some(link) = host.link.filter(|_| is_current) {
             self.step(host.host, |bus, now| bus.link_closed(now, link));
         }

@@ -1,0 +1,58 @@
+//! Bugs of failovers on the cluster bus, which releases up to 0.3.0 had.
+
+use super::{Edit, Mutation, Test};
+
+const RANDOM_FAULTS: Test = Test::Bus("main", "cluster_survives_random_faults");
+
+pub const MUTATIONS: &[Mutation] = &[
+    Mutation {
+        name: "lease-despite-own-vote",
+        edits: &[Edit {
+            file: "crates/protocols/slots/src/bus/lease.rs",
+            text: "if self.may_be_replaced(self.members.me()) {",
+            replacement: "if false {",
+        }],
+        test: RANDOM_FAULTS,
+        finding: "one lease:",
+    },
+    Mutation {
+        name: "offset-of-earlier-attempt",
+        edits: &[Edit {
+            file: "crates/protocols/slots/src/bus/manual_failover.rs",
+            text: "self.ping(sender);",
+            replacement: "self.manual_failover.primary_offset = Some(header.offset); self.changes.election = true;",
+        }],
+        test: RANDOM_FAULTS,
+        finding: "handover:",
+    },
+    Mutation {
+        name: "votes-outlive-attempt",
+        edits: &[Edit {
+            file: "crates/protocols/slots/src/bus/vote.rs",
+            text: "if is_manual {",
+            replacement: "if false {",
+        }],
+        test: Test::Bus("late_messages", "votes_of_failed_attempt_stop_writes_only_briefly"),
+        finding: "not within",
+    },
+    Mutation {
+        name: "replaced-voter-votes",
+        edits: &[Edit {
+            file: "crates/protocols/slots/src/bus/vote.rs",
+            text: "if !self.is_confirmed() {",
+            replacement: "if false {",
+        }],
+        test: Test::Bus("late_messages", "replaced_voter_elects_nobody"),
+        finding: "one lease:",
+    },
+    Mutation {
+        name: "new-voter-inherits-nothing",
+        edits: &[Edit {
+            file: "crates/protocols/slots/src/bus/election.rs",
+            text: "self.open_votes.inherit(&self.members, now);",
+            replacement: "",
+        }],
+        test: Test::Bus("late_messages", "new_voter_respects_votes_of_its_predecessor"),
+        finding: "one lease:",
+    },
+];

@@ -315,6 +315,16 @@ impl StoreHost {
         }
     }
 
+    /// The slot map by which a store of the mode `manual` would acknowledge a write at `now`, for
+    /// checkers. `None` without a lease, or during a pause.
+    #[must_use]
+    pub fn writable_map(&self, now: Instant) -> Option<&slots::SlotMap> {
+        let state = &self.store.state;
+        let member = state.cluster.member().filter(|member| member.bus().is_some())?;
+        let is_paused = state.pauses.lasts_beyond(now);
+        (self.store.may_acknowledge(now) && !is_paused).then(|| member.map())
+    }
+
     /// Asserts the invariants that one store can check alone. Tests and the simulator call it after
     /// each turn. A server never does, so bad input cannot trigger these assertions in production.
     ///

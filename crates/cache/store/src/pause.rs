@@ -86,6 +86,11 @@ impl Pauses {
         self.combined.is_some()
     }
 
+    /// Whether a pause is still in effect at `now`, even if no turn has ended the overdue ones.
+    pub fn lasts_beyond(&self, now: Instant) -> bool {
+        self.combined.is_some_and(|pause| now < pause.until)
+    }
+
     pub fn deadline(&self) -> Option<Instant> {
         if self.must_wake {
             return Some(Instant::START);

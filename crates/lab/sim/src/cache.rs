@@ -9,6 +9,7 @@
 //! so every copy of a list can be checked by itself. The module `laws` has the guarantees.
 //! `cargo xtask mutate` plants bugs in the stores' code to test them.
 
+mod adversary;
 mod alarms;
 mod auto;
 mod bus;
@@ -29,6 +30,7 @@ pub use directory::{DirectoryFault, SimDirectory};
 pub use laws::{key_slot, load_keys};
 
 use crate::world::{Endpoint, World, WorldSettings, machine_address, seeded};
+use adversary::Milestone;
 use alarms::IdleStores;
 use base::{Duration, Instant};
 use clients::CacheClient;
@@ -128,6 +130,8 @@ pub(crate) struct Cache {
     links_opened: u64,
     endpoints: Endpoints,
     laws: Laws,
+    /// The latest step of a failover, at which a fault can be aimed.
+    milestone: Option<Milestone>,
     idle_stores: IdleStores,
     /// `Some` while the clients' history must be linearizable.
     history: Option<History>,

@@ -3,6 +3,7 @@
 
 use super::{
     CacheLayout, LogDamage, SimDirectory,
+    adversary::Milestone,
     clients::KEYS,
     laws::{Content, is_same_shard, key_slot},
     links::{End, Port},
@@ -259,6 +260,7 @@ impl World {
             return;
         }
         self.cache.laws.promotions.insert(store, self.now);
+        self.cache.milestone = Some(Milestone::Promotion);
         let Some(shard) = self.shard_of(store) else { return };
         let primary = shard.primary.filter(|_| shard.epoch == epoch);
         let awaits_replicas = self.cache.layout.auto.is_some_and(|it| it.acks == Acks::Replica);

@@ -1,12 +1,14 @@
 //! The task that connects the cluster bus of a store to the network, the disk and the store.
 
 use super::{
-    laws,
+    adversary::Milestone,
+    laws::{self, Content},
     links::{End, Packet, Port},
     process::{StoreEvent, Thread},
 };
 use crate::world::{Tapped, World};
-use slots::Message;
+use journal::OwnerCause;
+use slots::{Bus, Message, SlotMap, StoreId};
 use store::{BusInput, BusOrder, BusOutput, Input};
 
 impl World {
@@ -80,16 +82,17 @@ impl World {
                     self.send_packet_from(store, link, Packet::Close);
                 }
                 BusOutput::Send(id, frame) => {
-                    self.check_law(laws::check_vote(&frame, &self.cache.stores[store].nodes));
+                    if laws::is_vote(&frame) {
+                        self.cache.milestone = Some(Milestone::Vote);
+                        self.check_law(laws::check_vote(&frame, &self.cache.stores[store].nodes));
+                    }
                     let process = self.process(store);
                     process.bus().shared().traffic.sent(id, frame.len());
                     let link = process.bus_links[&id];
                     self.send_packet_from(store, link, Packet::Bytes(frame.to_vec()));
                 }
                 BusOutput::Order(order) => {
-                    if let BusOrder::Lead = order {
-                        self.cache.laws.promotions.insert(store, self.now);
-                    }
+                    self.note_order(store, &order);
                     self.mail(store, Input::Cluster(order));
                 }
                 // Addresses never change here.
@@ -101,5 +104,59 @@ impl World {
         }
         let deadline = self.process(store).bus().deadline();
         self.run_at(store, Thread::Bus, deadline);
+        self.check_sole_writer(store);
     }
+
+    fn note_order(&mut self, store: usize, order: &BusOrder) {
+        match order {
+            BusOrder::PauseWrites(_) => self.cache.milestone = Some(Milestone::Pause),
+            BusOrder::ResumeWrites => self.cache.milestone = Some(Milestone::Resumption),
+            BusOrder::Lead => {
+                self.cache.milestone = Some(Milestone::Promotion);
+                self.cache.laws.promotions.insert(store, self.now);
+                self.check_handover(store);
+            }
+            _ => {}
+        }
+    }
+
+    /// Checks the keys of a store that has won a planned failover.
+    fn check_handover(&mut self, store: usize) {
+        let Some(id) = self.read_bus(store, planned_predecessor).flatten() else { return };
+        // The predecessor may be down, so only its address identifies it.
+        let nodes = self.read_bus(store, Bus::nodes).unwrap_or_default();
+        let address = nodes.iter().find(|node| node.id == id).and_then(|node| node.address.bus());
+        let predecessor = self.cache.layout.store_at(address.expect("a known store"));
+        let content = Content::of(&self.process(store).host);
+        self.check_law(self.cache.laws.check_handover(predecessor, store, &content));
+    }
+
+    /// Checks that no other store could acknowledge a write for a slot of this one.
+    fn check_sole_writer(&mut self, store: usize) {
+        // One report is enough for a state that lasts.
+        if self.cache.laws.is_forced || !self.violations.is_empty() {
+            return;
+        }
+        let Some(map) = self.writable_map(store) else { return };
+        let mut others = (0..self.cache.stores.len()).filter(|other| *other != store);
+        let rival = others.find(|other| {
+            self.writable_map(*other).is_some_and(|other| laws::share_a_slot(map, other))
+        });
+        if let Some(rival) = rival {
+            self.check_law(Err(format!("one lease: stores {store} and {rival}")));
+        }
+    }
+
+    /// The slot map by which a store would acknowledge a write now. A suspended store counts too,
+    /// because a client can be the first that it hears when it resumes.
+    fn writable_map(&self, store: usize) -> Option<&SlotMap> {
+        let process = self.cache.stores[store].process.as_ref()?;
+        process.host.writable_map(self.store_now(store).instant)
+    }
+}
+
+/// The primary that a store has replaced with `CLUSTER FAILOVER`.
+fn planned_predecessor(bus: &Bus) -> Option<StoreId> {
+    let change = bus.owner_change(bus.shard_slots().iter().next()?)?;
+    change.previous.filter(|_| change.cause == OwnerCause::ManualFailover)
 }

@@ -1,12 +1,9 @@
-//! Random faults of the cache, and the checks that everything works again after them.
+//! Faults of the cache, and the checks that everything works again after them.
 
-use super::{
-    CacheTotals, DirectoryFault, NODE_TIMEOUT, Suspension, laws::Content, process::Thread,
-};
-use crate::{Endpoint, Fault, NetworkFault, world::World};
+use super::{CacheTotals, DirectoryFault, Suspension, laws::Content, process::Thread};
+use crate::{Fault, world::World};
 use base::Duration;
 use slots::Bus;
-use storage::Survivors;
 
 /// Time in which the cache must work again after the last fault.
 const REPAIR_TIME_MAX: Duration = Duration::from_secs(60);
@@ -17,6 +14,7 @@ const MOVE_TIME: Duration = Duration::from_millis(150);
 impl World {
     /// Injects `count` random faults over time, then heals the cache.
     pub fn shake_cache(&mut self, count: usize) {
+        let mut adversary = self.draw_adversary();
         for _ in 0..count {
             if self.cache.layout.auto.is_some() {
                 // The fault meets the move at any of its steps.
@@ -25,9 +23,7 @@ impl World {
                 let delay = self.random_up_to(MOVE_TIME);
                 self.run(delay);
             }
-            self.inject_cache_fault();
-            let pause = self.random_up_to(NODE_TIMEOUT * 2);
-            self.run(pause);
+            self.inject_cache_fault(&mut adversary);
         }
         self.heal_cache();
         let stores = self.cache.stores.len();
@@ -80,54 +76,6 @@ impl World {
             .line(self.now, format_args!("s{store} thread {thread:?} hangs for {duration:?}"));
         let until = self.now.after(duration);
         self.process(store).hangs.insert(thread, until);
-    }
-
-    fn inject_cache_fault(&mut self) {
-        let store = self.rng.below(self.cache.stores.len() as u64) as usize;
-        let (machine, time) =
-            (self.cache.stores[store].machine, self.random_up_to(NODE_TIMEOUT * 3));
-        let (choice, bits) = (self.rng.below(20), self.rng.next_u64());
-        if self.cache.stores[store].process.is_none() {
-            return self.power_on(machine);
-        }
-        match choice {
-            0..=1 => self.stop_machine(machine, Fault::PowerLoss(Survivors::None)),
-            2 if self.cache.layout.auto.is_some() && bits % 3 == 0 => self.stop_in_order(machine),
-            2 => self.stop_machine(machine, if bits % 2 == 0 { Fault::Kill } else { Fault::Stop }),
-            3..=4 => {
-                self.stop_machine(
-                    machine,
-                    if choice == 3 { Fault::Kill } else { Fault::PowerLoss(Survivors::None) },
-                );
-                self.power_on(machine);
-            }
-            5 => {
-                let other =
-                    (machine + 1 + bits as usize % (self.machines.len() - 1)) % self.machines.len();
-                self.inject_network(NetworkFault::Stall(
-                    Endpoint::Machine(machine),
-                    Endpoint::Machine(other),
-                    time,
-                ));
-            }
-            6..=7 => {
-                let mut sides = (0..64).map(|bit| bits >> bit & 1 == 0);
-                self.heal_network();
-                self.split_cache(|_| sides.next() == Some(true));
-            }
-            8..=10 => self.heal_network(),
-            11 => self.suspend_store(store, Suspension::BeforeConfirmation, time),
-            12 => self.suspend_store(store, Suspension::AfterConfirmation, time),
-            13 => self.hang(store, Thread::Store, time),
-            14..=15 => self.stall_store_disk(store, time),
-            16 => {
-                let directory = &self.cache.stores[store].directory;
-                self.trace.line(self.now, format_args!("s{store} gets a disk error"));
-                directory.fail_at(directory.operations() + 1 + bits % 4, DirectoryFault::Error);
-            }
-            17 => self.command_store(store, "BGREWRITEAOF"),
-            _ => self.command_store(store, "CLUSTER FAILOVER"),
-        }
     }
 
     /// Ends all faults, and waits until the stores agree and every key has been written again.

@@ -2,6 +2,8 @@
 //! store at one moment.
 //!
 //! ```text
+//! one lease    at no instant could two stores acknowledge a write for one slot, whether or not a client writes
+//! handover     the winner of a planned failover has every write that its predecessor had acknowledged
 //! one writer   once a promoted store has acknowledged a write of a key, the former primary acknowledges none
 //! vote         a vote is durable before it is sent
 //! position     every copy of a list has each acknowledged number at its acknowledged position, or not at all
@@ -10,11 +12,9 @@
 //!              except those of the second before the last one
 //! ```
 //!
-//! The mode `auto` has four more:
+//! The mode `auto` has two more:
 //!
 //! ```text
-//! one lease    no two stores have the lease of a shard at the same instant
-//! handover     the successor has every write that its predecessor had acknowledged
 //! replicated   with `acks = replica`, a promoted store has every write that was acknowledged while it ran
 //! move         every later primary of a slot has the writes that were acknowledged before the slot moved
 //! ```
@@ -23,8 +23,9 @@ use super::clients::{KEYS, Operation};
 use base::{Duration, Instant, LogIndex, Now, Rng};
 use keyspace::{Caller, ClientId, Keyspace, Loader, OwnedArguments, Rights, command};
 use shards::{Lineage, Map};
-use slots::{Body, Message, NodesFile};
+use slots::{Body, Message, NodesFile, SlotMap};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 use store::{Persist, StoreHost, StoreProbe};
 
 /// A copy of the keys of a store, with the clock `now`.
@@ -116,12 +117,21 @@ pub(super) struct Laws {
     versions: BTreeMap<usize, LogIndex>,
 }
 
+/// Whether a message of the bus is a vote. Bytes 12 and 13 contain its type.
+pub(super) fn is_vote(frame: &[u8]) -> bool {
+    frame[12..14] == [0, 6]
+}
+
+/// Whether two stores both own the slot of a key. A slot that one of them migrates does not count,
+/// because that store writes only the keys that it still has.
+pub(super) fn share_a_slot(one: &SlotMap, other: &SlotMap) -> bool {
+    static SLOTS: LazyLock<[u16; KEYS]> = LazyLock::new(|| std::array::from_fn(key_slot));
+    let owns = |map: &SlotMap, slot| map.is_mine(slot) && !map.migrating.contains_key(&slot);
+    SLOTS.iter().any(|slot| owns(one, *slot) && owns(other, *slot))
+}
+
 /// Checks that a vote is durable, so that a restarted store cannot vote again in the same epoch.
 pub(super) fn check_vote(frame: &[u8], nodes_file: &str) -> Result<(), String> {
-    // Skips all other messages without decoding them. Bytes 12 and 13 contain the message type.
-    if frame[12..14] != [0, 6] {
-        return Ok(());
-    }
     let vote = Message::decode(frame).expect("own messages are valid");
     assert_eq!(vote.body, Body::FailoverAuthAck);
     let (file, epoch) = (
@@ -198,6 +208,21 @@ impl Laws {
         missing.map_or(Ok(()), |it| {
             Err(format!("promotion: store {store} at offset {offset} lacks {it:?}"))
         })
+    }
+
+    /// Checks the keys of the winner of a planned failover on the bus.
+    pub fn check_handover(
+        &self,
+        predecessor: usize,
+        store: usize,
+        content: &Content,
+    ) -> Result<(), String> {
+        let promised = self.promised.get(&predecessor).into_iter().flatten();
+        let missing = promised.map(|number| &self.acknowledged[number]).find(|it| !content.has(it));
+        match missing {
+            Some(it) if !self.is_forced => Err(format!("handover: store {store} lacks {it:?}")),
+            _ => Ok(()),
+        }
     }
 
     /// Notes the keys whose slots have moved. Their writes no longer bind the stores that had them.

@@ -131,10 +131,12 @@ impl World {
     }
 
     /// Clocks of a running store.
-    pub(super) fn store_now(&mut self, store: usize) -> Now {
-        let mut now = self.machines[self.cache.stores[store].machine].now(self.now);
+    pub(super) fn store_now(&self, store: usize) -> Now {
+        let state = &self.cache.stores[store];
+        let missed = state.process.as_ref().expect("the store runs").missed;
+        let mut now = self.machines[state.machine].now(self.now);
         now.instant =
-            Instant::START.after(now.instant.since(Instant::START) - self.process(store).missed);
+            Instant::START.after(now.instant.since(Instant::START).saturating_sub(missed));
         now
     }
 

@@ -97,8 +97,10 @@ impl Bus {
 
     /// Pauses writes on the primary. The final replication offset is sent to the replica later,
     /// once a `StoreReport` confirms the pause.
-    pub(super) fn pause_for_failover(&mut self, replica: StoreId) {
-        if self.members[replica].primary != Some(self.id()) {
+    pub(super) fn pause_for_failover(&mut self, replica: StoreId, header: &Header) {
+        // This store's own view may be outdated. If it ignored the request, the replica could take
+        // the pause for another replica as the answer.
+        if header.primary != Some(self.id()) {
             return;
         }
         self.reset_manual_failover();

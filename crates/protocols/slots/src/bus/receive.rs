@@ -209,7 +209,7 @@ impl Bus {
             Body::FailoverAuthRequest => self.receive_vote_request(sender, &header),
             Body::FailoverAuthAck => self.receive_vote(sender, &header),
             Body::Update(update) => self.receive_update(&update),
-            Body::ManualFailoverStart => self.pause_for_failover(sender),
+            Body::ManualFailoverStart => self.pause_for_failover(sender, &header),
             Body::Ping(_) | Body::Pong(_) | Body::Meet(_) | Body::Unknown(_) => {}
         }
     }

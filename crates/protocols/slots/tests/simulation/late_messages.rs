@@ -215,3 +215,19 @@ fn vote_stays_open_if_its_winner_was_replaced_since() {
     assert!(!world.can_write(0) && world.hosts[first].following.is_some());
     world.heal_and_settle();
 }
+
+/// Host 0 has paused for host 3, and does not know yet that host 4 replicates it too. Host 4 must
+/// get a pause of its own, because the first one ends during its attempt.
+#[test]
+fn request_of_new_replica_extends_the_pause() {
+    let mut world = cluster();
+    world.plan_failover(3);
+    world.cuts.cut(3, [1, 2]);
+    world.pass(seconds(4));
+    world.run(4, Command::Replicate(world.id(0))).unwrap();
+    world.plan_failover(4);
+    world.pass(Duration::from_millis(10));
+    let pause = format!("writes paused for manual failover replica={}", world.id(4));
+    assert!(world.hosts[0].log.contains(&pause));
+    world.pass(seconds(10));
+}

@@ -130,6 +130,7 @@ impl Bus {
     /// Sends the replica the final offset.
     pub(super) fn announce_pause(&mut self) {
         if let Some(replica) = self.manual_failover.replica
+            && self.members.get(replica).is_some()
             && self.has_paused()
             && !self.manual_failover.announced
         {

@@ -99,3 +99,14 @@ fn successor_does_not_regain_a_slot_that_it_gave_away() {
     world.pass_until(Duration::from_secs(5), |world| owns(world, 2, 3));
     assert!(owns(&world, 3, 3));
 }
+
+#[test]
+fn primary_can_forget_replica_for_which_it_pauses() {
+    let mut world = World::new(24, 6);
+    world.form_cluster(3);
+    world.run(4, Command::Failover(FailoverMode::Coordinated)).unwrap();
+    world.pass_until(Duration::from_secs(1), |world| world.hosts[1].pause_request.is_some());
+    world.run(1, Command::Forget(world.id(4))).unwrap();
+    world.pass(Duration::from_secs(7));
+    assert!(world.hosts[1].writable_slots(world.now).is_some());
+}

@@ -8,13 +8,11 @@ import urllib.parse
 import urllib.request
 from pathlib import Path
 
-from launcher import PASSWORD, START_SECONDS_MAX, Process, trine_binary
+from launcher import PASSWORD, Process, trine_binary
 
 OLD = os.path.realpath(os.environ["TRINE_PREVIOUS"])
 NEW = trine_binary()
 USER = "nacos"
-# As with the chart, a node gets its label together with the new release.
-LABEL = "--cluster-label=production"
 REQUEST_SECONDS_MAX = 60
 COMMAND_SECONDS_MAX = 180
 
@@ -31,9 +29,8 @@ class Node(Process):
         self.name, self.host = f"n{number}", host_of(number)
         own = f"--name {self.name} --data data --listen-api {self.host}:8848 --listen-redis {self.host}:6379"
         super().__init__(Path(scratch, self.name), [program, "server", *own.split(), *options])
-        self.command += ["--admin-password-file=password", "--output=json"]
+        self.command += ["--admin-password-file=password", "--output=json", "--cluster-label=production"]
         self.token = None
-        self.wants_label = True
 
     @property
     def program(self):
@@ -41,12 +38,6 @@ class Node(Process):
 
     def install(self, program):
         self.command[0] = program
-
-    def spawn(self):
-        self.command = [word for word in self.command if word != LABEL]
-        if self.program == NEW and self.wants_label:
-            self.command.append(LABEL)
-        super().spawn()
 
     def start(self):
         self.spawn()
@@ -59,21 +50,6 @@ class Node(Process):
     def restart_with(self, program):
         self.stop()
         self.install(program)
-        self.start()
-
-    def fail_to_roll_back(self):
-        """The old release must refuse the data, and the new one must start on it again."""
-        self.stop()
-        self.install(OLD)
-        self.spawn()
-        assert self.process.wait(START_SECONDS_MAX) == 1, self.log()
-        log = self.log()
-        # It stops at the protocol version, or earlier at a row of the new format.
-        advice = ("start the build that wrote", "if a newer build wrote it, start that build")
-        reasons = [line for line in log.splitlines() if any(it in line for it in advice)]
-        assert reasons, log
-        print(f"  the old release stops: {reasons[-1]}")
-        self.install(NEW)
         self.start()
 
     def log_in(self):

@@ -1,4 +1,4 @@
-"""Upgrades three nodes by the manual while applications use them, rolls back, upgrades again, and finalizes: `rolling.py [LAYOUT…]`."""
+"""Upgrades three nodes by the manual while applications use them, rolls back, and upgrades again: `rolling.py [LAYOUT…]`."""
 
 import asyncio
 import contextlib
@@ -7,12 +7,11 @@ import logging
 import secrets
 import sys
 import tempfile
-import textwrap
 
 from data import CONFIG_PATH, Data
 from launcher import PASSWORD, cluster_options
 from load import Load
-from nodes import NEW, OLD, USER, Node, host_of
+from nodes import NEW, OLD, Node, host_of
 from team import Team
 
 # The options of the cache, and how a node fails. By default, a killed primary may lose acknowledged writes.
@@ -89,41 +88,10 @@ class Operator:
         node.trine("logout")
         node.log_in()
 
-    def fail_to_finalize(self, node, error):
-        print(textwrap.indent(node.trine("cluster finalize-upgrade", error=error), "  "), end="")
-        assert node.is_pending()
-
-    def fail_to_finalize_at(self, old, new):
-        """The new command must not believe the old node that nothing is left to finalize."""
-        with tempfile.NamedTemporaryFile("w") as token:
-            print(old.token, file=token, flush=True)
-            new.trine(f"cluster finalize-upgrade --server {old.host} --token-file {token.name}", error="outdated-member")
-
-    def fail_to_finalize_without(self, absent, node):
-        with self.out_of_service(absent):
-            absent.stop()
-            self.fail_to_finalize(node, f"{absent.name} did not answer")
-            absent.start()
-
-    def fail_to_finalize_without_label(self, unlabelled, node):
-        unlabelled.wants_label = False
-        self.change(NEW, [unlabelled])
-        self.fail_to_finalize(node, f"would lose its links to {unlabelled.name}")
-        unlabelled.wants_label = True
-
     def finalize(self, node):
-        assert all(each.is_pending() for each in self.nodes)
-        assert json.loads(node.trine("cluster finalize-upgrade -o json"))["changed"]
-        for each in self.nodes:
-            each.wait_for("the finalization", lambda: not each.is_pending())
-        records = json.loads(node.request("GET", "/v1/audit", event="cluster.finalize_upgrade"))["items"]
-        # The old n3 has recorded its "already finalized" as a success too.
-        succeeded = [(record["node"], record["actor"]) for record in records if record["result"] == "ok"]
-        assert succeeded == [(node.name, USER), ("n3", USER)], records
-
-    def roll_back_too_late(self, node):
-        with self.out_of_service(node):
-            node.fail_to_roll_back()
+        """No format has changed, so the command must change nothing, and leave the way back open."""
+        assert not any(each.is_pending() for each in self.nodes)
+        assert not json.loads(node.trine("cluster finalize-upgrade -o json"))["changed"]
 
     def steps(self):
         """The title of each step, and its action."""
@@ -133,19 +101,14 @@ class Operator:
         yield "upgrade n2", lambda: self.change(NEW, [n2])
         yield "the old n3 fails", lambda: self.fail_over(n3)
         yield "approve a request of the old n3, and revert it", lambda: self.team.revert_sprint(n1)
-        yield "try to finalize beside the old n3", lambda: self.fail_to_finalize(n1, "outdated-member")
-        yield "try to finalize at the old n3", lambda: self.fail_to_finalize_at(n3, n1)
         yield "upgrade n3", lambda: self.change(NEW, [n3])
         yield "work", lambda: self.work("upgraded", n2)
         yield "protect a namespace, create a token, log out", lambda: self.use_features(n1)
-        yield "try to finalize while n3 is down", lambda: self.fail_to_finalize_without(n3, n1)
-        yield "try to finalize while n2 has no label", lambda: self.fail_to_finalize_without_label(n2, n1)
+        yield "finalize", lambda: self.finalize(n2)
         yield "roll back", lambda: self.change(OLD, self.nodes)
         yield "work", lambda: self.work("rolled-back", n2)
         yield "upgrade again", lambda: self.change(NEW, reversed(self.nodes))
-        yield "finalize", lambda: self.finalize(n2)
         yield "approve an old request, and revert it", lambda: self.team.revert_sprint(n3)
-        yield "roll back too late", lambda: self.roll_back_too_late(n1)
 
 
 async def play(operator):

@@ -57,9 +57,7 @@ class Team:
         node.trine("config rollout start pool.properties -n staging --content size=0 --interval 2h --no-wait")
 
     def finish_sprint(self, node):
-        # 0.2.0 does not ask.
-        consent = "--yes" if "--yes" in node.trine("review approve --help") else ""
-        node.trine(f"review approve {self.pending} {consent} --token-file reviewer")
+        node.trine(f"review approve {self.pending} --yes --token-file reviewer")
         self.approved.append(self.pending)
         self.published.append(self.draft)
         node.trine("config rollout stop pool.properties -n staging")

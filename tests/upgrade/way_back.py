@@ -1,4 +1,4 @@
-"""Checks that only a finalization rules out a rollback, on one node, which has only its own files."""
+"""Checks upgrades and rollbacks on one node, which has only its own files."""
 
 import base64
 import contextlib
@@ -6,12 +6,14 @@ import json
 import secrets
 import shutil
 import tempfile
+from pathlib import Path
 
 from data import Data
-from launcher import cluster_options
+from launcher import START_SECONDS_MAX, cluster_options
 from nodes import NEW, OLD, Node, host_of
 
-OLD_PROTOCOL = 5
+OLD_PROTOCOL = 6
+UNFINALIZED_BACKUP = Path(__file__).resolve().parent / "backups/0.3.0-unfinalized.backup"
 COMMANDS = [
     "config put app.yaml --content a --note why",
     "config put app.yaml --content b --bypass why",
@@ -90,7 +92,7 @@ def expect_data(node):
 
 
 def roll_back(node):
-    assert node.is_pending()
+    assert protocol_in_use(node) == OLD_PROTOCOL
     node.restart_with(OLD)
     expect_data(node)
 
@@ -117,19 +119,37 @@ def a_recovery_allows_a_rollback():
         survivor.install(NEW)
         survivor.trine("cluster recover --data data --yes")
         survivor.start()
+        survivor.log_in()
         roll_back(survivor)
 
 
-def a_finalization_rules_out_a_rollback(node):
-    node.restart_with(NEW)
-    assert protocol_in_use(node) == OLD_PROTOCOL
-    node.trine("cluster finalize-upgrade")
-    node.fail_to_roll_back()
-    expect_data(node)
-    assert protocol_in_use(node) > OLD_PROTOCOL
-    node.trine("backup create backup")
-    node.install(OLD)
-    node.trine("backup verify backup", error="cannot be used")
+def files_of(node):
+    return {path: path.read_bytes() for path in (node.directory / "data").rglob("*") if path.is_file()}
+
+
+def unfinalized_data_is_refused_untouched():
+    with tempfile.TemporaryDirectory() as scratch, contextlib.ExitStack() as running:
+        node = Node(scratch, 1, OLD, ["--listen-peer=", "--cache-cluster=single", "--auth=off"])
+        shutil.copy(UNFINALIZED_BACKUP, node.directory / "backup")
+        node.trine("backup restore backup --data data")
+        running.callback(node.kill)
+        node.start()
+        assert node.is_pending()
+        node.stop()
+        before = files_of(node)
+
+        node.install(NEW)
+        node.trine("backup verify backup", error="older-version")
+        node.spawn()
+        assert node.process.wait(START_SECONDS_MAX) != 0
+        assert "trine cluster finalize-upgrade" in node.log(), node.log()
+        assert files_of(node) == before
+
+        # The advice of the error must work.
+        node.install(OLD)
+        node.start()
+        node.trine("cluster finalize-upgrade")
+        node.restart_with(NEW)
 
 
 def use_a_webhook(node):
@@ -145,10 +165,10 @@ def use_a_webhook(node):
 for check in (
     both_releases_read_the_files_of_the_other,
     a_restore_allows_a_rollback,
-    a_finalization_rules_out_a_rollback,
 ):
     print(check.__name__.replace("_", " "))
     with old_node() as node:
         check(node)
-print("a recovery allows a rollback")
-a_recovery_allows_a_rollback()
+for check in (a_recovery_allows_a_rollback, unfinalized_data_is_refused_untouched):
+    print(check.__name__.replace("_", " "))
+    check()

@@ -385,7 +385,7 @@ fn with_advice(error: &StartError) -> String {
             "move the damaged directory, and delete it only after the node is ready again"
         }
         StartError::Host(host::StartError::Disk(storage::Error::Outdated)) => {
-            "start 0.2.0 with this directory; see docs/operate/upgrade.md"
+            "start 0.3.0 with this directory; see docs/operate/upgrade.md"
         }
         StartError::Host(host::StartError::Cluster(membership::Error::Engine {
             stored,

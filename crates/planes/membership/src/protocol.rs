@@ -28,15 +28,15 @@ use base::{NodeId, Row};
 use std::collections::BTreeSet;
 
 /// Protocol versions that this build can use with other nodes: that of the previous release, and
-/// its own.
-pub const PROTOCOLS: Protocols = Protocols { min: 5, max: 6 };
+/// its own. They are equal as long as no format has changed since that release.
+pub const PROTOCOLS: Protocols = Protocols { min: 6, max: 6 };
 
 impl Cluster {
     /// Whether the formats of a protocol version may be written. This depends only on the applied
     /// entries.
     #[must_use]
     pub fn may_write(&self, protocol: u16) -> bool {
-        protocol <= self.replicated.protocol.max(PROTOCOLS.min)
+        protocol <= self.replicated.protocol.max(self.me.protocols.min)
     }
 
     /// Newest protocol version of an applied command.

@@ -68,7 +68,8 @@ impl DataAge {
 
 impl Planes {
     pub(crate) fn is_outdated(&self) -> bool {
-        self.membership.protocol_in_use() < PROTOCOLS.min && self.access.view().token_key.is_some()
+        let oldest = self.membership.introduction().protocols.min;
+        self.membership.protocol_in_use() < oldest && self.access.view().token_key.is_some()
     }
 }
 
@@ -76,7 +77,7 @@ impl Node {
     /// Stops a node that has started empty. It cannot have been ready, which needs a token key.
     pub(crate) fn refuse_outdated_cluster(&mut self) {
         self.halt(Halt::permanent(
-            "the cluster has not finalized its upgrade to 0.2.0, and an upgrade cannot skip a release: start this node with 0.2.0, run `trine cluster finalize-upgrade`, and then upgrade it".to_owned(),
+            "the cluster has not finalized its upgrade to 0.3.0, and an upgrade cannot skip a release: start this node with 0.3.0, run `trine cluster finalize-upgrade`, and then upgrade it".to_owned(),
         ));
     }
 }

@@ -12,8 +12,7 @@ use edge::Unavailable;
 use membership::PROTOCOLS;
 
 impl PeerPayload {
-    /// Protocol version that a node must read to receive the message. Every linked node reads
-    /// `PROTOCOLS.min`.
+    /// Protocol version that a node must read to receive the message.
     pub(crate) fn protocol(&self) -> u16 {
         match self {
             Self::Consensus(_)
@@ -21,12 +20,15 @@ impl PeerPayload {
             | Self::Naming(_)
             | Self::Query(_)
             | Self::Proposal(_)
-            | Self::Shards(_) => PROTOCOLS.min,
+            | Self::Shards(_) => 5,
         }
     }
 }
 
-const _: () = assert!(PROTOCOLS.max == 6, "add successors of `FinalizeV6` and `InitializeV6`");
+const _: () = assert!(
+    PROTOCOLS.max == 6,
+    "add successors of `FinalizeV6` and `InitializeV6` that carry the version"
+);
 
 impl Command {
     /// The command as the other members will read it. Its origin may apply it without decoding it.

@@ -68,7 +68,7 @@ pub enum Error {
     ///
     /// The node must stop. Nothing in the directory was changed.
     #[error(
-        "the data directory is older than a finalized 0.2.0, and was left unchanged. An upgrade cannot skip a release: run 0.2.0 on all nodes, run `trine cluster finalize-upgrade`, and wait until `trine status` on this node no longer asks for it. Then start this release again"
+        "the data directory is older than a finalized 0.3.0, and was left unchanged. An upgrade cannot skip a release: run 0.3.0 on all nodes, run `trine cluster finalize-upgrade`, and wait until `trine status` on this node no longer asks for it. Then start this release again"
     )]
     Outdated,
     /// The data directory was created by a restore that did not finish.

@@ -89,7 +89,6 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: POD_NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
-            # Not a flag, so that 0.2.0 still starts.
             - { name: TRINE_CLUSTER_LABEL, value: {{ .Values.clusterLabel | default "$(POD_NAMESPACE)" | quote }} }
             {{- if .Values.cache.enabled }}
             - name: POD_IP

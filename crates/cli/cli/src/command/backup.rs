@@ -455,7 +455,7 @@ fn failure(what: &str, place: &Path, why: &RestoreError) -> Failure {
         RestoreError::Outdated => (
             Exit::Failed,
             "older-version",
-            "restore it with 0.2.0, start that node, and run `trine cluster finalize-upgrade`; then upgrade the node, or take a new backup",
+            "restore it with 0.3.0, start that node, and run `trine cluster finalize-upgrade`; then upgrade the node, or take a new backup",
         ),
         RestoreError::Backup(storage::BackupError::Encrypted) => {
             (Exit::Failed, "encryption", "pass --identity with the file of its private key")

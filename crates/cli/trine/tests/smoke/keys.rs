@@ -63,7 +63,7 @@ fn restore_keeps_logins_only_with_the_secret() {
 /// The backup has encrypted token keys, API tokens, audit records, shared contents and cache keys.
 #[test]
 fn backup_of_previous_release_restores() {
-    const BACKUP: &[u8] = include_bytes!("../../../../../tests/upgrade/backups/0.2.0-keys.backup");
+    const BACKUP: &[u8] = include_bytes!("../../../../../tests/upgrade/backups/0.3.0-keys.backup");
     let home = Home::new();
     home.write("backup", BACKUP);
     home.write("secret", "the cluster secret of the old backup\n");

@@ -27,7 +27,7 @@ fn version_of_an_absent_member_survives_a_restart() {
     let mut world = World::new();
     run(&mut world, "cluster a,b,c");
     assert_eq!(plane(&world, "a").outdated_nodes(), []);
-    restart(&mut world, PROTOCOLS.min);
+    restart(&mut world, PROTOCOLS.max - 1);
     for step in ["kill a", "kill b", "kill c", "start a", "start b", "+5s", "members a,b,c"] {
         run(&mut world, step);
     }
@@ -37,10 +37,11 @@ fn version_of_an_absent_member_survives_a_restart() {
 #[test]
 fn protocol_stays_in_use_while_a_snapshot_is_read() {
     let mut cluster = start();
-    assert!(cluster.may_write(PROTOCOLS.min) && !cluster.may_write(PROTOCOLS.max));
-    cluster.use_protocol(PROTOCOLS.max);
+    let newer = PROTOCOLS.min + 1;
+    assert!(cluster.may_write(PROTOCOLS.min) && !cluster.may_write(newer));
+    cluster.use_protocol(newer);
     cluster.step(Now::START, Input::Reset);
-    assert!(cluster.may_write(PROTOCOLS.max));
+    assert!(cluster.may_write(newer));
 }
 
 #[test]

@@ -57,7 +57,7 @@ pub enum RestoreError {
     /// The file is undamaged, but this version cannot restore its state.
     #[error("the state in the backup cannot be used: {0}")]
     State(String),
-    #[error("the backup is older than a finalized 0.2.0, and an upgrade cannot skip a release")]
+    #[error("the backup is older than a finalized 0.3.0, and an upgrade cannot skip a release")]
     Outdated,
     #[error("the backup was made with another cluster secret")]
     WrongSecret,

@@ -123,8 +123,6 @@ fn state(cluster: &Cluster, node: SocketAddr) -> Vec<Row> {
     rows.retain(|row| {
         !AUDIT_TABLES.contains(&row.table) && node::token_key_row(row.table, &row.key).is_none()
     });
-    // 0.2.0 leaves this message for 0.1.0. A later build that replays the log does not write it.
-    rows.retain(|row| !row.key.starts_with(b"\0\0 The data is intact"));
     assert!(!rows.is_empty(), "there is nothing to compare");
     rows
 }

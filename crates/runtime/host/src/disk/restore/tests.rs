@@ -4,7 +4,8 @@ use storage::{SimDisk, Survivors};
 
 /// Backup in format version 1, from a cluster that had used every kind of replicated state.
 const BACKUP: &[u8] = include_bytes!("backup-v1.trine");
-const OUTDATED: &[u8] = include_bytes!("../../../../../../tests/upgrade/backups/0.1.0.backup");
+const OUTDATED: &[u8] =
+    include_bytes!("../../../../../../tests/upgrade/backups/0.3.0-unfinalized.backup");
 /// A time after the backup.
 const NOW: Now = Now { unix_ms: 1_900_000_000_000, ..Now::START };
 

@@ -10,9 +10,13 @@ use crate::{
 };
 use base::{ConnectionId, Consistency, Demand, Duration, HybridTime, NodeId};
 use edge::Request;
-use membership::{ClientMove, PROTOCOLS, Protocols};
+use membership::{ClientMove, Protocols};
 use std::{collections::BTreeSet, fmt::Write as _};
 use testkit::{Subject, duration};
+
+/// The last two releases whose formats differ, so that an upgrade needs a finalization.
+const OLDER_BUILD: Protocols = Protocols { min: 1, max: 5 };
+const NEWER_BUILD: Protocols = Protocols { min: 5, max: 6 };
 
 impl Subject for Cluster {
     fn run_step(&mut self, words: &[&str]) -> String {
@@ -23,6 +27,9 @@ impl Subject for Cluster {
             // The last node runs the previous release.
             ["nodes", count, "mixed"] => {
                 *self = Self::stopped(count.parse().expect("a number"), false);
+                for disk in self.disks.values_mut() {
+                    disk.protocols = Some(NEWER_BUILD);
+                }
                 self.set_build("older");
                 self.start_all();
             }
@@ -248,7 +255,7 @@ impl Cluster {
     /// Sets the build of the last node: `older` or `newer`.
     fn set_build(&mut self, age: &str) {
         let disk = self.disks.values_mut().next_back().expect("a node");
-        disk.protocols = (age == "older").then_some(Protocols { min: 1, max: PROTOCOLS.min });
+        disk.protocols = Some(if age == "older" { OLDER_BUILD } else { NEWER_BUILD });
     }
 
     /// Node that a name in a script refers to.

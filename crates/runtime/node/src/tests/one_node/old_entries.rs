@@ -6,11 +6,12 @@ use base::{LogIndex, ProposalId, Row};
 use testkit::Subject;
 
 // Entries from `tests/formats/log-entries.txt`.
-const INITIALIZE: &[u8] = &[2, 1, 2, 3, 1, 0, 1, 4, 1, 2, b't', b'5', 6];
 const INITIALIZE_V5: &[u8] = &[6, 1, 2, 3, 1, 24, 1, 4, 1, 2, b't', b'5', 6];
+const INITIALIZE_V6: &[u8] = &[7, 1, 2, 3, 1, 27, 1, 4, 1, 2, b't', b'5', 6];
 const FINALIZE_V5: &[u8] = &[6, 1, 2, 3, 3, 10];
+const FINALIZE_V6: &[u8] = &[7, 1, 2, 3, 3, 11];
 
-const REFUSAL: &str = "halt: the cluster has not finalized its upgrade";
+const REFUSAL: &str = "halt: the cluster has not finalized its upgrade to 0.3.0";
 
 fn rows_after(entries: &[&[u8]]) -> Vec<Row> {
     let mut state = OfflineState::default();
@@ -24,9 +25,10 @@ fn finalization_counts_only_in_a_checkpoint() {
     use DataAge::{Outdated, Supported, Uninitialized};
     for (entries, in_log, in_checkpoint) in [
         (&[][..], Uninitialized, Uninitialized),
-        (&[INITIALIZE], Outdated, Outdated),
-        (&[INITIALIZE, FINALIZE_V5], Outdated, Supported),
-        (&[INITIALIZE_V5], Supported, Supported),
+        (&[INITIALIZE_V5], Outdated, Outdated),
+        (&[INITIALIZE_V5, FINALIZE_V6], Outdated, Supported),
+        (&[INITIALIZE_V6], Supported, Supported),
+        (&[INITIALIZE_V6, FINALIZE_V5], Supported, Supported),
     ] {
         assert_eq!(DataAge::of_entries(entries.iter().map(|it| it.to_vec().into())), in_log);
         let mut rows = rows_after(entries);
@@ -38,14 +40,14 @@ fn finalization_counts_only_in_a_checkpoint() {
 #[test]
 fn rows_of_an_outdated_cluster_halt_the_node() {
     let mut one = OneNode::new();
-    one.node.step(one.now, Input::restore(rows_after(&[INITIALIZE])));
+    one.node.step(one.now, Input::restore(rows_after(&[INITIALIZE_V5])));
     one.node.step(one.now, Input::Restored);
     assert!(one.output().contains(REFUSAL));
 }
 
 #[test]
 fn refused_entry_is_not_stored_as_applied() {
-    for (entry, reason) in [(INITIALIZE, REFUSAL), (&[99], "halt: log entry of version 99")] {
+    for (entry, reason) in [(INITIALIZE_V5, REFUSAL), (&[99], "halt: log entry of version 99")] {
         let mut one = OneNode::new();
         for step in ["start", "fsync", "fsync"] {
             one.run_step(&[step]);

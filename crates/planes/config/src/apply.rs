@@ -4,10 +4,7 @@ use crate::{
     Action, Applied, Author, ChangeKind, Command, Config, ConfigKey, Entry, Gray, GrayRule,
     HistoryRow, Operation, Outcome, Output, Review, Reviewed, RolloutState, StampedContent, Write,
     config::subject,
-    format::{
-        Format,
-        rows::{self, ContentRow},
-    },
+    format::rows::{self, ContentRow},
     history::RowSummary,
     patch::without_effect,
 };
@@ -23,23 +20,13 @@ pub(crate) struct Publication {
     pub(crate) author: Author,
     pub(crate) note: Arc<str>,
     pub(crate) review: Option<Reviewed>,
-    /// The commands of the leader have only the oldest format.
-    pub(crate) format: Format,
     /// Number of configs that the command changes, if the history records it.
     pub(crate) batch_size: Option<u16>,
 }
 
 impl Publication {
     pub(crate) fn new(revision: Revision, at_ms: u64, author: Author) -> Self {
-        Self {
-            revision,
-            at_ms,
-            author,
-            note: Arc::default(),
-            review: None,
-            format: Format::V4,
-            batch_size: None,
-        }
+        Self { revision, at_ms, author, note: Arc::default(), review: None, batch_size: None }
     }
 
     pub(crate) fn history_row(
@@ -94,12 +81,10 @@ impl Config {
         let revision = index.into();
         self.newest_revision = revision;
         let mut applied = match command {
-            Command::Write { write, at_ms, format } => {
-                self.apply_write(revision, *write, at_ms, format)
+            Command::Write { write, at_ms } => self.apply_write(revision, *write, at_ms),
+            Command::Decide { id, verdict, decision } => {
+                self.apply_decision(revision, id, verdict, decision).unwrap_or_else(without_effect)
             }
-            Command::Decide { id, verdict, decision, format } => self
-                .apply_decision(revision, id, verdict, decision, format)
-                .unwrap_or_else(without_effect),
             Command::Rollout(command) => self.apply_rollout(revision, command),
             Command::History(command) => self.apply_history(revision, command),
         };
@@ -109,20 +94,13 @@ impl Config {
         applied
     }
 
-    fn apply_write(
-        &mut self,
-        revision: Revision,
-        write: Write,
-        at_ms: u64,
-        format: Format,
-    ) -> Applied {
+    fn apply_write(&mut self, revision: Revision, write: Write, at_ms: u64) -> Applied {
         if let Err(outcome) = self.check_revert(&write) {
             return without_effect(outcome);
         }
         let Write { action, author, note, review, reverts: _ } = write;
-        let batch_size = format.batch_size(1);
         let mut by =
-            Publication { revision, at_ms, author, note, review: None, format, batch_size };
+            Publication { revision, at_ms, author, note, review: None, batch_size: Some(1) };
         match review {
             Review::Direct => {}
             Review::Request(person) => {
@@ -131,14 +109,13 @@ impl Config {
             Review::Bypass { reason } => by.review = Some(Reviewed::Bypassed { reason }),
         }
         if let Action::PromoteGray { key, name, .. } = &action
-            && format.checks_promoted_key()
             && self.check_promoted_key(key, name).is_err()
         {
             let outcome = Outcome::KeyMissing(key.clone());
             self.report_refusal(key, &outcome);
             return without_effect(outcome);
         }
-        self.apply_action(action, &by.into_recorded())
+        self.apply_action(action, &by)
     }
 
     pub(crate) fn apply_action(&mut self, action: Action, by: &Publication) -> Applied {

@@ -227,7 +227,7 @@ impl Config {
         changes.retain(|(_, change)| !self.is_published(change));
         let effective =
             changes.iter().filter(|(_, it)| it.to.is_some() || self.entry(&it.key).is_some());
-        let batch_size = by.format.batch_size(effective.count() as u16);
+        let batch_size = Some(effective.count() as u16);
         let by = &Publication { batch_size, ..by.clone() };
         let revision = by.revision;
         let first_output = self.outputs.len();

@@ -171,7 +171,7 @@ pub struct HistoryRow {
     /// `None` for a direct write.
     pub review: Option<Reviewed>,
     /// Number of formal versions that the command has changed, which reveals missing rows. `None`
-    /// for gray versions, imports and commands in older formats.
+    /// for gray versions, imports and rows from before protocol 5.
     pub batch_size: Option<u16>,
 }
 

@@ -3,7 +3,7 @@
 use crate::{
     Action, Audience, Author, ChangeRequest, ConfigKey, Conflict, Decision, HistoryCommand,
     HistoryRow, LabelRuleError, Patch, Pattern, RetentionPatch, ReviewRefusal, ReviewRequest,
-    Rollout, RolloutCommand, RolloutRefusal, Verdict, Write, format::Format, limits,
+    Rollout, RolloutCommand, RolloutRefusal, Verdict, Write, limits,
 };
 use base::{Limit, Revision};
 use std::{collections::BTreeMap, sync::Arc};
@@ -117,14 +117,12 @@ pub enum Command {
         write: Box<Write>,
         /// Wall clock of the proposing node, in milliseconds since 1970.
         at_ms: u64,
-        format: Format,
     },
     /// Closes a change request. An approval also applies it.
     Decide {
         id: u64,
         verdict: Verdict,
         decision: Decision,
-        format: Format,
     },
     Rollout(RolloutCommand),
     History(HistoryCommand),

@@ -34,7 +34,7 @@ pub enum RevertRefusal {
     Gray,
     #[error("the history no longer has all the versions that it needs")]
     Incomplete,
-    #[error("it was imported, or made before the upgrade was finalized")]
+    #[error("it was imported, or made before the upgrade from 0.1.0 was finalized")]
     Uncounted,
     #[error("it has changed only own keys, which a revert leaves alone")]
     OnlyOwnKeys,

@@ -30,7 +30,7 @@ pub use store::{CHANGE_REQUESTS_MAX, PENDING_REQUESTS_MAX};
 
 use crate::{
     Action, Author, Command, Config, DetailsPatch, Output, Refusal, Reply, RolloutPlan,
-    RolloutStart, StampedChange, StampedContent, check, format::Format,
+    RolloutStart, StampedChange, StampedContent, check,
 };
 use base::{ConnectionId, Now, RequestId};
 use std::sync::Arc;
@@ -86,7 +86,7 @@ impl Config {
                 check::comment(&comment)?;
                 check::author(&author)?;
                 let decision = Decision { user: author.user, comment, at_ms: now.unix_ms };
-                Command::Decide { id, verdict, decision, format: Format::NEWEST }
+                Command::Decide { id, verdict, decision }
             }
             ReviewRequest::Read { .. } if self.restoring => {
                 return Err(ReviewRefusal::Restoring.into());

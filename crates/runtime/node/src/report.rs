@@ -17,8 +17,6 @@ pub(crate) enum Topic {
     },
     /// The submission of a change request, or its decision.
     ChangeRequest,
-    /// See [`config::Command::is_reported_as_requested`].
-    AsRequested,
     /// A step of a rollout, which no client has requested.
     Rollout,
     /// The protection or the removal of this namespace.
@@ -30,7 +28,6 @@ impl Topic {
     pub(crate) fn of(command: &Command) -> Self {
         use access::Change::{RemoveNamespace, SetProtection};
         match command {
-            Command::Config(command) if command.is_reported_as_requested() => Self::AsRequested,
             Command::Config(config::Command::Write { write, .. }) => match &write.review {
                 Review::Direct => Self::Write { bypass: None },
                 Review::Bypass { reason } => Self::Write { bypass: Some(Arc::clone(reason)) },
@@ -88,14 +85,10 @@ impl Report<'_> {
                 };
                 [Box::from(&**it.namespace())].into()
             }
-            Topic::AsRequested => config::format::requested_namespaces(&record.event.resource),
             Topic::Namespace(id) => [Box::from(&**id)].into(),
             Topic::Rollout | Topic::Other => return Vec::new(),
         };
         let cause = self.event(record.at_ms, record.event.clone(), namespaces);
-        if matches!(self.topic, Topic::AsRequested) {
-            return vec![cause];
-        }
         // A purge keeps its own type in a bypass, and must not be announced twice.
         let effects = effects.filter(|effect| effect.kind != record.event.action);
         numbered(std::iter::once(cause).chain(effects))

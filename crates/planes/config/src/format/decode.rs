@@ -1,81 +1,83 @@
-//! Converts the layouts of all versions to commands.
+//! Converts layouts to commands.
 
 use super::{
-    Format,
     layout::{
-        self, Field, HistoryLayout, Layout, ReviewLayout, RolloutLayout, Submission, TooDeep,
+        self, Field, HistoryLayout, Layout, LoggedCommand, ReviewLayout, RolloutLayout, TooDeep,
     },
     patches_of,
 };
 use crate::{
-    Action, Author, Command, HistoryCommand, OwnKeysPatch, Review, RolloutCommand, RolloutPlan,
-    RolloutStart, StampedChange, StampedContent, Write, review::Reviewable,
+    Action, Author, Command, HistoryCommand, OwnKeysPatch, Review, RolloutCommand, RolloutStart,
+    StampedChange, StampedContent, Write,
 };
-use std::sync::Arc;
 
-/// The error describes a combination that no release writes.
+/// The error describes a combination that no supported release writes.
 type Decoded<T> = Result<T, &'static str>;
 
-impl TryFrom<TooDeep> for Command {
+const OUTDATED_WRITE: &str = "a config write is older than protocol 5, and this build cannot apply it: start this node with the previous release until it has caught up";
+
+impl TryFrom<LoggedCommand> for Command {
     type Error = &'static str;
 
-    fn try_from(layout: TooDeep) -> Decoded<Self> {
-        match layout {}
+    fn try_from(logged: LoggedCommand) -> Decoded<Self> {
+        if let Layout::WithFields { command, fields } = logged {
+            return with_fields(*command, fields);
+        }
+        let protocol = logged.protocol();
+        match without_fields(logged)? {
+            // They had other effects, so applying them as new ones would make the members diverge.
+            Self::Write { .. } | Self::Decide { .. } if protocol < 5 => Err(OUTDATED_WRITE),
+            command => Ok(command),
+        }
     }
 }
 
-impl<Inner: TryInto<Self, Error = &'static str>> TryFrom<Layout<Inner>> for Command {
-    type Error = &'static str;
-
-    fn try_from(layout: Layout<Inner>) -> Decoded<Self> {
-        Ok(match layout {
-            Layout::Publish { changes, author, at_ms, note } => {
-                let action = Action::Publish(changes.into_iter().map(change).collect());
-                with(plain(action, author, at_ms), Field::Note(note))?
-            }
-            Layout::Remove { key, author, at_ms } => plain(Action::Remove { key }, author, at_ms),
-            Layout::PublishGray { key, rule, content, md5, cas_md5, details, author, at_ms } => {
-                let to = StampedContent { content, md5, details };
-                plain(Action::PublishGray { key, rule, to, cas_md5 }, author, at_ms)
-            }
-            Layout::RemoveGray { key, name, author, at_ms } => {
-                plain(Action::RemoveGray { key, name }, author, at_ms)
-            }
-            Layout::Rollout(layout) => rollout(layout),
-            Layout::RecordPast { versions } => of_history(Action::RecordPast(versions)),
-            Layout::Describe { key, details, author, at_ms } => {
-                plain(Action::Describe { key, details }, author, at_ms)
-            }
-            Layout::PatchGray { patch, author, at_ms } => {
-                plain(Action::PatchGray { patch, may_create: false }, author, at_ms)
-            }
-            Layout::UpsertGray { patch, author, at_ms } => {
-                let action = Action::PatchGray { patch, may_create: true };
-                with_fields(plain(action, author, at_ms), Vec::new())?
-            }
-            Layout::PromoteGray { key, name, cas_md5, author, at_ms } => {
-                plain(Action::PromoteGray { key, name, cas_md5 }, author, at_ms)
-            }
-            Layout::History(layout) => history(layout),
-            Layout::Review(ReviewLayout::Submit(layout)) => submission(*layout)?,
-            Layout::Review(ReviewLayout::Decide { id, verdict, decision }) => {
-                Self::Decide { id, verdict, decision, format: Format::V4 }
-            }
-            Layout::Review(ReviewLayout::Bypass(write)) => {
-                with((*write).try_into()?, Field::Bypass(Arc::default()))?
-            }
-            Layout::Annotated { write, note } => with((*write).try_into()?, Field::Note(note))?,
-            Layout::WithFields { command, fields } => with_fields((*command).try_into()?, fields)?,
-        })
-    }
+fn without_fields<Inner>(layout: Layout<Inner>) -> Decoded<Command> {
+    Ok(match layout {
+        Layout::Publish { changes, author, at_ms, note } => {
+            let action = Action::Publish(changes.into_iter().map(change).collect());
+            with(plain(action, author, at_ms), Field::Note(note))?
+        }
+        Layout::Remove { key, author, at_ms } => plain(Action::Remove { key }, author, at_ms),
+        Layout::PublishGray { key, rule, content, md5, cas_md5, details, author, at_ms } => {
+            let to = StampedContent { content, md5, details };
+            plain(Action::PublishGray { key, rule, to, cas_md5 }, author, at_ms)
+        }
+        Layout::RemoveGray { key, name, author, at_ms } => {
+            plain(Action::RemoveGray { key, name }, author, at_ms)
+        }
+        Layout::Rollout(layout) => rollout(layout),
+        Layout::RecordPast { versions } => of_history(Action::RecordPast(versions)),
+        Layout::Describe { key, details, author, at_ms } => {
+            plain(Action::Describe { key, details }, author, at_ms)
+        }
+        Layout::PatchGray { patch, author, at_ms } => {
+            plain(Action::PatchGray { patch, may_create: false }, author, at_ms)
+        }
+        Layout::UpsertGray { patch, author, at_ms } => {
+            plain(Action::PatchGray { patch, may_create: true }, author, at_ms)
+        }
+        Layout::PromoteGray { key, name, cas_md5, author, at_ms } => {
+            plain(Action::PromoteGray { key, name, cas_md5 }, author, at_ms)
+        }
+        Layout::History(layout) => history(layout),
+        Layout::Review(ReviewLayout::Decide { id, verdict, decision }) => {
+            Command::Decide { id, verdict, decision }
+        }
+        Layout::Review(ReviewLayout::RetiredSubmit) | Layout::RetiredAnnotated => {
+            return Err(OUTDATED_WRITE);
+        }
+        Layout::WithFields { .. } => return Err("a config command has two lists of fields"),
+    })
 }
 
-fn with_fields(mut command: Command, fields: Vec<Field>) -> Decoded<Command> {
-    let (Command::Write { format, .. } | Command::Decide { format, .. }) = &mut command else {
-        return Err("a config command of the leader has fields");
-    };
-    format.has_fields = true;
-    fields.into_iter().try_fold(command, with)
+fn with_fields(layout: Layout<TooDeep>, fields: Vec<Field>) -> Decoded<Command> {
+    match without_fields(layout)? {
+        Command::Rollout(_) | Command::History(_) => {
+            Err("a config command of the leader has fields")
+        }
+        command => fields.into_iter().try_fold(command, with),
+    }
 }
 
 fn with(mut command: Command, field: Field) -> Decoded<Command> {
@@ -107,7 +109,7 @@ fn with(mut command: Command, field: Field) -> Decoded<Command> {
 }
 
 fn plain(action: Action, author: Author, at_ms: u64) -> Command {
-    Command::Write { write: Box::new(Write::new(action, author)), at_ms, format: Format::V4 }
+    Command::Write { write: Box::new(Write::new(action, author)), at_ms }
 }
 
 /// An edit of the history creates no version of its own, so the log omits its author and time.
@@ -156,35 +158,6 @@ fn rollout(layout: RolloutLayout) -> Command {
             plain(Action::StopRollout { key }, author, at_ms)
         }
     }
-}
-
-fn submission(layout: Submission) -> Decoded<Command> {
-    let Submission { changes, rollout, note, author, person, at_ms } = layout;
-    let action = match rollout {
-        Some(plan) => requested_rollout(changes, plan)?,
-        None => Action::Publish(changes.into_iter().map(change).collect()),
-    };
-    Reviewable::try_from(action.clone())
-        .map_err(|_| "a change request is empty, or spans several namespaces")?;
-    [Field::Note(note), Field::Request(person)]
-        .into_iter()
-        .try_fold(plain(action, author, at_ms), with)
-}
-
-fn requested_rollout(changes: Vec<layout::StampedChange>, plan: RolloutPlan) -> Decoded<Action> {
-    let Ok([layout::StampedChange { key, cas_md5, to: Some(to), patch: Some(patch), .. }]) =
-        <[_; 1]>::try_from(changes)
-    else {
-        return Err("a requested rollout does not have exactly one content");
-    };
-    Ok(Action::StartRollout(RolloutStart {
-        key,
-        content: to.content,
-        md5: to.md5,
-        encrypted_data_key: patch.encrypted_data_key,
-        cas_md5,
-        plan: Box::new(plan),
-    }))
 }
 
 fn change(layout: layout::StampedChange) -> StampedChange {

@@ -16,8 +16,8 @@ use std::sync::Arc;
 impl From<Command> for LoggedCommand {
     fn from(command: Command) -> Self {
         match command {
-            Command::Write { write, at_ms, format: _ } => with_fields(*write, at_ms),
-            Command::Decide { id, verdict, decision, format: _ } => {
+            Command::Write { write, at_ms } => with_fields(*write, at_ms),
+            Command::Decide { id, verdict, decision } => {
                 let command = Layout::Review(ReviewLayout::Decide { id, verdict, decision });
                 Self::WithFields { command: Box::new(command), fields: Vec::new() }
             }

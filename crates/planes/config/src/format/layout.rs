@@ -10,9 +10,9 @@ use std::sync::Arc;
 
 /// The serializable form of a [`Command`](crate::Command).
 ///
-/// Protocol 4 wraps a write in at most a note and a bypass. The type ends there, so no input can
+/// A write is wrapped once, in [`Layout::WithFields`]. The type ends there, so no input can
 /// overflow the decoder's stack.
-pub type LoggedCommand = Layout<Layout<Layout<TooDeep>>>;
+pub type LoggedCommand = Layout<Layout<TooDeep>>;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum TooDeep {}
@@ -69,12 +69,9 @@ pub enum Layout<Inner> {
         at_ms: u64,
     },
     History(HistoryLayout),
-    Review(ReviewLayout<Inner>),
-    /// Only in protocol 4.
-    Annotated {
-        write: Box<Inner>,
-        note: Arc<str>,
-    },
+    Review(ReviewLayout),
+    /// Reserves the position of a variant of protocol 4.
+    RetiredAnnotated,
     /// Every write and decision since protocol 5.
     WithFields {
         command: Box<Inner>,
@@ -158,26 +155,14 @@ pub enum HistoryLayout {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum ReviewLayout<Inner> {
-    /// Only in protocol 4.
-    Submit(Box<Submission>),
+pub enum ReviewLayout {
+    /// Reserves the position of a variant of protocol 4.
+    RetiredSubmit,
     Decide {
         id: u64,
         verdict: Verdict,
         decision: Decision,
     },
-    /// Only in protocol 4.
-    Bypass(Box<Inner>),
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Submission {
-    pub changes: Vec<StampedChange>,
-    pub rollout: Option<RolloutPlan>,
-    pub note: Arc<str>,
-    pub author: Author,
-    pub person: Person,
-    pub at_ms: u64,
 }
 
 impl LoggedCommand {
@@ -187,7 +172,7 @@ impl LoggedCommand {
         match self {
             Self::WithFields { fields, .. } => fields.iter().map(Field::protocol).fold(5, u16::max),
             Self::UpsertGray { .. } => 5,
-            Self::Review(_) | Self::Annotated { .. } => 4,
+            Self::Review(_) | Self::RetiredAnnotated => 4,
             Self::History(_) => 3,
             Self::Describe { .. }
             | Self::PatchGray { .. }

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     Action, Applied, Config, Outcome, RolloutRefusal, RolloutStart, StampedChange, StampedContent,
-    apply::Publication, format::Format, patch::without_effect,
+    apply::Publication, patch::without_effect,
 };
 use base::Revision;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ impl Config {
         by: Publication,
     ) -> Result<Applied, Outcome> {
         let Reviewable { mut changes, rollout } = action.try_into()?;
-        let Publication { revision, at_ms, author, note, format, .. } = by;
+        let Publication { revision, at_ms, author, note, .. } = by;
         if rollout.is_some() && self.entry(&changes[0].key).is_none() {
             return Err(Outcome::RolloutRefused(RolloutRefusal::NoConfig));
         }
@@ -55,7 +55,7 @@ impl Config {
             before: changes.iter().map(current).collect(),
             after: changes.into_iter().map(|change| change.to).collect(),
         });
-        let rows = self.change_requests.add(&request, format)?;
+        let rows = self.change_requests.add(&request)?;
         Ok(Applied::new(Outcome::ChangeRequest(request), rows))
     }
 
@@ -65,7 +65,6 @@ impl Config {
         id: u64,
         verdict: Verdict,
         decision: Decision,
-        format: Format,
     ) -> Result<Applied, Outcome> {
         let mut request = ChangeRequest::clone(self.change_requests.pending(id)?);
         let mut applied = without_effect(Outcome::Unchanged);
@@ -78,10 +77,9 @@ impl Config {
                 author: request.author.clone(),
                 note: Arc::clone(&request.note),
                 review: Some(Reviewed::Approved { request: id, approver }),
-                format,
-                batch_size: format.batch_size(1),
+                batch_size: Some(1),
             };
-            applied = self.apply_action(request.action(), &by.into_recorded());
+            applied = self.apply_action(request.action(), &by);
             if !matches!(applied.outcome, Outcome::Published(_) | Outcome::Unchanged) {
                 return Ok(applied);
             }

@@ -5,10 +5,7 @@ use super::{ChangeRequest, RequestState, ReviewRefusal, Versions};
 use crate::{
     CHANGES_DETAILS_BYTES_MAX, CONTENT_BYTES_MAX, ConfigKey,
     config::weight,
-    format::{
-        Format,
-        request_rows::{self as rows, RequestRow, Side},
-    },
+    format::request_rows::{self as rows, RequestRow, Side},
 };
 use base::{Deferred, LimitUsage, Row};
 use std::{cmp::max_by_key, collections::BTreeMap, sync::Arc};
@@ -89,9 +86,8 @@ impl RequestStore {
     pub(super) fn add(
         &mut self,
         request: &Arc<ChangeRequest>,
-        format: Format,
     ) -> Result<Vec<Deferred<Row>>, ReviewRefusal> {
-        self.check_room(request, format)?;
+        self.check_room(request)?;
         let mut rows = vec![
             self.update(request),
             rows::versions(request.id, Side::Before, &request.before),
@@ -169,11 +165,7 @@ impl RequestStore {
         fullest
     }
 
-    fn check_room(
-        &self,
-        request: &Arc<ChangeRequest>,
-        format: Format,
-    ) -> Result<(), ReviewRefusal> {
+    fn check_room(&self, request: &Arc<ChangeRequest>) -> Result<(), ReviewRefusal> {
         if versions_bytes(&request.before).max(versions_bytes(&request.after)) > VERSIONS_BYTES_MAX
         {
             return Err(ReviewRefusal::TooLarge { bytes_max: VERSIONS_BYTES_MAX });
@@ -181,13 +173,10 @@ impl RequestStore {
         let pending = self.iter().filter(|it| it.is_pending()).chain([request]);
         OF_NAMESPACE.check(pending.clone().filter(|it| it.namespace() == request.namespace()))?;
         OF_CLUSTER.check(pending.clone())?;
-        if format.limits_authors() {
-            let own = pending.filter(|it| it.person.id == request.person.id);
-            OF_AUTHOR_IN_NAMESPACE
-                .check(own.clone().filter(|it| it.namespace() == request.namespace()))?;
-            OF_AUTHOR.check(own)?;
-        }
-        Ok(())
+        let own = pending.filter(|it| it.person.id == request.person.id);
+        OF_AUTHOR_IN_NAMESPACE
+            .check(own.clone().filter(|it| it.namespace() == request.namespace()))?;
+        OF_AUTHOR.check(own)
     }
 
     fn evict(&mut self, rows: &mut Vec<Deferred<Row>>) {

@@ -195,7 +195,7 @@ impl Config {
         let gains_key = has_key(entry) && !former.is_some_and(has_key);
         let is_plain =
             self.gray(&entry.key, &GrayName::Rollout).is_some_and(|it| !has_key(&it.entry));
-        let would_drop_key = gains_key && is_plain && by.format.ends_plain_rollout();
+        let would_drop_key = gains_key && is_plain;
         let end = if rollout.md5 == entry.md5 {
             RolloutState::Published
         } else if former.is_some_and(|former| former.md5 == entry.md5) && !would_drop_key {

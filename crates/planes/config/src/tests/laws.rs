@@ -5,9 +5,7 @@ use super::scripts::{connection, first_change, key, publish, publish_gray};
 use crate::{
     Action, Audience, Author, Command, Config, Effect, Entry, Gray, GrayName, GrayRule,
     HistoryCommand, HistoryRead, HistoryRow, Input, Operation, Outcome, Output, Settings,
-    SizeLimit, ViewUpdate, Write,
-    format::{Format, rows},
-    md5_hex,
+    SizeLimit, ViewUpdate, Write, format::rows, md5_hex,
 };
 use base::{ConnectionId, Duration, LogIndex, Now, RequestId, Revision, Row};
 use proptest::prelude::*;
@@ -101,7 +99,7 @@ fn command(change: &Change, at_ms: u64) -> Command {
 
 pub(super) fn by_bob(action: Action, at_ms: u64) -> Command {
     let write = Box::new(Write::new(action, Author { user: "bob".into(), ..Author::default() }));
-    Command::Write { write, at_ms, format: Format::NEWEST }
+    Command::Write { write, at_ms }
 }
 
 pub(super) fn proposed(config: &mut Config, now: Now, request: crate::Request) -> Command {
@@ -137,7 +135,7 @@ struct Model {
 
 impl Model {
     fn apply(&mut self, index: u64, command: &Command) -> Outcome {
-        let Command::Write { write, at_ms, .. } = command.clone() else { panic!("not a write") };
+        let Command::Write { write, at_ms } = command.clone() else { panic!("not a write") };
         let before = self.entries.clone();
         let outcome = self.write(index, write.action, write.author, at_ms);
         let published = self.entries.iter().filter(|it| it.revision.0 == index).count();

@@ -117,9 +117,7 @@ fn plain_gray_version_is_not_promoted_over_an_encrypted_config() {
         let late = node.propose(request);
         node.run(patch("secret", DetailsPatch::of_key(Some("k".into()))));
         assert_eq!(node.0.command_for(write, 0), Err(Refusal::GrayKeyMissing));
-        assert_eq!(node.apply(late.clone().for_protocol(5)), Outcome::KeyMissing(key("app")));
-        // Members with protocol 4 apply it, and all members must agree.
-        assert!(matches!(node.apply(late.for_protocol(4)), Outcome::Published(_)));
+        assert_eq!(node.apply(late), Outcome::KeyMissing(key("app")));
     }
 }
 
@@ -197,9 +195,7 @@ fn promoted_version_without_tags_keeps_those_of_config() {
 
 #[test]
 fn first_data_key_ends_only_a_rollout_without_a_key() {
-    for (protocol, rollout_key, continues) in
-        [(5, None, false), (5, Some("r"), true), (4, None, true)]
-    {
+    for (rollout_key, continues) in [(None, false), (Some("r"), true)] {
         let mut node = Node::new();
         node.run(patch("one", tags("a")));
         let mut rollout = super::scripts::start_rollout("app", "two", &[100], None);
@@ -208,7 +204,7 @@ fn first_data_key_ends_only_a_rollout_without_a_key() {
         }
         node.run(rollout);
         let add_key = node.propose(patch("one", DetailsPatch::of_key(Some("k".into()))));
-        node.apply(add_key.for_protocol(protocol));
+        node.apply(add_key);
         assert_eq!(node.0.running_rollout(&key("app")).is_some(), continues);
         assert_eq!(node.0.gray(&key("app"), &GrayName::Rollout).is_some(), continues);
     }

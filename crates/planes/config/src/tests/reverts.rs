@@ -16,7 +16,7 @@ use base::{Now, Revision};
 const RELEASE: Revision = Revision(2);
 
 /// A node whose last command has updated `a`, removed `b` and created `c`.
-fn released(protocol: u16) -> Node {
+fn released() -> Node {
     let mut node = Node::new();
     node.run(batch(&[("a", Some("a1")), ("b", Some("b1")), ("same", Some("s"))]));
     let release = batch(&[
@@ -27,7 +27,7 @@ fn released(protocol: u16) -> Node {
         ("absent", None),
     ]);
     let command = proposed(&mut node.config, Now::START, release);
-    node.apply(command.for_protocol(protocol));
+    node.apply(command.into_logged());
     assert_eq!(node.restart(), None);
     node
 }
@@ -54,12 +54,12 @@ fn revert(node: &mut Node) -> Result<Command, RevertRefusal> {
         former.push((undo, entry));
     }
     let write = Write::revert(former, Author::default());
-    Ok(proposed(&mut node.config, Now::START, Request::Write(Box::new(write))).for_protocol(5))
+    Ok(proposed(&mut node.config, Now::START, Request::Write(Box::new(write))).into_logged())
 }
 
 #[test]
 fn revert_undoes_updates_removals_and_creations_once() {
-    let mut node = released(5);
+    let mut node = released();
     let command = revert(&mut node).expect("nothing has changed");
     assert_eq!(node.apply(command.clone()), Outcome::Published(Revision(3)));
     let contents: Vec<&str> = node.config.entries.values().map(|it| &*it.content).collect();
@@ -76,7 +76,7 @@ fn change_with_the_same_md5_stops_a_proposed_revert() {
         (vec![publish("b", "x", None)], RevertRefusal::Changed(key("b"))),
         (vec![start_rollout("c", "x", &[100], None)], RevertRefusal::RolloutRunning(key("c"))),
     ] {
-        let mut node = released(5);
+        let mut node = released();
         let late = revert(&mut node).expect("nothing has changed");
         for request in requests {
             node.run(request);
@@ -90,7 +90,7 @@ fn change_with_the_same_md5_stops_a_proposed_revert() {
 
 #[test]
 fn revert_over_different_revisions_needs_protocol_6() {
-    let mut node = released(5);
+    let mut node = released();
     let stale = revert(&mut node).expect("nothing has changed");
     assert_eq!(stale.protocol(), 5);
     node.run(batch(&[("a", Some("x")), ("b", Some("x"))]));
@@ -104,25 +104,16 @@ fn revert_over_different_revisions_needs_protocol_6() {
 
 #[test]
 fn revert_needs_proof_that_the_history_is_complete() {
-    assert_eq!(revert(&mut released(4)), Err(RevertRefusal::Uncounted));
+    let mut old_rows = page(&released(), ChangeQuery::of(RELEASE)).changes;
+    for change in &mut old_rows {
+        change.batch_size = None;
+    }
+    assert_eq!(plan_revert(&old_rows, |_| false), Err(RevertRefusal::Uncounted));
     for purged in ["a", "b"] {
-        let mut node = released(5);
+        let mut node = released();
         node.run(Request::write(Action::Purge { key: key(purged) }, Author::default()));
         assert_eq!(revert(&mut node), Err(RevertRefusal::Incomplete));
     }
-}
-
-#[test]
-fn rollout_row_of_an_old_batch_is_not_reverted_alone() {
-    let mut node = Node::new();
-    node.run(batch(&[("a", Some("1")), ("b", Some("1"))]));
-    node.run(start_rollout("a", "2", &[100], None));
-    let release = proposed(&mut node.config, Now::START, batch(&[("a", Some("2")), ("b", None)]));
-    node.apply(release.for_protocol(4));
-    node.run(Request::write(Action::Purge { key: key("b") }, Author::default()));
-    let changes = page(&node, ChangeQuery::of(Revision(3))).changes;
-    assert_eq!(changes.len(), 1);
-    assert_eq!(plan_revert(&changes, |_| false), Err(RevertRefusal::Uncounted));
 }
 
 #[test]

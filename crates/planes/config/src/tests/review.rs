@@ -13,13 +13,12 @@ impl Node {
     /// Submits a request of a new person.
     fn submit(&mut self, key: ConfigKey, content: Content) -> Result<u64, ReviewRefusal> {
         let person = self.config.change_requests.iter().count().to_string();
-        self.submit_as(&person, 5, key, content)
+        self.submit_as(&person, key, content)
     }
 
     fn submit_as(
         &mut self,
         person: &str,
-        protocol: u16,
         key: ConfigKey,
         content: Content,
     ) -> Result<u64, ReviewRefusal> {
@@ -27,7 +26,7 @@ impl Node {
         let review = Review::Request(Person { name: person.into(), id: person.into() });
         let write = Write { note: "why".into(), review, ..Write::new(action, Author::default()) };
         let command = proposed(&mut self.config, Now::START, Request::Write(Box::new(write)));
-        match self.apply(command.for_protocol(protocol)) {
+        match self.apply(command.into_logged()) {
             Outcome::ChangeRequest(request) => Ok(request.id),
             Outcome::ReviewRefused(why) => Err(why),
             other => panic!("{other:?}"),
@@ -104,18 +103,16 @@ fn large_requests_fill_only_their_namespace() {
 }
 
 #[test]
-fn one_author_leaves_room_for_others_from_protocol_5() {
+fn one_author_leaves_room_for_others() {
     let large = "x".repeat(8_000_000);
-    for (protocol, namespaces, content, share) in
-        [(5, 1, "x", 25), (5, 20, "x", 250), (5, 1, &*large, 3), (4, 1, "x", PENDING_REQUESTS_MAX)]
-    {
+    for (namespaces, content, share) in [(1, "x", 25), (20, "x", 250), (1, &*large, 3)] {
         let mut node = Node::new();
         let content = Content::from(content);
         let mut submit = |person, number: usize| {
-            node.submit_as(person, protocol, key_in(number % namespaces), content.clone()).is_ok()
+            node.submit_as(person, key_in(number % namespaces), content.clone()).is_ok()
         };
         assert!((0..share).all(|number| submit("ann", number)));
         assert!(!submit("ann", share));
-        assert_eq!(submit("bob", 0), protocol == 5);
+        assert!(submit("bob", 0));
     }
 }

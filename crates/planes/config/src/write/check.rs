@@ -2,7 +2,7 @@
 
 use crate::{
     Action, Command, Config, ConfigKey, Refusal, Review, StampedChange, StampedContent,
-    StampedPastVersion, Write, check, format::Format, many::BatchLimits, review::Reviewable,
+    StampedPastVersion, Write, check, many::BatchLimits, review::Reviewable,
 };
 
 impl Config {
@@ -24,7 +24,7 @@ impl Config {
             }
             Review::Bypass { reason } => check::explanation("reason", reason)?,
         }
-        Ok(Command::Write { write, at_ms, format: Format::NEWEST })
+        Ok(Command::Write { write, at_ms })
     }
 
     fn check_action(&self, action: &mut Action, now_ms: u64) -> Result<(), Refusal> {

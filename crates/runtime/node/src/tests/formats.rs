@@ -1,18 +1,29 @@
 //! Recorded encodings: log entries, and messages between nodes.
 
-use crate::{PeerMessage, PeerPayload, format::LoggedEntry};
+use crate::{
+    PeerMessage, PeerPayload,
+    format::{LoggedCommand, LoggedEntry},
+};
 use base::HybridTime;
 use std::borrow::Cow;
 use testkit::{Format, samples};
 
 const DIRECTORY: &str = env!("CARGO_MANIFEST_DIR");
 
+/// A config write without its list of fields is no valid entry, but its record fixes the layout.
+fn protocol_of(logged: &LoggedEntry<'_>) -> u16 {
+    match &logged.command {
+        LoggedCommand::Config(layout) => layout.protocol(),
+        _ => logged.clone().into_entry().expect("a command").protocol,
+    }
+}
+
 #[test]
 fn log_entries_keep_their_encoding() {
     let format: Format<LoggedEntry<'static>> = Format {
         name: "log-entries",
         version_at: 0,
-        encode: |logged| logged.encode(logged.clone().into_entry().expect("a command").protocol),
+        encode: |logged| logged.encode(protocol_of(logged)),
         decode: LoggedEntry::decode,
     };
     let entry = |(origin, command)| LoggedEntry { origin, command, requester: Cow::default() };

@@ -11,6 +11,9 @@ const INITIALIZE_V6: &[u8] = &[7, 1, 2, 3, 1, 27, 1, 4, 1, 2, b't', b'5', 6];
 const FINALIZE_V5: &[u8] = &[6, 1, 2, 3, 3, 10];
 const FINALIZE_V6: &[u8] = &[7, 1, 2, 3, 3, 11];
 
+/// An empty import of config history, as protocol 4 has written it.
+const OLD_CONFIG_WRITE: &[u8] = &[2, 1, 2, 3, 0, 5, 0];
+
 const REFUSAL: &str = "halt: the cluster has not finalized its upgrade to 0.3.0";
 
 fn rows_after(entries: &[&[u8]]) -> Vec<Row> {
@@ -47,7 +50,11 @@ fn rows_of_an_outdated_cluster_halt_the_node() {
 
 #[test]
 fn refused_entry_is_not_stored_as_applied() {
-    for (entry, reason) in [(INITIALIZE_V5, REFUSAL), (&[99], "halt: log entry of version 99")] {
+    for (entry, reason) in [
+        (INITIALIZE_V5, REFUSAL),
+        (OLD_CONFIG_WRITE, "halt: log entry: a config write is older"),
+        (&[99], "halt: log entry of version 99"),
+    ] {
         let mut one = OneNode::new();
         for step in ["start", "fsync", "fsync"] {
             one.run_step(&[step]);

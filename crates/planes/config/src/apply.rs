@@ -218,7 +218,7 @@ impl Config {
         if let Some(shared) = equal.find_map(|version| self.history.content_row(version)) {
             return Some(shared);
         }
-        rows.push(rows::content(self.key_order, &entry.key, revision, &entry.content));
+        rows.push(rows::content(&entry.key, revision, &entry.content));
         let bytes = u32::try_from(entry.content.len()).expect("a content fits into a log entry");
         Some(ContentRow { revision, bytes })
     }
@@ -238,7 +238,7 @@ impl Config {
     ) {
         let is_current = row.operation != Operation::Delete;
         self.history.insert(&row.entry.key, RowSummary::new(&row, content, is_current));
-        rows.push(rows::history(self.key_order, &row, content));
+        rows.push(rows::history(&row, content));
         self.trim_history(row.entry.modified_ms, rows);
     }
 }

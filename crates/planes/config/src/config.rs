@@ -4,7 +4,6 @@ use crate::{
     Audience, ConfigKey, Details, Effect, Entry, Grays, HistoryRow, Input, LoadedRows, Output,
     Refusal, Reply, Request, Rollout, ViewUpdate,
     check::{self, CONTENT_BYTES_MAX},
-    format::KeyOrder,
     history::{HISTORY_REPLY_BYTES_MAX, HISTORY_REPLY_ROWS_MAX, History, HistoryRead},
     listeners::{LISTENERS_MAX, Listener, Listeners},
     many,
@@ -64,8 +63,6 @@ pub struct Config {
     /// Size of all entries and gray versions.
     pub(crate) contents_bytes: Usage,
     pub(crate) history: History,
-    /// The order of new history rows and contents.
-    pub(crate) key_order: KeyOrder,
     /// No history row is newer than this, and all future ones will be.
     pub(crate) newest_revision: Revision,
     pub(crate) deletions: Deletions,
@@ -73,7 +70,7 @@ pub struct Config {
     /// yet.
     pub(crate) maintenance_proposed: Option<Instant>,
     /// During a restore, the versions whose content has not arrived yet, by the key of its row in
-    /// [`KeyOrder::ByName`].
+    /// [`crate::format::KeyOrder::ByName`].
     pub(crate) awaiting_content: BTreeMap<Vec<u8>, Vec<CurrentVersion>>,
     /// Entries from before the last `Reset` whose keys the restore has not delivered yet. Readers
     /// still see them until the restore ends.
@@ -133,7 +130,6 @@ impl Config {
             grays: BTreeMap::new(),
             contents_bytes: Usage::default(),
             history: History::default(),
-            key_order: KeyOrder::ByName,
             newest_revision: Revision(0),
             deletions: Deletions::default(),
             maintenance_proposed: None,

@@ -7,7 +7,7 @@
 mod decode;
 mod encode;
 mod history;
-mod key_order;
+pub(crate) mod key_order;
 mod layout;
 pub(crate) mod request_rows;
 pub(crate) mod rows;

@@ -68,7 +68,7 @@ impl Config {
             // The leader trims the history afterwards, because this command does not have the
             // present time.
             self.history.insert(&row.entry.key, RowSummary::new(&row, content, false));
-            rows.push(rows::history(self.key_order, &row, content));
+            rows.push(rows::history(&row, content));
         }
         Applied { outcome: Outcome::Published(revision), rows, changes }
     }

@@ -6,7 +6,7 @@
 
 use crate::{
     Applied, ChangeKind, Command, Config, ConfigKey, Outcome, Output, Refusal, ViewUpdate,
-    format::rows,
+    format::{KeyOrder, rows},
     history::{Dropped, RowId},
     patch::without_effect,
 };
@@ -285,7 +285,7 @@ impl Config {
         rows: &mut Vec<Deferred<Row>>,
     ) {
         for Dropped { row, unused_content } in self.history.remove(key, revisions) {
-            for &order in self.key_order.and_older() {
+            for order in KeyOrder::ALL {
                 rows.push(rows::no_history(order, key, row.revision));
                 rows.extend(unused_content.map(|revision| rows::no_content(order, key, revision)));
             }

@@ -265,7 +265,6 @@ impl Node {
         let rows_before = self.applied.rows_len();
         let rows = self.planes.membership.use_protocol(entry.protocol);
         self.applied.add_rows::<::membership::Cluster>(rows);
-        self.planes.config.use_protocol(self.planes.membership.protocol_in_use());
         let topic = Topic::of(&entry.command);
         let (reply, changes) = match self.denial_of(&entry) {
             None => entry.command.apply(&mut self.planes, &mut self.applied, index),

@@ -7,7 +7,7 @@
 //! An upgrade rewrites no rows, so the tables can have keys of both orders.
 
 use super::rows::entry_key;
-use crate::{Config, ConfigKey};
+use crate::ConfigKey;
 use base::Revision;
 
 /// First byte of a key that is ordered by revision. No UTF-8 text has it, so no name does.
@@ -24,14 +24,6 @@ pub(crate) enum KeyOrder {
 impl KeyOrder {
     pub(crate) const ALL: [Self; 2] = [Self::ByRevision, Self::ByName];
 
-    /// The orders that stored rows can have, if new rows get this one.
-    pub(crate) fn and_older(self) -> &'static [Self] {
-        match self {
-            Self::ByName => &[Self::ByName],
-            Self::ByRevision => &Self::ALL,
-        }
-    }
-
     pub(crate) fn key(self, config: &ConfigKey, revision: Revision) -> Vec<u8> {
         let (name, revision) = (entry_key(config), revision.0.to_be_bytes());
         match self {
@@ -42,17 +34,9 @@ impl KeyOrder {
 }
 
 /// Converts a key of either order to [`KeyOrder::ByName`].
-pub(super) fn by_name(key: &[u8]) -> Vec<u8> {
+pub(crate) fn by_name(key: &[u8]) -> Vec<u8> {
     match key.strip_prefix(&[BY_REVISION]).and_then(<[u8]>::split_first_chunk::<8>) {
         Some((revision, name)) => [name, revision].concat(),
         None => key.to_vec(),
-    }
-}
-
-impl Config {
-    /// Sets the protocol version whose rows [`Self::apply`] writes. It must be the one in use at
-    /// the command's position in the log, so that all members write the same rows.
-    pub fn use_protocol(&mut self, protocol: u16) {
-        self.key_order = if protocol < 6 { KeyOrder::ByName } else { KeyOrder::ByRevision };
     }
 }

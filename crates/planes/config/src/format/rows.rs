@@ -134,13 +134,8 @@ pub(crate) fn entry_key(key: &ConfigKey) -> Vec<u8> {
     bytes
 }
 
-pub(crate) fn content(
-    order: KeyOrder,
-    key: &ConfigKey,
-    revision: Revision,
-    content: &Arc<str>,
-) -> Deferred<Row> {
-    let key = order.key(key, revision);
+pub(crate) fn content(key: &ConfigKey, revision: Revision, content: &Arc<str>) -> Deferred<Row> {
+    let key = KeyOrder::ByRevision.key(key, revision);
     deferred(content, move |content| Row {
         table: CONTENTS,
         key: key.clone(),
@@ -176,13 +171,9 @@ pub(crate) fn no_entry(key: &ConfigKey) -> Deferred<Row> {
     Row { table: ENTRIES, key: entry_key(key), value: None }.into()
 }
 
-pub(crate) fn history(
-    order: KeyOrder,
-    row: &HistoryRow,
-    content: Option<ContentRow>,
-) -> Deferred<Row> {
+pub(crate) fn history(row: &HistoryRow, content: Option<ContentRow>) -> Deferred<Row> {
     deferred(row, move |row| {
-        let key = order.key(&row.entry.key, row.revision);
+        let key = KeyOrder::ByRevision.key(&row.entry.key, row.revision);
         let value = history::encode(row.clone(), content);
         Row { table: HISTORY, key, value: Some(value) }
     })

@@ -4,12 +4,12 @@ use crate::{
     Entry, Gray, HistoryRow, Retention, Reviewed, Rollout, StampedContent,
     deleted_names::Page,
     format::{
-        KeyOrder,
+        key_order::by_name,
         request_rows::{RequestRow, Side},
         rows::{self, ContentRow, Stored},
     },
 };
-use base::Row;
+use base::{Deferred, Row};
 use testkit::{Format, decode_row, encode_row, samples};
 
 /// Splits an encoded row into key and value, and decodes them with `read`.
@@ -19,6 +19,12 @@ fn read<T>(
 ) -> Result<T, String> {
     let Row { key, value, .. } = decode_row(bytes);
     read(&key, &value.expect("a row with a value"))
+}
+
+/// Encodes a history row or a content with the key that it had before protocol 6.
+fn encode_by_name(row: Deferred<Row>) -> Vec<u8> {
+    let row = row.into_value();
+    encode_row(Row { key: by_name(&row.key), ..row })
 }
 
 fn marked_entry() -> Entry {
@@ -48,7 +54,7 @@ fn rows_keep_their_encoding() {
     let history: Format<HistoryRow> = Format {
         name: "history",
         version_at: 0,
-        encode: |row| encode_row(rows::history(KeyOrder::ByName, row, None).into_value()),
+        encode: |row| encode_by_name(rows::history(row, None)),
         decode: |bytes| read(bytes, rows::read_history).map(|(inline, _)| inline),
     };
     let mut changes = history_rows();
@@ -92,9 +98,7 @@ fn rows_of_contents_and_retention_keep_their_encoding() {
     let history: Format<Stored<HistoryRow>> = Format {
         name: "history-with-content-row",
         version_at: 0,
-        encode: |(row, content)| {
-            encode_row(rows::history(KeyOrder::ByName, row, *content).into_value())
-        },
+        encode: |(row, content)| encode_by_name(rows::history(row, *content)),
         decode: |bytes| read(bytes, rows::read_history),
     };
     history.check(
@@ -112,15 +116,7 @@ fn rows_of_contents_and_retention_keep_their_encoding() {
         name: "contents",
         version_at: 0,
         encode: |text| {
-            encode_row(
-                rows::content(
-                    KeyOrder::ByName,
-                    &super::scripts::key("app"),
-                    base::Revision(7),
-                    text,
-                )
-                .into_value(),
-            )
+            encode_by_name(rows::content(&super::scripts::key("app"), base::Revision(7), text))
         },
         decode: |bytes| read(bytes, rows::read_content),
     };
@@ -164,7 +160,7 @@ fn rows_ordered_by_revision_keep_their_encoding() {
     let history: Format<HistoryRow> = Format {
         name: "history-by-revision",
         version_at: 0,
-        encode: |row| encode_row(rows::history(KeyOrder::ByRevision, row, None).into_value()),
+        encode: |row| encode_row(rows::history(row, None).into_value()),
         decode: |bytes| read(bytes, rows::read_history).map(|(inline, _)| inline),
     };
     history.check(env!("CARGO_MANIFEST_DIR"), &history_rows()[..1]);

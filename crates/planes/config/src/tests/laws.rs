@@ -5,7 +5,9 @@ use super::scripts::{connection, first_change, key, publish, publish_gray};
 use crate::{
     Action, Audience, Author, Command, Config, Effect, Entry, Gray, GrayName, GrayRule,
     HistoryCommand, HistoryRead, HistoryRow, Input, Operation, Outcome, Output, Settings,
-    SizeLimit, ViewUpdate, Write, format::rows, md5_hex,
+    SizeLimit, ViewUpdate, Write,
+    format::{key_order::by_name, rows},
+    md5_hex,
 };
 use base::{ConnectionId, Duration, LogIndex, Now, RequestId, Revision, Row};
 use proptest::prelude::*;
@@ -333,6 +335,15 @@ pub(super) fn stored_history(config: &Config, tables: &Tables) -> Vec<HistoryRow
     found
 }
 
+/// Gives the history rows and contents the keys that they had before protocol 6.
+pub(super) fn order_by_name(tables: &mut Tables) {
+    for ((table, key), value) in std::mem::take(&mut tables.0) {
+        let is_ordered = [rows::HISTORY, rows::CONTENTS].contains(&table);
+        let key = if is_ordered { by_name(&key) } else { key };
+        tables.0.insert((table, key), value);
+    }
+}
+
 fn weight(entry: &Entry) -> usize {
     512 + entry.content.len()
 }
@@ -371,9 +382,9 @@ proptest! {
             clock_ms += 10;
             let command = command(change, clock_ms + jitter);
             let index = at as u64 + 1;
-            let protocol = if at < finalized.index(changes.len()) { 5 } else { 6 };
-            one.use_protocol(protocol);
-            two.use_protocol(protocol);
+            if at == finalized.index(changes.len()) {
+                order_by_name(&mut tables);
+            }
             let applied = one.apply(LogIndex(index), command.clone());
             prop_assert_eq!(&applied, &two.apply(LogIndex(index), command.clone()));
             prop_assert_eq!(&applied.outcome, &model.apply(index, &command));

@@ -148,7 +148,8 @@ fn old_rows_with_inline_contents_keep_working() {
         old.tables.write(vec![rows::entry(&entry, None)]);
         if has_history {
             let row = HistoryRow::new(entry.revision, Operation::Insert, (*entry).clone(), None);
-            old.tables.write(vec![rows::history(crate::format::KeyOrder::ByName, &row, None)]);
+            old.tables.write(vec![rows::history(&row, None)]);
+            super::laws::order_by_name(&mut old.tables);
         }
         assert_eq!(old.restart(), None);
         for request in [describe("one"), describe("two"), remove("app")] {

@@ -291,7 +291,6 @@ fn cluster_refusal(why: &membership::Refusal, names: &membership::Names) -> Prob
         ),
         Refusal::Outdated(nodes) => cluster::finalize_upgrade::outdated(&names.of_all(nodes)),
         Refusal::Absent(nodes) => cluster::finalize_upgrade::absent(&names.of_all(nodes)),
-        Refusal::OtherLabel(nodes) => cluster::finalize_upgrade::other_label(&names.of_all(nodes)),
         Refusal::CannotLead(node) => Problem::conflict(
             "the leader has not changed",
             format!("{} has no vote, or is not alive", names.of(*node)),

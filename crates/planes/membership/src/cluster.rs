@@ -106,7 +106,6 @@ impl Cluster {
             address: settings.advertise.clone(),
             protocols: settings.protocols,
             engine: identity.engine,
-            has_other_label: false,
         };
         let founder = Founder { node: identity.node, address: Some(settings.advertise.clone()) };
         let formation = identity.formation.clone();

@@ -27,10 +27,6 @@ pub struct Introduction {
     /// Consensus engine that the node runs.
     #[serde(skip)]
     pub engine: Engine,
-    /// Whether only one of the two nodes has a cluster label. It is not sent: the dialing node sets
-    /// it from the other's [`crate::LabelClaim`].
-    #[serde(skip)]
-    pub has_other_label: bool,
 }
 
 /// Reason to refuse a link. Both nodes log the text.
@@ -138,7 +134,6 @@ mod tests {
             address: Address::new(&"a".repeat(gossip::ADDRESS_BYTES_MAX)).expect("an address"),
             protocols: Protocols { min: u16::MAX, max: u16::MAX },
             engine: Engine::Zab,
-            has_other_label: false,
         };
         let bytes = introduction.encode();
         assert!(bytes.len() <= INTRODUCTION_BYTES_MAX, "{}", bytes.len());

@@ -28,7 +28,8 @@ impl FromStr for ClusterLabel {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LabelClaim {
     pub label: Option<ClusterLabel>,
-    /// Whether its cluster can no longer return to a release without labels.
+    /// Whether it refuses a peer without a label, or with one if it has none. A node with an empty
+    /// disk does not, and neither do Redis and Valkey.
     pub is_strict: bool,
 }
 

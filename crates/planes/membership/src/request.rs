@@ -66,9 +66,6 @@ pub enum Refusal {
     Outdated(Vec<NodeId>),
     /// These members have not shown which release they run, so the upgrade cannot be finalized.
     Absent(Vec<NodeId>),
-    /// These members have a cluster label and this node has none, or the reverse. Finalizing the
-    /// upgrade would close the links to them.
-    OtherLabel(Vec<NodeId>),
     /// The node has no vote or is not alive.
     CannotLead(NodeId),
     /// The leadership was not transferred in time. The transfer may still complete.

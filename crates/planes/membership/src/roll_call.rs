@@ -7,8 +7,7 @@
 //!   So a removal waits for every remaining voter, and needs the links between them. An operator
 //!   can force it.
 //! * The node may have been stopped for a rollback, and finalizing the upgrade would lock it out.
-//!   So a finalization waits for every member, whichever release it ran before. It would also
-//!   cut the links between nodes with and without a cluster label, so it needs equal labels.
+//!   So a finalization waits for every member, whichever release it ran before.
 
 use crate::{Cluster, Command, Output, PROTOCOLS, Refusal, Reply};
 use base::{ConnectionId, Duration, Instant, NodeId, RequestId};
@@ -104,13 +103,8 @@ impl Cluster {
         }
         let members = self.membership.voters.union(&self.membership.learners).copied();
         let is_present = |node| self.has_sent(node, since) && self.is_introduced(node);
-        let absent: Vec<NodeId> = members.clone().filter(|node| !is_present(*node)).collect();
-        if !absent.is_empty() {
-            return Err(Refusal::Absent(absent));
-        }
-        let differs = |node: &_| self.links.up.get(node).is_some_and(|it| it.peer.has_other_label);
-        let others: Vec<NodeId> = members.filter(differs).collect();
-        if others.is_empty() { Ok(Command::FinalizeV6) } else { Err(Refusal::OtherLabel(others)) }
+        let absent: Vec<NodeId> = members.filter(|node| !is_present(*node)).collect();
+        if absent.is_empty() { Ok(Command::FinalizeV6) } else { Err(Refusal::Absent(absent)) }
     }
 
     fn has_sent(&self, node: NodeId, since: Instant) -> bool {

@@ -134,7 +134,6 @@ mod tests {
                 address,
                 protocols: membership::PROTOCOLS,
                 engine: base::Engine::Raft,
-                has_other_label: false,
             },
             formation: membership::Formation::Fresh,
             members,

@@ -14,7 +14,7 @@
 //!    ◄── hello: the same, its own nonce ─────
 //!    ── proof ──────────────────────────────►   the dialer proves the key first
 //!    ◄────────────────────────────── proof ──
-//!    ◄─ cluster labels ─────────────────────►   unless one side runs 0.2.0
+//!    ◄─ cluster labels ─────────────────────►
 //!    ── introduction ───────────────────────►
 //!    ◄── reply: accepted or refused, cluster secret after a join token, introduction
 //!    ══ frames ═════════════════════════════►

@@ -137,7 +137,6 @@ mod tests {
                 address: from.me.address.clone().expect("an address"),
                 protocols: PROTOCOLS,
                 engine: Engine::Raft,
-                has_other_label: false,
             };
             for to in nodes.iter_mut().filter(|to| to.me != from.me) {
                 actions.extend(to.linked(NOW, &peer.address, &peer));

@@ -39,7 +39,6 @@ fn samples() -> Vec<Vec<u8>> {
         address: address("a:1"),
         protocols: PROTOCOLS,
         engine: Engine::Raft,
-        has_other_label: false,
     };
     let identity = Identity {
         formation: Formation::Formed { cluster: ClusterId(4), founders: founders(&[1, 2]) },

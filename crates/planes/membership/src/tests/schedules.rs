@@ -121,7 +121,6 @@ impl Schedule {
             address: peer.address.clone(),
             protocols: PROTOCOLS,
             engine: base::Engine::Raft,
-            has_other_label: false,
         };
         let (dialed, id) = (peer.address.clone(), peer.id);
         let node = &mut self.nodes[from];
@@ -272,7 +271,6 @@ fn founder_forms_cluster_after_many_lost_ids() {
             address: seeds[1].clone(),
             protocols: PROTOCOLS,
             engine: base::Engine::Raft,
-            has_other_label: false,
         };
         founder.linked(now, &seeds[1], &introduction);
         founder.received(now, NodeId(id), &seeds[1], forming(&[]));

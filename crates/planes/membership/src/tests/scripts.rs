@@ -28,7 +28,6 @@ testkit::scripts! {
         removed_leader_hands_over_first
         removal_right_after_a_crash_is_refused_unless_forced
         request_that_ends_cluster_is_refused
-        finalization_needs_labels_on_all_nodes_or_none
         leadership_transfer_works_from_any_node_or_times_out
         leader_with_bad_disk_hands_over_once
         leaving_leader_hands_over_and_announces_departure

@@ -1,8 +1,8 @@
 //! A few cluster planes without Raft engines, in virtual time, with automatic links.
 
 use crate::{
-    Address, Cluster, Effect, Formation, Identity, Input, Introduction, Message, Output, Protocols,
-    Request, Secret, Settings, State,
+    Address, Cluster, Effect, Formation, Identity, Input, Message, Output, Protocols, Request,
+    Secret, Settings, State,
 };
 use base::{ConnectionId, Duration, HybridTime, Instant, Lane, NodeId, Now, RequestId, Rng};
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,7 +26,6 @@ pub(crate) struct Machine {
     ahead: Duration,
     /// Newest protocol version that the machine reads from its next start on.
     pub(crate) reads: u16,
-    pub(crate) has_label: bool,
     pub(crate) alive: BTreeMap<NodeId, bool>,
 }
 
@@ -90,7 +89,6 @@ impl World {
             started: None,
             ahead: Duration::ZERO,
             reads: crate::PROTOCOLS.max,
-            has_label: false,
             alive: BTreeMap::new(),
         };
         self.machines.insert(name.to_owned(), machine);
@@ -302,8 +300,7 @@ impl World {
         else {
             return;
         };
-        let has_other_label = self.machines[from].has_label != self.machines[&target].has_label;
-        let peer = Introduction { has_other_label, ..aim.introduction().clone() };
+        let peer = aim.introduction().clone();
         let refused = aim
             .view()
             .admits(source.introduction())
@@ -415,8 +412,6 @@ impl Subject for World {
                 let ahead = Duration::from_millis(ms.parse().expect("milliseconds"));
                 self.machines.get_mut(name).expect("a machine").ahead = ahead;
             }
-            ["label", name] => self.machines.get_mut(name).expect("a machine").has_label = true,
-            ["finalize", name] => self.ask(name, Request::FinalizeUpgrade),
             ["kill", name] => self.stop(name),
             ["wipe", name] => {
                 self.last_id += 1;

@@ -54,7 +54,7 @@ impl Links {
         std::iter::once(current).chain(next).collect()
     }
 
-    /// What this node states about its label. It changes when the upgrade is finalized.
+    /// What this node states about its label. It becomes strict once the node has its state.
     #[must_use]
     pub fn label_claim(&self) -> LabelClaim {
         let protocol = self.views.cluster().map_or(0, |view| view.protocol);

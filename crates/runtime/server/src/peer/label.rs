@@ -1,6 +1,6 @@
 //! Exchange of cluster labels. It follows the proofs on every connection, whatever its purpose.
 
-use super::{PeerContext, PeerError, Step, tls};
+use super::{PeerContext, PeerError, Step};
 use membership::LabelClaim;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -14,13 +14,11 @@ pub(super) async fn exchange(
     peers: &PeerContext,
     stream: &mut TlsStream<TcpStream>,
 ) -> Result<LabelClaim, PeerError> {
-    let mut theirs = LabelClaim::default().encode();
-    if tls::has_labels(stream) {
-        let failed = PeerError::at(Step::Introduction);
-        stream.write_all(&peers.host.links.label_claim().encode()).await.map_err(&failed)?;
-        stream.flush().await.map_err(&failed)?;
-        stream.read_exact(&mut theirs).await.map_err(failed)?;
-    }
+    let failed = PeerError::at(Step::Introduction);
+    stream.write_all(&peers.host.links.label_claim().encode()).await.map_err(&failed)?;
+    stream.flush().await.map_err(&failed)?;
+    let mut theirs = [0; LabelClaim::BYTES];
+    stream.read_exact(&mut theirs).await.map_err(failed)?;
     let theirs = LabelClaim::decode(theirs);
     check(peers, theirs)?;
     Ok(theirs)

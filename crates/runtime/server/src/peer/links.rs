@@ -211,8 +211,6 @@ async fn connect(
         let secret = reply.result.map_err(PeerError::Refused)?;
         let peer = Introduction::decode(&reply.introduction)
             .map_err(|error| PeerError::InvalidIntroduction(error.to_string()))?;
-        let has_other_label = claim.label != peers.host.links.label_claim().label;
-        let peer = Introduction { has_other_label, ..peer };
         let secret = match &secret[..] {
             [] => None,
             bytes => Some(Secret::new(bytes).map_err(PeerError::InvalidIntroduction)?),
@@ -321,7 +319,7 @@ async fn receive_statuses(
             Ok(None) => return PeerError::ClosedByPeer,
             Err(error) => return error,
         };
-        // A missing label must show when the upgrade is finalized, and not at some later restart.
+        // A missing label must show once a new node has its state, and not at some later restart.
         if let Err(error) = label::check(peers, claim) {
             return error;
         }

@@ -269,6 +269,28 @@ async fn connection_without_tls_is_refused() {
     }
 }
 
+/// 0.2.0 offers only `trine-peer`, and would take the label for an introduction.
+#[tokio::test]
+async fn alpn_protocol_without_labels_is_refused() {
+    for (protocol, is_refused) in [("trine-peer", true), ("trine-peer/2", false)] {
+        let provider = rustls::crypto::ring::default_provider().into();
+        let mut config = rustls::ClientConfig::builder_with_provider(provider)
+            .with_safe_default_protocol_versions()
+            .expect("supported versions")
+            .with_root_certificates(rustls::RootCertStore::empty())
+            .with_no_client_auth();
+        config.alpn_protocols = vec![protocol.into()];
+        let connector = tokio_rustls::TlsConnector::from(std::sync::Arc::new(config));
+        let name = "peer".try_into().expect("a host name");
+        let (near, far) = duplex(64 * 1024);
+        let acceptor = tls(2);
+        let (_, accepted) = join!(connector.connect(name, near), soon(acceptor.accept(far)));
+        // This client accepts no raw public key, so even a known protocol fails at a later step.
+        let error = format!("{:?}", accepted.err().expect("refused"));
+        assert_eq!(error.contains("NoApplicationProtocol"), is_refused, "{error}");
+    }
+}
+
 #[tokio::test]
 async fn valid_join_token_returns_cluster_secret() {
     let invited = KeyName::Token(TokenId(5));

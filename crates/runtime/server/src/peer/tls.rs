@@ -34,8 +34,6 @@ use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
 /// ALPN protocol of both sides. Clients of other protocols are rejected.
 const PROTOCOL: &[u8] = b"trine-peer/2";
-/// ALPN protocol of 0.2.0, which exchanges no cluster labels.
-const PROTOCOL_WITHOUT_LABELS: &[u8] = b"trine-peer";
 /// Label of the keying material that TLS exports for the proofs.
 const EXPORT_LABEL: &[u8] = b"EXPORTER-trine-peer-proof";
 /// PKCS #8 header of an Ed25519 private key. The 32 bytes of the key follow it.
@@ -184,8 +182,8 @@ impl Configs {
     }
 
     fn new(mut server: ServerConfig, mut client: ClientConfig, is_certified: bool) -> Self {
-        server.alpn_protocols = vec![PROTOCOL.to_vec(), PROTOCOL_WITHOUT_LABELS.to_vec()];
-        client.alpn_protocols = vec![PROTOCOL.to_vec(), PROTOCOL_WITHOUT_LABELS.to_vec()];
+        server.alpn_protocols = vec![PROTOCOL.to_vec()];
+        client.alpn_protocols = vec![PROTOCOL.to_vec()];
         // Session resumption is disabled. Links live long, so it saves little, and its stored
         // secrets could be stolen.
         server.session_storage = Arc::new(NoServerSessionStorage {});
@@ -195,11 +193,6 @@ impl Configs {
         let (acceptor, connector) = (Arc::new(server).into(), Arc::new(client).into());
         Self { acceptor, connector }
     }
-}
-
-/// Whether both sides exchange their cluster labels.
-pub(super) fn has_labels<S>(stream: &TlsStream<S>) -> bool {
-    stream.get_ref().1.alpn_protocol() == Some(PROTOCOL)
 }
 
 fn bind<S>(

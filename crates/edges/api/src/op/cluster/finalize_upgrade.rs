@@ -31,12 +31,3 @@ pub(crate) fn absent(nodes: &[String]) -> Problem {
         "start all members with the new release, or remove lost ones with `trine cluster remove`";
     Problem::conflict(NOT_DONE, why, next)
 }
-
-pub(crate) fn other_label(nodes: &[String]) -> Problem {
-    let why = format!(
-        "only some nodes have a cluster label, so this node would lose its links to {}",
-        nodes.join(", ")
-    );
-    let next = "restart the nodes that have no label with the --cluster-label of the others";
-    Problem::conflict(NOT_DONE, why, next)
-}

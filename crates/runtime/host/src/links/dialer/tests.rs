@@ -23,7 +23,6 @@ fn peer(node: &str, generation: &str, at: &str) -> Introduction {
         address: address(at),
         protocols: membership::PROTOCOLS,
         engine: base::Engine::Raft,
-        has_other_label: false,
     }
 }
 

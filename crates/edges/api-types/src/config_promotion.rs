@@ -61,10 +61,9 @@ pub struct Promotion {
     pub to: String,
     /// The configs to promote.
     pub configs: Vec<SelectedConfig>,
-    /// Whether to take all keys without a choice, except own keys, secrets and removals. Always
-    /// send it: 0.2.0, which selects keys by itself, then rejects the request.
+    /// Whether to take all keys without a choice, except own keys, secrets and removals.
     #[serde(default)]
-    pub all: Option<bool>,
+    pub all: bool,
     /// Choices for single keys. Nothing is selected by default.
     #[serde(default)]
     pub choices: Vec<KeyChoice>,
@@ -118,10 +117,9 @@ pub struct PromotionPlan {
     /// Body for `POST /v1/configs`, which publishes exactly this preview, or nothing if a target
     /// has changed since. Empty if nothing would change, or if a config has an obstacle.
     pub changes: Vec<PlannedChange>,
-    /// Whether keys differ, but none was chosen. `changes` is then empty. A request without `all`
-    /// also gets an obstacle.
+    /// Whether keys differ, but none was chosen. `changes` is then empty.
     pub needs_choice: bool,
-    /// Always true. The `trine` command of 0.2.0 requires this field.
+    /// Always true. The `trine` command of 0.3.0 requires this field.
     pub can_mark: bool,
     /// Names the keys of the source that the target will lack, secrets first, in at most 256
     /// characters. Append it to the note of a change request, whose reviewer sees only `changes`.

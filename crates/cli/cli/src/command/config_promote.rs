@@ -120,7 +120,7 @@ fn promotion(args: &Args) -> Result<Promotion, Failure> {
         from: args.namespaces.from.clone(),
         to: args.namespaces.to.clone(),
         configs: configs.collect(),
-        all: Some(args.all),
+        all: args.all,
         choices,
     })
 }

@@ -16,7 +16,7 @@ use crate::{
     problem::Problem,
 };
 use access::Action;
-use api_types::{Obstacle, ObstacleCode, PromotedConfig, Promotion, PromotionPlan, SelectedConfig};
+use api_types::{PromotedConfig, Promotion, PromotionPlan, SelectedConfig};
 use base::{Consistency, Demand};
 use choices::Choices;
 use config::{CHANGES_MAX, ConfigKey, NOTE_CHARS_MAX, Refusal};
@@ -72,7 +72,7 @@ fn preview(
     views: &dyn Views,
     configs: &[SelectedConfig],
     keys: &[[ConfigKey; 2]],
-    all: Option<bool>,
+    takes_all: bool,
     mut choices: Choices,
 ) -> Result<PromotionPlan, Problem> {
     let mut plan = PromotionPlan {
@@ -82,7 +82,6 @@ fn preview(
         can_mark: true,
         remark: None,
     };
-    let takes_all = all == Some(true);
     let mut budget = Budget::default();
     for (selected, [source_key, key]) in configs.iter().zip(keys) {
         let source = views.config(source_key).ok_or_else(|| no_config(source_key))?;
@@ -110,20 +109,9 @@ fn preview(
     plan.needs_choice = !has_choice && keys().next().is_some();
     if plan.needs_choice {
         plan.changes.clear();
-        if all.is_none() {
-            ask_for_choice(&mut plan.configs);
-        }
     }
     plan.remark = remark(&plan.configs);
     Ok(plan)
-}
-
-/// Without an obstacle, a pipeline with the CLI of 0.2.0 would promote nothing and report success.
-fn ask_for_choice(configs: &mut [PromotedConfig]) {
-    let why = "no key is selected: choose keys with --take, or use a CLI that has --all";
-    for config in configs.iter_mut().filter(|config| !config.keys.is_empty()) {
-        config.obstacle = Some(Obstacle { code: ObstacleCode::NotEditable, why: why.to_owned() });
-    }
 }
 
 /// Names the keys that the target will lack. Secrets come first, because the text may be cut.

@@ -45,15 +45,16 @@ fn preview_without_a_choice_lists_keys_and_cannot_be_published() {
     let mut team = environments("a: 2", "a: 1");
     team.store("dev", "new.yaml", "a: 1");
     let configs = json!([{"data_id": SHOP}, {"data_id": "new.yaml"}]);
-    for all in [None, Some(false)] {
-        let body = json!({"from": "dev", "to": "public", "configs": configs, "all": all});
-        let plan = team.ok("ann", &format!("POST /v1/config-promotion {body}"));
-        for config in plan["configs"].as_array().expect("a list") {
-            assert_eq!(column(&config["keys"], "selected"), json!([false]));
-            assert_eq!(config["obstacle"].is_object(), all.is_none());
-        }
-        team.fails("ann", &format!("POST /v1/configs?request=why {}", plan["changes"]), "invalid");
+    let body = json!({"from": "dev", "to": "public", "configs": configs});
+    let plan = team.ok("ann", &format!("POST /v1/config-promotion {body}"));
+    assert_eq!(plan["needs_choice"], true);
+    // The `trine` command of 0.3.0 cannot read a plan without this field.
+    assert_eq!(plan["can_mark"], true);
+    for config in plan["configs"].as_array().expect("a list") {
+        assert_eq!(column(&config["keys"], "selected"), json!([false]));
+        assert_eq!(config["obstacle"], Value::Null);
     }
+    team.fails("ann", &format!("POST /v1/configs?request=why {}", plan["changes"]), "invalid");
 }
 
 #[test]

@@ -4,6 +4,7 @@
 //! so they can change freely. This module converts them to and from frozen *layouts*. The layout
 //! of a write ends with a list of tagged fields, which a new field joins.
 
+mod appended;
 mod decode;
 mod encode;
 mod history;

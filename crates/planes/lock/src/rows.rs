@@ -26,7 +26,18 @@ fn waiter_key(key: &str, ticket: LogIndex) -> Vec<u8> {
 }
 
 pub(crate) fn lease(key: &Arc<str>, lease: &Lease) -> Row {
-    let value = match lease.holds {
+    // No `..`, so that a field that serde skips cannot be forgotten here.
+    let Lease {
+        owner: _,
+        token: _,
+        renewed: _,
+        ttl_ms: _,
+        requester: _,
+        granted_ms: _,
+        renewed_ms: _,
+        holds,
+    } = lease;
+    let value = match holds {
         0 => encoded(VERSION, &(key, lease)),
         holds => encoded(VERSION_HOLDS, &(key, lease, holds)),
     };

@@ -84,12 +84,14 @@ impl Identity {
 
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        let mut bytes = match self.engine {
+        // No `..`, so that a field that serde skips cannot be forgotten here.
+        let Self { node: _, formation: _, secret: _, peers: _, engine, protocols } = self;
+        let mut bytes = match engine {
             Engine::Raft => postcard::to_extend(self, vec![VERSION_RAFT]),
             engine => postcard::to_extend(&(engine, self), vec![VERSION]),
         };
-        if !self.protocols.is_empty() {
-            bytes = bytes.and_then(|bytes| postcard::to_extend(&self.protocols, bytes));
+        if !protocols.is_empty() {
+            bytes = bytes.and_then(|bytes| postcard::to_extend(protocols, bytes));
         }
         bytes.expect("an identity is plain data and memory does not refuse it")
     }

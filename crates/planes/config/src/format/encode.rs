@@ -3,12 +3,13 @@
 //! The patterns name every field, so a new field does not compile until it is encoded.
 
 use super::{
+    appended::{self, Appended},
     layout::{self, Field, HistoryLayout, Layout, LoggedCommand, ReviewLayout, RolloutLayout},
     patches_of,
 };
 use crate::{
-    Action, Author, Command, HistoryCommand, OwnKeys, OwnKeysPatch, Review, RolloutCommand,
-    RolloutStart, StampedChange, StampedContent, Write,
+    Action, Author, Command, DetailsPatch, HistoryCommand, OwnKeys, OwnKeysPatch, Review,
+    RolloutCommand, RolloutStart, StampedChange, StampedContent, Write,
 };
 use base::Revision;
 use std::sync::Arc;
@@ -38,8 +39,21 @@ impl From<Command> for LoggedCommand {
     }
 }
 
-fn own_keys(OwnKeysPatch { keys, expected }: &OwnKeysPatch) -> layout::OwnKeysPatch {
+fn own_keys_layout(OwnKeysPatch { keys, expected }: &OwnKeysPatch) -> layout::OwnKeysPatch {
     layout::OwnKeysPatch { keys: keys.to_vec(), expected: expected.as_ref().map(OwnKeys::to_vec) }
+}
+
+fn appended_details(patches: &[&mut DetailsPatch]) -> Vec<Field> {
+    let mut sets = Vec::new();
+    for patch in patches {
+        let Appended { own_keys } = appended::of_patch(patch);
+        sets.push(own_keys.map(own_keys_layout));
+    }
+    let mut fields = Vec::new();
+    if sets.iter().any(Option::is_some) {
+        fields.push(Field::OwnKeys(sets));
+    }
+    fields
 }
 
 fn reverted(revisions: Vec<Revision>) -> Field {
@@ -52,11 +66,7 @@ fn reverted(revisions: Vec<Revision>) -> Field {
 fn with_fields(write: Write, at_ms: u64) -> LoggedCommand {
     let Write { mut action, author, note, review, reverts } = write;
     let mut fields = Vec::from_iter(reverts.map(reverted));
-    let patches = patches_of(&mut action);
-    if patches.iter().any(|patch| patch.own_keys.is_some()) {
-        let sets = patches.iter().map(|patch| patch.own_keys.as_ref().map(own_keys));
-        fields.push(Field::OwnKeys(sets.collect()));
-    }
+    fields.extend(appended_details(&patches_of(&mut action)));
     if !note.is_empty() {
         fields.push(Field::Note(note));
     }

@@ -1,7 +1,10 @@
 //! The value of a history row. It gets the oldest version that can hold it.
 
-use super::rows::{
-    ContentRow, Stored, VERSION_WITH_CONTENT_ROW, decoded, decoded_fields, encoded, encoded_as,
+use super::{
+    appended::{self, Appended},
+    rows::{
+        ContentRow, Stored, VERSION_WITH_CONTENT_ROW, decoded, decoded_fields, encoded, encoded_as,
+    },
 };
 use crate::{Entry, GrayRule, HistoryRow, Operation, Reviewed};
 use base::Revision;
@@ -35,8 +38,9 @@ pub(super) fn encode(row: HistoryRow, content: Option<ContentRow>) -> Vec<u8> {
         Reviewed::Approved { request, approver } => Field::Approved { request, approver },
         Reviewed::Bypassed { reason } => Field::Bypassed { reason },
     }));
-    if !entry.details.own_keys.is_empty() {
-        fields.push(Field::OwnKeys(entry.details.own_keys.to_vec()));
+    let Appended { own_keys } = appended::of_entry(&entry);
+    if !own_keys.is_empty() {
+        fields.push(Field::OwnKeys(own_keys.to_vec()));
     }
     fields.extend(batch_size.map(Field::BatchSize));
     let head: Head = (revision, operation, entry, gray);

@@ -1,10 +1,13 @@
 //! Encoding of change requests as rows of the state tables.
 
-use super::rows::{
-    REQUEST_VERSIONS, REQUESTS, VERSION_WITH_OWN_KEYS, decoded, decoded_fields, deferred, encoded,
-    encoded_as, unreadable,
+use super::{
+    appended::{self, Appended},
+    rows::{
+        REQUEST_VERSIONS, REQUESTS, VERSION_WITH_OWN_KEYS, decoded, decoded_fields, deferred,
+        encoded, encoded_as, unreadable,
+    },
 };
-use crate::{ChangeRequest, Versions};
+use crate::{ChangeRequest, StampedContent, Versions};
 use base::{Deferred, Row};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -26,9 +29,7 @@ impl RequestRow {
     pub(crate) fn encode(&self) -> Row {
         let own_keys: Vec<_> = match self {
             Self::Request(_) => Vec::new(),
-            Self::Versions { versions, .. } => {
-                versions.iter().flatten().map(|it| it.details.own_keys.to_vec()).collect()
-            }
+            Self::Versions { versions, .. } => versions.iter().flatten().map(own_keys_of).collect(),
         };
         let value = if own_keys.iter().all(Vec::is_empty) {
             encoded(self)
@@ -78,8 +79,19 @@ impl RequestRow {
     }
 }
 
+fn own_keys_of(version: &StampedContent) -> Vec<Arc<str>> {
+    let Appended { own_keys } = appended::of_content(version);
+    own_keys.to_vec()
+}
+
 pub(crate) fn request(request: &Arc<ChangeRequest>) -> Deferred<Row> {
     deferred(&RequestRow::Request(Arc::clone(request)), RequestRow::encode)
+}
+
+/// The rows of the versions before and after a change request.
+pub(crate) fn both_versions(request: &ChangeRequest) -> [Deferred<Row>; 2] {
+    let [before, after] = appended::of_request(request);
+    [versions(request.id, Side::Before, before), versions(request.id, Side::After, after)]
 }
 
 pub(crate) fn versions(id: u64, side: Side, versions: &Versions) -> Deferred<Row> {

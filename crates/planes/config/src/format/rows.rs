@@ -5,7 +5,13 @@
 //! *inline* instead: it is part of each row. So are contents of any size in the rows of older data
 //! directories and backups.
 
-use super::{KeyOrder, history, key_order::by_name, request_rows::RequestRow};
+use super::{
+    KeyOrder,
+    appended::{self, Appended},
+    history,
+    key_order::by_name,
+    request_rows::RequestRow,
+};
 use crate::{
     ConfigKey, Entry, Gray, GrayName, HistoryRow, Retention, Rollout, deleted_names::Page,
     restore::CurrentVersion,
@@ -191,6 +197,8 @@ pub(crate) fn gray_key(key: &ConfigKey, name: &GrayName) -> Vec<u8> {
 
 pub(crate) fn gray(gray: &Gray, content: Option<ContentRow>) -> Deferred<Row> {
     deferred(gray, move |gray| {
+        // Only formal versions have own keys.
+        let Appended { own_keys: _ } = appended::of_entry(&gray.entry);
         let key = gray_key(&gray.entry.key, &gray.rule.name());
         let value = match content {
             Some(content) => {
@@ -271,7 +279,8 @@ pub(crate) fn read_deleted_names(key: &[u8], value: &[u8]) -> Result<Page, Strin
 }
 
 fn encoded_entry(entry: &Entry, content: Option<ContentRow>) -> Vec<u8> {
-    let own_keys = entry.details.own_keys.to_vec();
+    let Appended { own_keys } = appended::of_entry(entry);
+    let own_keys = own_keys.to_vec();
     match content {
         Some(content) if own_keys.is_empty() => encoded_with(&without_content(entry), content),
         None if own_keys.is_empty() => encoded(entry),

@@ -88,11 +88,8 @@ impl RequestStore {
         request: &Arc<ChangeRequest>,
     ) -> Result<Vec<Deferred<Row>>, ReviewRefusal> {
         self.check_room(request)?;
-        let mut rows = vec![
-            self.update(request),
-            rows::versions(request.id, Side::Before, &request.before),
-            rows::versions(request.id, Side::After, &request.after),
-        ];
+        let mut rows = vec![self.update(request)];
+        rows.extend(rows::both_versions(request));
         self.evict(&mut rows);
         Ok(rows)
     }

@@ -45,8 +45,11 @@ pub(crate) fn row(change: &StateChange) -> Row {
             Row { table: INSTANCES, key: address_key(service, address), value: None }
         }
         StateChange::PutOverride(service, address, instance_override) => {
+            // No `..`, so that a field that serde skips cannot be forgotten here.
+            let InstanceOverride { enabled: _, weight: _, metadata: _, revision: _, is_lasting } =
+                instance_override;
             let mut value = encoded(&(service, address, instance_override));
-            if instance_override.is_lasting {
+            if *is_lasting {
                 value[0] = LASTING;
             }
             Row { table: OVERRIDES, key: address_key(service, address), value: Some(value) }

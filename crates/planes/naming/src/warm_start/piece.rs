@@ -61,9 +61,11 @@ impl StoredSilences {
     }
 
     fn write(&self, annex: &mut Encoder) {
+        // No `..`, so that a field that serde skips cannot be forgotten here.
+        let Self { at_ms: _, silences: _, deletions: _, mass_loss_left_ms } = self;
         annex.put(self);
         if self.magic() == MAGIC_ANNEX_2 {
-            annex.put(&self.mass_loss_left_ms);
+            annex.put(mass_loss_left_ms);
         }
     }
 

@@ -14,6 +14,8 @@ from nodes import NEW, OLD, Node, host_of
 
 OLD_PROTOCOL = 6
 UNFINALIZED_BACKUP = Path(__file__).resolve().parent / "backups/0.3.0-unfinalized.backup"
+CACHE_WRITES = Path(__file__).resolve().parents[2] / "crates/cache/store/tests/writes.txt"
+LIBRARY = "#!lua name=library\nredis.register_function('one', function() return 1 end)"
 COMMANDS = [
     "config put app.yaml --content a --note why",
     "config put app.yaml --content b --bypass why",
@@ -123,6 +125,28 @@ def a_recovery_allows_a_rollback():
         roll_back(survivor)
 
 
+def the_old_release_replays_every_cache_write(node):
+    """The store's own test compares only the names of the logged commands. This one also covers their options."""
+    lines = [line for line in CACHE_WRITES.read_text().splitlines() if line and not line.startswith("#")]
+    setup = [line.removeprefix("given: ") for line in lines if line.startswith("given: ")]
+    cases = [line for line in lines if not line.startswith("given: ")]
+    node.restart_with(NEW)
+    with Data([node]).cache() as cache:
+        for case in cases:
+            for line in ("flushall", *setup, case):
+                run_in_cache(cache, line)
+        cache.set("last", "replayed")
+        assert cache.info("persistence")["aof_rewrites"] == 0, "a rewrite has replaced the logged commands"
+    node.restart_with(OLD)
+    with Data([node]).cache() as cache:
+        assert cache.get("last") == b"replayed"
+
+
+def run_in_cache(cache, line):
+    placeholders = {"PAYLOAD": lambda: cache.dump("string"), "LIBRARIES": cache.function_dump, "LIBRARY": lambda: LIBRARY}
+    cache.execute_command(*(placeholders[word]() if word in placeholders else word for word in line.split()))
+
+
 def files_of(node):
     return {path: path.read_bytes() for path in (node.directory / "data").rglob("*") if path.is_file()}
 
@@ -165,6 +189,7 @@ def use_a_webhook(node):
 for check in (
     both_releases_read_the_files_of_the_other,
     a_restore_allows_a_rollback,
+    the_old_release_replays_every_cache_write,
 ):
     print(check.__name__.replace("_", " "))
     with old_node() as node:

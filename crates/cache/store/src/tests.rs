@@ -11,6 +11,7 @@ mod logins;
 mod pipelines;
 mod replication;
 mod rights;
+mod rollback;
 mod scaling;
 mod script_limits;
 mod web_pages;

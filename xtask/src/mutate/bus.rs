@@ -49,7 +49,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "new-voter-inherits-nothing",
         edits: &[Edit {
             file: "crates/protocols/slots/src/bus/election.rs",
-            text: "self.open_votes.inherit(&self.members, now);",
+            text: "self.open_votes.inherit(&self.members, &confirmed, now);",
             replacement: "",
         }],
         test: Test::Bus("late_messages", "new_voter_respects_votes_of_its_predecessor"),

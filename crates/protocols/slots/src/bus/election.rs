@@ -36,7 +36,11 @@ pub struct Election {
     retries: u32,
     /// Epoch of the election, once this store has requested votes.
     epoch: Option<u64>,
+    /// Time of the latest request for votes.
+    requested: Instant,
     votes: BTreeSet<StoreId>,
+    /// The voters of `votes` that were not paused for a failover of their own.
+    unpaused: BTreeSet<StoreId>,
     /// Number of votes needed to win, at the time of the request.
     quorum: usize,
 }
@@ -106,17 +110,27 @@ impl Bus {
             let me = self.members.me_mut();
             me.config_epoch = me.config_epoch.max(epoch);
             let is_manual = self.manual_failover.can_start();
+            let confirmed = self.take_confirmed_voters();
             self.replace_primary(if is_manual {
                 OwnerCause::ManualFailover
             } else {
                 OwnerCause::Failover
             });
-            self.open_votes.inherit(&self.members, now);
+            self.open_votes.inherit(&self.members, &confirmed, now);
         } else if self.election.retry.take_if(|retry| *retry <= now).is_some() {
             self.election.retries += 1;
             self.election.votes.clear();
+            self.election.unpaused.clear();
             self.request_votes();
         }
+    }
+
+    /// The voters that no replica can have replaced. A store votes only while a majority confirms
+    /// it, and that majority elects no successor for at least another fifth of the node timeout.
+    fn take_confirmed_voters(&mut self) -> BTreeSet<StoreId> {
+        let age = self.now.instant.since(self.election.requested);
+        let voters = core::mem::take(&mut self.election.unpaused);
+        if age < self.settings.node_timeout / 5 { voters } else { BTreeSet::new() }
     }
 
     /// Schedules a retry of this store's election if a candidate of another shard requests votes in
@@ -201,6 +215,7 @@ impl Bus {
     fn request_votes(&mut self) -> u64 {
         self.current_epoch += 1;
         self.election.epoch = Some(self.current_epoch);
+        self.election.requested = self.now.instant;
         self.election.quorum = self.strict_quorum();
         self.log(format!("election started epoch={}", self.current_epoch));
         let mut flags = MessageFlags::default();
@@ -217,6 +232,9 @@ impl Bus {
         let current = self.election.epoch.is_some_and(|epoch| header.current_epoch >= epoch);
         if current && self.members[voter].is_voter() {
             self.election.votes.insert(voter);
+            if !header.message_flags.all(MessageFlags::PAUSED) {
+                self.election.unpaused.insert(voter);
+            }
             self.changes.election = true;
         }
     }

@@ -122,11 +122,9 @@ impl Bus {
     pub(super) fn needs_lease_ping(&self, id: StoreId) -> bool {
         let member = &self.members[id];
         let voters = self.members.me().is_voter() && member.is_voter();
-        // All voters reopen at once, so their first answers are unconfirmed.
-        let is_reopening = self.is_reopened && self.awaits_lease;
-        // A voter that has refused may close its open vote at any moment.
+        // A voter that has granted nothing may close its open vote, or be confirmed, at any moment.
         let last_ping = member.link.and_then(|link| self.links[&link].last_ping);
-        let is_urgent = is_reopening || member.confirming_ping < last_ping;
+        let is_urgent = member.lease_ping < last_ping;
         let interval = if is_urgent { Duration::ZERO } else { self.settings.node_timeout / 5 };
         voters && self.is_ping_due(member, interval)
     }

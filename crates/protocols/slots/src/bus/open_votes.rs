@@ -4,13 +4,14 @@
 //! must not extend the write lease of any other store that claims the candidate's slots.
 //!
 //! A store that wins an election does not know the votes of its predecessor. It therefore inherits
-//! an open vote for every replica of the other voters. One round trip usually closes them all.
+//! an open vote for every replica of the other voters. One round trip usually closes them all. The
+//! voters that have just elected it are exempt, so it always has a majority to work with.
 
 use super::members::Members;
 use crate::message::{Header, MessageFlags};
 use crate::nodes_file::SavedVote;
 use crate::{SlotSet, StoreId};
-use alloc::vec::Vec;
+use alloc::{collections::BTreeSet, vec::Vec};
 use base::Instant;
 
 #[derive(Clone, Debug, Default)]
@@ -57,11 +58,13 @@ impl OpenVotes {
         self.0.push(OpenVote { saved, slots, deadline, lease_deadline });
     }
 
-    /// Adds the votes that the predecessor of this store may have granted. They expire at once,
-    /// because a candidate that knows this store as a voter no longer counts them.
-    pub fn inherit(&mut self, members: &Members, now: Instant) {
+    /// Adds the votes that the predecessor of this store may have granted against voters that are
+    /// not `confirmed`. They expire at once, because a candidate that knows this store as a voter
+    /// no longer counts them.
+    pub fn inherit(&mut self, members: &Members, confirmed: &BTreeSet<StoreId>, now: Instant) {
         let me = members.me();
-        for primary in members.voters().filter(|voter| voter.id != me.id) {
+        let others = members.voters().filter(|voter| voter.id != me.id);
+        for primary in others.filter(|voter| !confirmed.contains(&voter.id)) {
             for candidate in members.replicas(primary.id).map(|replica| replica.id) {
                 if self.deadline(candidate).is_none() {
                     let saved =
@@ -87,10 +90,9 @@ impl OpenVotes {
         self.0.iter().find(|vote| vote.saved.candidate == candidate).map(|vote| vote.deadline)
     }
 
-    /// Candidates for the slots of `primary` whose elections have ended, with an unknown result.
-    pub fn overdue(&self, primary: StoreId, now: Instant) -> Vec<StoreId> {
-        let votes = self.0.iter().filter(|it| it.saved.primary == primary && it.deadline < now);
-        votes.map(|vote| vote.saved.candidate).collect()
+    /// The votes whose elections have ended, with an unknown result.
+    pub fn overdue(&self, now: Instant) -> Vec<SavedVote> {
+        self.0.iter().filter(|vote| vote.deadline < now).map(|vote| vote.saved).collect()
     }
 
     /// Removes the votes of decided elections: none of the contested slots still belongs to the old

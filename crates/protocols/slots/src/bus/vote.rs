@@ -70,12 +70,15 @@ impl Bus {
         }
     }
 
-    /// Names the candidates that keep this primary from getting a lease. If one never returns, only
-    /// an operator can end the wait.
+    /// Names the candidates because of which this store confirms no lease. If one never returns,
+    /// only an operator can end the wait.
     pub(super) fn warn_of_overdue_candidates(&mut self) {
-        for candidate in self.open_votes.overdue(self.id(), self.now.instant) {
+        if !self.members.me().is_voter() {
+            return;
+        }
+        for SavedVote { primary, candidate, .. } in self.open_votes.overdue(self.now.instant) {
             self.warn(format!(
-                "writes refused until a replica reports the result of its failover candidate={candidate}"
+                "lease withheld until a replica reports whether it was promoted primary={primary} candidate={candidate}"
             ));
         }
     }

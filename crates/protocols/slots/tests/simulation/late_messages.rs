@@ -65,7 +65,7 @@ fn primary_waits_for_lost_candidate_until_it_is_forgotten() {
     world.kill(3, true);
     world.pass(LONG_NODE_TIMEOUT * 4);
     assert!(!world.can_write(0));
-    let warning = format!("result of its failover candidate={candidate}");
+    let warning = format!("was promoted primary={} candidate={candidate}", world.id(0));
     assert!(world.hosts[0].log.iter().any(|line| line.ends_with(&warning)));
     for host in [0, 1, 2, 4, 5] {
         world.run(host, Command::Forget(candidate)).unwrap();
@@ -172,6 +172,32 @@ fn new_voter_respects_votes_of_its_predecessor() {
     world.pass(LONG_NODE_TIMEOUT * 4);
     assert!(!world.can_write(0) && world.can_write(3));
     world.heal_and_settle();
+}
+
+/// Host 1 needs host 2 for its lease, and its dead replica can never say that it has not won.
+#[test]
+fn dead_replica_does_not_block_the_only_other_primary() {
+    let mut world = World::with_node_timeout(1, 4, LONG_NODE_TIMEOUT);
+    world.form_cluster(2);
+    world.kill(3, true);
+    world.pass(LONG_NODE_TIMEOUT * 2);
+    world.plan_failover(2);
+    world.await_promotion(2);
+    world.pass_until(seconds(1), |world| world.can_write(1) && world.can_write(2));
+}
+
+/// One machine dies with a primary and the replica of another shard. Before that primary is
+/// replaced, the third shard has a planned failover.
+#[test]
+fn dead_replica_does_not_block_a_bare_majority() {
+    let mut world = cluster();
+    world.kill(2, true);
+    world.kill(4, true);
+    world.pass(seconds(13));
+    world.plan_failover(3);
+    world.await_promotion(3);
+    world.pass_until(seconds(1), |world| world.can_write(1) && world.can_write(3));
+    world.pass_until(seconds(60), |world| world.can_write(5));
 }
 
 /// A restarted primary counts its offset from 0 until a replica connects. The old offset of its

@@ -357,13 +357,19 @@ impl FaultPeriods {
             let since = instant_before(leaderless.from, CONVERGE_TIME);
             self.unwritable.values().flatten().any(|full| full.overlaps(since, leaderless.from))
         };
-        self.leaderless
-            .get(&machine)
-            .into_iter()
-            .flatten()
-            .filter(after_full_disk)
-            .copied()
-            .collect()
+        let leaderless = self.leaderless.get(&machine).into_iter().flatten();
+        leaderless.filter(after_full_disk).map(|span| self.until_first_commit(*span)).collect()
+    }
+
+    /// Extends an election that ends while a majority of the disks is stalled. The new leader
+    /// confirms no read before it has committed an entry.
+    fn until_first_commit(&self, election: Span) -> Span {
+        let Some(end) = election.to else { return election };
+        let stalled = self.unwritable.values().filter(|spans| !none_during(spans, end, end));
+        if stalled.count() * 2 <= self.outages.len().max(2) {
+            return election;
+        }
+        Span { to: Some(end.after(CATCH_UP_TIME)), ..election }
     }
 
     /// Whether, at the time `until`, some machine still knew about a change and could send it to

@@ -88,6 +88,29 @@ mod tests {
     }
 
     #[test]
+    fn restart_of_another_machine_keeps_only_an_http_instance() {
+        let shown = |end, down, second| {
+            let rest = vec![
+                (at(0), Event::Up { machine: 1 }),
+                (at(0), Event::Ready { machine: 0 }),
+                (at(0), Event::Ready { machine: 1 }),
+                client_event(10, ClientEvent::Ended(instance(), end)),
+                (at(down), Event::Down { machine: 1, data_kept: true }),
+                (at(down + 1), Event::Up { machine: 1 }),
+                (at(down + 2), Event::Ready { machine: 1 }),
+                listed(second, &["a:1"]),
+            ];
+            let mut history = [registered(1), rest].concat();
+            history.sort_by_key(|(at, _)| *at);
+            found(&[history])
+        };
+        assert_eq!(shown(InstanceEnd::NoBeats, 37, 50), 0);
+        assert_eq!(shown(InstanceEnd::NoBeats, 37, 60), 1, "too long");
+        assert_eq!(shown(InstanceEnd::NoBeats, 45, 50), 1, "it had timed out before");
+        assert_eq!(shown(InstanceEnd::Silent, 37, 50), 1, "its own machine has kept running");
+    }
+
+    #[test]
     fn fallback_is_excused_only_if_needed_after_a_mass_loss() {
         let ends = |end, others: usize| {
             let lost = (1..=others).map(|it| Event::ConnectionLost { client: 10 + it, machine: 0 });

@@ -466,6 +466,9 @@ impl InstanceHistory {
             return true;
         }
         let removal = (ended.at, ended.at.after(bound));
+        if how == InstanceEnd::NoBeats && self.may_be_orphan_of_restart(removal, observed) {
+            return true;
+        }
         let pause_end = self.faults.end_of_pause_that_outlived_all(removal);
         if pause_end.is_some_and(|end| observed.from < end.after(ORPHAN_TIME)) {
             return true;
@@ -477,6 +480,19 @@ impl InstanceHistory {
         };
         may_be_orphan(Some(machine))
             || (!self.faults.any_node_remembers(removal, observed.from) && may_be_orphan(None))
+    }
+
+    /// Whether a machine has restarted while an HTTP instance was timing out. Any machine may have
+    /// been responsible for it, and the others then list it as an orphan (R8).
+    fn may_be_orphan_of_restart(
+        &self,
+        (from, to): (Instant, Instant),
+        list: &ObservedList,
+    ) -> bool {
+        let outages = self.outages.values().flatten();
+        let mut restarts = outages.filter(|outage| (from..=to).contains(&outage.from));
+        restarts
+            .any(|outage| outage.ready.is_some_and(|ready| list.from < ready.after(ORPHAN_TIME)))
     }
 
     /// Time until which an ended instance may reappear in lists, because a machine restarted with a

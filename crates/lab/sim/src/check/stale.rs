@@ -159,6 +159,9 @@ mod tests {
         let both = |s| [vec![full.clone()], leaderless(s)].concat();
         assert_eq!(found_after("a", both(30)), 0);
         assert_eq!(found_after("a", both(27)), 1, "before the read");
+        let second = vec![(at(25), Event::DiskFull { machine: 2, full: true })];
+        assert_eq!(found_after("a", [second.clone(), both(27)].concat()), 0, "no first commit");
+        assert_eq!(found_after("a", [second, both(25)].concat()), 1, "time for a first commit");
         assert_eq!(found_after("a", leaderless(30)), 1, "no full disk");
         assert_eq!(found_after("a", vec![full.clone()]), 1, "no handover");
     }

@@ -52,8 +52,8 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "entry-notifies-withheld-listener",
         edits: &[Edit {
             file: "crates/planes/config/src/listeners.rs",
-            text: "is_keeping || self.is_withheld(*listener)",
-            replacement: "is_keeping",
+            text: "if listened.withheld_since.is_some() {",
+            replacement: "if false {",
         }],
         test: LATE_DRILL,
         finding: PREMATURE_NOTIFICATION,

@@ -329,12 +329,11 @@ impl Config {
                 differing.push(key);
             }
         }
-        self.listeners.listen(listener, current, audience, self.settings.listeners_max)?;
+        let limit = self.settings.listeners_max;
+        let withheld_since = (!is_confirmed).then_some(self.now);
+        self.listeners.listen(listener, current, audience, limit, withheld_since)?;
         for key in kept {
             self.listeners.keep(listener, key);
-        }
-        if !is_confirmed {
-            self.listeners.withhold(listener, self.now);
         }
         Ok(Reply::Listening(differing))
     }

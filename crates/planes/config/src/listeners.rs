@@ -35,6 +35,9 @@ pub(crate) struct ListenedKey {
     pub md5: Arc<str>,
     /// Properties of the client, from the latest `Listen` for this key.
     pub audience: Arc<Audience>,
+    /// Time of that `Listen`, as long as the client may have newer content than this node. It is
+    /// not notified meanwhile.
+    withheld_since: Option<Instant>,
 }
 
 /// Invariant: `by_key` is the inverse of `by_listener`, and neither contains empty sets.
@@ -44,11 +47,8 @@ pub(crate) struct Listeners {
     by_key: BTreeMap<Arc<ConfigKey>, BTreeSet<Listener>>,
     /// The part of `by_key` that keeps the content of unknown configs, and is not notified.
     keeping: BTreeMap<Arc<ConfigKey>, BTreeSet<Listener>>,
-    /// The listeners that may have newer contents than this node, each with the time at which it
-    /// last named its contents. They are not notified.
-    withheld: BTreeMap<Listener, Instant>,
-    /// The same, oldest first.
-    withheld_by_time: BTreeSet<(Instant, Listener)>,
+    /// The keys with a `withheld_since`, oldest first.
+    withheld: BTreeSet<(Instant, Listener, Arc<ConfigKey>)>,
     /// Number of (listener, config key) pairs.
     len: usize,
     /// Number of such pairs that were requested or removed since the start.
@@ -65,6 +65,7 @@ impl Listeners {
         keys: BTreeMap<ConfigKey, (Arc<str>, Arc<str>)>,
         audience: Audience,
         limit: usize,
+        withheld_since: Option<Instant>,
     ) -> Result<(), Refusal> {
         self.work_done += keys.len() as u64;
         let connection = listener.0;
@@ -84,12 +85,17 @@ impl Listeners {
             // If both md5s are equal, they share one allocation. This saves memory, because most
             // clients hold the current md5.
             let held_md5 = if held_md5 == md5 { Arc::clone(&md5) } else { held_md5 };
-            let held = ListenedKey { held_md5, md5, audience: Arc::clone(&audience) };
+            let held =
+                ListenedKey { held_md5, md5, audience: Arc::clone(&audience), withheld_since };
             let known = self.by_key.get_key_value(&key).map(|(key, _)| key.clone());
             let key = known.unwrap_or_else(|| Arc::new(key));
             self.stop_keeping(listener, &key);
             self.by_key.entry(key.clone()).or_default().insert(listener);
-            self.by_listener.entry(listener).or_default().insert(key, held);
+            let former = self.by_listener.entry(listener).or_default().insert(key.clone(), held);
+            if let Some(since) = former.and_then(|former| former.withheld_since) {
+                self.withheld.remove(&(since, listener, key.clone()));
+            }
+            self.withheld.extend(withheld_since.map(|since| (since, listener, key)));
         }
         Ok(())
     }
@@ -119,29 +125,10 @@ impl Listeners {
         }
     }
 
-    /// Exempts a listener from all notifications, until `stop_withholding`.
-    pub fn withhold(&mut self, listener: Listener, now: Instant) {
-        self.stop_withholding(listener);
-        if self.by_listener.contains_key(&listener) {
-            self.withheld.insert(listener, now);
-            self.withheld_by_time.insert((now, listener));
-        }
-    }
-
-    pub fn stop_withholding(&mut self, listener: Listener) {
-        if let Some(since) = self.withheld.remove(&listener) {
-            self.withheld_by_time.remove(&(since, listener));
-        }
-    }
-
-    /// The listener that is withheld longest, if it came no later than this time.
-    pub fn withheld_until(&self, at: Instant) -> Option<Listener> {
-        let oldest = self.withheld_by_time.first().filter(|(since, _)| *since <= at);
-        oldest.map(|(_, listener)| *listener)
-    }
-
-    fn is_withheld(&self, listener: Listener) -> bool {
-        self.withheld.contains_key(&listener)
+    /// The key that is withheld longest, if its listener named it no later than this time.
+    pub fn withheld_until(&self, at: Instant) -> Option<(Listener, Arc<ConfigKey>)> {
+        let oldest = self.withheld.first().filter(|(since, ..)| *since <= at);
+        oldest.map(|(_, listener, key)| (*listener, Arc::clone(key)))
     }
 
     /// Sets the md5 of the content that a listener holds, if it still listens to the key.
@@ -155,18 +142,20 @@ impl Listeners {
     /// Removes some keys of a listener, or all keys if `keys` is empty.
     pub fn unlisten(&mut self, listener: Listener, keys: &[ConfigKey]) {
         let Some(own) = self.by_listener.get_mut(&listener) else { return };
-        let ended: Vec<Arc<ConfigKey>> = if keys.is_empty() {
-            std::mem::take(own).into_keys().collect()
+        let ended: Vec<(Arc<ConfigKey>, ListenedKey)> = if keys.is_empty() {
+            std::mem::take(own).into_iter().collect()
         } else {
-            keys.iter().filter_map(|key| own.remove_entry(key)).map(|(key, _)| key).collect()
+            keys.iter().filter_map(|key| own.remove_entry(key)).collect()
         };
         if own.is_empty() {
             self.by_listener.remove(&listener);
-            self.stop_withholding(listener);
         }
         self.len -= ended.len();
         self.work_done += ended.len() as u64;
-        for key in ended {
+        for (key, listened) in ended {
+            if let Some(since) = listened.withheld_since {
+                self.withheld.remove(&(since, listener, key.clone()));
+            }
             self.stop_keeping(listener, &key);
             let listeners = self.by_key.get_mut(&key).expect("the inverse of by_listener");
             listeners.remove(&listener);
@@ -202,12 +191,14 @@ impl Listeners {
         let mut changed = Vec::new();
         let keeping = self.keeping.get(key);
         for listener in self.by_key.get(key).into_iter().flatten() {
-            let is_keeping = keeping.is_some_and(|keeping| keeping.contains(listener));
-            if is_keeping || self.is_withheld(*listener) {
+            if keeping.is_some_and(|keeping| keeping.contains(listener)) {
                 continue;
             }
             let listened = self.by_listener.get_mut(listener).and_then(|own| own.get_mut(key));
             let listened = listened.expect("the inverse of by_key");
+            if listened.withheld_since.is_some() {
+                continue;
+            }
             let md5 = seen_by(&listened.audience);
             if listened.md5 != md5 {
                 listened.md5 = md5;
@@ -218,24 +209,24 @@ impl Listeners {
         BTreeSet::from_iter(changed)
     }
 
-    /// Updates the md5 that a listener should have, after it was withheld. Returns whether it needs
-    /// a notification. Meanwhile, it may have fetched any version that the node has passed through.
-    pub fn update_md5(&mut self, listener: Listener, key: &ConfigKey, md5: Arc<str>) -> bool {
+    /// Ends the wait of a withheld key, which should have this md5. Returns whether the listener
+    /// needs a notification. It may have fetched any version that the node has passed through.
+    pub fn stop_withholding(
+        &mut self,
+        listener: Listener,
+        key: &Arc<ConfigKey>,
+        md5: Arc<str>,
+    ) -> bool {
+        let listened = self.by_listener.get_mut(&listener).and_then(|own| own.get_mut(key));
+        let listened = listened.expect("a withheld key is listened to");
+        let since = listened.withheld_since.take().expect("the key is withheld");
+        self.withheld.remove(&(since, listener, Arc::clone(key)));
         if self.keeping.get(key).is_some_and(|keeping| keeping.contains(&listener)) {
             return false;
         }
-        let listened = self.by_listener.get_mut(&listener).and_then(|own| own.get_mut(key));
-        let listened = listened.expect("one of its keys");
         let differs = listened.md5 != md5 || listened.held_md5 != md5;
         listened.md5 = md5;
         differs
-    }
-
-    pub fn keys_of(
-        &self,
-        listener: Listener,
-    ) -> impl Iterator<Item = (&Arc<ConfigKey>, &ListenedKey)> {
-        self.by_listener.get(&listener).into_iter().flatten()
     }
 
     pub fn get(&self, listener: Listener, key: &ConfigKey) -> Option<&ListenedKey> {
@@ -298,7 +289,7 @@ mod tests {
         let keys = (0..count).map(|id| (key(id), Default::default())).collect();
         let connection =
             ConnectionId { node: NodeId(1), boot: HybridTime::default(), counter: number };
-        listeners.listen((connection, 0), keys, Audience::default(), LISTENERS_MAX)
+        listeners.listen((connection, 0), keys, Audience::default(), LISTENERS_MAX, None)
     }
 
     #[test]

@@ -20,29 +20,21 @@ impl Config {
         self.listeners.withheld_until(at).is_some()
     }
 
-    /// The next withheld listener that cannot have newer contents than this node.
-    pub(crate) fn next_confirmed(&self) -> Option<Listener> {
+    /// The next withheld key whose listener cannot have newer contents than this node.
+    pub(crate) fn next_confirmed(&self) -> Option<(Listener, Arc<ConfigKey>)> {
         self.listeners.withheld_until(self.confirmed?)
     }
 
     /// Ends the wait of the next confirmed listeners. `Input::Wake` continues with the others.
     pub(crate) fn notify_confirmed(&mut self) {
         let mut outdated: BTreeMap<Arc<ConfigKey>, BTreeSet<Listener>> = BTreeMap::new();
-        let mut checked = 0;
-        while checked < CHECKS_PER_WAKE
-            && let Some(listener) = self.next_confirmed()
-        {
-            self.listeners.stop_withholding(listener);
-            let visible: Vec<_> = self
-                .listeners
-                .keys_of(listener)
-                .map(|(key, listened)| (key.clone(), self.visible_md5(key, &listened.audience)))
-                .collect();
-            checked += visible.len();
-            for (key, md5) in visible {
-                if self.listeners.update_md5(listener, &key, md5) {
-                    outdated.entry(key).or_default().insert(listener);
-                }
+        for _ in 0..CHECKS_PER_WAKE {
+            let Some((listener, key)) = self.next_confirmed() else { break };
+            let listened =
+                self.listeners.get(listener, &key).expect("a withheld key is listened to");
+            let md5 = self.visible_md5(&key, &listened.audience);
+            if self.listeners.stop_withholding(listener, &key, md5) {
+                outdated.entry(key).or_default().insert(listener);
             }
         }
         for (key, listeners) in outdated {

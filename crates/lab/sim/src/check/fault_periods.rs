@@ -310,7 +310,9 @@ impl FaultPeriods {
         let mut silences: Vec<Span> = spans.chain(self.interruptions(|_, _| true)).collect();
         let outages: Vec<Span> = self.outages.values().flatten().copied().collect();
         let faults = [&silences[..], &outages].concat();
-        silences.extend(outages.into_iter().filter(|outage| {
+        // Before its first start, a machine has no instances that a silence could hide.
+        let ends = outages.into_iter().filter(|outage| outage.from > Instant::START);
+        silences.extend(ends.filter(|outage| {
             let since = instant_before(outage.from, CONVERGE_TIME);
             let recent =
                 faults.iter().filter(|span| span.overlaps(since, outage.to.unwrap_or(outage.from)));

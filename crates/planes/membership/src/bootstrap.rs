@@ -219,17 +219,12 @@ impl Bootstrap {
         address: &Address,
         forming: Forming,
     ) -> Vec<Action> {
-        if self.is_over() {
-            // Replies to a sender that has no cluster yet, because it needs this node's bootstrap
-            // state to make progress.
-            return if forming.formation.cluster().is_none() {
-                vec![Action::Send(from)]
-            } else {
-                Vec::new()
-            };
-        }
+        // Replies to a sender that has no cluster yet, because it needs this node's bootstrap state
+        // to make progress.
+        let needs_reply = self.is_over() && forming.formation.cluster().is_none();
+        let mut actions = if needs_reply { vec![Action::Send(from)] } else { Vec::new() };
         if !self.has_room_for(now, from) {
-            return Vec::new();
+            return actions;
         }
         let other = self.others.entry(from).or_insert_with(|| Other {
             address: address.clone(),
@@ -246,9 +241,16 @@ impl Bootstrap {
         if !older {
             other.announcement = Some((now, forming));
         }
-        let mut actions = Vec::new();
         self.advance(now, &mut actions);
         actions
+    }
+
+    /// Nodes that have just been looking for a cluster, while this node has one. The reply to them
+    /// needs a link, and they may be neither seeds nor members.
+    pub(crate) fn newcomers(&self, now: Instant) -> impl Iterator<Item = (NodeId, &Address)> {
+        let recent = move |other: &Other| self.is_over() && other.recent(now).is_some();
+        let others = self.others.iter().filter(move |(_, other)| recent(other));
+        others.map(|(node, other)| (*node, &other.address))
     }
 
     /// Continues after the state from `Action::Persist` has reached the disk.

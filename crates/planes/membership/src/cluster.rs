@@ -61,7 +61,7 @@ pub struct Cluster {
     halts: Option<String>,
     restored: bool,
     pub(crate) started: bool,
-    bootstrap: Bootstrap,
+    pub(crate) bootstrap: Bootstrap,
     pub(crate) gossip: Option<Gossip>,
     pub(crate) links: Links,
     pub(crate) strangers: Strangers,
@@ -282,6 +282,8 @@ impl Cluster {
         self.expire_strangers();
         if self.reconcile_at <= self.now.instant {
             self.reconcile_at = self.now.instant.after(RECONCILE_INTERVAL);
+            // A newcomer that has stopped is no longer dialed.
+            self.links_are_old = true;
             self.request_join();
             self.reconcile_members();
             self.reconcile_cache();
@@ -358,6 +360,7 @@ impl Cluster {
             }
             Body::Forming(forming) => {
                 let actions = self.bootstrap.received(self.now.instant, from, &address, forming);
+                self.links_are_old = true;
                 self.run(actions);
             }
             Body::Join { applied } => self.join_requested(from, applied),

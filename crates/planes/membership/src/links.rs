@@ -111,8 +111,8 @@ impl Cluster {
             && members.all(|node| *node == self.me.node || self.links.up.contains_key(node))
     }
 
-    /// Addresses to connect to: all members that have not left. A linked member keeps the address
-    /// that was dialed.
+    /// Addresses to connect to: all members that have not left, and newcomers. A linked node keeps
+    /// the address that was dialed.
     ///
     /// Addresses whose node is unknown are included until all members are linked. Afterwards such
     /// an address can only belong to a removed node, or to a new node that connects by itself. A
@@ -124,11 +124,11 @@ impl Cluster {
         let removed = |node: &NodeId| self.is_removed(*node);
         let members = self.gossip.iter().flat_map(gossip::Gossip::members);
         let members = members.filter(|member| member.state != gossip::State::Left);
-        for member in members.filter(|member| !removed(&member.node())) {
-            match self.links.up.get(&member.node()) {
-                Some(linked) => wanted.insert(linked.dialed.clone()),
-                None => wanted.insert(member.record.address().clone()),
-            };
+        let members = members.map(|member| (member.node(), member.record.address()));
+        let nodes = members.chain(self.bootstrap.newcomers(self.now.instant));
+        for (node, address) in nodes.filter(|(node, _)| !removed(node)) {
+            let linked = self.links.up.get(&node);
+            wanted.insert(linked.map_or(address, |linked| &linked.dialed).clone());
         }
         for address in self.settings.seeds.iter().chain(&self.identity.peers) {
             match self.links.matched.get(address) {

@@ -12,6 +12,7 @@ testkit::scripts! {
         absent_founder_forms_cluster_after_restart
         founders_restart_bootstrap_after_disk_loss
         fourth_node_joins_when_three_expected
+        node_that_links_before_the_bootstrap_joins
         two_nodes_join_running_cluster_at_once
         node_linked_to_two_clusters_joins_first
         nodes_of_separate_clusters_notice_each_other

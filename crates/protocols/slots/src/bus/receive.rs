@@ -90,10 +90,10 @@ impl Bus {
             if !self.precedes_promotion(sender, header) {
                 self.update_role(sender, header);
                 self.compare_slots(sender, header);
-                // The primary of this store may have followed a claimer that this store has
-                // refused.
+                // The primary of this store may have followed a claimer whose claim this store has
+                // already applied or refused.
                 let next = header.primary.and_then(|next| self.members.get(next));
-                if next.is_some_and(|next| next.refused_claim.is_some()) {
+                if next.is_some_and(|next| next.is_voter() || next.refused_claim.is_some()) {
                     self.leave_sub_replica();
                 }
             }

@@ -9,8 +9,8 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "lease-despite-own-vote",
         edits: &[Edit {
             file: "crates/protocols/slots/src/bus/lease.rs",
-            text: "if self.may_be_replaced(self.members.me()) {",
-            replacement: "if false {",
+            text: "me.is_voter() && !self.may_be_replaced(me);",
+            replacement: "me.is_voter();",
         }],
         test: RANDOM_FAULTS,
         finding: "one lease:",
@@ -39,7 +39,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "replaced-voter-votes",
         edits: &[Edit {
             file: "crates/protocols/slots/src/bus/vote.rs",
-            text: "if !self.is_confirmed() {",
+            text: "if !is_confirmed {",
             replacement: "if false {",
         }],
         test: Test::Bus("late_messages", "replaced_voter_elects_nobody"),
@@ -53,6 +53,46 @@ pub const MUTATIONS: &[Mutation] = &[
             replacement: "",
         }],
         test: Test::Bus("late_messages", "new_voter_respects_votes_of_its_predecessor"),
+        finding: "one lease:",
+    },
+    Mutation {
+        name: "old-vote-counts",
+        edits: &[Edit {
+            file: "crates/protocols/slots/src/bus/election.rs",
+            text: "self.confirmed_voters().len() >= quorum",
+            replacement: "votes.len() >= quorum",
+        }],
+        test: Test::Bus("late_messages", "vote_of_replaced_voter_does_not_add_to_a_late_one"),
+        finding: "one lease:",
+    },
+    Mutation {
+        name: "new-voter-ignores-leases",
+        edits: &[Edit {
+            file: "crates/protocols/slots/src/bus/election.rs",
+            text: "self.knows_leases_since = self.now.instant;",
+            replacement: "",
+        }],
+        test: Test::Bus("late_messages", "new_voter_respects_leases_of_its_predecessor"),
+        finding: "one lease:",
+    },
+    Mutation {
+        name: "handover-without-primary",
+        edits: &[Edit {
+            file: "crates/protocols/slots/src/bus/election.rs",
+            text: "self.manual_failover.is_forced() ||",
+            replacement: "true ||",
+        }],
+        test: Test::Bus("late_messages", "planned_failover_needs_the_vote_of_its_primary"),
+        finding: "one lease:",
+    },
+    Mutation {
+        name: "contested-voter-confirms",
+        edits: &[Edit {
+            file: "crates/protocols/slots/src/bus/lease.rs",
+            text: "voter.contested.is_some_and(is_recent);",
+            replacement: "voter.contested.is_some_and(is_recent) && false;",
+        }],
+        test: Test::Bus("late_messages", "replaced_voters_do_not_confirm_each_other"),
         finding: "one lease:",
     },
 ];

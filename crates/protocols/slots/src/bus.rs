@@ -68,6 +68,9 @@ pub struct Bus {
     /// Time of the present call.
     now: Now,
     started: Instant,
+    /// Time of the start or the latest promotion. Before it, an earlier process or the predecessor
+    /// of this store may have extended leases.
+    knows_leases_since: Instant,
     members: Members,
     links: BTreeMap<LinkId, Link>,
     next_link: u64,
@@ -146,6 +149,7 @@ impl Bus {
             settings,
             now,
             started: now.instant,
+            knows_leases_since: now.instant,
             members,
             links: BTreeMap::new(),
             next_link: 0,

@@ -52,7 +52,7 @@
 //!   writes are lost later.
 //! * **Open votes.** A voter that does not know the result of an election extends no lease for its
 //!   slots, and the voter's successor inherits that. A store votes only while a majority confirms
-//!   it.
+//!   it, and its vote counts only for that long. A planned failover needs the primary's vote.
 //! * **Order of elections.** If several primaries fail, their replicas request votes one after
 //!   another. In Redis, simultaneous candidates split the votes.
 //! * **Introductions.** All members learn of a new store at once, and the new store receives the

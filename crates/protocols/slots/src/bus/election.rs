@@ -1,10 +1,14 @@
 //! Elections: a replica replaces its failed primary if a majority of the voters agrees.
+//!
+//! A voter may itself be replaced after it has voted, and its successor does not know the vote. So
+//! a vote counts only while that cannot have happened. A planned failover needs no such limit,
+//! because it needs the vote of the old primary, which then has no lease whatever the others do.
 
 use super::member::Member;
 use super::{Bus, Output, OwnerCause};
 use crate::message::{Body, Header, Message, MessageFlags};
 use crate::{NodeFlags, StoreId};
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use base::{Duration, Instant};
 use journal::FailoverObstacle;
@@ -20,6 +24,9 @@ const DELAY_PER_SHARD: Duration = Duration::from_millis(50);
 /// Minimum time that a candidate still waits for votes after it has seen a competing request. It
 /// doubles with each attempt, so that a slow network cannot prevent every election.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
+/// Time after which a planned failover requests votes again. With longer round trips, the pause
+/// alone would use up its time.
+const MANUAL_RETRY_DELAY: Duration = Duration::from_secs(2);
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 /// Interval at which Redis primaries ping their replicas over the replication connection.
 const REPLICATION_PING_INTERVAL: Duration = Duration::from_secs(10);
@@ -38,9 +45,9 @@ pub struct Election {
     epoch: Option<u64>,
     /// Time of the latest request for votes.
     requested: Instant,
-    votes: BTreeSet<StoreId>,
-    /// The voters of `votes` that were not paused for a failover of their own.
-    unpaused: BTreeSet<StoreId>,
+    /// The stores that have voted. Each has the latest time since the request at which a majority
+    /// confirmed it, and it was not paused for a failover of its own.
+    votes: BTreeMap<StoreId, Option<Instant>>,
     /// Number of votes needed to win, at the time of the request.
     quorum: usize,
 }
@@ -104,33 +111,76 @@ impl Bus {
         }
         let epoch = self.election.epoch.unwrap_or_else(|| self.request_votes());
         // A replaced voter's vote no longer keeps its successor from extending the lease.
-        self.election.votes.retain(|id| self.members.get(*id).is_some_and(Member::is_voter));
-        if self.election.votes.len() >= self.election.quorum.max(self.members.quorum()) {
+        self.election.votes.retain(|id, _| self.members.get(*id).is_some_and(Member::is_voter));
+        if self.has_won(primary) {
             self.log(format!("election won epoch={epoch} primary={primary}"));
             let me = self.members.me_mut();
             me.config_epoch = me.config_epoch.max(epoch);
             let is_manual = self.manual_failover.can_start();
-            let confirmed = self.take_confirmed_voters();
+            let confirmed = self.confirmed_voters();
             self.replace_primary(if is_manual {
                 OwnerCause::ManualFailover
             } else {
                 OwnerCause::Failover
             });
             self.open_votes.inherit(&self.members, &confirmed, now);
-        } else if self.election.retry.take_if(|retry| *retry <= now).is_some() {
+        } else if self.is_retry_due() {
+            self.election.retry = None;
             self.election.retries += 1;
             self.election.votes.clear();
-            self.election.unpaused.clear();
             self.request_votes();
         }
     }
 
-    /// The voters that no replica can have replaced. A store votes only while a majority confirms
-    /// it, and that majority elects no successor for at least another fifth of the node timeout.
-    fn take_confirmed_voters(&mut self) -> BTreeSet<StoreId> {
-        let age = self.now.instant.since(self.election.requested);
-        let voters = core::mem::take(&mut self.election.unpaused);
-        if age < self.settings.node_timeout / 5 { voters } else { BTreeSet::new() }
+    fn has_won(&self, primary: StoreId) -> bool {
+        let votes = &self.election.votes;
+        let quorum = self.election.quorum.max(self.members.quorum());
+        if self.manual_failover.can_start() {
+            votes.len() >= quorum
+                && (self.manual_failover.is_forced() || votes.contains_key(&primary))
+        } else {
+            self.confirmed_voters().len() >= quorum
+        }
+    }
+
+    /// Whether the vote was split, or voters that have refused may now agree. A new voter, for
+    /// example, refuses for a node timeout.
+    fn is_retry_due(&self) -> bool {
+        let Election { retry, requested, .. } = self.election;
+        let is_manual = self.manual_failover.can_start();
+        let latest = requested.after(if is_manual {
+            MANUAL_RETRY_DELAY
+        } else {
+            self.settings.node_timeout
+        });
+        retry.map_or(latest, |retry| retry.min(latest)) <= self.now.instant
+    }
+
+    /// The stores that have voted, and that no replica can have replaced. A majority that confirms
+    /// a store elects no successor for at least another fifth of the node timeout.
+    fn confirmed_voters(&self) -> BTreeSet<StoreId> {
+        let is_recent = |time| self.now.instant.since(time) < self.settings.node_timeout / 5;
+        let votes = self.election.votes.iter();
+        votes.filter(|(_, time)| time.is_some_and(is_recent)).map(|(id, _)| *id).collect()
+    }
+
+    /// Whether this candidate has enough votes, and only lacks recent answers of their voters.
+    pub(super) fn needs_vote_renewal(&self, voter: StoreId) -> bool {
+        self.election.votes.contains_key(&voter)
+            && self.candidacy().is_some_and(|candidacy| candidacy.votes >= candidacy.quorum)
+            && self.is_ping_due(&self.members[voter], Duration::ZERO)
+    }
+
+    /// Renews a vote if the answer to the ping that was sent at time `ping` shows that the voter is
+    /// still confirmed.
+    pub(super) fn renew_vote(&mut self, voter: StoreId, ping: Instant, answer: &Header) {
+        if answer.is_of_confirmed_primary()
+            && ping >= self.election.requested
+            && let Some(time) = self.election.votes.get_mut(&voter)
+        {
+            *time = Some(ping);
+            self.changes.election = true;
+        }
     }
 
     /// Schedules a retry of this store's election if a candidate of another shard requests votes in
@@ -231,10 +281,9 @@ impl Bus {
     pub(super) fn receive_vote(&mut self, voter: StoreId, header: &Header) {
         let current = self.election.epoch.is_some_and(|epoch| header.current_epoch >= epoch);
         if current && self.members[voter].is_voter() {
-            self.election.votes.insert(voter);
-            if !header.message_flags.all(MessageFlags::PAUSED) {
-                self.election.unpaused.insert(voter);
-            }
+            // A store votes only while a majority confirms it.
+            let time = header.is_of_confirmed_primary().then_some(self.election.requested);
+            self.election.votes.insert(voter, time);
             self.changes.election = true;
         }
     }
@@ -245,6 +294,7 @@ impl Bus {
         let (me, Some(primary)) = (me.id, me.primary) else { return };
         let slots = self.members[primary].slots.clone();
         self.members.promote(me);
+        self.knows_leases_since = self.now.instant;
         self.give_slots(&slots, me, cause);
         self.reset_manual_failover();
         self.begin_lease_wait();

@@ -11,12 +11,17 @@
 //! own successor. It is not enough to leave the primary out of the count, because another voter of
 //! that election may have been replaced since.
 //!
+//! Only voters that are *confirmed*, by a majority of their own, extend a lease. Unconfirmed voters
+//! do confirm each other, or a cluster could never start. Replaced voters must not keep each other
+//! confirmed that way. Every majority contains a witness of the first replacement among its members,
+//! so each answer lists the stores that its sender *contests*, and these count only if confirmed.
+//!
 //! All voters must implement the lease. It does not protect against `CLUSTER FAILOVER FORCE` and
 //! `TAKEOVER`.
 
 use super::member::Member;
 use super::{Bus, Instant, LinkId, Output};
-use crate::message::{Body, Header, MessageFlags};
+use crate::message::{Body, Gossip, GossipEntry, Header, MessageFlags};
 use crate::{NodeFlags, StoreId};
 use alloc::vec::Vec;
 use base::Duration;
@@ -29,7 +34,8 @@ impl Bus {
     /// Time until which this store may acknowledge writes for its slots, or `None` if it must not.
     #[must_use]
     pub fn write_lease(&self) -> Option<Instant> {
-        let is_owner = self.members.me().is_voter();
+        let me = self.members.me();
+        let is_owner = me.is_voter() && !self.may_be_replaced(me);
         let end = self.lease_end(|voter| voter.lease_ping).filter(|_| is_owner)?;
         Some(self.manual_failover.limit_lease(end))
     }
@@ -37,9 +43,6 @@ impl Bus {
     /// End of the lease that a majority of the voters has granted. For each voter, `ping` returns
     /// the send time of the latest ping whose answer counts.
     fn lease_end(&self, ping: impl Fn(&Member) -> Option<Instant>) -> Option<Instant> {
-        if self.may_be_replaced(self.members.me()) {
-            return None;
-        }
         let others = self.members.voters().filter(|voter| voter.id != self.id());
         let others = others.filter(|voter| !self.may_be_replaced(voter));
         let mut pings: Vec<Instant> = others.filter_map(ping).collect();
@@ -133,16 +136,41 @@ impl Bus {
     /// receiver.
     pub(super) fn answer(&mut self, link: LinkId, sender: Option<StoreId>, header: &Header) {
         let mut flags = MessageFlags::default();
-        let replaced = sender.is_some_and(|sender| !self.confirms_owner(sender, header));
+        // A store that may have handed over is the only witness of that, and confirms nobody.
+        let replaced = self.may_be_replaced(self.members.me())
+            || sender.is_some_and(|sender| !self.confirms_owner(sender, header));
         flags.add_if(replaced, MessageFlags::REPLACED);
         flags.add_if(!self.is_confirmed(), MessageFlags::UNCONFIRMED);
-        let gossip = self.gossip();
+        let mut gossip = self.gossip();
+        if self.members.me().is_voter() && sender.is_some_and(|id| self.members[id].is_voter()) {
+            self.add_contested(&mut gossip);
+        }
         self.send(Some(link), Body::Pong(gossip), flags);
     }
 
-    /// Whether a majority has recently confirmed that this store still owns its slots.
+    /// Adds the stores that may still take themselves for voters, although they may be replaced.
+    fn add_contested(&self, gossip: &mut Gossip) {
+        let hidden = NodeFlags::MYSELF | NodeFlags::HANDSHAKE | NodeFlags::NO_ADDRESS;
+        let primaries = self.members.iter().filter(|it| it.is_primary() && !it.flags.any(hidden));
+        for member in primaries.filter(|it| it.slots.is_empty() || self.may_be_replaced(it)) {
+            gossip.entries.retain(|entry| entry.id != member.id);
+            gossip.entries.push(GossipEntry { is_contested: true, ..self.gossip_entry(member.id) });
+        }
+    }
+
+    /// Whether this store is sure that it still owns its slots.
     pub(super) fn is_confirmed(&self) -> bool {
-        self.lease_end(|voter| voter.confirming_ping).is_some_and(|end| self.now.instant < end)
+        !self.may_be_replaced(self.members.me()) && self.has_confirmations()
+    }
+
+    /// Whether a majority has recently confirmed that this store still owns its slots.
+    pub(super) fn has_confirmations(&self) -> bool {
+        let is_recent = |time| self.now.instant.since(time) < self.settings.node_timeout;
+        let end = self.lease_end(|voter| {
+            let is_contested = voter.contested.is_some_and(is_recent);
+            if is_contested { voter.lease_ping } else { voter.confirming_ping }
+        });
+        end.is_some_and(|end| self.now.instant < end)
     }
 
     /// Whether the sender owns the slots that it claims, as far as this store knows.

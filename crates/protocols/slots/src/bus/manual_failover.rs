@@ -53,6 +53,11 @@ impl ManualFailover {
         self.is_active() && self.ready
     }
 
+    /// Whether a failover that can start does so without the primary.
+    pub fn is_forced(&self) -> bool {
+        self.request.is_none()
+    }
+
     /// Shortens a lease of the primary to the end of the attempt. The store ends its pause by
     /// itself, even if the bus is suspended or waits for the disk.
     pub fn limit_lease(&self, lease_end: Instant) -> Instant {

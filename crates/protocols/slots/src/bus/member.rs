@@ -58,6 +58,8 @@ pub struct Member {
     /// As `confirming_ping`, but the answer also lacks the flag `UNCONFIRMED`: a majority confirms
     /// that the member still owns its own slots. Only these answers extend the write lease.
     pub lease_ping: Option<Instant>,
+    /// Time at which a voter last reported that this member may have been replaced.
+    pub contested: Option<Instant>,
 }
 
 impl Member {
@@ -91,6 +93,7 @@ impl Member {
             failure_reports: BTreeMap::new(),
             confirming_ping: None,
             lease_ping: None,
+            contested: None,
         }
     }
 

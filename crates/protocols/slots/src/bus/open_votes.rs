@@ -8,7 +8,7 @@
 //! voters that have just elected it are exempt, so it always has a majority to work with.
 
 use super::members::Members;
-use crate::message::{Header, MessageFlags};
+use crate::message::Header;
 use crate::nodes_file::SavedVote;
 use crate::{SlotSet, StoreId};
 use alloc::{collections::BTreeSet, vec::Vec};
@@ -34,13 +34,9 @@ impl OpenVote {
         if answer.primary.is_some() {
             return answer.sender == self.saved.candidate && ping > self.deadline;
         }
-        let flags = answer.message_flags;
-        // The replica of a paused primary can win without regard to the lease.
-        let is_confirmed =
-            !flags.all(MessageFlags::UNCONFIRMED) && !flags.all(MessageFlags::PAUSED);
         let is_rival =
             answer.sender != self.saved.candidate && !answer.slots.is_disjoint(&self.slots);
-        is_rival && is_confirmed && ping >= self.lease_deadline
+        is_rival && answer.is_of_confirmed_primary() && ping >= self.lease_deadline
     }
 }
 
@@ -59,8 +55,8 @@ impl OpenVotes {
     }
 
     /// Adds the votes that the predecessor of this store may have granted against voters that are
-    /// not `confirmed`. They expire at once, because a candidate that knows this store as a voter
-    /// no longer counts them.
+    /// not `confirmed`. They expire at once, because no candidate can win with the vote of a
+    /// replaced store.
     pub fn inherit(&mut self, members: &Members, confirmed: &BTreeSet<StoreId>, now: Instant) {
         let me = members.me();
         let others = members.voters().filter(|voter| voter.id != me.id);

@@ -117,6 +117,7 @@ impl Bus {
             self.extend_lease(member, ping, header);
             self.receive_paused_offset(id, ping, header);
             self.close_lost_votes(ping, header);
+            self.renew_vote(member, ping, header);
         }
         let member = &mut self.members[member];
         member.pong_received = Some(self.now.instant);

@@ -114,6 +114,7 @@ impl Bus {
         } else if link_age.is_some() && !pending && age(member.pong_received) > timeout / 2
             || self.needs_lease_ping(id)
             || self.needs_result_of(id)
+            || self.needs_vote_renewal(id)
             || self.needs_meet(id)
             || self.awaits_failover_by(id)
         {

@@ -37,18 +37,19 @@ impl Bus {
         if self.last_vote_epoch == self.current_epoch {
             return Err("already voted in this epoch");
         }
-        // The candidate may not know that this store has a successor, which extends leases.
-        if !self.is_confirmed() {
+        // The candidate may not know that this store has a successor, which extends leases. A
+        // replica of this store needs this vote again if an earlier election was split.
+        let is_confirmed =
+            if primary.id == self.id() { self.has_confirmations() } else { self.is_confirmed() };
+        if !is_confirmed {
             return Err("this store may have been replaced");
         }
         if !header.message_flags.all(MessageFlags::FORCE_ACK) {
             if !primary.has_failed() {
                 return Err("its primary has not failed");
             }
-            // The primary may still hold a write lease from this store's recent answers to its
-            // pings. A restarted store does not remember when it last answered, so it waits for a
-            // node timeout after its start.
-            if recent(primary.data_received, timeout) || recent(Some(self.started), timeout) {
+            // The primary may still hold a write lease from recent answers to its pings.
+            if recent(primary.data_received.max(Some(self.knows_leases_since)), timeout) {
                 return Err("its primary may have a write lease");
             }
         }

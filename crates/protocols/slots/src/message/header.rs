@@ -80,6 +80,15 @@ pub struct Shape {
 }
 
 impl Header {
+    /// Whether this answer or vote comes from a primary that no replica can replace soon. The
+    /// replica of a paused primary can win without regard to the lease.
+    pub(crate) fn is_of_confirmed_primary(&self) -> bool {
+        let flags = self.message_flags;
+        self.primary.is_none()
+            && !flags.all(MessageFlags::UNCONFIRMED)
+            && !flags.all(MessageFlags::PAUSED)
+    }
+
     pub(super) fn decode(reader: &mut Reader<'_>) -> Result<(Self, Shape), MessageError> {
         reader.take(8)?;
         let version = reader.u16()?;

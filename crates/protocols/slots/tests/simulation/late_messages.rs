@@ -115,7 +115,8 @@ fn votes_of_failed_attempt_stop_writes_only_briefly() {
     assert!(world.can_write(0));
 }
 
-/// The store's pause ends by itself. Its bus is suspended, so it cannot end the lease in time.
+/// The store's pause ends by itself. Its bus is suspended, so it cannot end the lease in time. A
+/// replica that runs Redis would win without the primary's vote.
 #[test]
 fn lease_of_suspended_primary_ends_with_its_pause() {
     let mut world = cluster();
@@ -125,8 +126,8 @@ fn lease_of_suspended_primary_ends_with_its_pause() {
     world.plan_failover(3);
     world.await_candidacy(3);
     world.hosts[0].stopped_until = Some(world.now.after(seconds(14)));
-    world.pass(seconds(14));
-    assert!(world.can_write(3));
+    world.pass(Duration::from_millis(10_500));
+    assert!(!world.can_write(0));
     world.heal_and_settle();
 }
 
@@ -139,7 +140,8 @@ fn restarted_primary_remembers_its_pause() {
     world.await_candidacy(3);
     world.kill(0, true);
     world.start(0);
-    world.await_promotion(3);
+    world.pass_unless(seconds(5), |world| world.can_write(0));
+    assert!(!world.can_write(0));
     world.heal_and_settle();
 }
 
@@ -256,4 +258,143 @@ fn request_of_new_replica_extends_the_pause() {
     let pause = format!("writes paused for manual failover replica={}", world.id(4));
     assert!(world.hosts[0].log.contains(&pause));
     world.pass(seconds(10));
+}
+
+/// Host 0 votes for host 4, and is then replaced by host 3, which extends the lease of host 1.
+/// Host 4 must not win when its request at last reaches host 2.
+#[test]
+fn vote_of_replaced_voter_does_not_add_to_a_late_one() {
+    let mut world = cluster();
+    world.cuts.cut(1, [0, 2, 3, 4, 5]);
+    world.pass_until(seconds(60), |world| {
+        world.hosts[4].log.iter().any(|line| line.contains("election scheduled"))
+    });
+    world.pass(Duration::from_millis(400));
+    world.delays.insert((4, 2), seconds(16));
+    world.await_candidacy(4);
+    world.delays.clear();
+    world.pass_until(seconds(1), |world| world.bus(4).candidacy().is_some_and(|it| it.votes == 1));
+    world.cuts.split(6, |host| host == 1 || host == 2);
+    world.cuts.mend(0, 2);
+    world.cuts.mend(2, 0);
+    world.pass_until(seconds(1), |world| world.can_write(1));
+    world.cuts.split(6, |host| host == 1);
+    world.pass(seconds(9));
+    world.cuts.split(6, |host| [0, 1, 3].contains(&host));
+    world.pass(seconds(1));
+    world.plan_failover(3);
+    world.await_promotion(3);
+    world.pass(LONG_NODE_TIMEOUT * 2);
+    assert!(world.can_write(1) && world.hosts[4].following.is_some());
+    world.heal_and_settle();
+}
+
+/// Only host 1 hears host 0, and gives it a lease. Its successor must not vote for host 3 before
+/// that lease has ended.
+#[test]
+fn new_voter_respects_leases_of_its_predecessor() {
+    let mut world = cluster();
+    world.cuts.cut(0, 2..6);
+    world.pass(LONG_NODE_TIMEOUT * 2);
+    world.cuts.cut(0, [1]);
+    world.plan_failover(4);
+    world.pass_until(LONG_NODE_TIMEOUT * 2, |world| world.can_write(3));
+    world.heal_and_settle();
+}
+
+/// Hosts 3 and 4 each collect the votes of the two other shards, and neither primary receives the
+/// request of its own replica. Host 3 would give host 1 a lease beside host 4.
+#[test]
+fn planned_failover_needs_the_vote_of_its_primary() {
+    let mut world = cluster();
+    world.plan_failover(3);
+    world.await_candidacy(3);
+    world.cuts.cut(3, [0, 4]);
+    world.delays.extend([((1, 3), seconds(1)), ((2, 3), seconds(1))]);
+    world.pass(Duration::from_millis(100));
+    world.delays.clear();
+    world.plan_failover(4);
+    world.await_candidacy(4);
+    world.cuts.cut(1, [0, 2, 4, 5]);
+    world.pass(LONG_NODE_TIMEOUT * 2);
+    assert!(world.hosts[3].following.is_some());
+    world.heal_and_settle();
+}
+
+/// Host 1 has handed over to host 4, and never learns the result. It must not confirm host 0, which
+/// would otherwise vote for host 5 long after host 3 has replaced it.
+#[test]
+fn primary_that_voted_for_its_successor_confirms_nobody() {
+    let mut world = cluster();
+    world.cuts.hold(4, 0);
+    world.plan_failover(4);
+    world.await_promotion(4);
+    world.cuts.split(6, |host| host < 2);
+    world.cuts.cut(5, [3]);
+    world.await_promotion(3);
+    world.pass(LONG_NODE_TIMEOUT);
+    world.cuts.cut(2, [4, 5]);
+    world.cuts.mend(0, 5);
+    world.cuts.mend(5, 0);
+    world.pass(LONG_NODE_TIMEOUT * 10);
+    assert!(world.can_write(2) && world.hosts[5].following.is_some());
+    world.heal_and_settle();
+}
+
+/// The votes take longer than they are valid, as with slow disks. The answers to pings renew them.
+#[test]
+fn slow_votes_count_once_their_voters_are_confirmed() {
+    let mut world = cluster();
+    world.kill(0, true);
+    world.await_candidacy(3);
+    let epoch = world.bus(3).candidacy().unwrap().epoch;
+    for voter in [1, 2] {
+        world.hosts[voter].stopped_until = Some(world.now.after(seconds(4)));
+    }
+    world.pass_until(seconds(5), |world| world.can_write(3));
+    assert_eq!(world.bus(3).info().my_epoch, epoch);
+}
+
+/// The candidates collide, and each needs its primary's vote again in the next epoch.
+#[test]
+fn two_planned_failovers_at_once_succeed() {
+    for seed in 0..30 {
+        let mut world = World::with_node_timeout(seed, 6, LONG_NODE_TIMEOUT);
+        world.form_cluster(3);
+        world.plan_failover(3);
+        world.plan_failover(4);
+        world.pass_until(seconds(5), |world| world.can_write(3) && world.can_write(4));
+    }
+}
+
+/// Five shards: hosts 5 to 9 replicate hosts 0 to 4. Host 2 votes for the successor of host 1, and
+/// is then alone with hosts 0 and 1, while host 0 is replaced too. The three must not pass for a
+/// majority. Host 0 would vote for host 8, although its successor extends the lease of host 3.
+#[test]
+fn replaced_voters_do_not_confirm_each_other() {
+    for knows_result in [false, true] {
+        let mut world = World::with_node_timeout(1, 10, LONG_NODE_TIMEOUT);
+        world.form_cluster(5);
+        world.cuts.cut(1, (0..10).filter(|host| *host != 1));
+        world.cuts.cut(6, [0, 7]);
+        world.await_promotion(6);
+        if knows_result {
+            world.pass(seconds(1));
+        }
+        world.cuts.split(10, |host| host < 3 || host == 7);
+        world.cuts.cut(8, [5]);
+        if knows_result {
+            world.cuts.cut(1, [2]);
+        }
+        world.await_promotion(5);
+        world.pass(LONG_NODE_TIMEOUT);
+        world.cuts.cut(3, [4, 6, 8, 9]);
+        world.cuts.mend(0, 8);
+        world.cuts.mend(8, 0);
+        world.pass(LONG_NODE_TIMEOUT * 10);
+        world.cuts.split(10, |host| [2, 3, 5, 7].contains(&host));
+        world.pass(LONG_NODE_TIMEOUT * 2);
+        assert!(world.hosts[8].following.is_some(), "knows_result: {knows_result}");
+        world.heal_and_settle();
+    }
 }

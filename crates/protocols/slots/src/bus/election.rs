@@ -48,6 +48,8 @@ pub struct Election {
     /// The stores that have voted. Each has the latest time since the request at which a majority
     /// confirmed it, and it was not paused for a failover of its own.
     votes: BTreeMap<StoreId, Option<Instant>>,
+    /// Whether the primary has voted in this epoch, even if its vote does not count.
+    has_consent: bool,
     /// Number of votes needed to win, at the time of the request.
     quorum: usize,
 }
@@ -112,7 +114,7 @@ impl Bus {
         let epoch = self.election.epoch.unwrap_or_else(|| self.request_votes());
         // A replaced voter's vote no longer keeps its successor from extending the lease.
         self.election.votes.retain(|id, _| self.members.get(*id).is_some_and(Member::is_voter));
-        if self.has_won(primary) {
+        if self.has_won() {
             self.log(format!("election won epoch={epoch} primary={primary}"));
             let me = self.members.me_mut();
             me.config_epoch = me.config_epoch.max(epoch);
@@ -128,16 +130,16 @@ impl Bus {
             self.election.retry = None;
             self.election.retries += 1;
             self.election.votes.clear();
+            self.election.has_consent = false;
             self.request_votes();
         }
     }
 
-    fn has_won(&self, primary: StoreId) -> bool {
+    fn has_won(&self) -> bool {
         let votes = &self.election.votes;
         let quorum = self.election.quorum.max(self.members.quorum());
         if self.manual_failover.can_start() {
-            votes.len() >= quorum
-                && (self.manual_failover.is_forced() || votes.contains_key(&primary))
+            votes.len() >= quorum && (self.manual_failover.is_forced() || self.election.has_consent)
         } else {
             self.confirmed_voters().len() >= quorum
         }
@@ -147,13 +149,14 @@ impl Bus {
     /// example, refuses for a node timeout.
     fn is_retry_due(&self) -> bool {
         let Election { retry, requested, .. } = self.election;
-        let is_manual = self.manual_failover.can_start();
-        let latest = requested.after(if is_manual {
-            MANUAL_RETRY_DELAY
+        let age = self.now.instant.since(requested);
+        let is_refused = if self.manual_failover.can_start() {
+            age >= MANUAL_RETRY_DELAY
         } else {
-            self.settings.node_timeout
-        });
-        retry.map_or(latest, |retry| retry.min(latest)) <= self.now.instant
+            // A new request would discard votes that only wait for their renewal.
+            age >= self.election_timeout() / 2 && self.election.votes.len() < self.election.quorum
+        };
+        is_refused || retry.is_some_and(|retry| retry <= self.now.instant)
     }
 
     /// The stores that have voted, and that no replica can have replaced. A majority that confirms
@@ -281,9 +284,11 @@ impl Bus {
     pub(super) fn receive_vote(&mut self, voter: StoreId, header: &Header) {
         let current = self.election.epoch.is_some_and(|epoch| header.current_epoch >= epoch);
         if current && self.members[voter].is_voter() {
-            // A store votes only while a majority confirms it.
-            let time = header.is_of_confirmed_primary().then_some(self.election.requested);
-            self.election.votes.insert(voter, time);
+            self.election.has_consent |= self.members.me().primary == Some(voter);
+            if !header.message_flags.all(MessageFlags::UNCONFIRMED) {
+                let time = header.is_of_confirmed_primary().then_some(self.election.requested);
+                self.election.votes.insert(voter, time);
+            }
             self.changes.election = true;
         }
     }

@@ -81,6 +81,11 @@ impl OpenVotes {
         })
     }
 
+    /// Whether another candidate than `candidate` may have replaced `primary`.
+    pub fn has_rival(&self, primary: StoreId, candidate: StoreId) -> bool {
+        self.saved().any(|vote| vote.primary == primary && vote.candidate != candidate)
+    }
+
     /// Time after which a candidate with an open vote cannot win any more.
     pub fn deadline(&self, candidate: StoreId) -> Option<Instant> {
         self.0.iter().find(|vote| vote.saved.candidate == candidate).map(|vote| vote.deadline)

@@ -38,10 +38,9 @@ impl Bus {
             return Err("already voted in this epoch");
         }
         // The candidate may not know that this store has a successor, which extends leases. A
-        // replica of this store needs this vote again if an earlier election was split.
-        let is_confirmed =
-            if primary.id == self.id() { self.has_confirmations() } else { self.is_confirmed() };
-        if !is_confirmed {
+        // replica of this store needs its consent all the same, if the others can be a majority.
+        let can_consent = self.strict_quorum() < self.voters_len.0 || self.has_confirmations();
+        if !(self.is_confirmed() || primary.id == self.id() && can_consent) {
             return Err("this store may have been replaced");
         }
         if !header.message_flags.all(MessageFlags::FORCE_ACK) {
@@ -99,6 +98,10 @@ impl Bus {
     }
 
     fn vote(&mut self, candidate: StoreId, primary: StoreId, header: &Header) {
+        // A store that may have another successor only consents, and adds to no majority.
+        let has_rival = self.open_votes.has_rival(self.id(), candidate);
+        let mut flags = MessageFlags::default();
+        flags.add_if(has_rival || !self.has_confirmations(), MessageFlags::UNCONFIRMED);
         self.last_vote_epoch = self.current_epoch;
         self.members[primary].voted = Some((self.now.instant, candidate));
         let vote = SavedVote { primary, candidate, epoch: self.current_epoch };
@@ -109,6 +112,6 @@ impl Bus {
         self.log(format!("vote granted candidate={candidate} epoch={}", self.current_epoch));
         self.changed_durably();
         let link = self.members[candidate].link;
-        self.send(link, Body::FailoverAuthAck, MessageFlags::default());
+        self.send(link, Body::FailoverAuthAck, flags);
     }
 }

@@ -48,7 +48,8 @@ impl MessageFlags {
     pub const REPLACED: Self = Self([0, 0, 128]);
     /// Set in the answer to a ping if no majority has recently confirmed that the sender still owns
     /// its slots. The sender may have been replaced, so the answer does not extend the receiver's
-    /// write lease. Only Trine uses this flag; other implementations ignore it.
+    /// write lease. A vote with this flag is only the consent of the candidate's primary, and adds
+    /// to no majority. Only Trine uses this flag; other implementations ignore it.
     pub const UNCONFIRMED: Self = Self([0, 0, 64]);
     /// Set in every heartbeat of Trine: a replica in the gossip may not have logged in to the
     /// sender.

@@ -2,6 +2,7 @@
 //!
 //! Hosts 0, 1 and 2 begin as primaries, and hosts 3, 4 and 5 as their replicas.
 
+use super::faults::Milestone;
 use super::host::LONG_NODE_TIMEOUT;
 use super::world::World;
 use base::Duration;
@@ -397,4 +398,59 @@ fn replaced_voters_do_not_confirm_each_other() {
         assert!(world.hosts[8].following.is_some(), "knows_result: {knows_result}");
         world.heal_and_settle();
     }
+}
+
+/// Host 6 replaces host 0, and only host 2 learns that. Host 1 still confirms host 0, whose vote
+/// must not complete a majority for its other replica.
+#[test]
+fn primary_does_not_hand_over_twice() {
+    let mut world = World::with_node_timeout(1, 7, LONG_NODE_TIMEOUT);
+    world.form_cluster(3);
+    world.cuts.cut(6, [1, 3, 4, 5]);
+    world.cuts.cut(2, [0, 3]);
+    world.plan_failover(6);
+    world.await_promotion(6);
+    world.cuts.cut(6, [0]);
+    world.pass(LONG_NODE_TIMEOUT * 2 + seconds(1));
+    world.plan_failover(3);
+    world.pass(seconds(6));
+    assert!(world.can_write(6) && world.hosts[3].following.is_some());
+    world.heal_and_settle();
+}
+
+/// The votes of the first attempt are still open, so no majority confirms host 0.
+#[test]
+fn repeated_failover_succeeds_while_votes_are_open() {
+    let mut world = World::new(1, 6);
+    world.form_cluster(3);
+    world.plan_failover(3);
+    world.await_candidacy(3);
+    world.cuts.cut(3, [0]);
+    world.pass(Duration::from_millis(5100));
+    world.heal();
+    world.pass(Duration::from_millis(900));
+    world.plan_failover(3);
+    world.pass_until(seconds(5), |world| world.can_write(3));
+}
+
+#[test]
+fn other_replica_takes_over_after_a_lost_candidate() {
+    let mut world = World::with_node_timeout(1, 7, LONG_NODE_TIMEOUT);
+    world.form_cluster(3);
+    world.plan_failover(3);
+    world.await_candidacy(3);
+    world.kill(3, true);
+    world.pass(LONG_NODE_TIMEOUT * 3);
+    world.plan_failover(6);
+    world.pass_until(seconds(5), |world| world.can_write(6));
+}
+
+/// Each vote takes longer than the node timeout, as with two slow writes to disk.
+#[test]
+fn slow_votes_count_with_a_short_node_timeout() {
+    let mut world = World::with_node_timeout(1, 6, Duration::from_millis(500));
+    world.form_cluster(3);
+    world.traps.insert((Milestone::Vote, 3), Duration::from_millis(600));
+    world.kill(0, true);
+    world.pass_until(seconds(30), |world| world.can_write(3));
 }

@@ -39,7 +39,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "replaced-voter-votes",
         edits: &[Edit {
             file: "crates/protocols/slots/src/bus/vote.rs",
-            text: "if !is_confirmed {",
+            text: "if !(self.is_confirmed() || primary.id == self.id() && can_consent) {",
             replacement: "if false {",
         }],
         test: Test::Bus("late_messages", "replaced_voter_elects_nobody"),

@@ -454,3 +454,28 @@ fn slow_votes_count_with_a_short_node_timeout() {
     world.kill(0, true);
     world.pass_until(seconds(30), |world| world.can_write(3));
 }
+
+/// Host 2 alone has voted against hosts 0 and 1, and both candidates are dead. After a restart, no
+/// primary is confirmed, so the contested ones cannot confirm each other.
+#[test]
+fn contested_voters_recover_when_their_candidates_are_forgotten() {
+    let mut world = cluster();
+    let candidates = [3, 4].map(|host| world.id(host));
+    for replica in [3, 4] {
+        world.cuts.cut(replica, [0, 1]);
+        world.run(replica, Command::Failover(FailoverMode::Force)).unwrap();
+        world.pass(Duration::from_millis(50));
+        world.kill(replica, true);
+        world.pass(seconds(1));
+    }
+    (0..3).for_each(|host| world.kill(host, false));
+    (0..3).for_each(|host| world.start(host));
+    world.pass(LONG_NODE_TIMEOUT * 4);
+    assert!(world.hosts[2].log.iter().any(|line| line.contains("lease withheld")));
+    for host in [0, 1, 2, 5] {
+        for candidate in candidates {
+            world.run(host, Command::Forget(candidate)).unwrap();
+        }
+    }
+    world.pass_until(seconds(5), |world| (0..3).all(|host| world.can_write(host)));
+}

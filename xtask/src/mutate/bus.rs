@@ -37,11 +37,18 @@ pub const MUTATIONS: &[Mutation] = &[
     },
     Mutation {
         name: "replaced-voter-votes",
-        edits: &[Edit {
-            file: "crates/protocols/slots/src/bus/vote.rs",
-            text: "if !(self.is_confirmed() || primary.id == self.id() && can_consent) {",
-            replacement: "if false {",
-        }],
+        edits: &[
+            Edit {
+                file: "crates/protocols/slots/src/bus/vote.rs",
+                text: "if !(self.is_confirmed() || primary.id == self.id() && can_consent) {",
+                replacement: "if false {",
+            },
+            Edit {
+                file: "crates/protocols/slots/src/bus/vote.rs",
+                text: "has_rival || !self.has_confirmations()",
+                replacement: "false",
+            },
+        ],
         test: Test::Bus("late_messages", "replaced_voter_elects_nobody"),
         finding: "one lease:",
     },

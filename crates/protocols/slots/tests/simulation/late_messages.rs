@@ -270,19 +270,22 @@ fn vote_of_replaced_voter_does_not_add_to_a_late_one() {
     world.pass_until(seconds(60), |world| {
         world.hosts[4].log.iter().any(|line| line.contains("election scheduled"))
     });
-    world.pass(Duration::from_millis(400));
-    world.delays.insert((4, 2), seconds(16));
+    // Host 2 hears host 1 for a while, and so refuses the first request.
+    world.cuts.mend(1, 2);
+    world.cuts.mend(2, 1);
     world.await_candidacy(4);
+    let first = world.bus(4).candidacy().unwrap().epoch;
+    world.pass(seconds(10));
+    world.cuts.cut(1, [2]);
+    world.pass(Duration::from_millis(4900));
+    world.delays.insert((4, 2), Duration::from_millis(10_500));
+    world.pass_until(seconds(1), |world| {
+        world.bus(4).candidacy().is_some_and(|it| it.epoch > first && it.votes == 1)
+    });
     world.delays.clear();
-    world.pass_until(seconds(1), |world| world.bus(4).candidacy().is_some_and(|it| it.votes == 1));
-    world.cuts.split(6, |host| host == 1 || host == 2);
-    world.cuts.mend(0, 2);
-    world.cuts.mend(2, 0);
-    world.pass_until(seconds(1), |world| world.can_write(1));
-    world.cuts.split(6, |host| host == 1);
-    world.pass(seconds(9));
+    world.pass(seconds(2));
     world.cuts.split(6, |host| [0, 1, 3].contains(&host));
-    world.pass(seconds(1));
+    world.pass(Duration::from_millis(500));
     world.plan_failover(3);
     world.await_promotion(3);
     world.pass(LONG_NODE_TIMEOUT * 2);

@@ -27,11 +27,13 @@ use tokio::net::{TcpListener, UdpSocket, lookup_host};
 /// default of 128, a fleet that reconnects at once loses connection attempts, and repeats them only
 /// after seconds.
 const BACKLOG: i32 = 4096;
-/// Closes the idle connection of a dead host after six minutes. The idle time is that of Redis.
+/// Probes an idle connection so often that a NAT with a timeout of one minute keeps it, even if two
+/// probes are lost. The connection of a dead host is closed only after six minutes, because a
+/// subscriber that merely sits behind a partition would never learn of the close.
 const KEEP_ALIVE: TcpKeepalive = TcpKeepalive::new()
-    .with_time(Duration::from_secs(300))
+    .with_time(Duration::from_secs(30))
     .with_interval(Duration::from_secs(10))
-    .with_retries(6);
+    .with_retries(33);
 
 /// Raises the backlog of a listener, and turns on TCP keepalive, which its connections inherit.
 pub(crate) fn configure_listener<'a>(listener: impl Into<SockRef<'a>>) -> std::io::Result<()> {

@@ -149,6 +149,13 @@ fn connections_of_clients_and_bus_have_keepalive() {
         socket.set_nonblocking(false).expect("a socket");
         let _client = Client::connect(socket.local_addr().expect("an address"));
         let (accepted, _) = socket.accept().expect("a client");
-        assert!(socket2::SockRef::from(&accepted).keepalive().expect("an option"));
+        let accepted = socket2::SockRef::from(&accepted);
+        assert!(accepted.keepalive().expect("an option"));
+        #[cfg(target_os = "linux")]
+        {
+            let idle = accepted.tcp_keepalive_time().expect("an option");
+            let interval = accepted.tcp_keepalive_interval().expect("an option");
+            assert!((idle + 2 * interval).as_secs() < 60, "a NAT may forget after a minute");
+        }
     }
 }

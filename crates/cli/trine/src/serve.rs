@@ -203,9 +203,11 @@ fn without_login_token(mut flags: Flags) -> Flags {
 }
 
 fn run(server: impl Future<Output = ExitCode>) -> ExitCode {
+    let mut builder = tokio::runtime::Builder::new_multi_thread();
+    builder.worker_threads(server::cores_used()).enable_all();
     let runtime = crate::allocator::set_up()
         .and_then(|()| logs::start_writer())
-        .and_then(|()| tokio::runtime::Builder::new_multi_thread().enable_all().build());
+        .and_then(|()| builder.build());
     let runtime = match runtime {
         Ok(runtime) => runtime,
         Err(error) => {

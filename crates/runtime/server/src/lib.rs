@@ -87,3 +87,4 @@ pub use settings::{
     shards::{CacheAcks, CacheBalance, ShardSettings},
     variables::misspelled_variables,
 };
+pub use threads::cores_used;

@@ -13,6 +13,16 @@ use std::{
 };
 use tokio::runtime::{Handle, RuntimeFlavor};
 
+/// Pools of threads are sized for at most this many cores. Further threads would mostly wait for
+/// the node's lock, and each one counts against a container's limit of processes.
+const CORES_MAX: usize = 16;
+
+/// Number of cores for which to size a pool of threads.
+#[must_use]
+pub fn cores_used() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from).min(CORES_MAX)
+}
+
 /// Worker threads. When they are stopped, they finish the queued work first.
 #[derive(Default)]
 pub(crate) struct Threads {
@@ -43,7 +53,7 @@ impl Threads {
         let sessions =
             threads.spawn("sessions", host, move |host, stop| run_sessions(host, clock, stop))?;
         unpark_on(&host.sessions.signal, vec![sessions]);
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let cores = cores_used();
         let mut job_threads = Vec::new();
         for (lane, name, count) in
             [(WorkLane::General, "bcrypt", cores / 2), (WorkLane::Contents, "contents", cores / 4)]

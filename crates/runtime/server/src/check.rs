@@ -4,6 +4,7 @@ use crate::{
     CacheCluster, Settings, StartError, TlsError,
     bind::{advertised_host, api_host, store_ip},
     identity::Providers,
+    memory_limit,
     nacos_console::NacosConsole,
     open_files,
     peer::Tls,
@@ -38,6 +39,7 @@ pub async fn check(settings: &Settings) -> Result<Vec<String>, StartError> {
     let mut warnings = uncovered_addresses(settings).await?;
     warnings.extend(open_files::shortage(&settings.limits));
     warnings.extend(disk_space::shortage(settings));
+    warnings.extend(memory_limit::shortage(settings));
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     for expired in certificates
         .iter()

@@ -36,6 +36,7 @@ mod load_report;
 mod log;
 mod log_queue;
 mod machine_load;
+mod memory_limit;
 mod metrics;
 mod nacos_console;
 mod name_server;

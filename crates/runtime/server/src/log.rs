@@ -33,8 +33,8 @@ pub(crate) fn accessible_to_others(directory: &Path) -> Option<u32> {
     (mode & 0o077 != 0).then_some(mode)
 }
 
-/// Warns of problems with the data directory and the limit of open files. See [`log_permissions`]
-/// for `mode_before`.
+/// Warns of problems with the data directory and the limits of the process. See
+/// [`log_permissions`] for `mode_before`.
 pub(crate) fn log_environment(settings: &Settings, mode_before: Option<u32>) {
     if let Some(data) = &settings.data {
         log_permissions(data, mode_before);
@@ -44,6 +44,13 @@ pub(crate) fn log_environment(settings: &Settings, mode_before: Option<u32>) {
     }
     if let Some(problem) = open_files::shortage(&settings.limits) {
         tracing::warn!(problem, "the limit of open files is low");
+    }
+    log_memory_shortage(settings);
+}
+
+pub(crate) fn log_memory_shortage(settings: &Settings) {
+    if let Some(problem) = crate::memory_limit::shortage(settings) {
+        tracing::warn!(problem, "the memory limit is too low for the cache");
     }
 }
 

@@ -106,6 +106,9 @@ impl Reloader {
         if let Some(source) = source.filter(|_| reloaded.applied.contains(&"log.level")) {
             (source.set_log_level)(self.settings.log_level);
         }
+        if reloaded.applied.contains(&"cache.max_memory") {
+            crate::log::log_memory_shortage(&self.settings);
+        }
         self.host.views.set_auth(self.settings.auth == Auth::On);
         self.host.views.set_cache_anonymous_from(&self.settings.cache_anonymous_from);
         let new = StoreSettings::of(&self.settings);

@@ -127,6 +127,13 @@ impl Problem {
                 "writes need the leader, and no leader is known",
                 "check `trine status`, or try another node; reads still work with consistency=stale",
             ),
+            Unavailable::SlowLink => (
+                503,
+                "slow-link",
+                "nothing was written",
+                "the write took more than 1.5 s from this node to the leader, which rejects such late writes",
+                "try again, send it to the leader (see `trine cluster members`), or make it smaller",
+            ),
             Unavailable::OutcomeUnknown => (
                 504,
                 "outcome-unknown",

@@ -143,6 +143,12 @@ pub enum Unavailable {
     /// No leader of the Raft group is known; nothing was written.
     #[error("no leader is known: nothing was written; try again, or another node")]
     NoLeader,
+    /// The leader has rejected the write, because it arrived too late; nothing was written.
+    #[error(
+        "the write took more than 1.5 s to reach the leader: nothing was written; try again, send it to the leader, \
+         or make it smaller"
+    )]
+    SlowLink,
     /// The write may or may not have happened.
     #[error("the outcome of the write is unknown: read before you write again")]
     OutcomeUnknown,
@@ -190,6 +196,7 @@ impl Reply {
             Self::Unavailable(
                 Unavailable::Starting
                 | Unavailable::NoLeader
+                | Unavailable::SlowLink
                 | Unavailable::OutcomeUnknown
                 | Unavailable::DiskFull
                 | Unavailable::NotFinalized

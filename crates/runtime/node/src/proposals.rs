@@ -59,12 +59,16 @@ use crate::{
     planes::Command,
     requests::Waiter,
 };
+use attempt::Failure;
 use base::{HybridTime, Instant, NodeId, ProposalId, Term};
 use consensus::Data;
 use edge::{Reply, Unavailable};
 use forward_age::SentTimes;
-use pending::{ExpiredProposal, Pending, SentProposal, may_be_sent};
+use pending::{ExpiredProposal, Pending, SentProposal, is_awaited, may_be_sent};
 use std::collections::{BTreeMap, VecDeque};
+
+/// If an entry of this size is late, the bandwidth is the likely cause, and not a passing fault.
+const SLOW_ENTRY_BYTES_MIN: usize = 64 << 10;
 
 pub(crate) enum Input {
     /// A client of this node writes.
@@ -183,7 +187,7 @@ impl Proposals {
     pub(crate) fn step(&mut self, now: Instant, input: Input) {
         match input {
             Input::Write(waiter, command, requester) => {
-                let attempt = Attempt { id: self.next_id(), waiter, began: now, refused_in: None };
+                let attempt = Attempt { id: self.next_id(), waiter, began: now, after: None };
                 self.attempt(now, attempt, command, requester);
             }
             Input::Encoded(encoded) => {
@@ -272,10 +276,13 @@ impl Proposals {
     }
 
     fn encoded(&mut self, now: Instant, attempt: Attempt, entry: Data) {
-        let Attempt { id, waiter, began, refused_in } = attempt;
+        let Attempt { id, waiter, began, after } = attempt;
+        let needs_new_term = matches!(after, Some(Failure::NotLeader(term)) if self.term <= term);
         if entry.len() > self.entry_bytes_max {
             self.refuse(waiter, Unavailable::TooLarge);
-        } else if refused_in.is_none_or(|term| self.term > term) {
+        } else if after == Some(Failure::Late) && !may_be_sent(now, began) {
+            self.refuse(waiter, Unavailable::SlowLink);
+        } else if !needs_new_term {
             self.send(now, id, began, waiter, entry);
         } else if self.pending.hold(id, began, waiter, entry).is_err() {
             self.refuse(waiter, Unavailable::Overloaded);
@@ -348,17 +355,25 @@ impl Proposals {
     /// Handles an attempt that will never be applied. If the reason is `NotLeader` or `Late` and a
     /// copy of the entry exists, starts another attempt. Otherwise the client receives the refusal.
     fn attempt_failed(&mut self, now: Instant, id: ProposalId, why: ProposalRefusal) {
-        let Some(SentProposal { waiter, began, term, entry, .. }) = self.pending.take_sent(id)
+        let Some(SentProposal { waiter, began, sent_at, term, entry, .. }) =
+            self.pending.take_sent(id)
         else {
             return;
         };
         let (ProposalRefusal::NotLeader | ProposalRefusal::Late, Some(entry)) = (why, entry) else {
             return self.refuse(waiter, why.into());
         };
+        let is_late = why == ProposalRefusal::Late;
+        // Another transfer would probably take as long. If its refusal then came too late, the
+        // client would get "outcome unknown" instead of the cause.
+        let next_refusal = now.after(now.since(sent_at));
+        if is_late && entry.len() >= SLOW_ENTRY_BYTES_MIN && !is_awaited(next_refusal, began) {
+            return self.refuse(waiter, why.into());
+        }
         let Entry { command, requester, .. } =
             self.large.decode(&entry).expect("this node encoded it");
-        let refused_in = (why == ProposalRefusal::NotLeader).then_some(term);
-        let attempt = Attempt { id: self.next_id(), waiter, began, refused_in };
+        let failure = if is_late { Failure::Late } else { Failure::NotLeader(term) };
+        let attempt = Attempt { id: self.next_id(), waiter, began, after: Some(failure) };
         self.attempt(now, attempt, command, requester);
     }
 
@@ -407,3 +422,6 @@ impl Proposals {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

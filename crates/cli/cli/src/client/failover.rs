@@ -14,7 +14,8 @@ use std::{sync::atomic::Ordering, time::Duration};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Codes of the problems with which a node says that it has done nothing, and that another node may
 /// succeed.
-const UNTOUCHED: [&str; 5] = ["starting", "stopping", "no-leader", "too-stale", "not-formed"];
+const UNTOUCHED: [&str; 6] =
+    ["starting", "stopping", "no-leader", "slow-link", "too-stale", "not-formed"];
 
 /// Statuses that are no failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

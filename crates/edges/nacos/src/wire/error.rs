@@ -235,6 +235,7 @@ impl From<Unavailable> for ApiError {
             Unavailable::TooLarge => 400,
             Unavailable::Overloaded | Unavailable::TooManyQueries => 503,
             Unavailable::NoLeader
+            | Unavailable::SlowLink
             | Unavailable::OutcomeUnknown
             | Unavailable::DiskFull
             | Unavailable::NotFinalized
@@ -246,6 +247,7 @@ impl From<Unavailable> for ApiError {
             Unavailable::Revoked => StatusCode::FORBIDDEN,
             Unavailable::Starting
             | Unavailable::NoLeader
+            | Unavailable::SlowLink
             | Unavailable::OutcomeUnknown
             | Unavailable::Overloaded
             | Unavailable::TooManyQueries

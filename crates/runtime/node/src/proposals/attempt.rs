@@ -9,8 +9,17 @@ pub struct Attempt {
     pub(super) waiter: Waiter,
     /// Time of the client's request.
     pub(super) began: Instant,
-    /// Term whose leader has refused the last attempt, and would refuse this one.
-    pub(super) refused_in: Option<Term>,
+    /// Why the last attempt has failed, unless this is the first one.
+    pub(super) after: Option<Failure>,
+}
+
+/// A failure that is worth another attempt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Failure {
+    /// The receiver did not lead in this term, and would refuse the next attempt in it, too.
+    NotLeader(Term),
+    /// The write reached the leader too late.
+    Late,
 }
 
 /// A write that is too large to be encoded within a step.

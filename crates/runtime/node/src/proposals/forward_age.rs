@@ -16,7 +16,8 @@
 use base::{Duration, HybridTime, Instant};
 use std::collections::VecDeque;
 
-/// Time after sending in which a forwarded write may still be appended.
+/// Time after sending in which a forwarded write may still be appended. The texts of
+/// `Unavailable::SlowLink` name it.
 pub(super) const FORWARD_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Resolution of the stored times. The measured age of a write can be too great by this much.
 const RESOLUTION: Duration = Duration::from_millis(50);

@@ -56,7 +56,8 @@ pub enum ProposalRefusal {
 impl From<ProposalRefusal> for Unavailable {
     fn from(why: ProposalRefusal) -> Self {
         match why {
-            ProposalRefusal::NotLeader | ProposalRefusal::Late => Self::NoLeader,
+            ProposalRefusal::NotLeader => Self::NoLeader,
+            ProposalRefusal::Late => Self::SlowLink,
             ProposalRefusal::Overloaded | ProposalRefusal::Unreadable => Self::Overloaded,
             ProposalRefusal::DiskFull => Self::DiskFull,
         }

@@ -212,6 +212,11 @@ pub(super) fn may_be_sent(now: Instant, began: Instant) -> bool {
     now.since(began) < SEND_TIMEOUT
 }
 
+/// Whether the client of a write requested at `began` still waits for its outcome at this time.
+pub(super) fn is_awaited(at: Instant, began: Instant) -> bool {
+    at.since(began) < OUTCOME_TIMEOUT
+}
+
 /// Maximum wait for an outcome. It is shorter without a leader, because then no outcome can be
 /// expected soon.
 fn timeout(led: bool) -> Duration {

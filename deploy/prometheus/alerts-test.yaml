@@ -138,6 +138,15 @@ tests:
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineConfigsUnknown"}', value: 1 }]
 
+  - name: the MTU is wrong
+    interval: 30s
+    input_series:
+      - { series: 'trine_peer_stalled{job="trine", instance="n1"}', values: "1x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineLargePacketsLost"}', value: 1 }]
+
   - name: a clock is eight hours behind
     interval: 30s
     input_series:

@@ -140,6 +140,17 @@ groups:
           command: trine cluster warnings
           runbook: docs/operate/runbooks/configs-unknown.md
 
+      - alert: TrineLargePacketsLost
+        expr: trine_peer_stalled{job="trine"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} receives small packets from another node, but no large ones"
+          description: The MTU is probably wrong. One large config can stop all writes.
+          command: trine cluster warnings
+          runbook: docs/operate/runbooks/large-packets-lost.md
+
       - alert: TrineClockSkewed
         expr: abs(trine_clock_skew_seconds{job="trine"}) > 60
         for: 5m

@@ -184,6 +184,10 @@ export const texts = {
     '{nodes} 失联。{fallback_until} 之前，服务没有其他实例时仍会列出它的实例',
   ],
   'warning.link_down': ['No link between {nodes}', '{nodes} 之间的连接已断开'],
+  'warning.large_packets_lost': [
+    'Small packets pass between {nodes}, but large ones do not. Check the MTU',
+    '{nodes} 之间小数据包可以通过，大数据包却不能。请检查 MTU',
+  ],
   'warning.registry_differs': ['{nodes} list different instances', '{nodes} 列出的实例不同'],
   'warning.disk_full': ['The disk of {nodes} is almost full', '{nodes} 的磁盘空间即将用尽'],
   'warning.disk_filling': ['The disk of {nodes} is filling up', '{nodes} 的磁盘空间不足'],

@@ -52,6 +52,8 @@ pub enum WarningKind {
     JoinMissing,
     /// A peer rejects a node's cluster secret or join token.
     KeyRefused,
+    /// Small packets pass between nodes, but large ones do not, as with a wrong MTU.
+    LargePacketsLost,
     /// A primary has no lease, and rejects writes.
     LeaseMissing,
     /// A limit is nearly or fully used.

@@ -166,6 +166,7 @@ impl Warning {
                 found.push(Self::new(Kind::LinkDown, vec![this.clone(), node], text, MEMBERS));
             }
         }
+        found.extend(Self::of_stalls(&status.cluster));
         found.extend(Self::of_formation(&this, &status.cluster));
         for (node, lag) in status.lags.iter().filter(|(_, lag)| lag.as_millis() > LAG_MS_MAX) {
             let node = names.of(*node);
@@ -181,6 +182,30 @@ impl Warning {
         }
         found.extend(Self::of_upgrade(status));
         found
+    }
+
+    /// Warning about the paths that lose large packets. It covers those between other nodes,
+    /// because their own warnings may not get through.
+    fn of_stalls(view: &membership::View) -> Option<Self> {
+        let mut nodes = Vec::new();
+        let mut paths = Vec::new();
+        for member in view.members.iter().filter(|member| member.state.is_present()) {
+            for sender in &member.stalled {
+                let (from, to) = (view.names.of(*sender), view.names.of(member.node));
+                paths.push(format!("{from} to {to}"));
+                nodes.extend([from, to]);
+            }
+        }
+        if paths.is_empty() {
+            return None;
+        }
+        paths.sort_unstable();
+        let text = format!(
+            "small packets pass from {}, but large ones do not: check the MTU, see \
+             docs/operate/runbooks/large-packets-lost.md",
+            paths.join(", ")
+        );
+        Some(Self::new(Kind::LargePacketsLost, nodes, text, MEMBERS))
     }
 
     /// Warning about a limit that is nearly or fully used.

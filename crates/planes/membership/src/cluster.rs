@@ -12,6 +12,7 @@ use crate::{
     membership::{Membership, RECONCILE_INTERVAL},
     replicated_state::ReplicatedState,
     roll_call::RollCall,
+    stalls::Stalls,
     strangers::{Stranger, Strangers},
 };
 use base::{Duration, HybridTime, Instant, LogIndex, NodeId, Now, Rng};
@@ -64,6 +65,7 @@ pub struct Cluster {
     pub(crate) bootstrap: Bootstrap,
     pub(crate) gossip: Option<Gossip>,
     pub(crate) links: Links,
+    pub(crate) stalls: Stalls,
     pub(crate) strangers: Strangers,
     pub(crate) last_seen: BTreeMap<NodeId, LastSeen>,
     /// Live voters from which this node receives nothing, as published in its gossip record.
@@ -132,6 +134,7 @@ impl Cluster {
             bootstrap,
             gossip: None,
             links: Links::default(),
+            stalls: Stalls::default(),
             strangers: Strangers::default(),
             last_seen: BTreeMap::new(),
             unreachable: Vec::new(),
@@ -276,6 +279,7 @@ impl Cluster {
         self.run(actions);
         self.gossip_step(gossip::Input::Wake);
         self.update_reachability();
+        self.update_stalls();
         self.end_transfers();
         self.continue_roll_calls();
         self.continue_leaving();

@@ -24,6 +24,7 @@
 //! | `protocol` | keep members of different versions compatible | protocol versions; has its own essay |
 //! | `duplicate_identity` | detect copied data directories | the node that started later stops |
 //! | `label` | keep a copied cluster apart from the original | a setting that is never stored |
+//! | `stalls` | detect paths that lose large packets | a voter is heard on the urgent lane, but not on the bulk lane |
 //! | `strangers` | detect nodes that formed a cluster of their own by mistake | refused links |
 //! | `time` | keep one wrong clock from deleting data | the median of the members' clocks |
 //! | `balance` | plan which clients move to other nodes | a pure function of the client counts |
@@ -118,6 +119,7 @@ mod request;
 mod roll_call;
 mod secret;
 mod settings;
+mod stalls;
 mod strangers;
 mod surface;
 #[cfg(test)]

@@ -54,6 +54,14 @@ pub(crate) fn announcement(description: &Description) -> Vec<u8> {
     facts.flat_map(|fact| fact.value.iter().copied()).collect()
 }
 
+/// Adds a fact that only informs operators to the sorted facts of a record. It is left out while
+/// the record is full, because the cluster needs the other facts to work.
+pub(crate) fn add_optional_fact(facts: &mut Vec<Fact>, fact: Fact) {
+    if facts.len() < gossip::FACTS_LEN_MAX && fact.value.len() <= gossip::FACT_BYTES_MAX {
+        facts.insert(facts.partition_point(|other| other.key < fact.key), fact);
+    }
+}
+
 impl Cluster {
     pub(crate) fn announce(&mut self, bytes: Vec<u8>) {
         assert!(
@@ -102,6 +110,9 @@ impl Cluster {
         let parts = (ANNOUNCEMENT_FACTS..).zip(self.announcement.chunks(gossip::FACT_BYTES_MAX));
         let facts = facts.chain(parts.map(|(key, part)| Fact { key, value: part.into() }));
         let mut facts = facts.collect();
+        if let Some(stalls) = self.stalls.fact() {
+            add_optional_fact(&mut facts, stalls);
+        }
         if let Some(version) = self.settings.version {
             add_version(&mut facts, version);
         }

@@ -13,24 +13,32 @@ use gossip::{Description, Fact, State};
 /// A live node counts as unreachable after this much silence on its bulk lane. On a working link,
 /// that lane carries a registry digest every 2 s. Traffic on the urgent lane does not count,
 /// because some faults drop only long messages.
-const UNREACHABLE_AFTER: Duration = Duration::from_millis(2_500);
+pub(crate) const UNREACHABLE_AFTER: Duration = Duration::from_millis(2_500);
 /// Minimum time between a leadership transfer and the next transfer because of broken links. If
 /// this node is elected again within this time, it keeps the leadership.
 const HAND_OVER_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Key of the `gossip::Fact` that lists the unreachable voters: their ids, 8 bytes each,
-/// little-endian.
+/// Key of the `gossip::Fact` that lists the unreachable voters.
 const UNREACHABLE_FACT: u16 = 2;
 const _: () = assert!((VOTERS_MAX - 1) * 8 <= gossip::FACT_BYTES_MAX);
 
 /// Gossip fact that lists the unreachable voters. `None` if there are none.
 pub(crate) fn unreachable_fact(unreachable: &[NodeId]) -> Option<Fact> {
-    let value: Box<[u8]> = unreachable.iter().flat_map(|node| node.0.to_le_bytes()).collect();
-    (!unreachable.is_empty()).then_some(Fact { key: UNREACHABLE_FACT, value })
+    nodes_fact(UNREACHABLE_FACT, unreachable)
 }
 
 pub(crate) fn unreachable_by(description: &Description) -> impl Iterator<Item = NodeId> {
-    let fact = description.facts.iter().find(|fact| fact.key == UNREACHABLE_FACT);
+    nodes_in(description, UNREACHABLE_FACT)
+}
+
+/// Gossip fact with the ids of nodes, 8 bytes each, little-endian. `None` if there are none.
+pub(crate) fn nodes_fact(key: u16, nodes: &[NodeId]) -> Option<Fact> {
+    let value: Box<[u8]> = nodes.iter().flat_map(|node| node.0.to_le_bytes()).collect();
+    (!nodes.is_empty()).then_some(Fact { key, value })
+}
+
+pub(crate) fn nodes_in(description: &Description, key: u16) -> impl Iterator<Item = NodeId> {
+    let fact = description.facts.iter().find(|fact| fact.key == key);
     let (ids, _) = fact.map_or(&[][..], |fact| &fact.value).as_chunks::<8>();
     ids.iter().map(|id| NodeId(u64::from_le_bytes(*id)))
 }

@@ -1,19 +1,16 @@
 //! The version of Trine that each member runs. It only informs operators: [`crate::PROTOCOLS`]
 //! decides what nodes send.
 
+use crate::liveness::add_optional_fact;
 use gossip::{Description, Fact};
 use std::sync::Arc;
 
 /// Key of the `gossip::Fact` with the version of a node, as text.
 const VERSION_FACT: u16 = 3;
 
-/// Adds the version to the sorted facts of a record. It is left out while the record is full,
-/// because the cluster needs all other facts to work.
+/// Adds the version to the sorted facts of a record, unless the record is full.
 pub(crate) fn add_version(facts: &mut Vec<Fact>, version: &str) {
-    if facts.len() < gossip::FACTS_LEN_MAX && version.len() <= gossip::FACT_BYTES_MAX {
-        let position = facts.partition_point(|fact| fact.key < VERSION_FACT);
-        facts.insert(position, Fact { key: VERSION_FACT, value: version.as_bytes().into() });
-    }
+    add_optional_fact(facts, Fact { key: VERSION_FACT, value: version.as_bytes().into() });
 }
 
 /// The version of the node with this gossip record.

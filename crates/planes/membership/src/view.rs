@@ -5,6 +5,7 @@ use crate::{
     Secret, State, Stranger, TokenId,
     liveness::{announcement, started_ms},
     reach::unreachable_by,
+    stalls::stalled_at,
     version::version_of,
 };
 use base::{HybridTime, NodeId};
@@ -80,6 +81,8 @@ pub struct Member {
     pub is_linked: bool,
     /// Live voters from which the member receives nothing, according to its gossip record.
     pub unreachable: Vec<NodeId>,
+    /// Voters whose small packets reach the member, while large ones have recently not.
+    pub stalled: Vec<NodeId>,
     /// Its last [`crate::Input::Announce`].
     pub announcement: Vec<u8>,
 }
@@ -292,6 +295,11 @@ impl Cluster {
             unreachable: known.map_or_else(Vec::new, |member| {
                 unreachable_by(&member.record.description).collect()
             }),
+            stalled: if is_self {
+                self.stalls.reported()
+            } else {
+                known.iter().flat_map(|member| stalled_at(&member.record.description)).collect()
+            },
             announcement: if is_self {
                 self.announcement.clone()
             } else {

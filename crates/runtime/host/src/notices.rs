@@ -120,6 +120,7 @@ mod tests {
             is_leader: false,
             is_linked: true,
             unreachable: Vec::new(),
+            stalled: Vec::new(),
             announcement: Vec::new(),
         }
     }

@@ -217,6 +217,7 @@ pub(super) fn three_nodes() -> membership::View {
         is_leader: number == 1,
         is_linked: number == 1,
         unreachable: Vec::new(),
+        stalled: Vec::new(),
         announcement: Vec::new(),
     };
     let settings = Settings::alone(Identity::fresh(NodeId(1)), address("10.0.0.1:7848"));

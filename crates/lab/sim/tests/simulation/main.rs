@@ -26,6 +26,7 @@ mod explain;
 mod full_restart;
 mod gray_failures;
 mod health_checks;
+mod large_packets;
 mod last_copy;
 mod linearizable;
 mod lost_cluster;

@@ -45,6 +45,13 @@ pub(super) fn write(page: &mut Page, host: &Host, gauges: &Gauges, peer_log: &Pe
     for (reason, count) in peer_log.rejections() {
         rejected.add(&[("reason", reason)], count);
     }
+    let view = host.views.cluster();
+    let own = view.iter().flat_map(|view| &view.members).find(|member| member.is_self);
+    page.gauge(
+        "trine_peer_stalled",
+        "Peers whose small packets arrive, but whose large ones do not",
+    )
+    .set(own.map_or(0, |member| member.stalled.len()));
     let counts = host.counters.links.counts();
     page.counter("trine_peer_received", "Messages received from other nodes").set(counts.received);
     page.counter("trine_peer_unsent", "Messages dropped: no link, or a query and a long queue")

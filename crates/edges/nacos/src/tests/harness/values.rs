@@ -115,6 +115,7 @@ pub(in crate::tests) fn members(text: &str) -> membership::View {
         is_leader: word.contains('*'),
         is_linked: at < 2,
         unreachable: Vec::new(),
+        stalled: Vec::new(),
         announcement: Vec::new(),
     };
     view.members = text.split(' ').enumerate().map(member).collect();

@@ -182,20 +182,20 @@ impl Naming {
 
     pub(crate) fn receive(&mut self, from: NodeId, PeerMessage(body): PeerMessage) {
         self.note_exchange(from);
-        self.context.silences.record_activity(self.context.time.instant(), from);
+        let now = self.context.time.instant();
+        self.context.silences.record_activity(now, from);
         self.review_silences();
         match body {
             PeerBody::Registrations(mut message) => {
                 if let distro::Message::DeltaAck { .. } = message {
                     self.peers.forwarding.mark_responsive(from);
                 }
-                if let distro::Message::Versions { until: Some(_), .. } = message {
-                    self.peers.catch_up.advance(self.context.time.instant());
-                }
+                self.peers.catch_up.receive(now, self.ephemeral.registrations(), &message);
                 self.ephemeral.share_texts(&mut self.context, &mut self.views, &mut message);
                 self.ephemeral.step(&mut self.context, Input::Received { from, message });
             }
             PeerBody::HealthStatuses(message) => {
+                self.peers.catch_up.receive(now, self.health_checks.statuses(), &message);
                 self.health_checks.step(&mut self.context, Input::Received { from, message });
             }
             PeerBody::OpinionRequest(request) => {
@@ -232,9 +232,7 @@ impl Naming {
                 self.ephemeral.receive_loss_report(&mut self.context, from, report)
             }
             PeerBody::RebuildViews => self.begin_rebuild(),
-            PeerBody::Silences(report) => {
-                self.context.silences.receive(self.context.time.instant(), &report);
-            }
+            PeerBody::Silences(report) => self.context.silences.receive(now, &report),
         }
     }
 }

@@ -15,7 +15,7 @@
 use super::PeerBody;
 use crate::{Naming, Refusal, Reply};
 use base::{Duration, Instant, NodeId};
-use distro::Input;
+use distro::{Distro, Input, Key, Message, RECORDS_PER_DELTA, Record};
 use std::collections::BTreeSet;
 
 /// Time without progress after which a node serves even if it has not caught up.
@@ -83,16 +83,40 @@ impl CatchUpProgress {
         (!self.is_final).then(|| self.progress_at.after(CATCH_UP_TIMEOUT))
     }
 
-    /// Notes that the node is restoring or comparing a registry that is too large for one step.
-    pub(super) fn advance(&mut self, now: Instant) {
-        if !self.is_final {
-            self.progress_at = now.min(self.started_at.after(PROGRESS_TIME_MAX));
+    /// Notes a message of a peer, before `known` has processed it.
+    pub(super) fn receive<K: Key, V: Clone>(
+        &mut self,
+        now: Instant,
+        known: &Distro<K, V>,
+        message: &Message<K, V>,
+    ) {
+        if !self.is_final && is_progress(known, message) {
+            self.advance(now);
         }
+    }
+
+    /// Notes that the node is restoring, comparing or receiving a registry that is too large for
+    /// one step.
+    fn advance(&mut self, now: Instant) {
+        self.progress_at = now.min(self.started_at.after(PROGRESS_TIME_MAX));
     }
 
     fn is_late(&self, now: Instant) -> bool {
         self.progress_at.after(CATCH_UP_TIMEOUT) <= now
     }
+}
+
+/// Whether a message is a piece of a longer comparison or transfer. The everyday changes of one
+/// peer do not count, or they would prolong the wait for another that never answers.
+fn is_progress<K: Key, V: Clone>(known: &Distro<K, V>, message: &Message<K, V>) -> bool {
+    let Message::Delta { records, .. } = message else {
+        return matches!(message, Message::Versions { until: Some(_), .. });
+    };
+    // The last place stays empty if a deletion and its successor would need two.
+    let is_full = records.len() >= RECORDS_PER_DELTA - 1;
+    let is_new =
+        |it: &Record<K, V>| known.state(&it.key).is_none_or(|own| own.version < it.version);
+    is_full && records.iter().any(is_new)
 }
 
 impl Naming {

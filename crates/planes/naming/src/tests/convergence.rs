@@ -101,6 +101,46 @@ fn node_with_silent_peers_is_ready_after_timeout() {
     assert_eq!((net.nodes[2].caught_up(), net.nodes[2].is_ready(3)), (CatchUp::TimedOut, true));
 }
 
+/// With all cases, the links carry 1 Mbit/s. The records arrive long after their versions.
+#[test]
+fn restarted_node_behind_slow_links_waits_for_all_records() {
+    let (count, byte_us) = testkit::cases((2_000, 24), (20_000, 8));
+    let mut net = three();
+    for number in 0..count {
+        let index = usize::from(number % 10 == 0);
+        let from = ConnectionId { node: id(index), boot: HybridTime(1), counter: number };
+        net.step(index, Input::Opened(from));
+        let service = super::scripts::service(&format!("s{number}"));
+        let instance = Instance { port: 1 + number as u16, ..client(1) };
+        net.send(
+            index,
+            Request::Register { client: ClientId::Connection(from), service, instance },
+        );
+    }
+    net.wait(after(5000));
+    net.restart(2, &Settings::default());
+    net.bulk_byte_time = Duration::from_micros(byte_us);
+    net.link_all();
+    while !net.nodes[2].is_ready(3) {
+        net.wait(after(100));
+    }
+    let (state, instances) = (net.nodes[2].caught_up(), net.nodes[2].counts().instances);
+    assert_eq!((state, instances as u64), (CatchUp::Complete, count));
+}
+
+#[test]
+fn new_registrations_do_not_prolong_the_wait_for_a_silent_peer() {
+    let mut net = three();
+    net.restart(2, &Settings::default());
+    net.lossy_links = vec![(1, 2)];
+    net.link_all();
+    for number in 0..CATCH_UP_TIMEOUT.as_secs() {
+        net.connect(service(), number as usize);
+        net.wait(after(1000));
+    }
+    assert_eq!(net.nodes[2].caught_up(), CatchUp::TimedOut);
+}
+
 /// The deletion of the old address is the last delta that may leave at once.
 #[test]
 fn new_address_does_not_wait_behind_the_deletion() {

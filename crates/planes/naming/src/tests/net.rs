@@ -15,6 +15,10 @@ pub(super) struct Net {
     pub(super) latency: Duration,
     /// Additional latency of messages that no client waits for.
     pub(super) bulk_latency: Duration,
+    /// Time that one byte of these messages occupies its link.
+    pub(super) bulk_byte_time: Duration,
+    /// Time at which each link has sent the bytes that wait for it.
+    busy_until: BTreeMap<(usize, usize), Instant>,
     /// Links whose messages are lost without being reported as broken.
     pub(super) lossy_links: Vec<(usize, usize)>,
     /// Replies by request number.
@@ -81,6 +85,8 @@ impl Net {
             bulk: Network::streams(Duration::ZERO),
             latency: Duration::from_millis(1),
             bulk_latency: Duration::ZERO,
+            bulk_byte_time: Duration::ZERO,
+            busy_until: BTreeMap::new(),
             lossy_links: Vec::new(),
             replies: BTreeMap::new(),
             requests: 0,
@@ -198,12 +204,15 @@ impl Net {
         if self.lossy_links.contains(&(from, to)) {
             return;
         }
-        let (lane, latency) = match message.is_awaited() {
-            true => (&mut self.awaited, self.latency),
-            false => (&mut self.bulk, self.latency + self.bulk_latency),
+        let bytes = postcard::to_allocvec(message).expect("it encodes");
+        let (lane, latency) = if message.is_awaited() {
+            (&mut self.awaited, self.latency)
+        } else {
+            let (now, sent) = (self.now.instant, self.busy_until.entry((from, to)).or_default());
+            *sent = now.max(*sent).after(self.bulk_byte_time * bytes.len() as u32);
+            (&mut self.bulk, self.latency + self.bulk_latency + sent.since(now))
         };
         lane.faults = Faults::none(latency);
-        let bytes = postcard::to_allocvec(message).expect("it encodes");
         lane.send(self.now.instant, &from, &to, bytes);
     }
 

@@ -134,6 +134,9 @@ pub(crate) struct Silences {
     last_silent_at: Option<Instant>,
     last_healed_at: Option<Instant>,
     last_without_majority_at: Option<Instant>,
+    /// The silent peers whose silence has been lasting at some time. Its age cannot tell: that
+    /// begins anew if this node or another has seen the peer alive, because a new hold is then due.
+    long_absent: BTreeSet<NodeId>,
     /// The hold time after the return from the last lasting silence.
     aftermath_until: Instant,
     next_review: Instant,
@@ -270,11 +273,14 @@ impl Silences {
         for (node, peer) in &mut self.peers {
             let State::Silent(silent) = peer.state else { continue };
             self.last_silent_at = Some(now);
+            if silent.is_lasting(silent.returned_at.unwrap_or(now), self.limit) {
+                self.long_absent.insert(*node);
+            }
             match silent.returned_at {
                 Some(at) if covered_at(*node) >= Some(at) || now.since(at) >= RETURN_TIME_MAX => {
                     peer.state = PRESENT;
                     self.last_healed_at = Some(now);
-                    if silent.is_lasting(at, self.limit) {
+                    if self.long_absent.contains(node) {
                         self.aftermath_until = now.after(self.hold_time);
                     }
                 }
@@ -282,6 +288,8 @@ impl Silences {
                 Some(_) | None => {}
             }
         }
+        let is_silent = |peer: &Peer| matches!(peer.state, State::Silent(_));
+        self.long_absent.retain(|node| self.peers.get(node).is_some_and(is_silent));
     }
 
     /// Whether anything has changed since the last call. A change makes a report due.

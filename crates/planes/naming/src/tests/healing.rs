@@ -2,7 +2,7 @@
 
 use super::{
     handoff::{connection, deregister_on, register_on},
-    net::{Net, client, deregister, id, register, three},
+    net::{Net, client, deregister, id, register, service, three},
 };
 use crate::{Input, Member, Presence};
 use base::{Duration, HybridTime};
@@ -19,6 +19,12 @@ pub(super) fn cluster() -> Net {
 /// Links the nodes that have the same side, and cuts the others. Gossip notices it at once.
 pub(super) fn split(net: &mut Net, sides: [u8; 3]) {
     net.wait(Duration::from_secs(1));
+    set_sides(net, sides);
+    net.wait(Duration::from_secs(10));
+}
+
+/// Like `split`, but no time passes.
+fn set_sides(net: &mut Net, sides: [u8; 3]) {
     for index in 0..3 {
         let others = (0..3).filter(|other| *other != index);
         let is_reached = |other: usize| sides[other] == sides[index];
@@ -37,7 +43,6 @@ pub(super) fn split(net: &mut Net, sides: [u8; 3]) {
             }
         }
     }
-    net.wait(Duration::from_secs(10));
 }
 
 /// Registers client 1 over gRPC, and closes its connection. In a silence, that leaves a fallback.
@@ -62,6 +67,25 @@ fn missed_deregistration_leaves_a_fallback_for_the_hold_time() {
     assert_eq!(net.shown(0), ["1"]);
     net.wait(Duration::from_secs(10));
     assert!(net.shown(0).is_empty());
+}
+
+/// The links fail again before the nodes have synchronized, and then only for a moment.
+#[test]
+fn second_suspicion_while_healing_ends_no_fallback() {
+    let mut net = cluster();
+    let connections = [1, 2].map(|number| net.connect(service(), number));
+    split(&mut net, [0, 1, 1]);
+    net.wait(Duration::from_secs(20));
+    connections.into_iter().for_each(|it| net.step(0, Input::Closed(it)));
+    net.wait(Duration::from_secs(15));
+    for (sides, ms) in [([0, 0, 0], 100), ([0, 1, 1], 3_000), ([0, 0, 0], 170_000)] {
+        set_sides(&mut net, sides);
+        net.wait(Duration::from_millis(ms));
+    }
+    let counts = |net: &Net| [0, 1, 2].map(|index| net.shown(index).len());
+    assert_eq!(counts(&net), [2; 3], "wrong list");
+    net.wait(Duration::from_secs(20));
+    assert_eq!(counts(&net), [0; 3], "wrong list");
 }
 
 #[test]

@@ -50,3 +50,21 @@ fn brief_return_begins_a_new_silence() {
         seen(&[(0, Presence::Unreachable), (300, Presence::Alive), (301, Presence::Unreachable)]);
     assert_eq!(age(&silences, 310), Some(9));
 }
+
+/// Whether a return at this second leaves the fallbacks for the hold time.
+fn has_aftermath(mut silences: Silences, second: u64) -> bool {
+    let member = Member { generation: Some(HybridTime(1)), presence: Presence::Alive };
+    silences.set_members(at(second), &[(PEER, member)].into());
+    silences.review(at(second), |_| Some(at(second)));
+    silences.fallbacks_until(at(second)) > at(second)
+}
+
+#[test]
+fn silence_stays_lasting_when_a_peer_reports_a_younger_one() {
+    let mut silences = silent_since(1);
+    silences.review(at(46), |_| None);
+    silences.receive(at(46), &silent_since(45).report(at(46)));
+    assert_eq!(age(&silences, 46), Some(1));
+    assert!(has_aftermath(silences, 48));
+    assert!(!has_aftermath(silent_since(45), 48));
+}

@@ -1,4 +1,4 @@
-//! Each rule of an instance's lifetime, broken in turn. The fifth has two parts.
+//! Each rule of an instance's lifetime, broken in turn. The fifth has several parts.
 
 use super::{Edit, Mutation, Test::Naming};
 
@@ -51,6 +51,26 @@ pub const MUTATIONS: &[Mutation] = &[
             replacement: "is_foreign || record.listing.scope",
         }],
         test: Naming("lifetimes", "other_namespace_ends_a_fallback_but_no_hold"),
+        finding: "wrong list",
+    },
+    Mutation {
+        name: "naming-new-fallbacks-find-no-occupant",
+        edits: &[Edit {
+            file: "crates/planes/naming/src/ephemeral/occupied.rs",
+            text: "self.occupied.needs_scan = true",
+            replacement: "self.occupied.needs_scan = false",
+        }],
+        test: Naming("lifetimes", "live_instance_ends_a_fallback_on_a_restarted_node"),
+        finding: "wrong list",
+    },
+    Mutation {
+        name: "naming-occupant-ends-a-mass-loss",
+        edits: &[Edit {
+            file: "crates/planes/naming/src/preservation/lost.rs",
+            text: "Cause::HoldEnded | Cause::Restored { .. }",
+            replacement: "Cause::HoldEnded | Cause::Restored { .. } | Cause::Closed",
+        }],
+        test: Naming("lifetimes", "live_instance_spares_the_fallbacks_of_a_mass_loss"),
         finding: "wrong list",
     },
     Mutation {

@@ -13,6 +13,7 @@ const JOBS: &[fn(&mut Naming)] = &[
     |it| it.health_checks.run_due(&mut it.context, it.replicated.state()),
     |it| it.ephemeral.review_lost(&mut it.context),
     |it| it.ephemeral.end_displaced(&mut it.context),
+    |it| it.ephemeral.end_occupied(&mut it.context, it.replicated.state()),
     Naming::continue_switch,
     Naming::continue_rebuild,
     |it| it.views.continue_notifying(&mut it.context),

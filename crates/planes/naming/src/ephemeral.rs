@@ -24,8 +24,9 @@
 //!    a silence and for the hold time after it ([`losses`]).
 //! 4. Fallbacks are listed only while their service has no other instance, and end 15 s after it
 //!    has a live one ([`preserved`]).
-//! 5. A new application at the same address ends a hold or a fallback ([`reuse`]). After the hold
-//!    time, a restart brings an instance back only as a fallback ([`crate::warm_start`]).
+//! 5. A new application at the same address ends a hold or a fallback ([`reuse`], [`occupied`]).
+//!    After the hold time, a restart brings an instance back only as a fallback
+//!    ([`crate::warm_start`]).
 //!
 //! `distro::Distro` replicates the registrations. Each node keeps its lost ones to itself.
 
@@ -35,6 +36,7 @@ mod connection;
 mod index;
 pub(crate) mod key;
 mod losses;
+mod occupied;
 mod preserved;
 mod register;
 pub(crate) mod registration;
@@ -42,6 +44,7 @@ mod reuse;
 mod shared_text;
 
 pub(crate) use beat::{beat_interval, default_beat_interval};
+pub(crate) use reuse::Source;
 
 use crate::{
     ClientId, Instance, InstanceAddress, ServiceKey, Size,
@@ -60,6 +63,7 @@ use distro::{Change, Distro, Entry, Incarnation, Input, Output, Reason, Record, 
 use index::{ClientIndex, Counted};
 use journal::Kind;
 use key::RegistrationKey;
+use occupied::Occupied;
 use registration::Registration;
 use reuse::Reuse;
 use std::{
@@ -81,6 +85,7 @@ pub(crate) struct Ephemeral {
     deletions: Deletions,
     silent_providers: SilentProviders,
     reuse: Reuse,
+    occupied: Occupied,
     /// Times at which the beats of instances are checked, on the activity clock.
     beat_checks: BTreeSet<(Instant, RegistrationKey)>,
     /// The forwarded request that this node is executing for a peer.
@@ -108,6 +113,7 @@ impl Ephemeral {
             deletions: Deletions::default(),
             silent_providers: SilentProviders::default(),
             reuse: Reuse::default(),
+            occupied: Occupied::default(),
             beat_checks: BTreeSet::new(),
             forwarded: None,
         }
@@ -140,10 +146,16 @@ impl Ephemeral {
         let next = on_activity_clock.into_iter().flatten().min();
         let next = next.map(|at| context.time.on_real_clock(at));
         let report = self.has_losses_to_report().then(|| context.mass_loss.next_report().max(now));
-        [next, self.lost.deadline(now), self.reuse.deadline(now), report]
-            .into_iter()
-            .flatten()
-            .min()
+        [
+            next,
+            self.lost.deadline(now),
+            self.reuse.deadline(now),
+            self.occupied_deadline(now),
+            report,
+        ]
+        .into_iter()
+        .flatten()
+        .min()
     }
 
     /// Begins a request that a peer has forwarded. Until `end_forwarded`, writes carry `at`, the
@@ -219,6 +231,7 @@ impl Ephemeral {
         let was_listed = self.update_index(key).is_some_and(|former| former.is_listed);
         self.update_reuse(context, key, change, was_listed);
         self.update_lost(context, key, change, was_listed);
+        self.note_occupant(context, key);
         match change {
             Change::Written => return self.closed_superseded_by(key),
             Change::Orphaned => {

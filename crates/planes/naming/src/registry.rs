@@ -5,7 +5,7 @@ use crate::{
     Applied, Command, Counts, Input, InstanceList, Outcome, Output, ServiceKey, ServiceView,
     Settings,
     context::Context,
-    ephemeral::Ephemeral,
+    ephemeral::{Ephemeral, Source},
     health_check::HealthChecks,
     peers::Peers,
     rebuild::Rebuild,
@@ -145,7 +145,14 @@ impl Naming {
             // The list may still show the result of a check, even if the command changes no state.
             self.context.changes_of(service.clone().into()).addresses.push(address.clone().into());
         }
+        let newcomer = self.replicated.state().newcomer_of(&command);
         let applied = self.replicated.apply(&mut self.context, index, command);
+        if let Some((service, address)) = newcomer
+            && applied.outcome == Outcome::Done
+        {
+            let service = self.views.shared_key(&service);
+            self.ephemeral.note_persistent(&self.context, service, address.into(), Source::Log);
+        }
         if let Some(service) = removed
             && applied.outcome == Outcome::Done
         {

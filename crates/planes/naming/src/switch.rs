@@ -4,7 +4,7 @@
 //! all are complete, because a mixture of both states could lack every usable instance. Other
 //! changes meanwhile go to the list and to its draft.
 
-use crate::{InstanceAddress, Naming, ServiceKey};
+use crate::{InstanceAddress, Naming, ServiceKey, ephemeral::Source};
 use std::sync::Arc;
 
 impl Naming {
@@ -41,8 +41,12 @@ impl Naming {
         });
         let listed = || self.views.get(&key).expect("it is interned").view.instances.clone();
         let draft = self.drafts.entry(service).or_insert_with(listed);
-        if let Some((shown, address)) = change {
-            draft.set(&address, shown);
+        let Some((shown, address)) = change else { return };
+        let is_new =
+            shown.as_ref().is_some_and(|it| !it.ephemeral) && draft.get(&address).is_none();
+        draft.set(&address, shown);
+        if is_new && !self.ephemeral.lost().is_empty() {
+            self.ephemeral.note_persistent(&self.context, key, address, Source::Snapshot);
         }
     }
 }

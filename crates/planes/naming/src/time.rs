@@ -64,6 +64,12 @@ impl Time {
         self.unsettled_until <= instant
     }
 
+    /// The moment that lies this long ago, unless the node has started or paused since.
+    pub(crate) fn settled_before(&self, time: Duration) -> Option<Instant> {
+        let settled = self.now.instant.since(self.unsettled_until);
+        Some(self.unsettled_until.after(settled.checked_sub(time)?))
+    }
+
     /// Whether messages of clients may be old.
     pub(crate) fn is_unsettled(&self) -> bool {
         self.now.instant < self.unsettled_until

@@ -183,6 +183,34 @@ mod tests {
         assert_eq!(shown(20, 30), 1, "its machine has stopped before it noticed the death");
     }
 
+    /// The client dies at 10 s with machine 1, which stays silent. Machine 0 lists its instance.
+    #[test]
+    fn fallback_of_a_hold_is_not_excused_beside_a_live_instance_at_its_address() {
+        let shown = |reused: Option<u64>, second| {
+            let other = Instance { service: "t".to_owned(), ..instance() };
+            let on_dead = |s, event| (at(s), Event::Client { client: 1, machine: 1, event });
+            let mut history = vec![
+                (at(0), Event::Up { machine: 1 }),
+                (at(0), Event::Ready { machine: 0 }),
+                (at(0), Event::Ready { machine: 1 }),
+                on_dead(1, ClientEvent::RegisterSent(instance())),
+                on_dead(1, ClientEvent::Registered(instance())),
+                on_dead(10, ClientEvent::Ended(instance(), InstanceEnd::Silent)),
+                (at(10), Event::Down { machine: 1, data_kept: false }),
+                listed(second, &["a:1"]),
+            ];
+            for event in [ClientEvent::RegisterSent(other.clone()), ClientEvent::Registered(other)]
+            {
+                history.extend(reused.map(|s| client_event(s, event)));
+            }
+            history.sort_by_key(|(at, _)| *at);
+            found(&[history])
+        };
+        assert_eq!([None, Some(5), Some(11), Some(100)].map(|it| shown(it, 300)), [0, 1, 1, 1]);
+        assert_eq!(shown(Some(11), 150), 0, "it is held");
+        assert_eq!(shown(Some(299), 300), 0, "the news is on its way");
+    }
+
     /// Machine 0 is cut off from 5 s until `healed`. The instance ends at 20 s.
     fn minority_history(end: InstanceEnd, healed: u64) -> Vec<TimedEvent> {
         let from = Endpoint::Machine(1);

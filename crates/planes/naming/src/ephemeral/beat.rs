@@ -173,7 +173,8 @@ impl Ephemeral {
             self.note_beat(context, &key);
             self.review_fallbacks(context, &key.service);
             // The check that is already scheduled will see this beat.
-            self.step(context, Input::Activity { key });
+            self.step(context, Input::Activity { key: key.clone() });
+            self.note_occupant(context, &key);
             return Some(interval);
         }
         if let Some(kind) = kind {

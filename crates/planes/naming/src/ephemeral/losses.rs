@@ -125,7 +125,7 @@ impl Ephemeral {
         entry.state = RecordState::Hidden;
         let is_witnessed = was_living && !context.silences.was_any_silent(at, LATE_NEWS_TIME);
         let loss = Loss { cause, at, is_witnessed, mass_loss_until: None, is_replaced: false };
-        self.reuse.note_lost(context, (key, &entry), cause);
+        self.reuse.note_lost(context, (key, &entry));
         self.lost.insert(context, key, entry, loss);
     }
 

@@ -74,15 +74,18 @@ impl Ephemeral {
                     .instance_at(service, &key.address, registered)
                     .is_some_and(|it| it.takes_traffic())
             };
-            let is_live = entry.state == RecordState::Living
-                && self.listing_of(context, (key, entry)).is_none();
-            if is_live && takes_traffic() {
+            if self.is_live(context, (key, entry)) && takes_traffic() {
                 return Others::Live { since: context.time.instant() };
             } else if found == Others::None && takes_traffic() {
                 found = Others::Held;
             }
         }
         found
+    }
+
+    /// Whether a registration is neither held nor a fallback.
+    pub(super) fn is_live(&self, context: &Context, record @ (_, entry): KeyedEntry<'_>) -> bool {
+        entry.state == RecordState::Living && self.listing_of(context, record).is_none()
     }
 
     /// Builds the list of a service from scratch, with the instances as they were registered.

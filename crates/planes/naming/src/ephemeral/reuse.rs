@@ -7,20 +7,20 @@
 //! The newcomer can arrive before the dead pod is missed, or after it. So this module indexes both
 //! the recent newcomers and the held records, and each looks for the other.
 //!
-//! Two registrations that were live together belong to one process with two connections. If the
-//! node of the first fails just after the second has arrived, nobody knows whether they were. Then
-//! the first is held but leaves no fallback, so that neither case is worse than in Nacos.
+//! Two registrations that were live together count as one process with two connections, so the
+//! first stays held if its node fails. [`occupied`](super::occupied) then ends its fallback.
 
 use super::{Ephemeral, KeyedEntry, key::RegistrationKey};
 use crate::{
-    ClientId,
+    ClientId, InstanceAddress,
     context::Context,
     preservation::{
         endpoints::{Endpoint, EndpointIndex, endpoint},
         listing::{Cause, Scope},
     },
+    service_ref::ServiceRef,
 };
-use base::{Duration, Instant};
+use base::{Duration, HybridTime, Instant};
 use distro::{Change, Incarnation, Reason, Version};
 use journal::Kind;
 use std::{
@@ -29,16 +29,20 @@ use std::{
 };
 
 /// Time within which one process registers its services.
-const STARTUP_TIME: Duration = Duration::from_secs(1);
+pub(super) const STARTUP_TIME: Duration = Duration::from_secs(1);
 /// Time by which a node can outlive its last sign of life in gossip.
 const LAST_SEEN_ERROR_MAX: Duration = Duration::from_secs(2);
-/// Time for which peers can take a dead client for live: 30 s until its node times it out, and 10 s
-/// until they notice that this node has restarted.
-const UNNOTICED_TIME_MAX: Duration = Duration::from_secs(40);
 /// Time within which a registration reaches all connected nodes.
 const AGE_MAX: Duration = Duration::from_secs(10);
 /// Beyond this number, the oldest newcomer is forgotten.
 const NEWCOMERS_MAX: usize = 4096;
+
+/// How a persistent instance has reached this node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Source {
+    Log,
+    Snapshot,
+}
 
 /// An endpoint in a namespace.
 type Place = (Endpoint, Arc<str>);
@@ -78,31 +82,22 @@ impl Newcomer {
         let margin = if self.is_recent() { LAST_SEEN_ERROR_MAX } else { Duration::ZERO };
         self.displaces((key, entry)) && entry.last_seen.after(margin) < self.at
     }
-
-    /// Whether a lost record may have been dead when this newcomer arrived, and leaves no fallback.
-    fn ends_fallback(&self, record @ (_, entry): KeyedEntry<'_>, cause: Cause) -> bool {
-        match cause {
-            Cause::Restored { .. } => self.displaces(record),
-            // The `last_seen` of an orphan is the last sign of life of its node, not of its client.
-            Cause::HoldEnded if self.is_recent() => {
-                self.displaces(record) && entry.last_seen < self.at.after(UNNOTICED_TIME_MAX)
-            }
-            Cause::HoldEnded | Cause::Closed | Cause::Moved | Cause::NoBeats => {
-                self.has_outlived(record)
-            }
-        }
-    }
 }
 
-/// Records that end unless their clients write them again first.
+/// Records that are due at some time, each with its version at the insertion.
 #[derive(Debug, Default)]
-struct Displaced {
+pub(super) struct DueRecords {
     versions: BTreeMap<RegistrationKey, (Instant, Version)>,
     due: BTreeSet<(Instant, RegistrationKey)>,
 }
 
-impl Displaced {
-    fn insert(&mut self, mut at: Instant, (key, entry): KeyedEntry<'_>) {
+impl DueRecords {
+    pub(super) fn deadline(&self, now: Instant) -> Option<Instant> {
+        self.due.first().map(|(at, _)| now.max(*at))
+    }
+
+    /// A record that is known keeps the earlier of its two times.
+    pub(super) fn insert(&mut self, mut at: Instant, (key, entry): KeyedEntry<'_>) {
         if let Some((former, _)) = self.versions.get(key) {
             self.due.remove(&(*former, key.clone()));
             at = at.min(*former);
@@ -111,7 +106,7 @@ impl Displaced {
         self.due.insert((at, key.clone()));
     }
 
-    fn pop_due(&mut self, now: Instant) -> Option<(RegistrationKey, Version)> {
+    pub(super) fn pop_due(&mut self, now: Instant) -> Option<(RegistrationKey, Version)> {
         self.due.first().filter(|(at, _)| *at <= now)?;
         let (_, key) = self.due.pop_first()?;
         self.versions.remove(&key).map(|(_, version)| (key, version))
@@ -125,7 +120,8 @@ pub(super) struct Reuse {
     arrivals: VecDeque<(Place, Incarnation)>,
     /// The records in Distro that have been held since their last change.
     held: EndpointIndex,
-    displaced: Displaced,
+    /// Records that end unless their clients write them again first.
+    displaced: DueRecords,
     /// The records that the present step of Distro has deleted. One delta can bring both the new
     /// record of a returning client and the deletion of its old one.
     just_deleted: Vec<RegistrationKey>,
@@ -139,7 +135,7 @@ impl Reuse {
 
     /// Time of the next `end_displaced`.
     pub(super) fn deadline(&self, now: Instant) -> Option<Instant> {
-        self.displaced.due.first().map(|(at, _)| now.max(*at))
+        self.displaced.deadline(now)
     }
 
     /// Its client was heard a moment ago, so only later newcomers count.
@@ -158,16 +154,11 @@ impl Reuse {
         }
     }
 
-    pub(super) fn note_lost(
-        &mut self,
-        context: &Context,
-        record @ (key, _): KeyedEntry<'_>,
-        cause: Cause,
-    ) {
+    pub(super) fn note_lost(&mut self, context: &Context, record @ (key, _): KeyedEntry<'_>) {
         let endpoint = endpoint(key);
         let rest = self.newcomers.range((endpoint.clone(), Arc::default())..);
         let mut there = rest.take_while(|((other, _), _)| *other == endpoint);
-        if there.any(|(_, it)| it.ends_fallback(record, cause)) {
+        if there.any(|(_, it)| it.has_outlived(record)) {
             self.displaced.insert(context.time.instant(), record);
         }
     }
@@ -202,15 +193,46 @@ impl Ephemeral {
             && matches!(change, Change::Written | Change::Orphaned)
             && let Some(newcomer) = self.newcomer(context, key)
         {
-            self.displace_lost(context, key, &newcomer);
+            self.displace_lost(context, &newcomer);
             if change == Change::Written {
-                // The end of a hold reaches all nodes, so it needs news that is up to date.
-                if newcomer.is_recent() {
-                    self.displace_held(context, key, &newcomer);
-                }
-                self.reuse.remember(place(key), newcomer);
+                self.admit(context, newcomer);
             }
         }
+    }
+
+    /// Follows a persistent instance that is new to its service. Its entry in the log has no time,
+    /// so it counts as recent only if this node had no reason to lag.
+    pub(crate) fn note_persistent(
+        &mut self,
+        context: &Context,
+        service: ServiceRef,
+        address: Arc<InstanceAddress>,
+        source: Source,
+    ) {
+        let is_recent = source == Source::Log
+            && context
+                .time
+                .settled_before(AGE_MAX)
+                .is_some_and(|since| context.silences.has_majority_since(since));
+        let client = Arc::new(ClientId::Address { ip: address.ip.clone(), port: address.port });
+        let after_all_known = HybridTime(self.clock().last().0 + 1);
+        let newcomer = Newcomer {
+            key: RegistrationKey { service, address, client },
+            at: context.time.activity().instant,
+            since: Incarnation { at: after_all_known, node: context.nodes.this },
+            age: if is_recent { Duration::ZERO } else { AGE_MAX },
+        };
+        self.displace_lost(context, &newcomer);
+        self.admit(context, newcomer);
+    }
+
+    /// Lets a live newcomer displace holds, and the records that are missed later.
+    fn admit(&mut self, context: &Context, newcomer: Newcomer) {
+        // The end of a hold reaches all nodes, so it needs news that is up to date.
+        if newcomer.is_recent() {
+            self.displace_held(context, &newcomer);
+        }
+        self.reuse.remember(place(&newcomer.key), newcomer);
     }
 
     /// `None` if the service knows the address, or the connection was a newcomer there already.
@@ -228,8 +250,8 @@ impl Ephemeral {
         Some(Newcomer { key: key.clone(), at, since, age: self.age_of(since) })
     }
 
-    fn displace_lost(&mut self, context: &Context, key: &RegistrationKey, newcomer: &Newcomer) {
-        let soon = context.time.instant().after(STARTUP_TIME);
+    fn displace_lost(&mut self, context: &Context, newcomer: &Newcomer) {
+        let (key, soon) = (&newcomer.key, context.time.instant().after(STARTUP_TIME));
         for (other, record) in self.lost.at_endpoint(endpoint(key)) {
             if newcomer.displaces((other, &record.entry)) {
                 let is_foreign = other.service.namespace != key.service.namespace;
@@ -240,8 +262,8 @@ impl Ephemeral {
         }
     }
 
-    fn displace_held(&mut self, context: &Context, key: &RegistrationKey, newcomer: &Newcomer) {
-        let soon = context.time.instant().after(STARTUP_TIME);
+    fn displace_held(&mut self, context: &Context, newcomer: &Newcomer) {
+        let (key, soon) = (&newcomer.key, context.time.instant().after(STARTUP_TIME));
         for other in self.reuse.held.at(endpoint(key)) {
             if other.service.namespace == key.service.namespace
                 && let Some(entry) = self.registrations.get(other)

@@ -24,6 +24,10 @@ impl EndpointIndex {
         }
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     pub(crate) fn at(&self, endpoint: Endpoint) -> impl Iterator<Item = &RegistrationKey> {
         let rest = self.0.range((endpoint.clone(), RegistrationKey::first())..);
         rest.take_while(move |(other, _)| *other == endpoint).map(|(_, key)| key)

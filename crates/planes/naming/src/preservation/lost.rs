@@ -3,8 +3,8 @@
 
 use super::{
     LostInstances,
-    endpoints::{Endpoint, EndpointIndex},
-    listing::{Case, Listing, Loss, Scope, decide, reconnect_time},
+    endpoints::{Endpoint, EndpointIndex, endpoint},
+    listing::{Case, Cause, Listing, Loss, Scope, decide, reconnect_time},
 };
 use crate::{
     InstanceAddress, Registration, RegistrationKey, context::Context, ephemeral::quota_bytes,
@@ -28,6 +28,15 @@ pub(crate) struct LostRecord {
     pub(crate) loss: Loss,
 }
 
+impl LostRecord {
+    /// Whether it ends when another service has a live instance at its endpoint. An unlisted one
+    /// does too, or a later pod of its service would not count as new there.
+    fn yields(&self) -> bool {
+        matches!(self.loss.cause, Cause::HoldEnded | Cause::Restored { .. })
+            && self.listing.scope != Scope::Held
+    }
+}
+
 type Keyed<'a> = (&'a RegistrationKey, &'a LostRecord);
 
 /// They have the same limits of number and size as the ephemeral instances; further ones are not
@@ -39,6 +48,10 @@ pub(crate) struct LostRecords {
     /// The end of each record's listing.
     ends: BTreeSet<(Instant, RegistrationKey)>,
     by_endpoint: EndpointIndex,
+    /// The records that [yield](LostRecord::yields).
+    yielding: EndpointIndex,
+    /// Those of them for which no search for a live instance has begun.
+    unchecked: BTreeSet<RegistrationKey>,
     services: BTreeMap<ServiceRef, LostService>,
     /// The end of the mass loss, for each record that is part of one.
     mass_loss_ends: BTreeSet<(Instant, RegistrationKey)>,
@@ -103,6 +116,17 @@ impl LostRecords {
         let former = self.records.remove(key);
         let [before, after] = [&former, &new].map(|it| it.as_ref().map(|it| it.listing));
         self.update_service(&key.service, |service| service.count(before, after));
+        match [&former, &new].map(|it| it.as_ref().is_some_and(LostRecord::yields)) {
+            [false, true] => {
+                self.yielding.insert(key);
+                self.unchecked.insert(key.clone());
+            }
+            [true, false] => {
+                self.yielding.remove(key);
+                self.unchecked.remove(key);
+            }
+            [false, false] | [true, true] => {}
+        }
         if let Some(LostRecord { entry, listing, loss }) = former {
             self.bytes -= quota_bytes(&key.service, &entry.value.instance);
             self.ends.remove(&(listing.until, key.clone()));
@@ -253,6 +277,25 @@ impl LostRecords {
 
     pub(crate) fn at_endpoint(&self, endpoint: Endpoint) -> impl Iterator<Item = Keyed<'_>> {
         self.by_endpoint.at(endpoint).map(|key| (key, &self.records[key]))
+    }
+
+    /// The records of other services that end if this registration is live.
+    pub(crate) fn yielding_to<'a>(
+        &'a self,
+        key: &'a RegistrationKey,
+    ) -> impl Iterator<Item = &'a RegistrationKey> {
+        // Every heartbeat gets here.
+        let there = (!self.yielding.is_empty()).then(|| self.yielding.at(endpoint(key)));
+        there.into_iter().flatten().filter(|other| !other.is_of(&key.service))
+    }
+
+    pub(crate) fn has_unchecked(&self) -> bool {
+        !self.unchecked.is_empty()
+    }
+
+    /// Takes a record that has begun to [yield](LostRecord::yields).
+    pub(crate) fn take_unchecked(&mut self) -> Option<RegistrationKey> {
+        self.unchecked.pop_first()
     }
 
     pub(crate) fn get(&self, key: &RegistrationKey) -> Option<Keyed<'_>> {

@@ -102,6 +102,13 @@ impl Replicated {
 }
 
 impl ReplicatedState {
+    /// The instance that a command registers, unless its service has that IP address and port.
+    pub(crate) fn newcomer_of(&self, command: &Command) -> Option<(ServiceKey, InstanceAddress)> {
+        let Command::Register { service, instance } = command else { return None };
+        let known = self.get(service).and_then(|it| it.of_client(&instance.ip, instance.port));
+        known.is_none().then(|| (service.clone(), InstanceAddress::of(instance)))
+    }
+
     /// Computes the state changes of a command, without making them.
     fn decide(&self, index: LogIndex, command: Command) -> Decision {
         let (changes, outcome) = self.decide_command(index, command)?;

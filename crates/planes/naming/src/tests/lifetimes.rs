@@ -6,7 +6,7 @@ use super::{
     net::{Net, beat, client, register, service as shop},
     scripts::{Conversation, service, show},
 };
-use crate::{ClientId, Input, Request, Settings};
+use crate::{ClientId, Command, Input, Instance, Request, Settings};
 use base::Duration;
 
 /// Runs steps that are separated by semicolons.
@@ -25,7 +25,12 @@ fn assert_lists(node: &Conversation, name: &str, expected: &str) {
 
 /// Three connections have registered in `web`.
 fn with_providers() -> Conversation {
+    with_providers_after("+0s")
+}
+
+fn with_providers_after(steps: &str) -> Conversation {
     let mut node = Conversation::new();
+    run(&mut node, steps);
     for n in 1..=3 {
         run(&mut node, &format!("open c{n}; register c{n} web 10.0.0.{n}:80"));
     }
@@ -123,26 +128,136 @@ fn other_namespace_ends_a_fallback_but_no_hold() {
 #[test]
 fn address_that_is_taken_before_the_timeout_leaves_no_fallback() {
     let mut node = with_providers();
-    run(&mut node, "open c4; register c4 prod/db 10.0.0.1:80; +19s");
+    run(&mut node, "open c4; register c4 prod/db 10.0.0.1:80");
+    run(&mut node, "register http cache 10.0.0.2:80 persistent; +19s");
     run(&mut node, "close c1; close c2; close c3; +10ms");
-    assert_lists(&node, "web", "2 3");
+    assert_lists(&node, "web", "3");
 }
 
-/// Within its timeout, node 0 could still take a dead client for live. Later, it has heard it.
+/// The pod of `shop` dies with node 0, and `prod/db` has its address. Node 2 restarts during the
+/// hold, or is down until after it.
 #[test]
-fn address_that_is_taken_before_its_node_fails_leaves_no_fallback() {
-    for (seconds, expected) in [(25, ""), (45, "1")] {
+fn live_instance_ends_a_fallback_on_a_restarted_node() {
+    for (running_s, down_s) in [(60, 1), (20, 200)] {
+        let mut net = cluster();
+        register_in(&mut net, 0, "shop");
+        split(&mut net, [0, 1, 1]);
+        register_in(&mut net, 1, "prod/db");
+        net.wait(Duration::from_secs(running_s));
+        let snapshot = net.snapshots[2].clone();
+        net.pause(2);
+        net.wait(Duration::from_secs(down_s));
+        net.restart(2, &Settings::default());
+        net.resume();
+        net.step(2, Input::WarmStart(snapshot));
+        split(&mut net, [0, 1, 1]);
+        net.wait(Duration::from_secs(120));
+        assert!(net.shown(2).is_empty(), "wrong list after {down_s} s");
+    }
+}
+
+/// It makes no difference which came first, nor whether they belong to one process.
+#[test]
+fn live_instance_at_the_address_ends_the_fallback_of_a_hold() {
+    for (seconds, is_live, expected) in [(25, true, ""), (600, true, ""), (25, false, "1")] {
         let mut net = cluster();
         register_in(&mut net, 0, "shop");
         net.wait(Duration::from_secs(60));
-        register_in(&mut net, 1, "db");
+        register_in(&mut net, usize::from(is_live), "db");
         net.wait(Duration::from_secs(seconds));
         split(&mut net, [0, 1, 1]);
         net.wait(Duration::from_secs(160));
         assert_eq!(net.shown(2), ["1"], "it may be one process, so the hold stays");
-        net.wait(Duration::from_secs(20));
+        net.wait(Duration::from_secs(12));
         assert_eq!(net.shown(2).join(" "), expected, "wrong list after {seconds} s");
     }
+}
+
+#[test]
+fn held_instance_ends_a_fallback_only_when_it_is_live_again() {
+    let mut net = cluster();
+    register_in(&mut net, 0, "shop");
+    register_in(&mut net, 1, "db");
+    split(&mut net, [0, 1, 1]);
+    net.wait(Duration::from_secs(100));
+    split(&mut net, [0, 1, 2]);
+    net.wait(Duration::from_secs(100));
+    assert_eq!(net.shown(2), ["1"], "wrong list");
+    split(&mut net, [0, 1, 1]);
+    assert!(net.shown(2).is_empty(), "wrong list");
+}
+
+#[test]
+fn live_instance_is_found_among_more_than_one_step_can_visit() {
+    let mut net = Net::new(3, &Settings { work_per_wake: 4, ..Settings::default() });
+    split(&mut net, [0, 0, 0]);
+    register_in(&mut net, 0, "shop");
+    register_in(&mut net, 1, "zoo");
+    for number in 2..30 {
+        let (service, instance) = (service(&format!("s{number}")), client(number));
+        let client = ClientId::Connection(connection(1, 1));
+        net.send(1, Request::Register { client, service, instance });
+    }
+    split(&mut net, [0, 1, 1]);
+    net.wait(Duration::from_secs(172));
+    assert!(net.shown(2).is_empty(), "wrong list");
+}
+
+/// In a mass loss, the services of one process time out seconds apart.
+#[test]
+fn live_instance_spares_the_fallbacks_of_a_mass_loss() {
+    let mut node = with_providers_after("open c4; register c4 db 10.0.0.1:80");
+    run(&mut node, "close c1; close c2; close c3; +10s");
+    assert_lists(&node, "web", "1 2 3");
+}
+
+#[test]
+fn new_persistent_instance_ends_a_fallback() {
+    let mut node = with_providers_after("register http db 10.0.0.1:80 persistent");
+    run(&mut node, "close c1; close c2; close c3; +10s");
+    run(&mut node, "register http db 10.0.0.1:80 persistent zone=a");
+    run(&mut node, "register http prod/db 10.0.0.2:80 persistent; +2s");
+    assert_lists(&node, "web", "1 3");
+}
+
+#[test]
+fn new_persistent_instance_in_a_raft_snapshot_ends_a_fallback() {
+    let mut source = Conversation::new();
+    run(&mut source, "register http db 10.0.0.2:80 persistent");
+    let mut node = after_mass_loss();
+    node.tables = source.tables;
+    run(&mut node, "reset; restore; restored; +2s");
+    assert_lists(&node, "web", "1 3");
+}
+
+#[test]
+fn new_persistent_instance_ends_a_hold_only_in_its_namespace() {
+    for (name, held) in [("db", ""), ("prod/db", "1")] {
+        let mut net = cluster();
+        register_in(&mut net, 0, "shop");
+        split(&mut net, [0, 1, 1]);
+        let instance = Instance { ephemeral: false, ..client(1) };
+        net.apply(&Command::Register { service: service(name), instance });
+        net.wait(Duration::from_secs(2));
+        assert_eq!(net.shown(2).join(" "), held, "wrong list beside {name}");
+        net.wait(Duration::from_secs(170));
+        assert!(net.shown(2).is_empty(), "wrong list beside {name}");
+    }
+}
+
+/// A node that has just started may apply an entry that is older than the holds.
+#[test]
+fn persistent_instance_from_before_a_restart_ends_no_hold() {
+    let mut node = with_providers();
+    run(&mut node, "restart; register http db 10.0.0.1:80 persistent; +5s");
+    assert_lists(&node, "web", "1 2 3");
+}
+
+#[test]
+fn persistent_instance_ends_a_fallback_from_a_snapshot() {
+    let mut node = with_providers_after("register http db 10.0.0.1:80 persistent");
+    run(&mut node, "close c1; close c2; close c3; +10s; restart; +2s");
+    assert_lists(&node, "web", "2 3");
 }
 
 /// The address goes from `db` to `shop`, and back to a new pod of `db`.

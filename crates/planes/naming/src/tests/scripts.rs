@@ -14,7 +14,7 @@ pub(super) struct Conversation {
     /// A new warm-start snapshot that is not complete yet.
     fresh: Option<Vec<Vec<u8>>>,
     /// The state tables.
-    tables: Tables,
+    pub(super) tables: Tables,
     log: u64,
     /// Commands that wait to be applied while the script holds back the Raft log.
     held: Option<Vec<(bool, Command)>>,

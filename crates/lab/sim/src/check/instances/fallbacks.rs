@@ -3,7 +3,7 @@
 
 use super::{
     CONVERGE_TIME, Change, InstanceEvent, InstanceHistory, NO_BEATS_TIME, ORPHAN_TIME,
-    ObservedList, SPREAD_TIME, instant_before, none_during,
+    ObservedList, SPREAD_TIME, Span, instant_before, none_during, preserved::has_sent_beat,
 };
 use crate::history::{Instance, InstanceEnd};
 use base::{Duration, Instant};
@@ -15,6 +15,8 @@ const CLIENTS_MIN: usize = 3;
 const REUSE_TIME: Duration = Duration::from_secs(2);
 /// Time after an instance was last heard in which a new one may belong to the same process.
 const SAME_PROCESS_TIME: Duration = Duration::from_secs(2);
+/// Time for which a node certainly keeps the connection of a client that has died silently.
+const TIMEOUT_MIN: Duration = Duration::from_secs(15);
 
 impl InstanceHistory {
     pub(crate) fn may_be_fallback(&self, instance: &Instance, observed: &ObservedList) -> bool {
@@ -22,6 +24,9 @@ impl InstanceHistory {
         let events = &events[..events.partition_point(|event| event.at <= observed.to)];
         let is_end = |event: &&InstanceEvent| matches!(event.change, Change::Ended(_));
         let Some(end) = events.iter().rfind(is_end) else { return false };
+        if self.is_from_hold_or_snapshot(end, observed) && self.is_occupied(instance, observed) {
+            return false;
+        }
         if self.has_just_read_old_snapshot(observed) {
             return self.required_in(observed).next().is_none();
         }
@@ -56,6 +61,44 @@ impl InstanceHistory {
             outage.overlaps(instant_before(observed.from, ORPHAN_TIME), observed.to)
                 && outage.to.is_some_and(|ready| lengths.contains(&ready.since(outage.from)))
         })
+    }
+
+    /// Whether the listing machine has not seen the loss itself: it has restarted since, or it lost
+    /// the client's machine before that could time the client out.
+    fn is_from_hold_or_snapshot(&self, end: &InstanceEvent, observed: &ObservedList) -> bool {
+        let restarted = end.at.after(NO_BEATS_TIME)..=observed.from;
+        let has_lost_owner = |fault: &Span| {
+            fault.from <= end.at.after(TIMEOUT_MIN) && fault.to.is_none_or(|to| to > observed.to)
+        };
+        self.faults.outages_of(observed.machine).any(|outage| restarted.contains(&outage.from))
+            || (end.change == Change::Ended(InstanceEnd::Silent)
+                && self.faults.between(end.machine, observed.machine).iter().any(has_lost_owner))
+    }
+
+    /// Rule 5: the hold is over, and the machine knows a live instance of another service at the
+    /// same address. Faults of other machines are no excuse, nor is the order of the two
+    /// registrations.
+    fn is_occupied(&self, lost: &Instance, observed: &ObservedList) -> bool {
+        let from = instant_before(observed.from, REUSE_TIME);
+        let window = ObservedList { from, ..observed.clone() };
+        let is_live = |events: &[InstanceEvent]| {
+            let events = &events[..events.partition_point(|it| it.at <= observed.to)];
+            let Some(last) = events.last().filter(|it| it.change == Change::Registered) else {
+                return false;
+            };
+            // An HTTP instance may belong to any machine.
+            let faults = if has_sent_beat(events) {
+                self.faults.all()
+            } else {
+                self.faults.between(last.machine, observed.machine)
+            };
+            last.at.after(SPREAD_TIME) <= from
+                && none_during(&faults, instant_before(from, CONVERGE_TIME), observed.to)
+                && none_during(&Vec::from_iter(self.faults.of(last.machine)), last.at, observed.to)
+        };
+        let mut others = self.instances.iter().filter(|(other, _)| *other != lost);
+        others.any(|(other, events)| other.address == lost.address && is_live(events))
+            && !self.may_be_in_all_lists(lost, &window)
     }
 
     fn clients_lost_around(&self, at: Instant) -> usize {

@@ -17,7 +17,7 @@ use base::Duration;
 const BEATS_GRACE: Duration = Duration::from_secs(15);
 
 /// The history shows a heartbeat as the repetition of an acknowledged registration.
-fn has_sent_beat(events: &[InstanceEvent]) -> bool {
+pub(super) fn has_sent_beat(events: &[InstanceEvent]) -> bool {
     events.windows(2).any(|pair| {
         pair[0].change == Change::Registered
             && pair[1].change == Change::RegisterSent

@@ -286,6 +286,27 @@ fn reused_address_leaves_its_former_service_within_20_seconds() {
     }
 }
 
+/// A host dies with a node and a pod, and another namespace takes the pod's address.
+#[test]
+fn reused_address_leaves_no_fallback_on_a_node_that_restarts_during_the_hold() {
+    let mut apps = Apps::new(1, 3, None);
+    apps.connect(2);
+    let address = apps.healthy(0).pop_first().expect("it is registered");
+    apps.stop(2, POWER_LOSS);
+    apps.pass(20);
+    let (ip, port) = address.split_once(':').expect("an address");
+    let query = format!("namespaceId=prod&serviceName=billing&ip={ip}&port={port}");
+    // Repeated registrations serve as heartbeats.
+    for round in 0..36 {
+        apps.world.request(0, Method::POST, &format!("/nacos/v1/ns/instance?{query}"), secs(5));
+        apps.pass(5);
+        if round == 6 {
+            apps.restart(1);
+        }
+    }
+    assert!(apps.keeps(10, &[0; 2]));
+}
+
 #[test]
 fn http_provider_that_crashes_beside_a_dead_host_leaves_within_35_seconds() {
     let mut apps = Apps::new(1, 3, None);

@@ -219,8 +219,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} lists {{ $value }} instances whose providers were lost together"
-          description: Either the path from the applications to Trine has failed, or these services are down.
+          summary: "{{ $labels.instance }} lists {{ $value }} lost instances as fallbacks, because their services have no other"
+          description: Either the path from the applications to Trine or between its nodes has failed, or these services are down.
           command: trine service list -A --state unhealthy
           runbook: docs/operate/runbooks/clients-lost.md
 

@@ -176,8 +176,8 @@ export const texts = {
     '{nodes} 失联，已进入自我保护：其实例保留至 {held_until}，之后作为兜底实例保留至 {fallback_until}',
   ],
   'warning.clients_lost': [
-    'Many providers were lost at once: check their load balancer and network. Until {fallback_until}, services without another instance keep listing theirs ({instances} now)',
-    '大量服务提供者同时失联，请检查其负载均衡器和网络。{fallback_until} 之前，没有其他实例的服务仍会列出它们的实例（目前 {instances} 个）',
+    'Providers were lost: check them, their load balancer and the network. Until {fallback_until}, services without another instance list theirs as fallbacks ({instances} now)',
+    '有服务提供者失联，请检查它们及其负载均衡器和网络。{fallback_until} 之前，没有其他实例的服务会把它们作为兜底实例列出（目前 {instances} 个）',
   ],
   'warning.fallback_only': [
     '{nodes} is silent. Until {fallback_until}, its instances are listed where a service has no other',

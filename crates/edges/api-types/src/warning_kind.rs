@@ -26,7 +26,7 @@ pub enum WarningKind {
     CertificateExpired,
     /// A node's TLS certificate expires soon.
     CertificateExpiring,
-    /// Many providers were lost at once, and their instances are kept as a fallback.
+    /// Services have lost all their providers, and list them as fallbacks.
     ClientsLost,
     /// A node's clock differs from those of other nodes.
     ClockWrong,

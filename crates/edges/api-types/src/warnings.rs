@@ -98,7 +98,7 @@ impl Warning {
         Self { service, ..Self::new(kind, Vec::new(), text, "trine service get SERVICE") }
     }
 
-    /// Warning that services depend on fallbacks, because many providers were lost together.
+    /// Warning that services depend on fallbacks.
     pub fn of_lost_instances(lost: naming::LostInstances, now_ms: u64) -> Option<Self> {
         let naming::LostInstances { count, left } = lost;
         if count == 0 {
@@ -106,8 +106,8 @@ impl Warning {
         }
         let span = humantime::format_duration(Duration::from_secs(left.as_secs()));
         let text = format!(
-            "many providers were lost at once: check their load balancer and network. For up to {span}, \
-             services without another instance keep listing theirs ({count} now)"
+            "providers were lost: check them, their load balancer and the network. For up to {span}, \
+             services without another instance list theirs as fallbacks ({count} now)"
         );
         let command = "trine service list -A --state unhealthy";
         let warning =

@@ -41,7 +41,7 @@ pub struct Status {
     pub lags: Vec<(NodeId, Duration)>,
     /// The peers because of which the registry preserves instances.
     pub silences: Vec<naming::Silence>,
-    /// Fallbacks that are listed because many providers were lost together.
+    /// Fallbacks that are listed.
     pub lost_instances: naming::LostInstances,
     /// Round-trip time of messages to each other node, if it is known.
     pub round_trips: Vec<(NodeId, Duration)>,

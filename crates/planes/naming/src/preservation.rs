@@ -38,7 +38,7 @@ pub struct Preserved {
     pub left: Duration,
 }
 
-/// The fallbacks that a node lists because many providers were lost together.
+/// The fallbacks that a node lists, apart from those of a connection that has just closed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LostInstances {
     /// Their number.
@@ -48,10 +48,10 @@ pub struct LostInstances {
 }
 
 impl Naming {
-    /// The listed fallbacks of a mass loss.
+    /// The listed fallbacks, whatever their cause.
     #[must_use]
     pub fn lost_instances(&self) -> LostInstances {
-        self.ephemeral.lost().listed_mass_loss(self.context.time.instant())
+        self.ephemeral.lost().listed(self.context.time.instant())
     }
 
     /// The peers because of which this node preserves instances.

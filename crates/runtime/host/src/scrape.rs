@@ -26,7 +26,7 @@ pub struct Gauges {
     pub tables_damaged: bool,
     /// The peers because of which the registry preserves instances.
     pub silences: Vec<naming::Silence>,
-    /// Number of fallbacks that are listed because many providers were lost together.
+    /// Number of fallbacks that are listed.
     pub lost_instances: usize,
     /// Number of proposed writes that still wait for their outcome.
     pub proposals_pending: usize,

@@ -246,7 +246,7 @@ fn write_preservation(page: &mut Page, gauges: &Gauges) {
     .set(fallback_left.as_secs_f64());
     page.gauge(
         "trine_preservation_lost_instances",
-        "Instances that are listed as a fallback because many providers were lost together",
+        "Instances that are listed as a fallback, because their service has no other",
     )
     .set(gauges.lost_instances);
 }

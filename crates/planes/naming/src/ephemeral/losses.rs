@@ -183,7 +183,7 @@ impl Ephemeral {
         if !context.silences.is_cut_off() {
             report.silent = self.silent_providers.providers();
         }
-        report.left_ms = self.lost.listed_mass_loss(context.time.instant()).left.as_millis() as u64;
+        report.left_ms = self.lost.listed_mass_loss_left(context.time.instant()).as_millis() as u64;
         report
     }
 

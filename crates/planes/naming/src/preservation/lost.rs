@@ -263,16 +263,24 @@ impl LostRecords {
         self.listed_of_mass_loss > 0
     }
 
-    /// The listed fallbacks of a mass loss. This visits every service with lost records.
-    pub(crate) fn listed_mass_loss(&self, now: Instant) -> LostInstances {
+    /// Remaining time of the listed fallbacks of a mass loss. This visits every service with lost
+    /// records.
+    pub(crate) fn listed_mass_loss_left(&self, now: Instant) -> Duration {
         if !self.lists_mass_loss() {
-            return LostInstances::default();
+            return Duration::ZERO;
         }
         let ends = self.services.values().filter_map(LostService::listed_mass_loss_until);
-        LostInstances {
-            count: self.listed_of_mass_loss,
-            left: ends.fold(now, Instant::max).since(now),
-        }
+        ends.fold(now, Instant::max).since(now)
+    }
+
+    /// The listed fallbacks that last. This visits every service with lost records.
+    pub(crate) fn listed(&self, now: Instant) -> LostInstances {
+        let listed = self.services.values().filter_map(LostService::listed_lasting);
+        let (count, until) =
+            listed.fold((0, now), |(sum, last), (count, until)| (sum + count, last.max(until)));
+        // The time of a service only grows, but the end of a silence shortens its fallbacks.
+        let last_end = self.ends.last().map_or(now, |(at, _)| *at);
+        LostInstances { count, left: until.min(last_end).since(now) }
     }
 
     pub(crate) fn at_endpoint(&self, endpoint: Endpoint) -> impl Iterator<Item = Keyed<'_>> {

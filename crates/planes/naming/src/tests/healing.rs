@@ -104,6 +104,19 @@ fn old_deregistration_spares_a_later_http_fallback() {
 }
 
 #[test]
+fn fallbacks_after_a_partition_are_reported_while_they_are_listed() {
+    let mut net = cluster();
+    split(&mut net, [0, 1, 1]);
+    lose_client(&mut net, 0);
+    split(&mut net, [0, 0, 0]);
+    assert!(net.nodes[0].silences().is_empty());
+    let lost = net.nodes[0].lost_instances();
+    assert!(matches!((lost.count, lost.left.as_secs()), (1, 170..180)), "{lost:?}");
+    net.connect(service(), 2);
+    assert_eq!(net.nodes[0].lost_instances().count, 0);
+}
+
+#[test]
 fn change_from_http_to_grpc_is_no_deregistration() {
     let mut net = cluster();
     let one = net.client_of(2);

@@ -62,6 +62,20 @@ fn unreachable_providers_stay_listed_with_a_warning() {
 }
 
 #[test]
+fn fallback_after_a_partition_has_a_warning() {
+    let mut apps = Apps::new(1, 3, None);
+    let provider = apps.connect(0);
+    apps.world.split(TWO_PLUS_ONE);
+    apps.pass(20);
+    kill(&mut apps, &[provider], false);
+    apps.mend_partition();
+    apps.pass(30);
+    assert!(apps.holds_for(120, |apps| apps.counts()[0] == 1 && has_warning(apps)));
+    apps.pass(60);
+    assert!(apps.counts() == [0; 3] && !has_warning(&mut apps));
+}
+
+#[test]
 fn heartbeats_that_stop_together_leave_healthy_instances() {
     assert_needs_preservation(|apps| {
         apps.start_beating(6, &[0]);

@@ -25,8 +25,10 @@ pub(crate) struct LostService {
     records: usize,
     held: usize,
     fallbacks: usize,
-    /// Number of the fallbacks that last longer than the moment after a close.
+    /// Number of the fallbacks that last longer than the moment after a close, and a time by which
+    /// they have ended.
     lasting: usize,
+    lasting_until: Instant,
     /// Number of the fallbacks that are due to a mass loss, and a time by which they have ended.
     of_mass_loss: usize,
     mass_loss_until: Instant,
@@ -45,15 +47,19 @@ impl LostService {
         };
         let is_of_mass_loss =
             |it: Listing| it.scope == Scope::Fallback && it.doubt == Doubt::ClientsLost;
+        let is_lasting = |it: Listing| it.scope == Scope::Fallback && it.is_lasting();
         recount(&mut self.records, |_| true);
         recount(&mut self.held, |it| it.scope == Scope::Held);
         recount(&mut self.fallbacks, |it| it.scope == Scope::Fallback);
-        recount(&mut self.lasting, |it| it.scope == Scope::Fallback && it.is_lasting());
+        recount(&mut self.lasting, is_lasting);
         recount(&mut self.of_mass_loss, is_of_mass_loss);
         if self.fallbacks == 0 {
             *self = Self { records: self.records, held: self.held, ..Self::default() };
-        } else if let Some(listing) = after.filter(|it| is_of_mass_loss(*it)) {
-            self.mass_loss_until = self.mass_loss_until.max(listing.until);
+        } else if let Some(listing) = after.filter(|it| is_lasting(*it)) {
+            self.lasting_until = self.lasting_until.max(listing.until);
+            if is_of_mass_loss(listing) {
+                self.mass_loss_until = self.mass_loss_until.max(listing.until);
+            }
         }
     }
 
@@ -99,8 +105,17 @@ impl LostService {
         Some(self.live_since()?.max(loss.at.after(delay)))
     }
 
+    fn lists_fallbacks(&self) -> bool {
+        self.others == Others::None || self.has_returned
+    }
+
+    /// Number of the listed fallbacks that last, and a time by which they have ended.
+    pub(super) fn listed_lasting(&self) -> Option<(usize, Instant)> {
+        (self.lists_fallbacks() && self.lasting > 0).then_some((self.lasting, self.lasting_until))
+    }
+
     pub(super) fn listed_of_mass_loss(&self) -> usize {
-        if self.others == Others::None || self.has_returned { self.of_mass_loss } else { 0 }
+        if self.lists_fallbacks() { self.of_mass_loss } else { 0 }
     }
 
     pub(super) fn listed_mass_loss_until(&self) -> Option<Instant> {

@@ -17,7 +17,7 @@ x-node: &node
     TRINE_CLUSTER_SECRET_FILE: /run/secrets/cluster-secret
     TRINE_CACHE_CLUSTER: single
     TRINE_CACHE_REPLICAS: "1"
-    TRINE_LISTEN_REDIS_PRIMARY: 0.0.0.0:6380
+    TRINE_LISTEN_REDIS_PRIMARY: "[::]:6380"
   secrets: [cluster-secret]
   restart: on-failure
   read_only: true

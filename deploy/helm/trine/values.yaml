@@ -131,9 +131,6 @@ jobResources:
   requests: { cpu: 50m, memory: 64Mi }
   limits: { memory: 512Mi }
 
-# Family of the pods' addresses, `IPv4` or `IPv6`. In a dual-stack cluster, choose its primary family.
-ipFamily: IPv4
-
 service:
   type: ClusterIP
   # Node port of the API, which the type `NodePort` requires. gRPC gets this port plus 1000, where the SDKs expect it.

@@ -213,6 +213,10 @@ export const texts = {
     '{nodes} and {addresses} belong to different clusters',
     '{nodes} 与 {addresses} 属于不同的集群',
   ],
+  'warning.address_wrong': [
+    'Other nodes cannot reach {nodes} at {addresses}: set advertise there',
+    '其他节点无法通过 {addresses} 访问 {nodes}：请在该节点上设置 advertise',
+  ],
   'warning.clock_wrong': ['The clock of {nodes} is off by {skew}', '{nodes} 的时钟偏差为 {skew}'],
   'warning.certificate_expiring': [
     'A TLS certificate of {nodes} expires at {expires}',

@@ -231,7 +231,7 @@ mod tests {
         for default in ["keep it in memory", "127.0.0.1:8848", "127.0.0.1:7848", "off", "warn"] {
             assert!(help.contains(&format!("[default: {default}]")), "{default}: {help}");
         }
-        for default in ["0.0.0.0:", "trine-data", "[default: on]", "[default: info]"] {
+        for default in ["[::]:", "trine-data", "[default: on]", "[default: info]"] {
             assert!(!help.contains(default), "{default}: {help}");
         }
     }

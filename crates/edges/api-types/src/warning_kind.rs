@@ -8,6 +8,8 @@ use std::fmt;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum WarningKind {
+    /// A node advertises an address at which other nodes cannot reach it.
+    AddressWrong,
     /// `cache.anonymous_from` admits cache clients without a login.
     CacheAnonymous,
     /// A store rejects writes, because its disk fails or is full.

@@ -155,7 +155,12 @@ impl Warning {
                 "trine config retention",
             ));
         }
-        for member in status.cluster.members.iter().filter(|member| !member.is_self) {
+        found.extend(status.wrong_addresses.iter().map(|it| Self::of_address(status, it)));
+        // Such a peer runs, although gossip may take it for down. A restart would not help.
+        let is_explained = |node| status.wrong_addresses.iter().any(|it| it.node == node);
+        for member in
+            status.cluster.members.iter().filter(|it| !it.is_self && !is_explained(it.node))
+        {
             let node = names.of(member.node);
             if [State::Down, State::Left].contains(&member.state) {
                 let is_down = member.state == State::Down;
@@ -206,6 +211,13 @@ impl Warning {
             paths.join(", ")
         );
         Some(Self::new(Kind::LargePacketsLost, nodes, text, MEMBERS))
+    }
+
+    fn of_address(status: &edge::Status, wrong: &membership::WrongAddress) -> Self {
+        let [this, peer] = [status.node, wrong.node].map(|node| status.cluster.names.of(node));
+        let text = wrong.explain(&this, &peer);
+        Self::new(Kind::AddressWrong, vec![peer], text, MEMBERS)
+            .with("addresses", &wrong.advertised)
     }
 
     /// Warning about a limit that is nearly or fully used.

@@ -35,6 +35,8 @@ pub struct Status {
     pub uptime: Duration,
     /// Nodes to which there is a link.
     pub peers: Vec<NodeId>,
+    /// Connected peers whose advertised address leads to this node.
+    pub wrong_addresses: Vec<membership::WrongAddress>,
     /// Voters from which this node has not heard for some seconds.
     pub unreachable: Vec<NodeId>,
     /// For each other node, the time since its registry was last equal to the local one.

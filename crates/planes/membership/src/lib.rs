@@ -26,6 +26,7 @@
 //! | `label` | keep a copied cluster apart from the original | a setting that is never stored |
 //! | `stalls` | detect paths that lose large packets | a voter is heard on the urgent lane, but not on the bulk lane |
 //! | `strangers` | detect nodes that formed a cluster of their own by mistake | refused links |
+//! | `wrong_address` | detect peers whose advertised address leads to this node | a pure function of an accepted connection |
 //! | `time` | keep one wrong clock from deleting data | the median of the members' clocks |
 //! | `balance` | plan which clients move to other nodes | a pure function of the client counts |
 //!
@@ -127,6 +128,7 @@ mod tests;
 mod time;
 mod version;
 mod view;
+mod wrong_address;
 
 pub use admin::{TRANSFER_TIMEOUT, TRANSFERS_MAX, TTL_MAX};
 pub use balance::{ClientCount, ClientMove, MachineLoad, TOLERANCE, plan_rebalance};
@@ -152,3 +154,4 @@ pub use strangers::Stranger;
 pub use surface::{Applied, Effect, Input, Output};
 pub use time::{AgreedClock, ClusterTime};
 pub use view::{Admission, Member, Role, Token, View};
+pub use wrong_address::{WrongAddress, is_loopback};

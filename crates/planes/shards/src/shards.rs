@@ -200,6 +200,9 @@ impl Shards {
             Input::PeerUp(node) => return self.forget_publications(node),
             Input::Report(store, report) => self.take_report(store, report),
             Input::Damage(store, reason) => self.set_damage(store, reason),
+            Input::Address(ip) => {
+                self.settings.stores.iter_mut().for_each(|stores| stores.ip = Some(ip));
+            }
             Input::Load(store, load) => self.report_load(store, load),
             Input::Promotion(store, it) => return self.note_promotion_event(store, it),
             Input::Publish(store, publications) => return self.publish(store, publications),

@@ -7,6 +7,7 @@ use crate::{
 use base::{ConnectionId, Duration, HybridTime, NodeId, RequestId, Row};
 use std::{
     collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
     sync::Arc,
 };
 
@@ -36,6 +37,9 @@ pub enum Input {
     /// The reason why the store with this number cannot use its files, or `None` when it tries
     /// again.
     Damage(u8, Option<Arc<str>>),
+    /// Clients now reach the stores of this node at this address. With it, they must still
+    /// [fit](crate::NodeStores::fit) into an announcement.
+    Address(IpAddr),
     /// The load of the store with this number, which is a primary.
     Load(u8, Load),
     /// The store with this number, which is a primary, has learned this.

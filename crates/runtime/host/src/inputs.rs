@@ -267,6 +267,13 @@ impl Host {
         accepted
     }
 
+    /// Reports that an accepted connection leads from the address `from` to the local address `to`.
+    /// While it is open, the node warns if the peer advertises a [`membership::WrongAddress`].
+    pub fn check_peer_address(&self, now: Now, inbound: InboundId, from: IpAddr, to: IpAddr) {
+        self.links.check_address(inbound, from, to);
+        self.driver.run(now);
+    }
+
     /// Processes a frame from an accepted connection, and then steps the node with the resulting
     /// input.
     ///
@@ -442,6 +449,11 @@ impl Host {
     pub fn deliver_store_mail(&self, now: Now, store: u8, mail: ToNode) {
         self.stores.pass_to_node(store, mail);
         self.driver.run(now);
+    }
+
+    /// Sets the address that the stores announce to clients: see [`shards::Input::Address`].
+    pub fn set_store_ip(&self, now: Now, ip: IpAddr) {
+        self.driver.step(now, Input::StoreIp(ip));
     }
 
     /// Tells the node why the store with this number cannot use its files, or with `None` that it

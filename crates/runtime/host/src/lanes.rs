@@ -263,6 +263,7 @@ fn lane(input: &Input) -> Lane {
         | Input::StoreLoad(..)
         | Input::StorePromotion(..)
         | Input::StoreDamage(..)
+        | Input::StoreIp(_)
         | Input::Wake => Lane::Vital,
         Input::PeerUp { .. }
         | Input::PeerDown(_)
@@ -272,6 +273,7 @@ fn lane(input: &Input) -> Lane {
         | Input::PeerActivity { .. }
         | Input::PeerRefused { .. }
         | Input::MemberExpected { .. }
+        | Input::WrongAddresses(_)
         | Input::PeerCertificateExpired(_)
         | Input::Welcome(_)
         | Input::Invited { .. }

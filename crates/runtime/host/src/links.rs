@@ -301,6 +301,13 @@ impl LinkTable {
     fn close_inbound(&mut self, inbound: InboundId) {
         self.inbound_ended(inbound);
         self.inbounds.close(inbound);
+        self.report_wrong_addresses();
+    }
+
+    fn report_wrong_addresses(&mut self) {
+        if let Some(all) = self.inbounds.changed_wrong_addresses() {
+            self.effects.push_back(Effect::Input(Input::WrongAddresses(all)));
+        }
     }
 
     /// Closes connections from nodes that the cluster no longer admits. Such a node dials again,

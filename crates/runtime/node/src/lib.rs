@@ -197,6 +197,8 @@ pub struct Node {
     disk: DiskHealth,
     rejections: health::Rejections,
     certificates: health::Certificates,
+    /// The last [`Input::WrongAddresses`].
+    wrong_addresses: Vec<membership::WrongAddress>,
     cache_settings: cache_settings::CacheSettings,
 }
 
@@ -243,6 +245,7 @@ impl Node {
             Input::PeerRefused { address, why } => self.peer_refused(address, why),
             Input::PeerCertificateExpired(address) => self.peer_certificate_expired(address),
             Input::MemberExpected { by } => self.member_expected(by),
+            Input::WrongAddresses(all) => self.set_wrong_addresses(all),
             Input::Certificates(all) => self.certificates.set(self.now, all),
             Input::Welcome(it) => self.step_membership(membership::Input::SecretReceived(it)),
             Input::Invited { token, node } => {
@@ -270,6 +273,7 @@ impl Node {
             Input::Secrets(initial) => self.secrets(initial),
             Input::StoreReport(store, it) => self.step_shards(shards::Input::Report(store, *it)),
             Input::StoreLoad(store, it) => self.step_shards(shards::Input::Load(store, *it)),
+            Input::StoreIp(ip) => self.step_shards(shards::Input::Address(ip)),
             Input::StoreDamage(at, it) => self.step_shards(shards::Input::Damage(at, it)),
             Input::StorePromotion(at, it) => self.step_shards(shards::Input::Promotion(at, it)),
             Input::Published(store, it) => self.step_shards(shards::Input::Publish(store, it)),

@@ -36,6 +36,8 @@ pub enum Notice {
     },
     /// The wall clock of a member is right again.
     ClockAgrees { member: NodeId },
+    /// A peer has connected whose advertised address leads to this node.
+    WrongAddress(membership::WrongAddress),
     /// An event of the cache in the mode `auto`.
     Shards(shards::Notice),
     /// Any other warning.

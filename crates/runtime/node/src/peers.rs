@@ -183,6 +183,13 @@ impl Node {
         self.step_membership(membership::Input::MemberExpected { by });
     }
 
+    pub(crate) fn set_wrong_addresses(&mut self, all: Vec<membership::WrongAddress>) {
+        for new in all.iter().filter(|it| !self.wrong_addresses.contains(it)) {
+            self.outbox.notice(crate::Notice::WrongAddress(new.clone()));
+        }
+        self.wrong_addresses = all;
+    }
+
     pub(crate) fn peer_down(&mut self, peer: NodeId) {
         if self.peers.remove(&peer) {
             self.step_membership(membership::Input::PeerDown(peer));

@@ -103,6 +103,7 @@ impl Node {
             disk: DiskHealth::default(),
             health: Monitor::new(id, generation, now.instant),
             certificates: Certificates::default(),
+            wrong_addresses: Vec::new(),
             rejections: Rejections::default(),
             now,
             planes: Planes::new(&start),

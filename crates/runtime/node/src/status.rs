@@ -28,6 +28,7 @@ impl Node {
             disk_filling: self.health.is_disk_filling(),
             certificates: self.certificates.all().to_vec(),
             peers: self.peers.iter().copied().collect(),
+            wrong_addresses: self.wrong_addresses.clone(),
             unreachable: voters.iter().copied().filter(|it| !self.health.hears(*it)).collect(),
             lags: self
                 .peers

@@ -95,6 +95,8 @@ pub enum Input {
     /// Another node dialed this address and expected a member of its cluster. This node has no
     /// cluster secret, so it could not authenticate that node.
     MemberExpected { by: IpAddr },
+    /// The connected peers that advertise a wrong address have changed. These are all of them.
+    WrongAddresses(Vec<membership::WrongAddress>),
     /// The cluster secret, received from the node that accepted this node's join token.
     Welcome(membership::Secret),
     /// Another node has used a join token at this node.
@@ -171,6 +173,8 @@ pub enum Input {
     StoreLoad(u8, Box<shards::Load>),
     /// The store with this number has learned this about the writes of its predecessor.
     StorePromotion(u8, shards::PromotionEvent),
+    /// See [`shards::Input::Address`].
+    StoreIp(IpAddr),
     /// See [`shards::Input::Damage`].
     StoreDamage(u8, Option<Arc<str>>),
     /// Whether the disk is too full for writes.

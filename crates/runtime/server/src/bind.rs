@@ -1,11 +1,14 @@
-//! Listeners of a server, and the addresses that it advertises.
+//! Listeners of a server, and the settings with which its host starts.
 
 use crate::{
     CacheCluster, CacheSettings, LabRoutes, Settings, SettingsSource, StartError,
     dialer::{Dialer, TcpDialer},
     http::listener::HttpListener,
+    listen,
     name_server::NameServer,
+    own_address::{StoreAddress, advertised_host, api_host},
     peer::Tls,
+    resolver::Resolver,
     resp::{CacheListener, NodesFileInMemory},
     server::random_seed,
     settings::cluster::{PEER_PORT, format_address},
@@ -16,12 +19,12 @@ use edge::ListenerKind;
 use membership::{Address, Secret};
 use socket2::{SockRef, TcpKeepalive};
 use std::{
-    net::{IpAddr, Ipv4Addr, SocketAddr},
+    net::{Ipv6Addr, SocketAddr},
     sync::Arc,
     time::Duration,
 };
 use storage::{Location, MemoryDisk};
-use tokio::net::{TcpListener, UdpSocket, lookup_host};
+use tokio::net::TcpListener;
 
 /// Connections that may wait to be accepted. The kernel lowers it to `net.core.somaxconn`. With the
 /// default of 128, a fleet that reconnects at once loses connection attempts, and repeats them only
@@ -46,12 +49,6 @@ pub(crate) fn configure_listener<'a>(listener: impl Into<SockRef<'a>>) -> std::i
 
 /// Number of attempts to find two free ports that are 1000 apart, for the API and for gRPC.
 const PORT_PAIR_TRIES: u32 = 64;
-/// Timeout for DNS lookups while a node determines its own address.
-const RESOLVE_TIMEOUT: Duration = Duration::from_secs(2);
-/// An address that is reserved for documentation (RFC 5737). The node looks up the route to it, to
-/// learn the address of its own outgoing interface. Nothing is sent.
-const EXTERNAL_ADDRESS: SocketAddr =
-    SocketAddr::new(IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1)), PEER_PORT);
 
 /// A server whose listeners are open, but which has not started yet. New connections wait in the
 /// backlog of the sockets.
@@ -68,6 +65,7 @@ pub struct BoundServer {
     pub disk: Location,
     /// Opens the connections to other nodes and stores.
     pub dialer: Arc<dyn Dialer>,
+    pub(crate) resolver: Resolver,
     pub(crate) api: Option<HttpListener>,
     pub(crate) grpc: Option<HttpListener>,
     pub(crate) metrics: Option<HttpListener>,
@@ -84,20 +82,19 @@ pub struct BoundServer {
 /// # Errors
 /// If a listener cannot be opened. None stays open then.
 pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
-    let (api, grpc) = open_http_listeners(&settings).await?;
+    let (api, grpc) = open_http_listeners(&settings)?;
     let metrics =
-        open(settings.listen.metrics, ListenerKind::Metrics).await?.map(HttpListener::for_metrics);
-    let console = open(settings.listen.console, ListenerKind::Console)
-        .await?
-        .map(HttpListener::for_nacos_console);
+        open(settings.listen.metrics, ListenerKind::Metrics)?.map(HttpListener::for_metrics);
+    let console =
+        open(settings.listen.console, ListenerKind::Console)?.map(HttpListener::for_nacos_console);
     let udp = match &api {
-        Some(api) => Some(open_udp(api.address).await?),
+        Some(api) => Some(open_udp(api.address)?),
         None => None,
     };
-    let dns = open_dns(&settings).await?;
+    let dns = open_dns(&settings)?;
     let mut peer = match settings.listen.peer {
         Some(address) if settings.cluster.is_configured() || address.port() == 0 => {
-            Some(TcpListener::bind(address).await.map_err(|source| StartError::Listen {
+            Some(listen::tcp(address).map_err(|source| StartError::Listen {
                 address,
                 kind: ListenerKind::Peer,
                 source,
@@ -113,7 +110,7 @@ pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
         settings.listen.peer = socket.local_addr().ok();
     }
     let cache = open_cache(&settings.cache)?;
-    let redis_primary = open_redis_primary(&settings.cache).await?;
+    let redis_primary = open_redis_primary(&settings.cache)?;
     let in_memory = || Location::Memory(MemoryDisk::default());
     let disk = settings.data.clone().map_or_else(in_memory, Location::Directory);
     Ok(BoundServer {
@@ -122,6 +119,7 @@ pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
         lab: None,
         disk,
         dialer: Arc::new(TcpDialer),
+        resolver: Resolver::default(),
         api,
         grpc,
         metrics,
@@ -134,12 +132,10 @@ pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
     })
 }
 
-async fn open_redis_primary(settings: &CacheSettings) -> Result<Option<TcpListener>, StartError> {
+fn open_redis_primary(settings: &CacheSettings) -> Result<Option<TcpListener>, StartError> {
     let Some(address) = settings.listen_primary else { return Ok(None) };
     let failed = |source| StartError::Listen { address, kind: ListenerKind::RedisPrimary, source };
-    let listener = TcpListener::bind(address).await.map_err(failed)?;
-    configure_listener(&listener).map_err(failed)?;
-    Ok(Some(listener))
+    listen::tcp(address).map(Some).map_err(failed)
 }
 
 /// Opens the listeners of each store.
@@ -195,7 +191,7 @@ pub async fn bind_cluster(nodes: Vec<Settings>) -> Result<Vec<BoundServer>, Star
     }
     let mut addresses = Vec::new();
     for node in &bound {
-        addresses.push(node.cluster_settings().await?.advertise);
+        addresses.push(node.cluster_settings().await?.0.advertise);
     }
     for node in &mut bound {
         assert!(node.peer.is_some(), "nodes of a cluster need a peer port");
@@ -281,11 +277,14 @@ impl BoundServer {
         tls.map_err(StartError::PeerTls)
     }
 
-    /// Cluster settings for `Host`, with the address to advertise.
-    pub(crate) async fn cluster_settings(&self) -> Result<host::ClusterSettings, StartError> {
+    /// Cluster settings for `Host`, with the address to advertise, and the source of the stores'
+    /// address if they announce one.
+    pub(crate) async fn cluster_settings(
+        &self,
+    ) -> Result<(host::ClusterSettings, Option<StoreAddress>), StartError> {
         let settings = &self.settings.cluster;
         let listen = self.peer().or(self.settings.listen.peer);
-        let host = advertised_host(&self.settings).await;
+        let host = advertised_host(&self.settings, listen, &self.resolver).await?;
         let port = settings.advertise.as_ref().and_then(|advertise| advertise.port);
         let listen_port = listen.map(|address| address.port()).filter(|port| *port != 0);
         let port = port.or(listen_port).unwrap_or(PEER_PORT);
@@ -297,8 +296,8 @@ impl BoundServer {
         };
         let api = self.api.as_ref().map(|listener| listener.address);
         let api = api.map(|api| address(&api_host(&self.settings, api.ip(), &host), api.port()));
-        let shards = self.node_stores(&host).await?;
-        Ok(host::ClusterSettings {
+        let (shards, store_address) = self.node_stores(&host).await?.unzip();
+        let cluster = host::ClusterSettings {
             name: settings.name.clone(),
             version: Some(env!("CARGO_PKG_VERSION")),
             advertise: address(&host, port)?,
@@ -321,19 +320,25 @@ impl BoundServer {
                 .as_deref()
                 .and_then(crate::settings::stores::last_written)
                 .is_some(),
-        })
+        };
+        Ok((cluster, store_address))
     }
 
     /// The stores as clients reach them, if the map can have them. `host` is the advertised host of
     /// the node.
-    async fn node_stores(&self, host: &str) -> Result<Option<shards::NodeStores>, StartError> {
+    async fn node_stores(
+        &self,
+        host: &str,
+    ) -> Result<Option<(shards::NodeStores, StoreAddress)>, StartError> {
         let CacheSettings { bus, shards, .. } = &self.settings.cache;
         let has_bus = self.settings.cache.cluster == CacheCluster::Manual;
         let Some(first) = self.cache.first().filter(|_| has_bus || self.settings.cache.has_map())
         else {
             return Ok(None);
         };
-        let ip = Some(store_ip(&self.settings, first.address.ip(), host).await);
+        let mut address =
+            StoreAddress::new(&self.settings, first.address.ip(), host, self.resolver.clone());
+        let ip = address.refresh(None).await;
         let port = |(listener, number): (&CacheListener, _)| {
             bus.of_store(number).announced_port.unwrap_or(listener.address.port())
         };
@@ -351,84 +356,15 @@ impl BoundServer {
         };
         let problem = "it is too long: set a shorter announce_hostname in [cache]".to_owned();
         let too_long = StartError::System { resource: "a host name for the cache", problem };
+        // The address can change to a longer one.
+        let fit =
+            shards::NodeStores { ip: Some(Ipv6Addr::LOCALHOST.into()), ..stores.clone() }.fit();
         // Stores with buses also work unannounced. They only cannot be adopted.
-        if stores.fit() || has_bus { Ok(stores.fit().then_some(stores)) } else { Err(too_long) }
+        if fit || has_bus { Ok(fit.then_some((stores, address))) } else { Err(too_long) }
     }
 }
 
-/// Host at which other nodes reach this one.
-pub(crate) async fn advertised_host(settings: &Settings) -> String {
-    match &settings.cluster.advertise {
-        Some(advertise) => advertise.host.clone(),
-        None => detect_own_ip(settings.listen.peer, &settings.cluster.join).await.to_string(),
-    }
-}
-
-/// Host at which clients reach an API that listens on `listen`. `host` is the advertised host of
-/// the node.
-pub(crate) fn api_host(settings: &Settings, listen: IpAddr, host: &str) -> String {
-    // A detected host belongs to the peer listener, which may use another interface.
-    let has_own_interface = !listen.is_unspecified() && settings.cluster.advertise.is_none();
-    // An API on a loopback address is not reachable at the advertised host.
-    if listen.is_loopback() || has_own_interface { listen.to_string() } else { host.to_owned() }
-}
-
-/// IP address at which clients reach stores that listen on `listen`. `host` is the advertised host
-/// of the node.
-pub(crate) async fn store_ip(settings: &Settings, listen: IpAddr, host: &str) -> IpAddr {
-    let specific = Some(listen).filter(|ip| !ip.is_unspecified());
-    if let Some(ip) = settings.cache.bus.announced_ip.or(specific) {
-        return ip;
-    }
-    match lookup_host((host, 0)).await.ok().and_then(|mut all| all.next()) {
-        Some(address) => address.ip(),
-        // A name of a starting pod may not resolve yet.
-        None => detect_own_ip(None, &settings.cluster.join).await,
-    }
-}
-
-/// IP address to advertise: the listen address, or the address of the interface that reaches the
-/// other nodes.
-async fn detect_own_ip(listen: Option<SocketAddr>, join: &[Address]) -> IpAddr {
-    if let Some(listen) = listen.filter(|listen| !listen.ip().is_unspecified()) {
-        return listen.ip();
-    }
-    let found = async {
-        for other in join {
-            let Ok(addresses) = lookup_host(other.as_str()).await else { continue };
-            for address in addresses {
-                if let Ok(own) = local_ip_toward(address).await {
-                    return Some(own);
-                }
-            }
-        }
-        None
-    };
-    if let Ok(Some(own)) = tokio::time::timeout(RESOLVE_TIMEOUT, found).await {
-        return own;
-    }
-    if let Ok(own) = local_ip_toward(EXTERNAL_ADDRESS).await {
-        return own;
-    }
-    if !join.is_empty() {
-        tracing::warn!(
-            "own address unknown, other nodes receive 127.0.0.1: set it with --advertise"
-        );
-    }
-    Ipv4Addr::LOCALHOST.into()
-}
-
-async fn local_ip_toward(other: SocketAddr) -> std::io::Result<IpAddr> {
-    let any = match other {
-        SocketAddr::V4(_) => "0.0.0.0:0",
-        SocketAddr::V6(_) => "[::]:0",
-    };
-    let socket = UdpSocket::bind(any).await?;
-    socket.connect(other).await?;
-    Ok(socket.local_addr()?.ip())
-}
-
-async fn open_http_listeners(
+fn open_http_listeners(
     settings: &Settings,
 ) -> Result<(Option<HttpListener>, Option<HttpListener>), StartError> {
     let listen = &settings.listen;
@@ -436,28 +372,27 @@ async fn open_http_listeners(
         && api.port() == 0
         && listen.grpc == listen.api
     {
-        let (api, grpc) = bind_port_pair(api).await?;
+        let (api, grpc) = bind_port_pair(api)?;
         return Ok((Some(api), Some(grpc)));
     }
-    Ok((open(listen.api, ListenerKind::Api).await?, open(listen.grpc, ListenerKind::Grpc).await?))
+    Ok((open(listen.api, ListenerKind::Api)?, open(listen.grpc, ListenerKind::Grpc)?))
 }
 
-async fn open(
+fn open(
     address: Option<SocketAddr>,
     kind: ListenerKind,
 ) -> Result<Option<HttpListener>, StartError> {
     match address {
         None => Ok(None),
         Some(address) => HttpListener::bind(address)
-            .await
             .map(Some)
             .map_err(|source| StartError::Listen { address, kind, source }),
     }
 }
 
-async fn open_dns(settings: &Settings) -> Result<Option<NameServer>, StartError> {
+fn open_dns(settings: &Settings) -> Result<Option<NameServer>, StartError> {
     let Some(address) = settings.listen.dns else { return Ok(None) };
-    let server = NameServer::bind(address, settings.dns.clone()).await;
+    let server = NameServer::bind(address, settings.dns.clone());
     server.map(Some).map_err(|source| StartError::Listen {
         address,
         kind: ListenerKind::Dns,
@@ -465,9 +400,9 @@ async fn open_dns(settings: &Settings) -> Result<Option<NameServer>, StartError>
     })
 }
 
-async fn open_udp(api: SocketAddr) -> Result<Udp, StartError> {
+fn open_udp(api: SocketAddr) -> Result<Udp, StartError> {
     let address = SocketAddr::new(api.ip(), 0);
-    Udp::bind(address.ip()).await.map_err(|source| StartError::Listen {
+    Udp::bind(address.ip()).map_err(|source| StartError::Listen {
         address,
         kind: ListenerKind::Api,
         source,
@@ -476,15 +411,15 @@ async fn open_udp(api: SocketAddr) -> Result<Udp, StartError> {
 
 /// Finds two free ports, the second 1000 above the first, because SDKs compute the gRPC port this
 /// way.
-async fn bind_port_pair(address: SocketAddr) -> Result<(HttpListener, HttpListener), StartError> {
+fn bind_port_pair(address: SocketAddr) -> Result<(HttpListener, HttpListener), StartError> {
     for _ in 0..PORT_PAIR_TRIES {
-        let api = HttpListener::bind(address).await.map_err(|source| StartError::Listen {
+        let api = HttpListener::bind(address).map_err(|source| StartError::Listen {
             address,
             kind: ListenerKind::Api,
             source,
         })?;
         let Some(port) = api.address.port().checked_add(1000) else { continue };
-        if let Ok(grpc) = HttpListener::bind(SocketAddr::new(address.ip(), port)).await {
+        if let Ok(grpc) = HttpListener::bind(SocketAddr::new(address.ip(), port)) {
             return Ok((api, grpc));
         }
     }

@@ -2,12 +2,13 @@
 
 use crate::{
     CacheCluster, Settings, StartError, TlsError,
-    bind::{advertised_host, api_host, store_ip},
     identity::Providers,
     memory_limit,
     nacos_console::NacosConsole,
     open_files,
+    own_address::{self, StoreAddress, advertised_host, api_host},
     peer::Tls,
+    resolver::Resolver,
     resp::disk_space,
     tls::{Identity, acceptor::ClientTls},
     webhooks::Receivers,
@@ -37,6 +38,7 @@ pub async fn check(settings: &Settings) -> Result<Vec<String>, StartError> {
     Providers::load(&settings.identity)?;
     Receivers::load(&settings.webhooks)?;
     let mut warnings = uncovered_addresses(settings).await?;
+    warnings.extend(own_address::exposure(settings));
     warnings.extend(open_files::shortage(&settings.limits));
     warnings.extend(disk_space::shortage(settings));
     warnings.extend(memory_limit::shortage(settings));
@@ -63,7 +65,7 @@ async fn uncovered_addresses(settings: &Settings) -> Result<Vec<String>, StartEr
     if settings.tls.is_none() && settings.cluster.certificates.is_none() {
         return Ok(warnings);
     }
-    let host = advertised_host(settings).await;
+    let host = advertised_host(settings, settings.listen.peer, &Resolver::default()).await?;
     if let Some(files) = &settings.tls {
         for address in client_addresses(settings, &host).await {
             let warning = address.check(&files.certificate, &files.key);
@@ -131,7 +133,10 @@ async fn redirect_host(settings: &Settings, host: &str) -> Option<String> {
     let has_redirects = cache.has_map() || cache.cluster == CacheCluster::Manual;
     let listen = cache.listen.filter(|_| has_redirects)?;
     match cache.bus.endpoint {
-        PreferredEndpoint::Ip => Some(store_ip(settings, listen.ip(), host).await.to_string()),
+        PreferredEndpoint::Ip => {
+            let mut address = StoreAddress::new(settings, listen.ip(), host, Resolver::default());
+            Some(address.refresh(None).await?.to_string())
+        }
         PreferredEndpoint::Hostname => {
             Some(cache.bus.announced_hostname.clone()).filter(|name| !name.is_empty())
         }

@@ -36,6 +36,9 @@ pub(crate) fn accessible_to_others(directory: &Path) -> Option<u32> {
 /// Warns of problems with the data directory and the limits of the process. See
 /// [`log_permissions`] for `mode_before`.
 pub(crate) fn log_environment(settings: &Settings, mode_before: Option<u32>) {
+    if let Some(problem) = crate::own_address::exposure(settings) {
+        tracing::warn!(problem, "the node may be open to the internet");
+    }
     if let Some(data) = &settings.data {
         log_permissions(data, mode_before);
     }
@@ -276,6 +279,9 @@ fn log_notice(notice: Notice, name_of: &impl Fn(NodeId) -> String) {
         }
         Notice::ClockAgrees { member } => {
             tracing::info!(member = name_of(member), member_id = %member, "clock correct again")
+        }
+        Notice::WrongAddress(membership::WrongAddress { node: member, advertised, from }) => {
+            tracing::warn!(member = name_of(member), member_id = %member, %advertised, %from, "member advertises an address that leads to this node: set `advertise` there");
         }
         Notice::Shards(notice) => log_shards(notice, name_of),
         Notice::Warning(reason) => tracing::warn!(%reason, "cluster warning"),

@@ -2,6 +2,7 @@
 
 use crate::{
     accept::{ACCEPT_BACKOFF, ConnectionPermits},
+    listen,
     phase::Phase,
     spawn::spawn_in,
 };
@@ -32,13 +33,13 @@ pub(crate) struct NameServer {
 impl NameServer {
     /// # Errors
     /// If the address is in use or does not belong to this machine.
-    pub(crate) async fn bind(wanted: SocketAddr, zone: Zone) -> io::Result<Self> {
+    pub(crate) fn bind(wanted: SocketAddr, zone: Zone) -> io::Result<Self> {
         let mut tries = if wanted.port() == 0 { PORT_TRIES } else { 1 };
         loop {
-            let tcp = TcpListener::bind(wanted).await?;
+            let tcp = listen::tcp(wanted)?;
             let address = tcp.local_addr()?;
             tries -= 1;
-            match UdpSocket::bind(address).await {
+            match listen::udp(address) {
                 Ok(udp) => return Ok(Self { udp, tcp, address, zone: Arc::new(zone) }),
                 Err(error) if tries == 0 => return Err(error),
                 Err(_) => {}

@@ -56,15 +56,19 @@ mod socket;
 pub(crate) mod stores;
 mod tls;
 
-use crate::{Dialer, Limits, accept::ConnectionPermits, clock::Clock, endpoint::Gate, limits};
+use crate::{
+    Dialer, Limits, accept::ConnectionPermits, clock::Clock, endpoint::Gate, limits,
+    resolver::Resolver,
+};
 use hello::NONCE_BYTES;
 use host::{Host, KeyName};
 use introduction::Refusal;
 pub(crate) use log::PeerLog;
 use membership::{LinkRefusal, Secret};
-use std::{fmt, io, sync::Arc, time::Duration};
+use std::{fmt, io, net::IpAddr, sync::Arc, time::Duration};
 pub use tls::PeerCertificates;
 pub(crate) use tls::Tls;
+use tokio::sync::watch;
 
 /// State shared by all connections between nodes.
 #[derive(Clone)]
@@ -72,8 +76,11 @@ pub(crate) struct PeerContext {
     host: Arc<Host>,
     clock: Clock,
     pub(crate) dialer: Arc<dyn Dialer>,
+    pub(crate) resolver: Resolver,
+    /// Local address at which another node has last opened a link.
+    pub(crate) reached_at: watch::Sender<Option<IpAddr>>,
     tls: Tls,
-    peer_log: Arc<PeerLog>,
+    pub(crate) peer_log: Arc<PeerLog>,
     handshakes_max: usize,
     handshake_timeout: Duration,
     stall_timeout: Duration,
@@ -86,8 +93,8 @@ impl PeerContext {
         host: Arc<Host>,
         clock: Clock,
         dialer: Arc<dyn Dialer>,
+        resolver: Resolver,
         tls: Tls,
-        peer_log: Arc<PeerLog>,
         permits: Arc<ConnectionPermits>,
         limits: &Limits,
     ) -> Self {
@@ -97,8 +104,10 @@ impl PeerContext {
             host,
             clock,
             dialer,
+            resolver,
+            reached_at: watch::Sender::default(),
             tls,
-            peer_log,
+            peer_log: Arc::default(),
             handshakes_max: limits.peer_handshakes_max,
             handshake_timeout: limits.peer_handshake_timeout,
             stall_timeout: limits.peer_stall_timeout,
@@ -148,6 +157,7 @@ impl PeerContext {
 /// Steps of a connection between nodes, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
+    Lookup,
     Connect,
     Tls,
     Hello,
@@ -159,6 +169,7 @@ pub(crate) enum Step {
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
+            Self::Lookup => "the lookup of the name",
             Self::Connect => "connecting",
             Self::Tls => "the TLS handshake",
             Self::Hello => "the exchange of hellos",

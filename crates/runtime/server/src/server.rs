@@ -157,7 +157,7 @@ impl BoundServer {
     /// # Errors
     /// If the disk, a thread or randomness is not available. Nothing keeps running then.
     pub async fn start(self) -> Result<RunningServer, StartError> {
-        let cluster = self.cluster_settings().await?;
+        let (cluster, store_address) = self.cluster_settings().await?;
         let (tls, client_tls) = (self.tls()?, self.client_tls()?);
         let listen_addresses = self.listen_addresses();
         let nacos_console = self.nacos_console()?;
@@ -191,22 +191,22 @@ impl BoundServer {
         server.spawn_tasks(self.udp, providers, receivers, &settings, &phase);
         let follow = tls_files::run(host.clone(), clock, certificates.clone(), phase.clone());
         server.tasks.push(spawn(follow.instrument(span.clone())));
-        let peer_log = Arc::new(PeerLog::default());
         let permits = ConnectionPermits::new(&settings.limits);
         let peers = PeerContext::new(
             host.clone(),
             clock,
             dialer,
+            self.resolver,
             tls,
-            peer_log.clone(),
             permits.clone(),
             &settings.limits,
         );
-        let address = settings.listen.peer;
+        let (address, peer_log) = (settings.listen.peer, peers.peer_log.clone());
         span.in_scope(|| server.spawn_peer_tasks(peers.clone(), peer, address, &phase));
         server.spawn_name_server(dns, &permits, &phase);
         let store_settings =
             server.start_cache(cache, &settings, (&client_tls, &permits), &peers, &phase);
+        server.follow_store_address(store_address, &peers);
         let endpoint =
             server.start_endpoint(self.redis_primary, peers, &client_tls, &store_settings);
         let shared = SharedState {

@@ -1,6 +1,6 @@
 //! Socket for pushes to Nacos clients of version 1.x, and for their acknowledgements.
 
-use crate::{clock::Clock, phase::Phase, waker};
+use crate::{clock::Clock, listen, phase::Phase, waker};
 use base::Duration;
 use bytes::Bytes;
 use host::{Datagram, Host};
@@ -26,8 +26,8 @@ impl Udp {
     ///
     /// # Errors
     /// If the address does not belong to this machine.
-    pub(crate) async fn bind(ip: IpAddr) -> std::io::Result<Self> {
-        Ok(Self { socket: UdpSocket::bind(SocketAddr::new(ip, 0)).await? })
+    pub(crate) fn bind(ip: IpAddr) -> std::io::Result<Self> {
+        Ok(Self { socket: listen::udp(SocketAddr::new(ip, 0))? })
     }
 
     /// Sends and receives datagrams until the server stops.

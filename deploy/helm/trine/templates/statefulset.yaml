@@ -2,9 +2,6 @@
 {{- if ne (empty $import.file) (empty $import.volume) }}
 {{- fail "set both import.file and import.volume, or neither" }}
 {{- end }}
-{{- $isIPv6 := eq (.Values.ipFamily | default "IPv4") "IPv6" }}
-{{- $anyAddress := ternary "[::]" "0.0.0.0" $isIPv6 }}
-{{- $podAddress := ternary "[$(POD_IP)]" "$(POD_IP)" $isIPv6 }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -49,10 +46,6 @@ spec:
             - --file=/etc/trine/$(POD_NAME).toml
             - --shutdown-delay={{ .Values.shutdown.delaySeconds }}s
             - --stop-timeout={{ .Values.shutdown.timeoutSeconds }}s
-            {{- if $isIPv6 }}
-            - --listen-api=[::]:8848
-            - --listen-peer=[::]:7848
-            {{- end }}
             {{- if .Values.tls.secretName }}
             - --tls-cert=/run/secrets/tls/tls.crt
             - --tls-key=/run/secrets/tls/tls.key
@@ -64,7 +57,7 @@ spec:
             {{- fail "cache.mode=single needs a replica: unset cache.replicas, or set it to 1 or more" }}
             {{- end }}
             - --cache-cluster=single
-            - --listen-redis-primary={{ $anyAddress }}:6380
+            - --listen-redis-primary=[::]:6380
             {{- else }}
             - --cache-cluster=auto
             - --cache-stores={{ .Values.cache.stores }}
@@ -81,8 +74,6 @@ spec:
             - --cache-acks={{ . }}
             {{- end }}
             - --cache-max-memory={{ .Values.cache.maxMemory }}
-            # Without TLS, clients are sent to this address. The name of a new pod can still resolve to that of its predecessor.
-            - --listen-redis={{ $podAddress }}:6379
             {{- end }}
           env:
             - name: POD_NAME
@@ -93,12 +84,16 @@ spec:
             {{- if .Values.cache.enabled }}
             - name: POD_IP
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
+            {{- if not (hasKey (.Values.env | default dict) "TRINE_CACHE_ANNOUNCE_IP") }}
+            # Without TLS, clients are sent to this address. The name of a new pod can still resolve to that of its predecessor.
+            - { name: TRINE_CACHE_ANNOUNCE_IP, value: "$(POD_IP)" }
+            {{- end }}
             {{- end }}
             - { name: XDG_CONFIG_HOME, value: /run/login }
             - { name: TRINE_CLUSTER_SECRET_FILE, value: /run/secrets/trine/cluster-secret }
             - { name: TRINE_ADMIN_PASSWORD_FILE, value: /run/secrets/trine/admin-password }
             {{- if .Values.metrics.enabled }}
-            - { name: TRINE_LISTEN_METRICS, value: "{{ $anyAddress }}:9090" }
+            - { name: TRINE_LISTEN_METRICS, value: "[::]:9090" }
             {{- end }}
             {{- with $import.file }}
             - { name: TRINE_IMPORT, value: {{ print "/import/" . | quote }} }

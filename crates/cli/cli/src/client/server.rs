@@ -2,7 +2,7 @@
 
 use std::{
     fmt,
-    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
+    net::{IpAddr, Ipv4Addr, SocketAddr},
     str::FromStr,
 };
 
@@ -20,12 +20,11 @@ pub(crate) struct Server {
 
 impl Server {
     /// Returns the address at which to reach a server on this machine, given its listen address. An
-    /// unspecified address such as `0.0.0.0` becomes the loopback address.
+    /// unspecified address becomes 127.0.0.1, where `[::]` listens even without IPv6.
     pub(crate) fn of_listener(text: &str) -> Result<Self, String> {
         let server: Self = text.parse()?;
         let host = match server.host.parse() {
-            Ok(IpAddr::V4(Ipv4Addr::UNSPECIFIED)) => Ipv4Addr::LOCALHOST.to_string(),
-            Ok(IpAddr::V6(Ipv6Addr::UNSPECIFIED)) => Ipv6Addr::LOCALHOST.to_string(),
+            Ok(ip) if IpAddr::is_unspecified(&ip) => Ipv4Addr::LOCALHOST.to_string(),
             _ => server.host,
         };
         Ok(Self { host, ..server })
@@ -141,7 +140,7 @@ mod tests {
     fn listener_on_all_addresses_is_reached_by_loopback() {
         for (listen, expected) in [
             ("0.0.0.0:9000", "http://127.0.0.1:9000"),
-            ("[::]:9000", "http://[::1]:9000"),
+            ("[::]:9000", "http://127.0.0.1:9000"),
             ("10.0.0.1:8848", "http://10.0.0.1:8848"),
             ("localhost:8848", "http://localhost:8848"),
         ] {

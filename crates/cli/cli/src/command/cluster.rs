@@ -429,7 +429,9 @@ fn advice(members: &[Member]) -> Option<String> {
         [name] => format!("voter {name} is down"),
         names => format!("voters {} are down", names.join(", ")),
     };
-    let advice = if down.len() * 2 < voters.len() {
+    let advice = if voters.iter().all(|member| member.state != "down" || member.linked) {
+        "The links are up, though, so a restart may not help: see `trine cluster warnings`"
+    } else if down.len() * 2 < voters.len() {
         "A node whose disk is lost gets its former place if it is started with an empty data directory, and the cluster secret or a new join token. To remove a node permanently: `trine cluster remove`"
     } else {
         "Writes need a majority of the voters. Start them again; if they are lost permanently, see `trine cluster recover --help`"
@@ -528,7 +530,9 @@ pub(super) mod tests {
     fn advice_names_all_voters_that_are_down() {
         let advice_with_down = |down: usize| {
             let mut members: Vec<Member> = ["n1", "n2", "n3", "n4", "n5"].map(member).into();
-            members.iter_mut().take(down).for_each(|member| member.state = "down".to_owned());
+            members.iter_mut().take(down).for_each(|member| {
+                (member.state, member.linked) = ("down".to_owned(), false);
+            });
             advice(&members).unwrap_or_default()
         };
         assert_eq!(advice_with_down(0), "");
@@ -625,13 +629,15 @@ pub(super) mod tests {
 
     #[test]
     fn advice_depends_on_number_of_voters_down() {
-        let down = |node| Member { state: "down".to_owned(), ..member(node) };
+        let down = |node| Member { state: "down".to_owned(), linked: false, ..member(node) };
         let of = |members: &[Member]| advice(members).unwrap_or_default();
         assert_eq!(advice(&[member("n1"), member("n2"), member("n3")]), None);
         let one = of(&[member("n1"), member("n2"), down("n3")]);
         assert!(one.contains("voter n3 is down") && one.contains("trine cluster remove"));
         let two = of(&[member("n1"), down("n2"), down("n3")]);
         assert!(two.contains("voters n2, n3 are down") && two.contains("trine cluster recover"));
+        let linked = |node| Member { linked: true, ..down(node) };
+        assert!(of(&[member("n1"), linked("n2"), linked("n3")]).contains("trine cluster warnings"));
         let learner = Member { role: "learner".to_owned(), ..down("n4") };
         assert_eq!(advice(&[member("n1"), learner]), None, "a learner has no vote");
     }

@@ -12,6 +12,7 @@ mod import;
 mod load;
 mod member_states;
 mod netns;
+mod netns_addresses;
 mod nodes;
 mod recover;
 mod registry;

@@ -177,7 +177,7 @@ fn written_settings_pass_the_check_without_warnings() {
 #[test]
 fn only_a_single_cache_gets_a_primary_endpoint() {
     for (arguments, expected) in [
-        ("single n1 n2 n3", Some(r#""0.0.0.0:6380""#)),
+        ("single n1 n2 n3", Some(r#""[::]:6380""#)),
         ("single fd00::1 fd00::2 fd00::3", Some(r#""[::]:6380""#)),
         ("auto n1 n2 n3", None),
         ("off n1 n2 n3", None),

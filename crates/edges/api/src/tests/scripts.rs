@@ -628,6 +628,7 @@ fn status() -> edge::Status {
         unreachable: Vec::new(),
         uptime: Duration::from_secs(61),
         peers: Vec::new(),
+        wrong_addresses: Vec::new(),
         silences: Vec::new(),
         lost_instances: naming::LostInstances::default(),
         lags: vec![(NodeId(2), Duration::from_millis(1_250))],

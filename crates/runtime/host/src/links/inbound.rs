@@ -3,7 +3,7 @@
 use crate::Signal;
 use base::Lane;
 use bytes::Bytes;
-use membership::{Introduction, LinkRefusal};
+use membership::{Introduction, LinkRefusal, WrongAddress};
 use std::{collections::BTreeMap, sync::Arc, task::Waker};
 
 /// Maximum number of accepted connections: two from each of 64 nodes. The server reserves twice
@@ -62,6 +62,7 @@ pub enum AcceptError {
 pub(crate) struct Inbound {
     pub(crate) peer: Introduction,
     pub(crate) lane: Lane,
+    wrong_address: Option<WrongAddress>,
     /// Whether snapshot pieces on this connection are ignored. Set if another incoming snapshot is
     /// being stored instead, because the node receives only one snapshot at a time.
     ignores_pieces: bool,
@@ -76,6 +77,8 @@ pub(crate) struct Inbound {
 pub(crate) struct Inbounds {
     last: u64,
     open: BTreeMap<InboundId, Inbound>,
+    /// Last result of `changed_wrong_addresses`.
+    reported: Vec<WrongAddress>,
 }
 
 impl Inbounds {
@@ -104,6 +107,7 @@ impl Inbounds {
         let inbound = Inbound {
             peer: peer.clone(),
             lane,
+            wrong_address: None,
             ignores_pieces: false,
             signal: Arc::default(),
             status: None,
@@ -124,6 +128,29 @@ impl Inbounds {
             inbound.signal.raise();
         }
         closed.is_some()
+    }
+
+    /// Notes what `check` finds about the peer of a connection.
+    pub(crate) fn check_address(
+        &mut self,
+        id: InboundId,
+        check: impl FnOnce(&Introduction) -> Option<WrongAddress>,
+    ) {
+        if let Some(inbound) = self.open.get_mut(&id) {
+            inbound.wrong_address = check(&inbound.peer);
+        }
+    }
+
+    /// The wrong addresses of all connected peers, if they have changed since the last call.
+    pub(crate) fn changed_wrong_addresses(&mut self) -> Option<Vec<WrongAddress>> {
+        let mut all: Vec<_> =
+            self.open.values().filter_map(|it| it.wrong_address.clone()).collect();
+        all.sort();
+        all.dedup_by_key(|it| it.node);
+        (all != self.reported).then(|| {
+            self.reported.clone_from(&all);
+            all
+        })
     }
 
     /// Connections from nodes that the cluster no longer admits.

@@ -8,7 +8,7 @@ use super::{
 use crate::{mutex::lock, timers::Timer};
 use base::{Lane, NodeId, Now};
 use bytes::Bytes;
-use membership::{Admission, Introduction, LabelClaim, LinkRefusal, Secret};
+use membership::{Admission, Introduction, LabelClaim, LinkRefusal, Secret, WrongAddress};
 use node::Input;
 use std::{net::IpAddr, sync::atomic::Ordering, task::Waker};
 
@@ -168,6 +168,14 @@ impl Links {
     pub fn peer_seen_at(&self, now: Now, peer: &Introduction, ip: IpAddr) {
         let input = dialer::Input::SeenAt { address: peer.address.clone(), ip: ip.to_canonical() };
         self.step_dialer(now, input);
+    }
+
+    pub(crate) fn check_address(&self, inbound: InboundId, from: IpAddr, to: IpAddr) {
+        let Some(me) = self.views.introduction() else { return };
+        self.with_table(|links| {
+            links.inbounds.check_address(inbound, |peer| WrongAddress::of(&me, peer, from, to));
+            links.report_wrong_addresses();
+        });
     }
 
     /// The [`Dial::ip`] of the link to a node. Further connections to that node should use it, too.

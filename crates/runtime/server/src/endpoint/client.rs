@@ -35,6 +35,7 @@ impl Endpoint {
             return None;
         };
         let local = socket.local_addr().ok()?;
+        let [remote, local] = [remote, local].map(crate::listen::unmapped);
         // Small replies must be sent immediately.
         let _ = socket.set_nodelay(true);
         let endpoint = self.clone();

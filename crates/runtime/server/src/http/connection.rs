@@ -241,6 +241,7 @@ pub(super) async fn serve_until(
     end: impl Future<Output = ()>,
 ) {
     let (Ok(remote), Ok(local)) = (socket.peer_addr(), socket.local_addr()) else { return };
+    let [remote, local] = [remote, local].map(crate::listen::unmapped);
     // Small responses must be sent immediately.
     let _ = socket.set_nodelay(true);
     let (host, clock, limits) = (shared.host.clone(), shared.clock, shared.limits.clone());

@@ -37,9 +37,8 @@ impl HttpListener {
     ///
     /// # Errors
     /// If the address is in use or does not belong to this machine.
-    pub(crate) async fn bind(address: SocketAddr) -> std::io::Result<Self> {
-        let socket = TcpListener::bind(address).await?;
-        crate::bind::configure_listener(&socket)?;
+    pub(crate) fn bind(address: SocketAddr) -> std::io::Result<Self> {
+        let socket = crate::listen::tcp(address)?;
         let address = socket.local_addr()?;
         Ok(Self { socket, address, scope: ListenerScope::Everything })
     }

@@ -77,7 +77,7 @@ mod tests {
 
     #[tokio::test]
     async fn slow_start_is_alive_but_not_ready_despite_silent_clients() {
-        let listener = HttpListener::bind(([127, 0, 0, 1], 0).into()).await.unwrap();
+        let listener = HttpListener::bind(([127, 0, 0, 1], 0).into()).unwrap();
         let address = listener.address;
         let connect = move || std::net::TcpStream::connect(address).unwrap();
         let start = move || {

@@ -19,7 +19,7 @@ use std::{
 };
 use tokio::{
     io::{ReadHalf, split},
-    net::{TcpStream, lookup_host},
+    net::TcpStream,
     sync::{oneshot, watch},
     task::JoinSet,
     time::Instant,
@@ -254,8 +254,9 @@ async fn authenticate_with(
     purpose: Purpose,
     step: &mut Step,
 ) -> Result<(Stream, LabelClaim), PeerError> {
+    *step = Step::Lookup;
+    let addresses = resolve(peers, address, ip).await?.into_iter();
     *step = Step::Connect;
-    let addresses = resolve(address, ip).await?.into_iter();
     let socket = connect_to_any(&*peers.dialer, addresses, socket::CONNECT_TIMEOUT)
         .await
         .map_err(PeerError::at(Step::Connect))?;
@@ -271,12 +272,16 @@ async fn authenticate_with(
 }
 
 /// The socket addresses to try: `ip` with the port of `address`, or else those of its host.
-async fn resolve(address: &Address, ip: Option<IpAddr>) -> Result<Vec<SocketAddr>, PeerError> {
+async fn resolve(
+    peers: &PeerContext,
+    address: &Address,
+    ip: Option<IpAddr>,
+) -> Result<Vec<SocketAddr>, PeerError> {
     let port = address.as_str().rsplit_once(':').and_then(|(_, port)| port.parse().ok());
     if let Some((ip, port)) = ip.zip(port) {
         return Ok(vec![SocketAddr::new(ip, port)]);
     }
-    Ok(lookup_host(address.as_str()).await.map_err(PeerError::Unresolved)?.collect())
+    peers.resolver.lookup(address).await.map_err(PeerError::Unresolved)
 }
 
 /// Host part of an address, without port and brackets.

@@ -10,6 +10,7 @@ use super::{
 };
 use crate::{
     accept::{ACCEPT_BACKOFF, FailureLog},
+    listen,
     phase::Phase,
     spawn::spawn_in,
     waker,
@@ -84,7 +85,7 @@ pub(crate) async fn run(
     }
     let socket = match listener {
         PeerListener::Open(socket) => socket,
-        PeerListener::Closed(address) => match TcpListener::bind(address).await {
+        PeerListener::Closed(address) => match listen::tcp(address) {
             Ok(socket) => socket,
             Err(error) => {
                 return tracing::error!(%address, %error, "peer port could not be opened: no other node can join");
@@ -103,7 +104,7 @@ pub(crate) async fn run(
 async fn watch_strangers(peers: &PeerContext, address: SocketAddr, phase: watch::Receiver<Phase>) {
     // If another server already uses the port, no connection can reach this node, so there is
     // nothing to watch.
-    let Ok(socket) = TcpListener::bind(address).await else { return };
+    let Ok(socket) = listen::tcp(address) else { return };
     let mut accepting = Box::pin(accept(peers.clone(), socket, phase));
     let are_known = || peers.host.views.cluster().is_some_and(|view| !view.strangers.is_empty());
     for _ in 0..STRANGER_WATCHES_MAX {
@@ -126,7 +127,7 @@ async fn accept(peers: PeerContext, socket: TcpListener, mut phase: watch::Recei
             accepted = socket.accept() => match accepted {
                 Ok((socket, from)) => {
                     let handshake = handshakes.begin(peers.handshakes_max);
-                    let serving = serve(peers.clone(), socket, from, handshake);
+                    let serving = serve(peers.clone(), socket, listen::unmapped(from), handshake);
                     spawn_in(&mut connections, serving.in_current_span());
                 }
                 Err(error) => {
@@ -248,6 +249,7 @@ async fn authenticate(
     let mut step = Step::Tls;
     let handshake = async {
         socket::configure(&socket, peers.stall_timeout);
+        let local = listen::unmapped(socket.local_addr().map_err(PeerError::at(step))?).ip();
         let (mut stream, binding) = peers.tls.accept(socket).await?;
         step = Step::Proof;
         let nonce = peers.nonce()?;
@@ -286,6 +288,10 @@ async fn authenticate(
             }
         };
         peers.host.links.peer_seen_at(peers.clock.now(), &peer, from.ip());
+        peers.host.check_peer_address(peers.clock.now(), inbound.id, from.ip(), local);
+        if !local.is_loopback() {
+            peers.reached_at.send_replace(Some(local));
+        }
         let secret = match key {
             KeyName::Cluster => Vec::new(),
             // A node with a valid join token receives the cluster secret.

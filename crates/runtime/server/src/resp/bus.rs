@@ -8,7 +8,10 @@ pub(super) use nodes_file::NodesFileError;
 pub use nodes_file::NodesFileInMemory;
 
 use super::{Mailbox, notices::NoticeLog};
-use crate::{BusSettings, Dialer, accept::FailureLog, clock::Clock, phase::Phase, spawn::spawn_in};
+use crate::{
+    BusSettings, Dialer, accept::FailureLog, clock::Clock, phase::Phase, resolver::Resolver,
+    spawn::spawn_in,
+};
 use base::Rng;
 use host::Host;
 use link::Links;
@@ -21,7 +24,7 @@ use std::{
 };
 use store::{BusHost, BusInput, BusOutput, BusRefusal, ClusterBus, Input, SEARCH_INTERVAL};
 use tokio::{
-    net::{TcpListener, TcpStream, lookup_host},
+    net::{TcpListener, TcpStream},
     sync::{Notify, watch},
     task::JoinSet,
     time::timeout,
@@ -32,6 +35,7 @@ pub(super) struct BusTask {
     bus: BusHost,
     host: Arc<Host>,
     clock: Clock,
+    resolver: Resolver,
     listener: TcpListener,
     /// Notified when the store has changed the bus, for example with a `CLUSTER` command.
     commanded: Arc<Notify>,
@@ -102,6 +106,7 @@ impl PreparedBus {
         host: Arc<Host>,
         clock: Clock,
         dialer: Arc<dyn Dialer>,
+        resolver: Resolver,
         store: Mailbox,
     ) -> std::io::Result<BusTask> {
         Ok(BusTask {
@@ -109,6 +114,7 @@ impl PreparedBus {
             bus: self.bus,
             host,
             clock,
+            resolver,
             listener: TcpListener::from_std(self.listener)?,
             commanded: self.commanded,
             nodes_file: self.nodes_file,
@@ -135,7 +141,7 @@ impl BusTask {
                 () = tokio::time::sleep_until(self.clock.tokio(deadline)) => BusInput::Wake,
                 () = self.commanded.notified() => continue,
                 Ok((socket, peer)) = self.listener.accept() => {
-                    self.accept(socket, peer);
+                    self.accept(socket, crate::listen::unmapped(peer));
                     continue;
                 }
                 Some(Ok(nodes)) = self.lookup.join_next() => BusInput::Nodes(nodes),
@@ -186,21 +192,22 @@ impl BusTask {
             BusOutput::Send(link, frame) => self.links.send(link, frame),
             BusOutput::Order(order) => self.store.input(Input::Cluster(order)),
             BusOutput::FindNodes if !self.lookup.is_empty() => {}
-            BusOutput::FindNodes => {
-                drop(spawn_in(&mut self.lookup, node_addresses(self.host.clone())))
-            }
+            BusOutput::FindNodes => drop(spawn_in(
+                &mut self.lookup,
+                node_addresses(self.host.clone(), self.resolver.clone()),
+            )),
             BusOutput::Notice(notice) => self.log.write_of_bus(notice),
         }
     }
 }
 
 /// IP addresses of all nodes, including this one. Names are resolved anew each time.
-async fn node_addresses(host: Arc<Host>) -> Vec<IpAddr> {
+async fn node_addresses(host: Arc<Host>, resolver: Resolver) -> Vec<IpAddr> {
     let Some(view) = host.views.cluster() else { return Vec::new() };
     let mut found = Vec::new();
     for address in view.members.iter().filter_map(|member| member.peer.as_ref()) {
-        if let Ok(Ok(addresses)) = timeout(SEARCH_INTERVAL, lookup_host(address.as_str())).await {
-            found.extend(addresses.map(|address| address.ip().to_canonical()));
+        if let Ok(Ok(addresses)) = timeout(SEARCH_INTERVAL, resolver.lookup(address)).await {
+            found.extend(addresses.iter().map(|address| address.ip().to_canonical()));
         }
     }
     found.sort_unstable();

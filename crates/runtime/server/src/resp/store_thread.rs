@@ -67,12 +67,11 @@ impl CacheListener {
     /// # Errors
     /// If the address is in use or does not belong to this machine.
     pub(crate) fn bind(address: SocketAddr) -> io::Result<Self> {
-        Self::of(std::net::TcpListener::bind(address)?)
+        Self::of(crate::listen::std_tcp(address)?)
     }
 
     fn of(socket: std::net::TcpListener) -> io::Result<Self> {
         socket.set_nonblocking(true)?;
-        crate::bind::configure_listener(&socket)?;
         let address = socket.local_addr()?;
         Ok(Self { socket, address, bus: None, nodes_file: None })
     }
@@ -86,10 +85,7 @@ impl CacheListener {
     /// # Errors
     /// Like [`Self::bind`].
     pub(crate) fn with_bus(mut self, port: u16) -> io::Result<Self> {
-        let bus = std::net::TcpListener::bind((self.address.ip(), port))?;
-        bus.set_nonblocking(true)?;
-        crate::bind::configure_listener(&bus)?;
-        self.bus = Some(bus);
+        self.bus = Some(crate::listen::std_tcp((self.address.ip(), port).into())?);
         Ok(self)
     }
 }
@@ -108,6 +104,7 @@ pub(crate) struct StoreContext {
     pub(crate) clock: Clock,
     pub(crate) rng: Rng,
     pub(crate) dialer: Arc<dyn Dialer>,
+    pub(crate) resolver: crate::resolver::Resolver,
     /// Runs the dialer for the store's thread, which must not wait.
     pub(crate) runtime: tokio::runtime::Handle,
     /// Information about the store that clients can query, such as port and version.

@@ -236,8 +236,8 @@ impl CacheTask {
             migrations::run(migration_requests, dialer.clone(), mailbox, phase.clone()),
         );
         if let Some(bus) = bus {
-            let task =
-                bus.connect(self.context.host.clone(), clock, dialer, thread.mailbox.clone())?;
+            let (host, resolver) = (self.context.host.clone(), self.context.resolver.clone());
+            let task = bus.connect(host, clock, dialer, resolver, thread.mailbox.clone())?;
             spawn_in(&mut tasks, task.run(phase.clone()).in_current_span());
         }
         Ok(RunningStore { thread, tasks })

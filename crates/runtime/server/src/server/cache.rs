@@ -5,6 +5,7 @@ use crate::{
     Settings,
     accept::ConnectionPermits,
     endpoint::Endpoint,
+    own_address::StoreAddress,
     peer::PeerContext,
     phase::Phase,
     resp::{
@@ -87,6 +88,18 @@ impl RunningServer {
         settings_sender
     }
 
+    /// Keeps the announced address of the stores up to date, if they have one.
+    pub(super) fn follow_store_address(
+        &mut self,
+        address: Option<StoreAddress>,
+        peers: &PeerContext,
+    ) {
+        let Some(address) = address else { return };
+        let (reached_at, phase) = (peers.reached_at.subscribe(), self.phase.subscribe());
+        let task = address.run(self.host.clone(), self.clock, reached_at, phase);
+        self.tasks.push(spawn(task.instrument(self.span.clone())));
+    }
+
     /// Starts the primary endpoint, if it has a listener. The clients of other nodes' endpoints are
     /// served in any case.
     pub(super) fn start_endpoint(
@@ -134,6 +147,7 @@ impl RunningServer {
             settings: StoreSettings::of(settings),
             rng: self.rng.fork(),
             dialer: peers.dialer.clone(),
+            resolver: peers.resolver.clone(),
             runtime: tokio::runtime::Handle::current(),
             tls: tls.clone(),
             permits: permits.clone(),

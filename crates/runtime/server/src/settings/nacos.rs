@@ -127,9 +127,9 @@ impl NacosSettings {
             flags.limits.fill(METADATA_LIMIT, limit_table::Input::Text(length));
         }
         if let Some(port) = self.api_port {
-            flags.listen_api.get_or_insert_with(|| format!("0.0.0.0:{port}"));
+            flags.listen_api.get_or_insert_with(|| format!("[::]:{port}"));
             let peer_port = port.saturating_sub(PEER_PORT_OFFSET);
-            flags.listen_peer.get_or_insert_with(|| format!("0.0.0.0:{peer_port}"));
+            flags.listen_peer.get_or_insert_with(|| format!("[::]:{peer_port}"));
         }
         flags.advertise = flags.advertise.take().or(self.address);
         if self.is_standalone || self.members.len() < 2 || flags.join.is_some() {

@@ -38,11 +38,11 @@ settings! {
     advertise: String, flag "HOST[:PORT]", shown "the address of --listen-peer";
 
     /// Serve HTTP and gRPC clients on this address; "" disables it
-    listen_api: String = "0.0.0.0:8848", flag "ADDR";
+    listen_api: String = "[::]:8848", flag "ADDR";
     /// Serve gRPC for SDKs on this address; "" disables it
     listen_grpc: String, flag "ADDR", shown "the port of --listen-api + 1000";
     /// Accept other nodes on this address; "" disables it
-    listen_peer: String = "0.0.0.0:7848", flag "ADDR";
+    listen_peer: String = "[::]:7848", flag "ADDR";
     /// Serve only metrics on this address, without a login unless --metrics-token-file is set
     listen_metrics: String = "", flag "ADDR", shown "disabled";
     /// Serve only the console of Nacos 3 on this address, without /nacos in its paths
@@ -60,7 +60,7 @@ settings! {
     dns_ttl: String = "5s", flag "TIME";
 
     /// Serve Redis clients on this address; needs --cache-cluster; "" disables it
-    listen_redis: String = "0.0.0.0:6379", flag "ADDR";
+    listen_redis: String = "[::]:6379", flag "ADDR";
     /// Relay Redis clients from this address to the cache's primary; needs the mode single with replicas
     listen_redis_primary: String = "", flag "ADDR", shown "disabled";
     /// Run a cache for Redis clients on this node

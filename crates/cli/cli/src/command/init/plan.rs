@@ -78,13 +78,9 @@ impl Node {
         self.host.parse::<IpAddr>().is_err()
     }
 
-    pub(super) fn has_ipv6_address(&self) -> bool {
-        self.host.parse::<Ipv6Addr>().is_ok()
-    }
-
     pub(super) fn url(&self, scheme: &str) -> String {
         let host = &self.host;
-        if self.has_ipv6_address() {
+        if host.parse::<Ipv6Addr>().is_ok() {
             format!("{scheme}://[{host}]")
         } else {
             format!("{scheme}://{host}")

@@ -34,26 +34,12 @@ fn identity(plan: &Plan, node: &Node) -> String {
     text + &setting("cluster_secret_file", plan.installed(SECRET))
 }
 
-/// The addresses that differ from the defaults.
-fn listen_section(plan: &Plan, node: &Node) -> String {
-    let mut text = String::new();
-    if node.has_ipv6_address() {
-        text += &setting("api", "[::]:8848");
-        text += &setting("peer", "[::]:7848");
-        if plan.cache != Cache::Off {
-            text += &setting("redis", "[::]:6379");
-        }
-    }
-    if plan.cache == Cache::Single {
-        let address = if node.has_ipv6_address() { "[::]:6380" } else { "0.0.0.0:6380" };
-        text += "# On this port, every node behaves like the cache's primary.\n";
-        text += &setting("redis_primary", address);
-    }
-    if text.is_empty() { text } else { format!("\n[listen]\n{text}") }
-}
-
 fn sections(plan: &Plan, node: &Node) -> String {
-    let mut text = listen_section(plan, node);
+    let mut text = String::new();
+    if plan.cache == Cache::Single {
+        text += "\n[listen]\n# On this port, every node behaves like the cache's primary.\n";
+        text += &setting("redis_primary", "[::]:6380");
+    }
     if plan.tls.is_some() {
         text += "\n[tls]\n";
         text += &setting("cert", plan.installed(CERTIFICATE));

@@ -144,6 +144,7 @@ impl Loop {
 
     fn open(&mut self, mut socket: TcpStream, remote: SocketAddr, permit: ConnectionPermit) {
         let Ok(local) = socket.local_addr() else { return };
+        let [remote, local] = [remote, local].map(crate::listen::unmapped);
         // Small replies must be sent immediately.
         let _ = socket.set_nodelay(true);
         let client = self.store.connect(self.now, &remote.to_string(), &local.to_string());

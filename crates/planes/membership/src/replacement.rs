@@ -13,6 +13,7 @@
 //! * The old node has sent nothing for [`REPLACED_AFTER`], and this node has been leader for all of
 //!   that time.
 //! * Another node is linked at the last known address of the old one.
+//! * No two linked nodes have ever had that address at the same time.
 //! * That node is a voter, or a learner that has caught up.
 //!
 //! A slow node does not meet these conditions, nor does a node whose disk was moved to another
@@ -94,7 +95,7 @@ impl Cluster {
     /// The node that has replaced a member: it is alive at the member's address, and is a voter or
     /// has caught up.
     pub(crate) fn replaced_by(&self, old: NodeId) -> Option<NodeId> {
-        let address = self.address_of(old)?;
+        let address = self.address_of(old).filter(|it| !self.links.shared.contains(it))?;
         let at_address = self.links.up.iter().filter(|(node, linked)| {
             **node != old && linked.peer.address == *address && self.is_alive(**node)
         });

@@ -37,6 +37,7 @@ testkit::scripts! {
         copied_node_stops_and_original_continues
         node_with_lost_disk_takes_over_old_vote
         moved_node_is_not_replaced
+        node_that_shared_its_address_is_not_replaced
         replacement_without_majority_waits
         original_at_new_address_stays_linked
     }

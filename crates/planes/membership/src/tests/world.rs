@@ -15,6 +15,7 @@ const DIAL_INTERVAL: Duration = Duration::from_millis(50);
 pub(crate) struct Machine {
     pub(crate) cluster: Option<Cluster>,
     disk: Identity,
+    advertise: Address,
     seeds: Vec<Address>,
     expect: Option<u32>,
     wanted: Vec<Address>,
@@ -81,6 +82,7 @@ impl World {
         let machine = Machine {
             cluster: None,
             disk: Identity::fresh(NodeId(self.last_id)),
+            advertise: address(name),
             seeds: seeds.split(',').filter(|name| !name.is_empty()).map(address).collect(),
             expect,
             wanted: Vec::new(),
@@ -102,7 +104,7 @@ impl World {
             expect: machine.expect,
             secret: Some(Secret::new(&[7; 32]).expect("long enough")),
             protocols: Protocols { min: 1, max: machine.reads },
-            ..Settings::alone(machine.disk.clone(), address(name))
+            ..Settings::alone(machine.disk.clone(), machine.advertise.clone())
         };
         let generation = HybridTime::from_unix_ms(self.now.after(machine.ahead).unix_ms);
         let rng = Rng::from_seed([self.lives as u8; 32]);
@@ -406,6 +408,9 @@ impl Subject for World {
                 let machine = self.machines.get_mut(name).expect("a machine");
                 machine.seeds = seeds.split(',').map(address).collect();
                 machine.expect = Some(expect.parse().expect("a number"));
+            }
+            ["advertise", name, host] => {
+                self.machines.get_mut(name).expect("a machine").advertise = address(host);
             }
             ["start", name] => self.start(name),
             ["ahead", name, ms] => {

@@ -2,7 +2,7 @@
 
 use crate::{
     Admission, Body, Cluster, Command, Effect, Output, Refusal, Reply, Request, Secret, Token,
-    TokenId,
+    TokenId, succession::CHOSEN,
 };
 use base::{ConnectionId, Duration, Instant, NodeId, RequestId};
 
@@ -113,6 +113,7 @@ impl Cluster {
 
     fn transfer(&mut self, to: ConnectionId, id: RequestId, next: NodeId) {
         if self.membership.leader == Some(next) {
+            self.note_choice(next);
             return self.reply(to, id, Reply::Leads(next));
         }
         let can = self.membership.voters.contains(&next)
@@ -127,17 +128,22 @@ impl Cluster {
         let until = self.now.instant.after(TRANSFER_TIMEOUT);
         self.transfers.push(Transfer { to, id, next, until });
         match self.membership.leader {
-            Some(leader) if leader == self.me.node => {
-                self.outputs.push_back(Output::Effect(Effect::TransferLeader(next)));
+            Some(leader) if leader == self.me.node => self.transfer_requested(next),
+            Some(leader) => {
+                // A leader of an older release does not tell its successor.
+                self.note_choice(next);
+                // If the message is lost, the request times out.
+                self.send(leader, Body::TransferLeader(next));
             }
-            // If the message is lost, the request times out.
-            Some(leader) => self.send(leader, Body::TransferLeader(next)),
             None => {}
         }
     }
 
     pub(crate) fn transfer_requested(&mut self, next: NodeId) {
-        if self.membership.leads && self.membership.voters.contains(&next) {
+        if next == CHOSEN || next == self.me.node {
+            self.note_choice(self.me.node);
+        } else if self.membership.leads && self.membership.voters.contains(&next) {
+            self.note_choice(next);
             self.outputs.push_back(Output::Effect(Effect::TransferLeader(next)));
         }
     }

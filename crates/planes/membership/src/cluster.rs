@@ -14,6 +14,7 @@ use crate::{
     roll_call::RollCall,
     stalls::Stalls,
     strangers::{Stranger, Strangers},
+    succession::Succession,
 };
 use base::{Duration, HybridTime, Instant, LogIndex, NodeId, Now, Rng};
 use gossip::Gossip;
@@ -77,6 +78,7 @@ pub struct Cluster {
     pub(crate) alive: BTreeMap<NodeId, AliveNode>,
     pub(crate) replicated: ReplicatedState,
     pub(crate) membership: Membership,
+    pub(crate) succession: Succession,
     pub(crate) transfers: Vec<Transfer>,
     pub(crate) roll_calls: Vec<RollCall>,
     pub(crate) tokens_ended_at: Option<Instant>,
@@ -143,6 +145,7 @@ impl Cluster {
             alive: BTreeMap::new(),
             replicated: ReplicatedState::default(),
             membership: Membership::default(),
+            succession: Succession::default(),
             transfers: Vec::new(),
             roll_calls: Vec::new(),
             tokens_ended_at: None,
@@ -197,7 +200,7 @@ impl Cluster {
             Input::ServingPeers(peers) => self.membership.serving = peers,
             Input::YieldCache => self.yield_cache(),
             Input::CacheSettingsAccepted => self.accept_cache_settings(),
-            Input::DiskDegraded(why) => self.hand_over(why),
+            Input::Fitness(fitness) => self.set_fitness(fitness),
             Input::Announce(bytes) => self.announce(bytes),
             Input::Leave => self.leave(),
             Input::Wake => self.wake(),
@@ -280,6 +283,7 @@ impl Cluster {
         self.gossip_step(gossip::Input::Wake);
         self.update_reachability();
         self.update_stalls();
+        self.review_succession();
         self.end_transfers();
         self.continue_roll_calls();
         self.continue_leaving();

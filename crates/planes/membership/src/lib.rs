@@ -15,8 +15,9 @@
 //! | `bootstrap` | decide which cluster this node belongs to | [`Formation`], persisted before it is sent; has its own essay |
 //! | `liveness` | detect failed nodes | drives the [`gossip`] core over existing links; emits `NodeAlive`, `NodeGone` |
 //! | `links` | choose the nodes to connect to | `Effect::Links`: all members, and every address whose node is unknown |
-//! | `membership` | add and remove Raft members, choose the leader | the leader makes one membership change at a time |
-//! | `reach` | detect broken links between voters and leader | the leader hands over to a voter with fewer broken links |
+//! | `membership` | add and remove Raft members | the leader makes one membership change at a time |
+//! | `reach` | detect broken links between voters | each node publishes the voters that it does not hear |
+//! | `succession` | choose the node that should lead | one ranking by health, links and zone, with a back-off |
 //! | `replacement` | replace a node that lost its disk | the new id takes over the vote of the old id |
 //! | `roll_call` | remove a voter or finalize an upgrade, although a node may have just stopped | waits for a message from each of the others |
 //! | `cache_owner` | choose the one node that runs the cache | the first claim in the Raft log wins |
@@ -42,7 +43,7 @@
 //! | `Gossip` | see [`gossip`] | see [`gossip`] |
 //! | `Forming` | a node without a cluster → all linked nodes, which answer with the same message | sent again within 0.3 s |
 //! | `Join` | a node without a vote → all linked nodes | sent again within 1 s |
-//! | `TransferLeader` | the node that received the request → the leader | the request times out |
+//! | `TransferLeader` | the node that received the request → the leader, and both → the successor | the request times out |
 //! | `Removed` | any member → a removed node | sent again in answer to its next message or link |
 //! | `DuplicateIdentity` | a node that sees two generations of one id → the later generation | sent again while both are active |
 //!
@@ -90,7 +91,7 @@
 //!
 //! # Left out
 //!
-//! Node roles, zones and witnesses; automatic removal of dead voters that no node replaces;
+//! Witnesses; automatic removal of dead voters that no node replaces;
 //! changing the secret at run time.
 #![forbid(unsafe_code)]
 // In this crate, a public item with a clear name needs no comment.
@@ -122,6 +123,7 @@ mod secret;
 mod settings;
 mod stalls;
 mod strangers;
+mod succession;
 mod surface;
 #[cfg(test)]
 mod tests;
@@ -151,6 +153,7 @@ pub use request::{Command, Outcome, Refusal, Reply, Request};
 pub use secret::{JoinToken, SECRET_BYTES_MAX, SECRET_BYTES_MIN, Secret, TokenId};
 pub use settings::{SEEDS_MAX, Settings};
 pub use strangers::Stranger;
+pub use succession::Fitness;
 pub use surface::{Applied, Effect, Input, Output};
 pub use time::{AgreedClock, ClusterTime};
 pub use view::{Admission, Member, Role, Token, View};

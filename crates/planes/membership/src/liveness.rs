@@ -5,7 +5,7 @@ use crate::{
     reach::unreachable_fact, version::add_version,
 };
 use base::{Duration, HybridTime, Instant, NodeId};
-use gossip::{Change, Description, Event, Fact, Generation, Gossip, Roles};
+use gossip::{Change, Description, Event, Fact, Generation, Gossip};
 use journal::{Kind, Subject};
 
 /// Minimum time to refute a suspicion, as a number of probe intervals. These 3 s cover the pauses
@@ -116,7 +116,8 @@ impl Cluster {
         if let Some(version) = self.settings.version {
             add_version(&mut facts, version);
         }
-        Description { addresses, roles: Roles(0), protocols: self.me.protocols, facts }
+        let roles = self.succession.roles();
+        Description { addresses, roles, protocols: self.me.protocols, facts }
     }
 
     /// Makes gossip contact the node at an address, even if gossip does not list that node yet.

@@ -1,4 +1,4 @@
-//! Raft membership: adding learners and voters, removing members, choosing the leader.
+//! Raft membership: adding learners and voters, removing members.
 //!
 //! The replicated state lists the removed ids, and Raft keeps its own member list. The leader
 //! reconciles the two, together with the pending join requests, by one membership change at a time.
@@ -23,9 +23,6 @@ pub const VOTERS_MAX: usize = 9;
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum number of pending join requests.
 const JOINS_MAX: usize = 256;
-/// Minimum time between a leadership transfer and the next transfer because of a degraded disk. If
-/// this node is elected again within this time, it keeps the leadership.
-const HAND_OVER_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Raft membership as this node knows it.
 #[derive(Debug, Default)]
@@ -48,7 +45,6 @@ pub(crate) struct Membership {
     joins: BTreeMap<NodeId, (Instant, LogIndex)>,
     /// Deadline of the membership change in progress.
     changing_until: Option<Instant>,
-    handed_over: Option<Instant>,
 }
 
 impl Membership {
@@ -120,6 +116,10 @@ impl Cluster {
         self.membership.changing_until = None;
         if !is_self {
             self.membership.joins.clear();
+        }
+        if leader.is_some() {
+            self.succession.leader_changed(self.now.instant, is_self);
+            self.publish_roles();
         }
         self.view_is_old = true;
         self.answer_transfers();
@@ -224,42 +224,6 @@ impl Cluster {
                 vec![MemberChange::Remove(old), MemberChange::AddVoter(new)]
             }
             Some(_) | None => vec![MemberChange::Remove(old)],
-        }
-    }
-
-    /// Best successor of this leader: a live voter, serving if possible, with the fewest broken
-    /// links.
-    pub(crate) fn successor(&self) -> Option<NodeId> {
-        let voters = self.membership.voters.iter().copied();
-        let others = voters.filter(|node| *node != self.me.node);
-        let fit = |node: &NodeId| {
-            self.links.up.contains_key(node)
-                && self.is_alive(*node)
-                && !self.unreachable.contains(node)
-                && !self.replicated.removed.contains(node)
-        };
-        let is_unwell = |node: &NodeId| !self.membership.serving.contains(node);
-        others.filter(fit).min_by_key(|node| (is_unwell(node), self.broken_links(*node), *node))
-    }
-
-    /// Transfers the leadership because of a degraded disk. Transfers are rate-limited, because the
-    /// successor's disk may be no better.
-    pub(crate) fn hand_over(&mut self, why: &str) {
-        if let Some(next) = self.successor().filter(|next| self.membership.serving.contains(next)) {
-            self.hand_over_to(next, why, HAND_OVER_INTERVAL);
-        }
-    }
-
-    /// Transfers the leadership to `next`, if this node leads and has made no transfer within the
-    /// last `interval`.
-    pub(crate) fn hand_over_to(&mut self, next: NodeId, why: &str, interval: Duration) {
-        let now = self.now.instant;
-        let recently = self.membership.handed_over.is_some_and(|at| now.since(at) < interval);
-        if self.membership.leads && !recently {
-            self.membership.handed_over = Some(now);
-            let name = self.replicated.names.of(next);
-            self.log_warning(format!("transferring the leadership to {name}: {why}"));
-            self.outputs.push_back(Output::Effect(Effect::TransferLeader(next)));
         }
     }
 

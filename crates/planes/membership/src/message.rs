@@ -34,7 +34,8 @@ pub enum Body {
         /// Applied index of the sender.
         applied: LogIndex,
     },
-    /// Request to the leader: transfer the leadership to the given node.
+    /// Request to the leader: transfer the leadership to the given node. With the id 0, a notice
+    /// to the successor that an operator has chosen it.
     TransferLeader(NodeId),
     /// Notice to a removed node. The receiver stops.
     Removed,

@@ -3,8 +3,7 @@
 //! A single link can break while both nodes stay reachable through others, so gossip reports both
 //! as alive. If one of them is the leader, the other cannot forward writes or follow the log until
 //! the link recovers. Therefore each node publishes in its gossip record the live voters from which
-//! it receives nothing, and the leader hands over to a voter with fewer broken links. The number
-//! falls with each transfer, so the leadership does not oscillate.
+//! it receives nothing, and `succession` ranks the voters by their broken links.
 
 use crate::{Cluster, membership::VOTERS_MAX};
 use base::{Duration, NodeId};
@@ -14,9 +13,6 @@ use gossip::{Description, Fact, State};
 /// that lane carries a registry digest every 2 s. Traffic on the urgent lane does not count,
 /// because some faults drop only long messages.
 pub(crate) const UNREACHABLE_AFTER: Duration = Duration::from_millis(2_500);
-/// Minimum time between a leadership transfer and the next transfer because of broken links. If
-/// this node is elected again within this time, it keeps the leadership.
-const HAND_OVER_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Key of the `gossip::Fact` that lists the unreachable voters.
 const UNREACHABLE_FACT: u16 = 2;
@@ -44,8 +40,7 @@ pub(crate) fn nodes_in(description: &Description, key: u16) -> impl Iterator<Ite
 }
 
 impl Cluster {
-    /// Publishes the unreachable voters and hands over the leadership if another voter has fewer
-    /// broken links.
+    /// Publishes the unreachable voters.
     pub(crate) fn update_reachability(&mut self) {
         let unreachable = self.find_unreachable();
         if unreachable != self.unreachable {
@@ -53,7 +48,6 @@ impl Cluster {
             let description = self.description();
             self.gossip_step(gossip::Input::SetLocal(description));
         }
-        self.hand_over_if_unreachable();
     }
 
     fn find_unreachable(&self) -> Vec<NodeId> {
@@ -101,14 +95,8 @@ impl Cluster {
         !is_running && self.now.instant < seen.at.after(UNREACHABLE_AFTER)
     }
 
-    fn hand_over_if_unreachable(&mut self) {
-        if !self.membership.leads || self.unreachable.iter().any(|it| self.may_have_crashed(*it)) {
-            return;
-        }
-        let here = self.broken_links(self.me.node);
-        let Some(next) = self.successor().filter(|next| self.broken_links(*next) < here) else {
-            return;
-        };
-        self.hand_over_to(next, "more voters reach it", HAND_OVER_INTERVAL);
+    /// Whether a broken link of this node may turn out to be a crash.
+    pub(crate) fn may_mistake_a_crash(&self) -> bool {
+        self.unreachable.iter().any(|node| self.may_have_crashed(*node))
     }
 }

@@ -32,6 +32,9 @@ pub struct Settings {
     pub cache: bool,
     /// Whether this node runs stores of a Redis Cluster.
     pub stores: bool,
+    /// Whether this node is in the zone that it prefers for the leader and for the primary of a
+    /// `single` cache.
+    pub is_preferred: bool,
     /// Protocol versions that this node reads. Only tests of mixed clusters deviate from
     /// [`PROTOCOLS`].
     pub protocols: Protocols,
@@ -53,6 +56,7 @@ impl Settings {
             secret: None,
             cache: false,
             stores: false,
+            is_preferred: false,
             protocols: PROTOCOLS,
         }
     }

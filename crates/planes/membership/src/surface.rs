@@ -1,8 +1,8 @@
 //! Inputs and outputs of the plane.
 
 use crate::{
-    Address, Command, Identity, Introduction, LinkRefusal, Message, Outcome, Reply, Request,
-    Secret, TokenId, View,
+    Address, Command, Fitness, Identity, Introduction, LinkRefusal, Message, Outcome, Reply,
+    Request, Secret, TokenId, View,
 };
 use base::{
     ConnectionId, HybridTime, Instant, Lane, LogIndex, MemberChange, NodeId, RequestId, Row,
@@ -72,9 +72,8 @@ pub enum Input {
     /// The node has caught up, and its cache settings hide no keys. It may now record them in the
     /// log.
     CacheSettingsAccepted,
-    /// The disk is full or slow, so a serving peer should lead. The text is the reason, for
-    /// operators.
-    DiskDegraded(&'static str),
+    /// The fitness of this node to lead. It may be repeated.
+    Fitness(Fitness),
     /// Put these bytes of another plane into the gossip record of this node: at most
     /// [`crate::ANNOUNCEMENT_BYTES_MAX`].
     Announce(Vec<u8>),

@@ -51,6 +51,9 @@ pub struct View {
     pub cache: Option<NodeId>,
     /// Nodes that run stores of a Redis Cluster. They may be down.
     pub with_stores: BTreeSet<NodeId>,
+    /// Nodes that have been healthy in the preferred zone for a minute. Empty if this node is in
+    /// that zone itself.
+    pub preferred_successors: BTreeSet<NodeId>,
     /// Whether a joint change is in progress. Decisions then also need a majority of the former
     /// voters.
     pub is_joint: bool,
@@ -136,6 +139,7 @@ impl View {
             protocol: 0,
             cache: None,
             with_stores: BTreeSet::new(),
+            preferred_successors: BTreeSet::new(),
             is_joint: false,
             names: Names::default(),
         }
@@ -229,6 +233,7 @@ impl Cluster {
             protocol: self.replicated.protocol,
             cache: self.replicated.cache,
             with_stores: self.replicated.with_stores.clone(),
+            preferred_successors: self.preferred_successors(),
             is_joint: self.membership.is_joint,
             names: self.replicated.names.clone(),
         }

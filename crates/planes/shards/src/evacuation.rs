@@ -37,12 +37,15 @@ impl Shards {
         if self.report_of(primary.number)?.room != DiskRoom::Exhausted {
             return None;
         }
-        self.view.largest(shard.in_sync.iter().copied().filter(|store| {
-            let peer = self.peers.get(&store.node);
-            peer.is_some_and(|it| !it.announcement.short_of_room.contains(store.number))
-                && self.view.is_fit(*store)
-                && !self.map.goals.draining.contains(&store.node)
-        }))
+        self.view.largest(shard.in_sync.iter().copied().filter(|it| self.can_take_over(*it)))
+    }
+
+    /// Whether a replica is fit, has room on its disk, and is not drained.
+    pub(crate) fn can_take_over(&self, store: StoreName) -> bool {
+        let peer = self.peers.get(&store.node);
+        peer.is_some_and(|it| !it.announcement.short_of_room.contains(store.number))
+            && self.view.is_fit(store)
+            && !self.map.goals.draining.contains(&store.node)
     }
 
     pub(crate) fn evacuate(&mut self) {

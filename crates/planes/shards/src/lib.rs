@@ -12,6 +12,7 @@
 //! | `lease.rs` | the node of a primary | until when it may acknowledge writes |
 //! | `in_sync.rs` | the node of a primary | which replicas may replace it |
 //! | `primary.rs` | the node of a primary | the handover to a replica |
+//! | `preference.rs` | the node of a primary | when a cache with one shard moves to the preferred zone |
 //! | `election.rs` | the nodes of a failed shard | its next primary |
 //! | `stores.rs` | every node with stores | the [`Order`] for each of them |
 //! | `redundancy.rs` | every node with stores | which copies are complete, and when a start has ended |
@@ -62,6 +63,7 @@ mod order;
 mod peers;
 mod placement;
 mod planner;
+mod preference;
 mod primary;
 mod publications;
 mod redundancy;

@@ -64,7 +64,10 @@ impl Shards {
                     election.answer(round, StoreName { node: from, number: store }, run, key_state);
                 }
             }
-            Body::HandOver { shard, epoch, to } => self.hand_over(shard, epoch, to),
+            Body::HandOver { shard, epoch, to } => {
+                self.note_choice(shard, epoch);
+                self.hand_over(shard, epoch, to);
+            }
             Body::Load { shard, load } => {
                 let now = self.now.instant;
                 let capacity = |it: &_| self.view.capacity(it);

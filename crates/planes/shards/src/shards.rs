@@ -2,13 +2,14 @@
 //! follows from it.
 
 use crate::{
-    Command, Effect, Input, Map, Members, NodeStores, NodeView, Notice, Output, Reply, SILENCE,
-    ShardId, View,
+    Command, Effect, Input, Map, Members, NodeStores, NodeView, Notice, Output, Reply, Request,
+    SILENCE, ShardId, View,
     announcement::{Announcement, Failures},
     election::Election,
     evacuation::Evacuation,
     leader::Leader,
     message::Body,
+    preference::Preference,
     statistics::Statistics,
     stores::LocalStore,
     switch::Poll,
@@ -111,6 +112,7 @@ pub struct Shards {
     pub(crate) statistics: Statistics,
     pub(crate) leader: Option<NodeId>,
     pub(crate) evacuation: Evacuation,
+    pub(crate) preference: Preference,
     /// `None` unless this node is the consensus leader.
     pub(crate) leading: Option<Leader>,
     /// `None` unless this node is the leader, and a switch is open.
@@ -161,6 +163,7 @@ impl Shards {
             statistics: Statistics::default(),
             leader: None,
             evacuation: Evacuation::default(),
+            preference: Preference::default(),
             leading: None,
             poll: None,
             next_tick: None,
@@ -207,7 +210,10 @@ impl Shards {
             Input::Promotion(store, it) => return self.note_promotion_event(store, it),
             Input::Publish(store, publications) => return self.publish(store, publications),
             Input::Request { from, id, request } => {
-                let reply = self.answer(request);
+                let reply = self.answer(request.clone());
+                if let (Request::HandOver { shard, to }, Reply::Begun(_)) = (request, &reply) {
+                    self.announce_choice(shard, to);
+                }
                 self.outputs.push_back(Output::Reply { to: from, id, reply });
             }
             Input::HandOverAll(limit) => self.phase = Phase::HandingOver(now.instant.after(limit)),
@@ -311,6 +317,7 @@ impl Shards {
         self.local_shards = self.map.shards.iter().filter_map(local).collect();
         self.view_is_old = true;
         self.postpone_balancing(&before);
+        self.follow_choice(&before);
         self.note_unreplicated();
         if self.is_caught_up {
             self.notices(&before)
@@ -435,6 +442,7 @@ impl Shards {
         self.spread_version();
         self.evacuate();
         self.relieve_full_primaries();
+        self.move_to_preferred_zone();
         self.return_spares();
     }
 
@@ -492,6 +500,12 @@ impl Shards {
     #[must_use]
     pub fn is_starting(&self) -> bool {
         self.phase == Phase::Starting && !self.is_manual()
+    }
+
+    /// Whether an operator wants this node to be without stores in any shard.
+    #[must_use]
+    pub fn is_drained(&self) -> bool {
+        self.map.goals.draining.contains(&self.me)
     }
 
     fn can_vote(&self) -> bool {

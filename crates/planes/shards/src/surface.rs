@@ -78,6 +78,8 @@ pub struct Members {
     pub removed: BTreeSet<NodeId>,
     /// For nodes that have returned with a new id: that id, by the former one.
     pub successors: BTreeMap<NodeId, NodeId>,
+    /// Healthy nodes in the preferred zone. Empty if this node is in that zone itself.
+    pub preferred_successors: BTreeSet<NodeId>,
     /// Whether a member owns a `single` cache without replicas. No other cache is created beside
     /// it.
     pub has_standalone_cache: bool,

@@ -151,6 +151,7 @@ mod tests {
             protocol: 0,
             cache: None,
             with_stores: Default::default(),
+            preferred_successors: Default::default(),
             is_joint: false,
             names: membership::Names::default(),
         }

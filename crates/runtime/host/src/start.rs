@@ -71,6 +71,9 @@ pub struct ClusterSettings {
     pub cache: bool,
     /// Whether this node runs stores of a Redis Cluster.
     pub stores: bool,
+    /// Whether this node is in the zone that it prefers for the leader and for the primary of a
+    /// `single` cache.
+    pub is_preferred: bool,
     /// Its stores in the mode `auto`.
     pub shards: Option<shards::NodeStores>,
     /// Whether the files of its stores contain any write, whatever the mode is now.
@@ -99,6 +102,7 @@ impl ClusterSettings {
             token: None,
             cache: false,
             stores: false,
+            is_preferred: false,
             shards: None,
             has_cache_writes: false,
         }
@@ -184,6 +188,7 @@ fn make_node(
         secret: cluster.secret,
         cache: cluster.cache,
         stores: cluster.stores,
+        is_preferred: cluster.is_preferred,
         protocols: membership::PROTOCOLS,
     };
     cluster.check()?;

@@ -91,7 +91,7 @@ impl Node {
     pub(crate) fn set_tables_damaged(&mut self) {
         self.disk.set_tables_damaged();
         self.health.report_now();
-        self.report_disk_health();
+        self.report_fitness();
     }
 
     pub(crate) fn peer_health(&mut self, from: NodeId, report: HealthReport) {
@@ -135,6 +135,7 @@ impl Node {
             self.outbox.notice(Notice::Health(Arc::clone(&health)));
         }
         self.step_membership(membership::Input::ServingPeers(health.serving_peers.clone()));
+        self.report_fitness();
         if health.sheds_load() {
             self.step_shards(shards::Input::Evacuate(health.serving_peers.clone()));
         } else if before.sheds_load() {
@@ -147,17 +148,18 @@ impl Node {
     pub(crate) fn set_disk_full(&mut self, full: bool) {
         self.disk.set_full(full);
         self.health.report_now();
-        self.report_disk_health();
+        self.report_fitness();
         self.initialize();
     }
 
-    /// Asks the cluster plane to move the leadership if the disk is damaged, full or slow, or the
-    /// node lags.
-    pub(crate) fn report_disk_health(&mut self) {
+    /// Tells the cluster plane how fit this node is to lead.
+    pub(crate) fn report_fitness(&mut self) {
         let lag = self.health().sheds_load().then_some("it is lagging");
-        if let Some(why) = self.disk.fault(self.now.instant).or(lag) {
-            self.step_membership(membership::Input::DiskDegraded(why));
-        }
+        self.step_membership(membership::Input::Fitness(membership::Fitness {
+            is_serving: self.health().state == HealthState::Serving,
+            fault: self.disk.fault(self.now.instant).or(lag),
+            is_drained: self.planes.shards.is_drained(),
+        }));
     }
 
     /// Whether publishes are rejected for low space, and the disk of this node is among the low

@@ -402,7 +402,7 @@ impl Node {
         // request a second time.
         self.step_proposals(proposals::Input::Wake);
         self.planes.wake(self.now);
-        self.report_disk_health();
+        self.report_fitness();
         self.step_consensus(consensus::Input::Wake);
         self.review_commit_index();
         self.initialize();

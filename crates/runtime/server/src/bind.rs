@@ -313,6 +313,7 @@ impl BoundServer {
                 && !self.cache.is_empty()
                 && shards.is_none(),
             stores: self.settings.cache.cluster == CacheCluster::Manual || shards.is_some(),
+            is_preferred: settings.zone.is_preferred,
             shards,
             has_cache_writes: self
                 .settings
@@ -345,7 +346,7 @@ impl BoundServer {
         let memory = self.settings.cache_memory.share(self.settings.cache.stores);
         let stores = shards::NodeStores {
             cache: shards.name.clone(),
-            zone: shards.zone.clone(),
+            zone: self.settings.cluster.zone.name.clone(),
             ip,
             hostname: bus.announced_hostname.as_str().into(),
             ports: self.cache.iter().zip(StoreNumber::all(u16::MAX)).map(port).collect(),

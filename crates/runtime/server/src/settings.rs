@@ -21,6 +21,7 @@ pub(crate) mod stores;
 mod table;
 pub(crate) mod variables;
 pub(crate) mod webhooks;
+mod zone;
 
 use self::cache::{CacheMemory, CacheSettings};
 use crate::{ClusterSettings, IdentitySettings, Limits, Origin, Plaintext, Proxies, TlsSettings};

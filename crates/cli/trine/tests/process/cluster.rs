@@ -20,6 +20,7 @@ mod rotation;
 mod shards;
 mod status;
 mod timeline;
+mod two_sites;
 mod upgrade;
 mod upgrade_versions;
 

@@ -200,6 +200,11 @@ impl World {
         self.machines[machine].cluster_settings().secret = Some(secret);
     }
 
+    /// Sets whether a machine is in the zone that it prefers. Takes effect at its next start.
+    pub fn set_preferred(&mut self, machine: usize, is_preferred: bool) {
+        self.machines[machine].cluster_settings().is_preferred = is_preferred;
+    }
+
     /// Restores a backup onto the empty disk of a machine that is down.
     ///
     /// # Errors

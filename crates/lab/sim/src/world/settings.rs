@@ -147,6 +147,7 @@ pub(super) fn cluster_settings(machine: usize, machines: usize) -> host::Cluster
         token: None,
         cache: false,
         stores: false,
+        is_preferred: false,
         version: None,
         shards: None,
         has_cache_writes: false,

@@ -113,3 +113,38 @@ fn link_without_long_messages_moves_leadership() {
     assert_all_serve(&mut world, 3);
     assert_no_violations(&world);
 }
+
+/// The seconds at which the leader changes, while long messages to and from one follower vanish
+/// and a client publishes a long config every five seconds.
+pub fn changes_without_long_messages(world: &mut World, victim: usize, seconds: u64) -> Vec<u64> {
+    for other in (0..3).filter(|other| *other != victim) {
+        world.block_long_messages(other, victim, 1_400);
+        world.block_long_messages(victim, other, 1_400);
+    }
+    let (start, mut leader, mut changes) = (world.now(), world.leader(), Vec::new());
+    for second in 0..seconds {
+        if second % 5 == 0 {
+            let text = format!("{}{second}", "x".repeat(3_000));
+            world.publish((victim + 1) % 3, "long", &text, SECOND);
+        }
+        world.run(start.after(Duration::from_secs(second + 1)).since(world.now()));
+        if world.leader().is_some_and(|now| leader.replace(now) != Some(now)) {
+            changes.push(second);
+        }
+    }
+    changes
+}
+
+#[test]
+fn leadership_comes_to_rest_if_one_node_gets_no_long_messages() {
+    for seed in testkit::seeds(0..2) {
+        let (mut world, [_, victim, _]) = three(seed);
+        let changes = changes_without_long_messages(&mut world, victim, 360);
+        println!("seed {seed}: {changes:?}");
+        assert!(changes.len() <= 4 && changes.iter().all(|at| *at < 180), "{changes:?}");
+        world.heal_network();
+        world.run(FIVE * 4);
+        assert_all_serve(&mut world, 0);
+        assert_no_violations(&world);
+    }
+}

@@ -49,3 +49,4 @@ mod time;
 mod two_processes;
 mod webhooks;
 mod wrong_answers;
+mod zones;

@@ -1,7 +1,7 @@
 //! Tests of liveness, membership, removal and leadership.
 
 use super::world::World;
-use crate::{Command, Input, LinkRefusal, Request, TokenId};
+use crate::{Command, Fitness, Input, LinkRefusal, Request, TokenId};
 use base::{Duration, Lane, LogIndex, NodeId};
 
 /// Runs the script steps that concern membership. These steps stand in for the Raft engine.
@@ -61,8 +61,22 @@ pub(super) fn command(world: &mut World, words: &[&str]) {
                 world.step(&name, Input::Applied(index));
             }
         }
-        ["serving", name, peer] => world.step(name, Input::ServingPeers([world.node(peer)].into())),
-        ["degrade-disk", name] => world.step(name, Input::DiskDegraded("its disk is full")),
+        ["serving", name, peers] => {
+            let peers = peers.split(',').map(|peer| world.node(peer)).collect();
+            world.step(name, Input::ServingPeers(peers));
+        }
+        ["fitness", name, state] => {
+            let fitness = Fitness {
+                is_serving: *state != "lagging",
+                fault: matches!(*state, "slow" | "lagging").then_some("its disk is bad"),
+                is_drained: *state == "drained",
+            };
+            world.step(name, Input::Fitness(fitness));
+        }
+        ["prefer", name] => {
+            let machine = world.machines.get_mut(*name).expect("a machine");
+            machine.cluster.as_mut().expect("it runs").settings.is_preferred = true;
+        }
         ["refused", name] => {
             let address = super::world::address("x");
             world.step(name, Input::PeerRefused { address, why: LinkRefusal::Removed });
@@ -120,6 +134,7 @@ fn crash_after_an_idle_bulk_lane_moves_no_leadership() {
         let mut world = World::new();
         testkit::run(&mut world, "cluster a,b,c");
         world.wait(Duration::from_millis(phase * 137));
+        testkit::run(&mut world, "serving a b,c");
         let [a, c] = ["a", "c"].map(|name| world.node(name));
         // In this world, only a cut keeps the bulk lane idle.
         testkit::run(&mut world, "cut a c");

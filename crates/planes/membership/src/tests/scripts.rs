@@ -31,6 +31,11 @@ testkit::scripts! {
         request_that_ends_cluster_is_refused
         leadership_transfer_works_from_any_node_or_times_out
         leader_with_bad_disk_hands_over_once
+        slow_disks_everywhere_move_no_leadership
+        preferred_node_takes_over_after_a_healthy_minute
+        failed_transfer_is_repeated_ever_more_rarely
+        leader_that_an_operator_has_chosen_stays
+        leaving_leader_prefers_the_preferred_zone
         leaving_leader_hands_over_and_announces_departure
         address_of_left_node_is_kept
         token_requests_are_proposed_or_refused

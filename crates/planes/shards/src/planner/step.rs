@@ -87,6 +87,8 @@ pub enum Reason {
     Gone(StoreName),
     /// The numbers of primaries on two nodes differ by more than one.
     UnevenPrimaries,
+    /// The replica is in the preferred zone, and the primary is not.
+    PreferredZone,
     /// An operator drains the node of this store.
     Draining(StoreName),
     /// The spares are on nodes where they are of no use. One of them replaces a store of another
@@ -222,6 +224,7 @@ impl Step {
             Reason::TooManyReplicas => "it has too many replicas",
             Reason::Gone(gone) => &format!("{} is gone", store(gone)),
             Reason::UnevenPrimaries => "the nodes have different numbers of primaries",
+            Reason::PreferredZone => "that store is in the preferred zone",
             Reason::Draining(store) => &format!("{} is being drained", name(store.node)),
             Reason::MisplacedSpares => "that frees a store on a node where one is needed",
             Reason::OneZone => "all its stores are in one zone",

@@ -81,6 +81,7 @@ impl Planes {
         let mut members = Members {
             removed: view.removed.clone(),
             successors: successors(view),
+            preferred_successors: view.preferred_successors.clone(),
             has_standalone_cache: view.cache.is_some(),
             ..Members::default()
         };

@@ -354,7 +354,7 @@ mod tests {
             ("[cache]\nanonymous_from = ['10.0.0.0/8']", "cache.anonymous_from"),
             ("[listen]\nredis = '127.0.0.1:6379'", "listen.redis"),
             ("[cache]\ncluster = 'single'\nbus_allow = ['10.0.0.0/8']", "cache.bus_allow"),
-            ("[cache]\ncluster = 'single'\nzone = 'a'", "cache.zone"),
+            ("[cache]\ncluster = 'single'\nname = 'a'", "cache.name"),
             ("[cache]\ncluster = 'single'\nannounce_ip = '10.0.0.1'", "cache.announce_ip"),
         ] {
             let error = resolve(text).expect_err(text);

@@ -1,6 +1,7 @@
 //! Settings for the connection to other nodes: their addresses, the credentials, and the advertised
 //! address.
 
+use super::zone::Zone;
 use crate::{Flags, PeerCertificates, SettingsError};
 use base::Engine;
 use membership::{Address, ClusterLabel, Founding, InitialData, JoinToken, Secret};
@@ -21,6 +22,8 @@ const SECRET_FILE_BYTES_MAX: usize = 64 * 1024;
 pub struct ClusterSettings {
     /// Name that the node requests. With `None`, the node is known by its id.
     pub name: Option<Arc<str>>,
+    /// Where the node runs.
+    pub zone: Zone,
     /// Address that other nodes connect to; detected if `None`.
     pub advertise: Option<Advertise>,
     /// Addresses at which other nodes may be found.
@@ -101,6 +104,7 @@ pub(crate) fn resolve(flags: &Flags, restarted: bool) -> Result<ClusterSettings,
     let label = flags.cluster_label.as_deref().map(str::parse::<ClusterLabel>).transpose();
     let settings = ClusterSettings {
         name: name(flags.name.as_deref())?,
+        zone: Zone::resolve(flags)?,
         advertise: flags.advertise.as_deref().map(advertise).transpose()?,
         join: flags.join.iter().flatten().map(|text| join(text)).collect::<Result<_, _>>()?,
         expect: flags.expect,

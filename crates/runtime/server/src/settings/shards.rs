@@ -9,9 +9,8 @@ use serde::Deserialize;
 use shards::{Acks, Balance, Policy};
 use std::sync::Arc;
 
-/// Longest name of a cache, and of a zone. Both travel in the gossip record of the node.
+/// Longest name of a cache. It travels in the gossip record of the node.
 const NAME_BYTES_MAX: usize = 16;
-const ZONE_BYTES_MAX: usize = 32;
 const REPLICAS_MAX: u8 = 8;
 /// With two replicas, a linearizable cache keeps serving while one node is down.
 const LINEARIZABLE_REPLICAS: u8 = 2;
@@ -99,8 +98,6 @@ pub enum CacheBalance {
 pub struct ShardSettings {
     /// Nodes with the same name form one cache.
     pub name: Arc<str>,
-    /// Nodes of one zone can fail together. May be empty.
-    pub zone: Arc<str>,
     /// The settings that all nodes of the cache should share.
     pub policy: Policy,
     /// Whether an existing cache keeps its number of replicas.
@@ -132,17 +129,19 @@ impl ShardSettings {
             CacheBalance::Off => Balance::Off,
         };
         let replace_after = time("cache-replace-after", &flags.cache_replace_after())?;
-        let zone = flags.cache_zone.as_ref().map(|zone| label("cache-zone", zone, ZONE_BYTES_MAX));
         Ok(Self {
             name: label("cache-name", &flags.cache_name(), NAME_BYTES_MAX)?,
-            zone: zone.transpose()?.unwrap_or_default(),
             policy: Policy { replicas, acks, replace_after, balance, is_single },
             keeps_replicas: flags.is_cache_linearizable() && flags.cache_replicas.is_none(),
         })
     }
 }
 
-fn label(name: &'static str, text: &str, bytes_max: usize) -> Result<Arc<str>, SettingsError> {
+pub(super) fn label(
+    name: &'static str,
+    text: &str,
+    bytes_max: usize,
+) -> Result<Arc<str>, SettingsError> {
     let is_plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
     if is_plain && (1..=bytes_max).contains(&text.len()) {
         return Ok(text.into());

@@ -36,6 +36,10 @@ settings! {
     name: String, flag "NAME", shown "the host name";
     /// Tell clients and other nodes to connect to this address
     advertise: String, flag "HOST[:PORT]", shown "the address of --listen-peer";
+    /// Name the site, availability zone or rack of this node; the cache spreads each shard over the zones
+    zone: String, flag "NAME";
+    /// Move the leader and the primary of a single cache to this zone, once a node there has been healthy for a minute
+    preferred_zone: String, flag "NAME";
 
     /// Serve HTTP and gRPC clients on this address; "" disables it
     listen_api: String = "[::]:8848", flag "ADDR";
@@ -75,8 +79,8 @@ settings! {
     cache_acks: CacheAcks = "primary", flag "WHO", needs Shards;
     /// Choose what the cache evens out by moving slots
     cache_balance: CacheBalance = "load", flag "WHAT", needs Auto;
-    /// Keep the stores of a shard apart from other nodes of this zone
-    cache_zone: String, flag "NAME", needs Shards;
+    /// Use --zone instead; this is its former name
+    cache_zone: String, flag "NAME";
     /// Form one cache with the nodes that have the same name here
     cache_name: String = "default", flag "NAME", needs Shards;
     /// Give the places of a node to spare stores after it has been down for this time

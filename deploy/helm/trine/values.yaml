@@ -28,6 +28,13 @@ secretName: ""
 # A change needs a restart of all pods at once; see docs/operate/copies.md.
 clusterLabel: ""
 
+# The zone of each pod, in the order of their numbers, such as [a, a, b]: see docs/deploy/zones.md. A change restarts the pods.
+zones: []
+# Instead of `zones`: the label of a pod that has its zone, such as topology.kubernetes.io/zone.
+zoneLabel: ""
+# The leader and the primary of a `single` cache move to this zone.
+preferredZone: ""
+
 networkPolicy:
   # Admits only the nodes to the peer port, and everybody to all other ports, even if another policy denies by default.
   # The network plugin must support `endPort`.

@@ -16,6 +16,9 @@ data:
     join = {{ include "trine.hosts" $ | replace "$(POD_NAMESPACE)" $.Release.Namespace | splitList "," | toJson }}
     expect = {{ $.Values.replicas }}
     {{ get $installed $file | regexFind "join_epoch = [0-9]+" | default (print "join_epoch = " $.Release.Revision) }}
+    {{- if lt $index (len ($.Values.zones | default list)) }}
+    zone = {{ index $.Values.zones $index | quote }}
+    {{- end }}
     {{- if and $.Values.tls.secretName $.Values.cache.enabled }}
     # A certificate cannot cover the changing addresses of pods.
     cache.endpoint = "hostname"

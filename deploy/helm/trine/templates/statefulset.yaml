@@ -2,6 +2,12 @@
 {{- if ne (empty $import.file) (empty $import.volume) }}
 {{- fail "set both import.file and import.volume, or neither" }}
 {{- end }}
+{{- if and .Values.zones (or .Values.zoneLabel (lt (len .Values.zones) (int .Values.replicas))) }}
+{{- fail "zones needs an entry for each pod, and excludes zoneLabel" }}
+{{- end }}
+{{- if and .Values.preferredZone (not .Values.zoneLabel) (not (has .Values.preferredZone (.Values.zones | default list))) }}
+{{- fail "preferredZone needs zoneLabel, or must be one of zones" }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -20,6 +26,9 @@ spec:
       {{- $annotations := deepCopy (.Values.podAnnotations | default dict) }}
       {{- with .Values.webhooks }}
       {{- $_ := set $annotations "checksum/webhooks" (toJson . | sha256sum) }}
+      {{- end }}
+      {{- with .Values.zones }}
+      {{- $_ := set $annotations "checksum/zones" (toJson . | sha256sum) }}
       {{- end }}
       {{- with $annotations }}
       annotations: {{- toYaml . | nindent 8 }}
@@ -88,6 +97,13 @@ spec:
             # Without TLS, clients are sent to this address. The name of a new pod can still resolve to that of its predecessor.
             - { name: TRINE_CACHE_ANNOUNCE_IP, value: "$(POD_IP)" }
             {{- end }}
+            {{- end }}
+            {{- with .Values.zoneLabel }}
+            - name: TRINE_ZONE
+              valueFrom: { fieldRef: { fieldPath: {{ printf "metadata.labels['%s']" . | quote }} } }
+            {{- end }}
+            {{- with .Values.preferredZone }}
+            - { name: TRINE_PREFERRED_ZONE, value: {{ quote . }} }
             {{- end }}
             - { name: XDG_CONFIG_HOME, value: /run/login }
             - { name: TRINE_CLUSTER_SECRET_FILE, value: /run/secrets/trine/cluster-secret }

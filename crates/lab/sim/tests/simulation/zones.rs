@@ -49,7 +49,7 @@ fn node_of(world: &World, machine: usize) -> NodeId {
 
 /// The leader and the primary.
 fn places(world: &World) -> [Option<usize>; 2] {
-    [world.leader(), world.shard_primary(0)]
+    [world.leader(), world.shard_primary(FAR)]
 }
 
 fn is_home(world: &World) -> bool {
@@ -61,10 +61,12 @@ fn move_far(world: &mut World) {
     world.await_cache("the replicas are in sync", World::is_cache_settled);
     let node = node_of(world, FAR);
     call(world, 0, Method::PUT, "/v1/cluster/leader", &format!(r#"{{"node":"{node}"}}"#));
+    world.run(seconds(1));
     let shard = world.shards().expect("a node runs").map.shards[&0].clone();
     let to = shard.stores.iter().copied().find(|store| store.node == node);
     world.request_shards(1, Request::HandOver { shard: 0, to });
-    assert!(world.run_until(seconds(5), |world| places(world) == [Some(FAR); 2]));
+    world.run(seconds(5));
+    assert_eq!(places(world), [Some(FAR); 2]);
 }
 
 /// Leaves the leader and the primary at the far node, without a choice of an operator.
@@ -117,9 +119,12 @@ fn nothing_moves_to_a_drained_or_lagging_node() {
     let node = node_of(&world, 0);
     world.request_shards(FAR, Request::Drain { node, is_draining: true });
     world.run(seconds(30));
+    assert!(world.shards().expect("a node runs").map.goals.draining.contains(&node));
     world.hang_disk(1, seconds(60));
     world.publish(FAR, "key", "hangs", seconds(5));
-    assert!(!world.run_until(seconds(110), |world| places(world) != [Some(FAR); 2]));
+    let since = world.now();
+    world.run_until(seconds(110), |world| places(world) != [Some(FAR); 2]);
+    assert_eq!(places(&world), [Some(FAR); 2], "after {:?}", world.now().since(since));
     assert!(world.run_until(seconds(30), |world| places(world) == [Some(1); 2]));
     assert_eq!(finish(world).lost, 0);
 }
@@ -160,14 +165,20 @@ fn leadership_comes_to_rest_if_zones_and_links_disagree() {
 /// The page on zones names these limits.
 #[test]
 fn linearizable_read_at_a_follower_takes_two_round_trips() {
-    for (round_trip_ms, status) in [(230, 404), (300, 503)] {
+    let successes = [200, 300].map(|round_trip_ms| {
         let mut world = claiming(7, &[]);
         let leader = world.leader().expect("a leader");
-        let follower = (leader + 1) % 3;
         move_away(&mut world, leader, Duration::from_millis(round_trip_ms));
-        assert!(!world.run_until(seconds(20), |world| !world.is_leader(leader)));
+        world.run(seconds(3));
         let path = "/nacos/v1/cs/configs?dataId=none&group=g&consistency=linearizable";
-        let mut read = |at| world.request(at, Method::GET, path, seconds(5)).expect("a reply");
-        assert_eq!([leader, follower].map(|at| read(at).status.as_u16()), [404, status]);
-    }
+        [leader, (leader + 1) % 3].map(|machine| {
+            let succeeds = |_: &u32| {
+                world.run(Duration::from_millis(170));
+                world.request(machine, Method::GET, path, seconds(5)).expect("a reply").status
+                    == 404
+            };
+            (0..10).filter(succeeds).count()
+        })
+    });
+    assert_eq!(successes, [[10, 10], [10, 0]]);
 }

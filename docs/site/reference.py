@@ -51,7 +51,7 @@ def settings() -> list[Row]:
     for flag, description in OPTION.findall(text[: text.index("\nServer connection:")]):
         if "[env:" not in description:
             continue
-        default = re.search(r"\[default: (.*?)\]", description)
+        default = re.search(r"\[default: (.*?)\](?!\S)", description)
         values = re.search(r"\[possible values: (.*?)\]", description)
         meaning = description.split(" [")[0]
         if values and values[1] != "true, false":

@@ -62,6 +62,8 @@ pub enum AcceptError {
 pub(crate) struct Inbound {
     pub(crate) peer: Introduction,
     pub(crate) lane: Lane,
+    /// Whether a frame has arrived.
+    is_used: bool,
     wrong_address: Option<WrongAddress>,
     /// Whether snapshot pieces on this connection are ignored. Set if another incoming snapshot is
     /// being stored instead, because the node receives only one snapshot at a time.
@@ -82,20 +84,20 @@ pub(crate) struct Inbounds {
 }
 
 impl Inbounds {
-    /// Adds a connection, and returns its id and the connections that it replaces. It replaces a
-    /// connection from the same node if that connection has the same lane or belongs to an older
-    /// generation of the node.
+    /// Adds a connection, and returns its id and the connections that it replaces at once: those of
+    /// an older generation of the node, and if there is no room, those of the same lane.
     pub(crate) fn accept(
         &mut self,
         peer: &Introduction,
         lane: Lane,
     ) -> Result<(InboundId, Vec<InboundId>), AcceptError> {
+        let is_full = self.open.len() >= INBOUNDS_LEN_MAX;
         let replaced: Vec<InboundId> = self
             .open
             .iter()
             .filter(|(_, open)| {
                 open.peer.node == peer.node
-                    && (open.lane == lane || open.peer.generation < peer.generation)
+                    && (is_full && open.lane == lane || open.peer.generation < peer.generation)
             })
             .map(|(id, _)| *id)
             .collect();
@@ -107,6 +109,7 @@ impl Inbounds {
         let inbound = Inbound {
             peer: peer.clone(),
             lane,
+            is_used: false,
             wrong_address: None,
             ignores_pieces: false,
             signal: Arc::default(),
@@ -115,6 +118,19 @@ impl Inbounds {
         };
         self.open.insert(id, inbound);
         Ok((id, replaced))
+    }
+
+    /// Notes that a frame has arrived. For the first one, returns the earlier connections of the
+    /// same node and lane, which it replaces.
+    ///
+    /// A new connection alone is no reason to close them. A node that dials two addresses of this
+    /// one keeps the first link and drops the second, so both would be lost again and again.
+    pub(crate) fn note_frame(&mut self, id: InboundId) -> Vec<InboundId> {
+        let Some(new) = self.open.get_mut(&id).filter(|it| !it.is_used) else { return Vec::new() };
+        new.is_used = true;
+        let key = (new.peer.node, new.lane);
+        let earlier = self.open.range(..id).filter(|(_, it)| (it.peer.node, it.lane) == key);
+        earlier.map(|(id, _)| *id).collect()
     }
 
     pub(crate) fn get(&self, id: InboundId) -> Option<&Inbound> {

@@ -220,6 +220,8 @@ impl Links {
         // Before another thread can take the message: a voter must not date a lease earlier than
         // its request.
         self.lanes.advance(now);
+        let replaced = lock(&self.table).inbounds.note_frame(inbound);
+        replaced.into_iter().for_each(|earlier| self.close_inbound(earlier));
         if let Err(bad) = self.dispatch_frame(now, inbound, frame) {
             if bad != BadFrame::Closed {
                 self.counters.links.bad_frame();

@@ -219,11 +219,14 @@ fn overloaded_node_pauses_reading_from_peers() {
 }
 
 #[test]
-fn new_peer_connection_replaces_former_one() {
+fn new_peer_connection_replaces_former_one_when_it_is_used() {
     let net = three();
     let (host, replaced) = net.inbound(0, 1);
     let mut peer = net.host(0).views.introduction().expect("it runs");
     let later = host.accept(net.now, &peer, Lane::Bulk, crate::KeyName::Cluster).expect("a member");
+    assert_eq!(host.links.reading(replaced), Reading::Go, "the dialer may drop the new one");
+    let piece = super::super::frame::of_piece(base::LogIndex(1), 0, b"x");
+    host.peer_frame(net.now, later, piece).expect("a valid frame");
     assert_eq!(
         (host.links.reading(replaced), host.links.reading(later)),
         (Reading::Closed, Reading::Go)

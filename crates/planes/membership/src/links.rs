@@ -27,9 +27,6 @@ pub(crate) struct Links {
     pub(crate) reported: BTreeMap<NodeId, Address>,
     /// Addresses that turned out to lead to this node itself.
     own_names: BTreeSet<Address>,
-    /// Addresses that two linked nodes have advertised at the same time, as containers on different
-    /// hosts do. Such an address does not identify a machine.
-    pub(crate) shared: BTreeSet<Address>,
     /// Content of the last `Effect::Links`.
     wanted: Vec<Address>,
 }
@@ -48,10 +45,6 @@ impl Links {
         self.reported.retain(|node, address| *node != peer.node && *address != dialed);
         if self.matched.len() < MATCHED_MAX || self.matched.contains_key(&dialed) {
             self.matched.insert(dialed.clone(), peer.node);
-        }
-        let is_twin = |it: &Linked| it.peer.node != peer.node && it.peer.address == peer.address;
-        if self.up.values().any(is_twin) && self.shared.len() < MATCHED_MAX {
-            self.shared.insert(peer.address.clone());
         }
         match self.up.get_mut(&peer.node) {
             // A second link to the same process. Only the address of the first one stays in

@@ -13,8 +13,8 @@
 //! * The old node has sent nothing for [`REPLACED_AFTER`], and this node has been leader for all of
 //!   that time.
 //! * Another node is linked at the last known address of the old one.
-//! * No two linked nodes have ever had that address at the same time.
-//! * That node is a voter, or a learner that has caught up.
+//! * That node is a learner that has caught up. A voter replaces only a learner: two voters share an
+//!   address if it identifies no machine, as with containers on different hosts.
 //!
 //! A slow node does not meet these conditions, nor does a node whose disk was moved to another
 //! machine: it would be alive at another address.
@@ -64,8 +64,13 @@ impl Cluster {
     pub(crate) fn is_additional(&self, newcomer: NodeId) -> bool {
         let Some(linked) = self.links.up.get(&newcomer) else { return false };
         let members = self.membership.voters.iter().chain(&self.membership.learners).copied();
+        // The link to a lost machine can still seem to be up when its replacement arrives.
+        let arrival = self.alive.get(&newcomer).map(|known| known.since);
+        let is_present = |node: &NodeId| {
+            self.links.up.contains_key(node) && self.last_seen.get(node).map(|it| it.at) >= arrival
+        };
         members
-            .filter(|node| *node != self.me.node && !self.links.up.contains_key(node))
+            .filter(|node| *node != self.me.node && *node != newcomer && !is_present(node))
             .all(|node| self.address_of(node) != Some(&linked.peer.address))
     }
 
@@ -92,17 +97,16 @@ impl Cluster {
         self.membership.voters.iter().filter(|voter| self.address_of(**voter) != here).count()
     }
 
-    /// The node that has replaced a member: it is alive at the member's address, and is a voter or
-    /// has caught up.
+    /// The node that has replaced a member: it is alive at the member's address, and has caught up.
     pub(crate) fn replaced_by(&self, old: NodeId) -> Option<NodeId> {
-        let address = self.address_of(old).filter(|it| !self.links.shared.contains(it))?;
+        let address = self.address_of(old)?;
         let at_address = self.links.up.iter().filter(|(node, linked)| {
             **node != old && linked.peer.address == *address && self.is_alive(**node)
         });
         at_address.map(|(node, _)| *node).find(|node| {
             let voters = &self.membership.voters;
             !self.replicated.removed.contains(node)
-                && (voters.contains(node) || self.is_ready(*node))
+                && (self.is_ready(*node) || voters.contains(node) && !voters.contains(&old))
         })
     }
 

@@ -354,6 +354,7 @@ fn exit_code(error: &StartError) -> u8 {
         {
             ADDRESS_UNAVAILABLE
         }
+        StartError::NoAddress => ADDRESS_UNAVAILABLE,
         _ => NOT_STARTED,
     }
 }
@@ -380,6 +381,7 @@ fn with_advice(error: &StartError) -> String {
         StartError::ProviderTls(_) => "check --ldap-ca and --oidc-ca",
         StartError::WebhookTls(..) => "check `ca` in the section of this webhook",
         StartError::NacosConsole(_) => "correct the directory, or start without --nacos-console",
+        StartError::NoAddress => "bring the network up, or set --advertise",
         StartError::NoPorts => "",
         // The error text already says how to recover, so only add what to do with the damaged
         // directory.

@@ -54,11 +54,7 @@ pub(crate) async fn advertised_host(
         return Ok(listen.to_string());
     }
     let detected = detect(listen, &settings.cluster.join, resolver).await;
-    detected.map(|ip| ip.to_string()).ok_or_else(|| StartError::System {
-        resource: "an address for other nodes",
-        problem: "no route leads to the nodes in `join`: bring the network up, or set --advertise"
-            .to_owned(),
-    })
+    detected.map(|ip| ip.to_string()).ok_or(StartError::NoAddress)
 }
 
 /// Host at which clients reach an API that listens on `listen`. `host` is the advertised host of

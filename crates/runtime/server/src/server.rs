@@ -78,6 +78,9 @@ pub enum StartError {
     /// The files of the console of Nacos cannot be served.
     #[error("cannot serve the directory of --nacos-console: {0}")]
     NacosConsole(#[from] NacosConsoleError),
+    /// The node must detect its address, but has none that the other nodes could reach.
+    #[error("cannot detect an address for other nodes: no route leads to the nodes in `join`")]
+    NoAddress,
     /// The operating system did not provide a thread, randomness or an address.
     #[error("cannot get {resource} from the operating system: {problem}")]
     System {

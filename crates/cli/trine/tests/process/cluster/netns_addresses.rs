@@ -125,7 +125,8 @@ fn node_without_network_refuses_to_detect_an_address() {
     let mut site = Site::new();
     site.shell(0, "ip addr flush dev eth0");
     site.start(0, "--join n1.test --cluster-secret-file secret");
-    assert_ne!(wait_for("the node ends", || site.server(0).process.exit_code()), 0);
+    let code = wait_for("the node ends", || site.server(0).process.exit_code());
+    assert_eq!(code, 75, "systemd starts it again");
     site.server(0).wait_logged("set --advertise");
 }
 

@@ -137,6 +137,10 @@ impl StoreAddress {
             Some(name) => resolve(&self.resolver, name).await.unwrap_or_default(),
             None => Vec::new(),
         };
+        // Nodes prefer IPv6 for their links, but more clients have IPv4.
+        let peers = self.join.iter().filter_map(|name| self.resolver.last(name)).flatten();
+        let ipv4 = ip_toward(self.listen, peers.map(|it| it.ip())).filter(IpAddr::is_ipv4);
+        let linked = linked.map(|ip| ipv4.filter(|_| ip.is_ipv6()).unwrap_or(ip));
         let has_route = |ip| local_ip_toward(ip).is_some();
         self.current = match choose(self.listen, &named, self.current, linked, has_route) {
             Some(ip) => Some(ip),
@@ -187,8 +191,7 @@ async fn detect(listen: IpAddr, join: &[Address], resolver: &Resolver) -> Option
         let found = lookup.await.ok().flatten();
         are_all_known &= found.is_some();
         others.extend(found.into_iter().flatten());
-        let mut routes = others.iter().copied().filter_map(local_ip_toward);
-        if let Some(own) = routes.find(|own| is_usable(listen, *own)) {
+        if let Some(own) = ip_toward(listen, others.iter().copied()) {
             return Some(own);
         }
     }
@@ -196,6 +199,12 @@ async fn detect(listen: IpAddr, join: &[Address], resolver: &Resolver) -> Option
     let outward = own_ips().find(|own| !is_local_cluster && is_usable(listen, *own));
     let are_all_local = are_all_known && others.iter().all(IpAddr::is_loopback);
     outward.or(are_all_local.then_some(Ipv4Addr::LOCALHOST.into()))
+}
+
+/// A usable address of an interface that leads to one of `others`, of IPv4 if possible.
+fn ip_toward(listen: IpAddr, others: impl Iterator<Item = IpAddr>) -> Option<IpAddr> {
+    let own = others.filter_map(local_ip_toward).filter(|own| is_usable(listen, *own));
+    own.min_by_key(IpAddr::is_ipv6)
 }
 
 /// The addresses of this machine, first those of the default routes.

@@ -164,6 +164,18 @@ fn names_with_both_records_serve_both_families() {
 
 #[test]
 #[ignore = "needs root and network namespaces"]
+fn ipv4_is_announced_although_own_name_is_loopback_and_links_use_ipv6() {
+    let mut site = Site::debian();
+    let ips = site.add_ipv6("2001:db8:7");
+    for k in NODES {
+        site.dns.set(&name(k), &[ips[k], site.ip(k)]);
+    }
+    site.start_cluster(NODES.map(name), AUTO);
+    site.wait_cache_at(FIRST, &NODES.map(|k| site.ip(k)));
+}
+
+#[test]
+#[ignore = "needs root and network namespaces"]
 fn explicit_ipv4_and_machine_without_ipv6_serve_ipv4_alone() {
     let mut site = Site::with_names();
     let ips = site.add_ipv6("2001:db8:7");

@@ -12,7 +12,7 @@ use gossip::{Description, Fact, State};
 /// A live node counts as unreachable after this much silence on its bulk lane. On a working link,
 /// that lane carries a registry digest every 2 s. Traffic on the urgent lane does not count,
 /// because some faults drop only long messages.
-pub(crate) const UNREACHABLE_AFTER: Duration = Duration::from_millis(2_500);
+const UNREACHABLE_AFTER: Duration = Duration::from_millis(2_500);
 
 /// Key of the `gossip::Fact` that lists the unreachable voters.
 const UNREACHABLE_FACT: u16 = 2;
@@ -59,6 +59,12 @@ impl Cluster {
             last.is_some_and(|last| last.after(UNREACHABLE_AFTER) <= self.now.instant)
         });
         unreachable.take(VOTERS_MAX - 1).collect()
+    }
+
+    /// Whether anything has recently arrived from a node, on either lane.
+    pub(crate) fn is_heard(&self, node: NodeId) -> bool {
+        let last = self.last_seen.get(&node);
+        last.is_some_and(|seen| self.now.instant < seen.at.after(UNREACHABLE_AFTER))
     }
 
     /// Whether a node is alive and not even suspected.

@@ -5,12 +5,12 @@
 //! the urgent lane, and all nodes look healthy. Only the receiver can tell. It publishes the sender
 //! in its gossip record, because the answer to a query would wait on a stalled lane, too.
 //!
-//! This only informs operators. `reach` moves the leadership away from such links.
+//! This only informs operators. `succession` moves the leadership away from such links.
 
 use crate::{
     Cluster,
     membership::VOTERS_MAX,
-    reach::{UNREACHABLE_AFTER, nodes_fact, nodes_in},
+    reach::{nodes_fact, nodes_in},
 };
 use base::{Duration, Instant, NodeId};
 use gossip::{Description, Fact};
@@ -66,10 +66,8 @@ impl Cluster {
     /// Publishes and logs the stalls. The unreachable voters must be up to date.
     pub(crate) fn update_stalls(&mut self) {
         let now = self.now.instant;
-        let is_heard = |node: &NodeId| {
-            self.last_seen.get(node).is_some_and(|seen| now < seen.at.after(UNREACHABLE_AFTER))
-        };
-        let stalled: Vec<NodeId> = self.unreachable.iter().copied().filter(is_heard).collect();
+        let unreachable = self.unreachable.iter().copied();
+        let stalled: Vec<NodeId> = unreachable.filter(|node| self.is_heard(*node)).collect();
         let before = self.stalls.reported();
         self.stalls.update(now, &stalled);
         let after = self.stalls.reported();

@@ -14,7 +14,8 @@
 //! Some faults follow the leadership. If large packets to one node vanish, the broken link is
 //! always that of the leader, because only the leader sends large messages. So a node that has
 //! handed over because of a fault *backs off*: for a while, it neither takes the leadership nor
-//! gives it away. Only a leader that lags, stops or is removed ignores this.
+//! gives it away. A leader that lags, stops or is removed ignores this. So does one that hears
+//! nothing at all from a live voter, because such a cut stays where it is.
 //!
 //! # The choice of an operator
 //!
@@ -247,7 +248,8 @@ impl Cluster {
             Some(_) if is_serving => Health::Degraded,
             Some(_) => Health::Bad,
         };
-        let is_urgent = health == Health::Bad;
+        let is_cut = self.unreachable.iter().any(|node| !self.is_heard(*node));
+        let is_urgent = health == Health::Bad || is_cut;
         if !self.membership.leads
             || self.leaving.is_some()
             || self.succession.is_waiting(self.now.instant, is_urgent)

@@ -67,6 +67,22 @@ fn cut_from_follower_to_leader_keeps_all_nodes_writable() {
     cut_one_direction(2, false);
 }
 
+/// The first leader still backs off when it is the only node that reaches all.
+#[test]
+fn second_cut_moves_the_leadership_back_at_once() {
+    let (mut world, [first, cut_off, second]) = three(1);
+    for (leader, bridge) in [(first, second), (second, first)] {
+        world.cut(leader, cut_off);
+        world.cut(cut_off, leader);
+        world.run(FIVE);
+        assert!(world.is_leader(bridge), "m{bridge} reaches all");
+        assert_all_serve(&mut world, 0);
+        world.heal_network();
+        world.run(FIVE * 2);
+    }
+    assert_no_violations(&world);
+}
+
 #[test]
 fn flapping_link_keeps_leader_and_lists() {
     let (mut world, [leader, other, _]) = three(3);

@@ -27,7 +27,8 @@ use base::{Duration, Instant, NodeId};
 use gossip::Roles;
 use std::collections::BTreeSet;
 
-/// A node of the preferred zone takes over after it has been healthy for this long.
+/// A node of the preferred zone takes over after it has been healthy, and has heard all live
+/// voters, for this long.
 const SETTLE_TIME: Duration = Duration::from_secs(60);
 /// The back-off grows by one step if the fault returns within twice the length of the last one.
 const BACK_OFFS: [Duration; 3] =
@@ -132,6 +133,11 @@ impl Succession {
             || self.backs_off(now) && !is_urgent
     }
 
+    /// Begins the [`SETTLE_TIME`] again.
+    fn unsettle(&mut self, now: Instant) {
+        self.healthy_since = self.healthy_since.map(|_| now);
+    }
+
     /// Notes that a leader is known: this node, or another.
     pub(crate) fn leader_changed(&mut self, now: Instant, is_self: bool) {
         let is_recent = |at: Instant| now.since(at) < ATTEMPT_TIME;
@@ -140,7 +146,7 @@ impl Succession {
             return;
         }
         // Otherwise a node that keeps losing elections would get the leadership back at once.
-        self.healthy_since = self.healthy_since.map(|_| now);
+        self.unsettle(now);
         if self.attempt.take().is_some_and(|it| is_recent(it.at) && it.reason != Reason::Zone) {
             let last = self.back_off.filter(|it| now < it.until.after(BACK_OFFS[it.step] * 2));
             let step = last.map_or(0, |it| (it.step + 1).min(BACK_OFFS.len() - 1));
@@ -179,6 +185,9 @@ impl Cluster {
 
     /// Hands over if this node is outranked.
     pub(crate) fn review_succession(&mut self) {
+        if !self.unreachable.is_empty() {
+            self.succession.unsettle(self.now.instant);
+        }
         self.publish_roles();
         if let Some((next, reason)) = self.better_leader() {
             self.hand_over(next, reason);

@@ -101,6 +101,21 @@ fn leader_and_primary_return_after_a_minute_without_a_loss() {
 }
 
 #[test]
+fn leader_returns_a_minute_after_a_link_within_the_zone_has_healed() {
+    let mut world = two_sites(1);
+    world.run(seconds(90));
+    world.cut(0, 1);
+    world.cut(1, 0);
+    world.run(seconds(20));
+    world.heal_network();
+    for _ in 0..10 {
+        assert_eq!(world.leader(), Some(FAR));
+        world.run(seconds(5));
+    }
+    assert!(world.run_until(seconds(90), is_home));
+}
+
+#[test]
 fn choice_of_an_operator_lasts_until_the_node_restarts() {
     let mut world = two_sites(3);
     assert!(world.run_until(seconds(70), is_home));

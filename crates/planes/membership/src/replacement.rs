@@ -13,8 +13,8 @@
 //! * The old node has sent nothing for [`REPLACED_AFTER`], and this node has been leader for all of
 //!   that time.
 //! * Another node is linked at the last known address of the old one.
-//! * That node is a learner that has caught up. A voter replaces only a learner: two voters share an
-//!   address if it identifies no machine, as with containers on different hosts.
+//! * That node is a learner that has caught up. A voter replaces only a learner: two voters share
+//!   an address if it identifies no machine, as with containers on different hosts.
 //!
 //! A slow node does not meet these conditions, nor does a node whose disk was moved to another
 //! machine: it would be alive at another address.

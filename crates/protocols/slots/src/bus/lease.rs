@@ -13,8 +13,9 @@
 //!
 //! Only voters that are *confirmed*, by a majority of their own, extend a lease. Unconfirmed voters
 //! do confirm each other, or a cluster could never start. Replaced voters must not keep each other
-//! confirmed that way. Every majority contains a witness of the first replacement among its members,
-//! so each answer lists the stores that its sender *contests*, and these count only if confirmed.
+//! confirmed that way. Every majority contains a witness of the first replacement among its
+//! members. So each answer lists the stores that its sender *contests*, and these count only if
+//! they are confirmed.
 //!
 //! All voters must implement the lease. It does not protect against `CLUSTER FAILOVER FORCE` and
 //! `TAKEOVER`.

@@ -530,9 +530,10 @@ pub(super) mod tests {
     fn advice_names_all_voters_that_are_down() {
         let advice_with_down = |down: usize| {
             let mut members: Vec<Member> = ["n1", "n2", "n3", "n4", "n5"].map(member).into();
-            members.iter_mut().take(down).for_each(|member| {
-                (member.state, member.linked) = ("down".to_owned(), false);
-            });
+            for member in members.iter_mut().take(down) {
+                member.state = "down".to_owned();
+                member.linked = false;
+            }
             advice(&members).unwrap_or_default()
         };
         assert_eq!(advice_with_down(0), "");

@@ -185,7 +185,7 @@ mod tests {
 
     /// The client dies at 10 s with machine 1, which stays silent. Machine 0 lists its instance.
     #[test]
-    fn fallback_of_a_hold_is_not_excused_beside_a_live_instance_at_its_address() {
+    fn fallback_at_an_occupied_address_is_not_excused() {
         let shown = |reused: Option<u64>, second| {
             let other = Instance { service: "t".to_owned(), ..instance() };
             let on_dead = |s, event| (at(s), Event::Client { client: 1, machine: 1, event });

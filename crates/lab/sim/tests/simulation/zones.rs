@@ -101,7 +101,7 @@ fn leader_and_primary_return_after_a_minute_without_a_loss() {
 }
 
 #[test]
-fn leader_returns_a_minute_after_a_link_within_the_zone_has_healed() {
+fn leader_returns_a_minute_after_a_link_heals() {
     let mut world = two_sites(1);
     world.run(seconds(90));
     world.cut(0, 1);

@@ -104,7 +104,7 @@ fn old_deregistration_spares_a_later_http_fallback() {
 }
 
 #[test]
-fn fallbacks_after_a_partition_are_reported_while_they_are_listed() {
+fn fallbacks_after_a_partition_are_reported() {
     let mut net = cluster();
     split(&mut net, [0, 1, 1]);
     lose_client(&mut net, 0);

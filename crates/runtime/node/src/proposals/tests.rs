@@ -53,7 +53,7 @@ fn write_that_is_always_late_blames_the_link() {
 }
 
 #[test]
-fn only_a_small_write_is_repeated_without_time_for_another_refusal() {
+fn only_a_small_write_is_repeated_near_its_deadline() {
     let large = refuse_as_late(SLOW_ENTRY_BYTES_MIN, 2_600);
     assert_eq!(large, (1, Reply::Unavailable(Unavailable::SlowLink)));
     assert_eq!(refuse_as_late(10, 2_600), (2, Reply::Unavailable(Unavailable::OutcomeUnknown)));

@@ -164,7 +164,7 @@ fn names_with_both_records_serve_both_families() {
 
 #[test]
 #[ignore = "needs root and network namespaces"]
-fn ipv4_is_announced_although_own_name_is_loopback_and_links_use_ipv6() {
+fn debian_with_both_records_announces_ipv4() {
     let mut site = Site::debian();
     let ips = site.add_ipv6("2001:db8:7");
     for k in NODES {

@@ -302,7 +302,7 @@ fn reused_address_leaves_its_former_service_within_20_seconds() {
 
 /// A host dies with a node and a pod, and another namespace takes the pod's address.
 #[test]
-fn reused_address_leaves_no_fallback_on_a_node_that_restarts_during_the_hold() {
+fn restart_in_a_hold_leaves_no_fallback_at_reused_address() {
     let mut apps = Apps::new(1, 3, None);
     apps.connect(2);
     let address = apps.healthy(0).pop_first().expect("it is registered");

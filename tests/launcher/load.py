@@ -59,6 +59,35 @@ async def read_in_batches(mget, keys):
     return values
 
 
+class Provider:
+    """An application with one instance."""
+
+    def __init__(self, client, port):
+        self.client = client
+        self.port = port
+        self.has_abandoned_connection = False
+        rpc = client.grpc_client_proxy.rpc_client
+        connect, running = rpc.connect_to_server, 0
+
+        async def observed(server):
+            nonlocal running
+            running += 1
+            self.has_abandoned_connection |= running > 1
+            try:
+                return await connect(server)
+            finally:
+                running -= 1
+
+        rpc.connect_to_server = observed
+
+    async def is_registered(self):
+        return not await self.client.grpc_client_proxy.redo_service.find_instance_redo_data()
+
+    async def may_be_missing(self):
+        """The exception for slow SDKs in the guarantees: after two searches at once, the SDK can close a working connection."""
+        return self.has_abandoned_connection and not await self.is_registered()
+
+
 class Writer:
     """Writes a new key each time, whose value is its name, and remembers the acknowledged ones. `read` returns the values of many keys."""
 
@@ -131,7 +160,7 @@ class Load:
         self.tasks = [asyncio.create_task(client.run()) for client in self.writers]
         self.tasks.append(asyncio.create_task(self.probe()))
         await self.verify()
-        await self.providers[0].subscribe(SubscribeServiceParam(service_name=SERVICE, subscribe_callback=self.pushed))
+        await self.providers[0].client.subscribe(SubscribeServiceParam(service_name=SERVICE, subscribe_callback=self.pushed))
 
     async def aclose(self):
         for task in self.tasks:
@@ -152,7 +181,7 @@ class Load:
     async def await_registered(self):
         """Waits until no instance is only held. The SDK registers again every 30 s, but skips its turn if its node fails just then."""
         for provider in self.providers:
-            while await provider.grpc_client_proxy.redo_service.find_instance_redo_data():
+            while not await provider.is_registered():
                 await asyncio.sleep(INTERVAL_S)
 
     def report(self, problem, detail):
@@ -172,7 +201,7 @@ class Load:
     async def register(self, port):
         client = await NacosNamingService.create_naming_service(self.sdk_settings())
         await client.register_instance(RegisterInstanceParam(service_name=SERVICE, ip="127.0.0.1", port=port))
-        return client
+        return Provider(client, port)
 
     async def config_writer(self):
         client = await NacosConfigService.create_config_service(self.sdk_settings())
@@ -222,13 +251,12 @@ class Load:
 
     async def pushed(self, instances):
         self.pushes += 1
-        self.check_list("pushed", {instance.port for instance in instances if instance.healthy})
+        await self.check_list("pushed", {instance.port for instance in instances if instance.healthy})
 
-    def check_list(self, source, ports):
-        if len(ports) == INSTANCES:
-            self.complete_lists += 1
-        else:
-            self.complete_lists = 0
+    async def check_list(self, source, ports):
+        missing = [provider for provider in self.providers if provider.port not in ports]
+        self.complete_lists = 0 if missing else self.complete_lists + 1
+        if not all([await provider.may_be_missing() for provider in missing]):
             self.report(Problem.INCOMPLETE, f"{source}: {sorted(ports)}")
 
     async def probe(self):
@@ -241,7 +269,7 @@ class Load:
                     connection.close()
                 async with self.http.get(f"http://{host}:8848/nacos/v1/ns/instance/list?serviceName={SERVICE}") as response:
                     hosts = (await response.json())["hosts"]
-                self.check_list("queried", {host["port"] for host in hosts if host["healthy"]})
+                await self.check_list("queried", {host["port"] for host in hosts if host["healthy"]})
             except (OSError, aiohttp.ClientError) as error:
                 if host in self.hosts:
                     self.complete_lists = 0

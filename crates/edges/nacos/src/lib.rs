@@ -51,6 +51,8 @@
 //!   If the second push is also lost, the client finds the change at its next poll.
 //! * A client that lost power never closes its connection. So a client that is silent for 20 s gets
 //!   a detection request. If it does not answer within 5 s, the session closes the connection.
+//! * The Python SDK can abandon a connection without closing it. If it makes no call within 45 s of
+//!   the setup, the session ends the stream with `OK`, which causes no reconnect.
 //! * A gRPC request can overtake the `ConnectionSetupRequest` of its connection. It then waits up
 //!   to 300 ms for the setup.
 //!

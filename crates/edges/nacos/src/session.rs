@@ -334,6 +334,7 @@ impl Session {
             };
             return self.send(call, rendered);
         }
+        self.liveness.record_call();
         let route = grpc::route(kind, &mut json, self.client.registered);
         let request_id = json.into_request_id().unwrap_or_default();
         match route {
@@ -398,6 +399,9 @@ impl Session {
         self.client.labels = setup.labels;
         if first {
             self.liveness.record_activity(now.instant);
+            if slow_sdks::is_slow_to_register_again(&setup.agent) {
+                self.liveness.expect_call(now.instant);
+            }
             self.outputs.push_back(Output::Opened { agent: setup.agent });
         }
         self.set_ends_locks(setup.is_for_locks);
@@ -666,6 +670,10 @@ impl Session {
                 }
             }
             LivenessAction::Close(why) => return self.close(why),
+            LivenessAction::Release => {
+                self.outputs.push_back(Output::StreamSucceeded);
+                return self.close("abandoned: no call since the setup");
+            }
         }
         if self.client.is_streaming() && !self.client.is_muted {
             for payload in self.client.sendable(now, views) {

@@ -76,6 +76,8 @@ pub enum Output {
     },
     /// Send this payload on the stream.
     Stream(Payload),
+    /// End the stream with the status `OK`. Any other end makes the client reconnect.
+    StreamSucceeded,
     /// Request to the node or to the `host` crate; exactly one `SessionEvent::Reply` follows.
     Request {
         /// Unique within the session.

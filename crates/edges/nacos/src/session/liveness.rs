@@ -1,5 +1,5 @@
 //! Detects clients that disappeared without closing their connection, for example after a power
-//! failure.
+//! failure, and connections that a client has abandoned.
 
 use base::{Duration, Instant};
 
@@ -13,6 +13,10 @@ pub(crate) const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// their outcome unknown.
 const DRAIN_GRACE: Duration = Duration::from_secs(1);
 
+/// Time after its setup by which a slow SDK has made a call on a connection that it uses. It checks
+/// the health every 10 s at most, and registers again within 30 s even if that task has died.
+const FIRST_CALL_TIMEOUT: Duration = naming::SLOW_ORPHAN_LISTED_TIME;
+
 /// Tracks when a client was last active, when it was sent a detection request, and by when it must
 /// use another node.
 #[derive(Debug)]
@@ -23,6 +27,7 @@ pub(crate) struct Liveness {
     last_report: Option<Instant>,
     detection_sent: Option<Instant>,
     drain_deadline: Option<Instant>,
+    first_call_deadline: Option<Instant>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,6 +37,8 @@ pub(crate) enum LivenessAction {
     SendDetection,
     /// Close the connection, for this reason.
     Close(&'static str),
+    /// Close the connection without an error, because the client has abandoned it.
+    Release,
 }
 
 impl Liveness {
@@ -42,7 +49,21 @@ impl Liveness {
             last_report: None,
             detection_sent: None,
             drain_deadline: None,
+            first_call_deadline: None,
         }
+    }
+
+    /// Takes the connection for abandoned unless a call arrives in time.
+    ///
+    /// If the Python SDK searches for a node in two tasks at once, it forgets one connection, but
+    /// still answers on its stream. When that stream fails, even days later, the SDK closes the
+    /// connection that it does use, and so loses its instances for up to 30 s.
+    pub(crate) fn expect_call(&mut self, now: Instant) {
+        self.first_call_deadline = Some(now.after(FIRST_CALL_TIMEOUT));
+    }
+
+    pub(crate) fn record_call(&mut self) {
+        self.first_call_deadline = None;
     }
 
     /// Records activity of the client. Returns `true` if the activity should be reported to the
@@ -79,6 +100,9 @@ impl Liveness {
         if self.drain_end(running_calls).is_some_and(|end| end <= now) {
             return LivenessAction::Close("asked to use another node, and did not go by itself");
         }
+        if self.first_call_deadline.is_some_and(|end| end <= now) {
+            return LivenessAction::Release;
+        }
         match self.detection_sent {
             Some(sent) if now.since(sent) >= DETECTION_TIMEOUT => {
                 LivenessAction::Close("silent: no answer to the detection request")
@@ -96,6 +120,7 @@ impl Liveness {
             Some(sent) => sent.after(DETECTION_TIMEOUT),
             None => self.last_seen.after(SILENCE_MAX),
         };
-        self.drain_end(running_calls).map_or(silence, |end| end.min(silence))
+        let ends = self.drain_end(running_calls).into_iter().chain(self.first_call_deadline);
+        ends.fold(silence, Instant::min)
     }
 }

@@ -341,6 +341,7 @@ proptest! {
                     Output::Opened { .. }
                     | Output::Activity
                     | Output::Moving
+                    | Output::StreamSucceeded
                     | Output::Acknowledged { .. }
                     | Output::SubscribeUdp(_)
                     | Output::Close(_) => {}

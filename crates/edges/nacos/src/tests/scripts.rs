@@ -56,6 +56,8 @@ testkit::scripts! {
         lock_with_owner_is_entered_renewed_and_left
         lock_waiter_is_notified_until_it_returns
         locks_end_with_connection_unless_it_is_moved
+        abandoned_python_connection_ends_without_error
+        python_connection_with_one_call_stays_open
         own_node_response_matches_recording
         readiness_probe_names_the_reason
         loader_lists_and_moves_clients

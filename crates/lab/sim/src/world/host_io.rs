@@ -342,6 +342,8 @@ impl World {
                         }
                         self.send_to_client(id, ClientInput::Stream(payload))
                     }
+                    // The connection closes next.
+                    Chunk::Success => {}
                     Chunk::Bytes(_) => unreachable!("the gRPC stream carries payloads"),
                 }
             }

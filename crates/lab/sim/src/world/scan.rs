@@ -203,7 +203,7 @@ impl World {
             let now = self.machines[machine].now(self.now);
             match host.poll_stream(now, connection, StreamId::Events(call), Waker::noop()) {
                 Poll::Ready(Some(Chunk::Bytes(part))) => file.extend_from_slice(&part),
-                Poll::Ready(Some(Chunk::Payload(_))) => unreachable!("this is no gRPC stream"),
+                Poll::Ready(Some(_)) => unreachable!("this is no gRPC stream"),
                 Poll::Ready(None) => return Some(file),
                 Poll::Pending => {}
             }

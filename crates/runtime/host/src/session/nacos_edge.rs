@@ -74,6 +74,9 @@ impl HostedSession for Session {
                         Chunk::Payload(payload),
                     );
                 }
+                Output::StreamSucceeded => {
+                    sessions.slow_clients.push_chunk(now, slot, StreamId::Grpc, Chunk::Success);
+                }
                 Output::Request { id, request, authorization, audit } => {
                     sessions.requests.route(now, slot, id, request, authorization, audit)
                 }

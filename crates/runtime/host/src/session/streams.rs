@@ -62,6 +62,8 @@ pub enum Chunk {
     Payload(Payload),
     /// For an event stream.
     Bytes(Bytes),
+    /// Ends the gRPC stream with the status `OK`.
+    Success,
 }
 
 impl Chunk {
@@ -69,6 +71,7 @@ impl Chunk {
         match self {
             Self::Payload(payload) => payload.body.as_ref().map_or(0, |body| body.value.len()),
             Self::Bytes(bytes) => bytes.len(),
+            Self::Success => 0,
         }
     }
 }

@@ -168,8 +168,7 @@ fn stream(
         clock: connection.shared.clock,
         connection: connection.id,
         id: StreamId::Grpc,
-        // Only the client ends a stream with `Ok`. The Python SDK would take that status from the
-        // server for a healthy connection, and never reconnect.
+        // The Python SDK would take `Ok` for a healthy connection, and never reconnect.
         trailers: Some(|| {
             trailers(Status::Unavailable, "the server ended the stream: connect again")
         }),
@@ -211,7 +210,7 @@ fn reject(status: Status, message: &'static str) -> Response<ResponseBody> {
     response
 }
 
-/// Trailers of a stream that ends at the client's request.
+/// Trailers of a stream that the client has ended or abandoned.
 pub(super) fn success() -> HeaderMap {
     trailers(Status::Ok, "")
 }

@@ -188,6 +188,10 @@ impl StreamBody {
             Poll::Ready(None) => {
                 return Poll::Ready(self.trailers.take().map(|build| Ok(Frame::trailers(build()))));
             }
+            Poll::Ready(Some(Chunk::Success)) => {
+                self.trailers = None;
+                return Poll::Ready(Some(Ok(Frame::trailers(grpc::success()))));
+            }
             Poll::Ready(Some(Chunk::Bytes(content))) => Parts { head: Bytes::new(), content },
             Poll::Ready(Some(Chunk::Payload(payload))) => grpc::frame(payload),
         };

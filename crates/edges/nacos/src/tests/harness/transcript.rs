@@ -23,6 +23,7 @@ pub(in crate::tests) fn format_output(output: &Output) -> String {
         }
         Output::Unary { call, payload } => format!("unary {} {}", call.0, format_payload(payload)),
         Output::Stream(payload) => format!("stream {}", format_payload(payload)),
+        Output::StreamSucceeded => "stream ends with OK".to_owned(),
         Output::Request { id, request, .. } => format!("ask {id} {}", format_request(request)),
         Output::Close(why) => format!("close {why}"),
         Output::Opened { .. }

@@ -91,6 +91,7 @@ fn page(gauges: &Gauges, connection: &HttpConnection) -> String {
     let mut page = Page::default();
     write_node(&mut page, gauges);
     write_requests(&mut page, &connection.shared.request_counters);
+    write_grpc_requests(&mut page, &connection.shared.request_counters);
     write_connections(&mut page, gauges, host);
     write_tls(&mut page, &connection.shared);
     write_backups(&mut page, gauges);
@@ -173,9 +174,25 @@ fn write_requests(page: &mut Page, counters: &RequestCounters) {
         let labels = [("plane", route.plane), ("method", route.method), ("route", &*route.path)];
         durations.add_histogram(&labels, &route.durations);
     }
-    let calls = page.counter("trine_grpc_requests", "gRPC requests with a response");
-    for (grpc_type, code, count) in counters.grpc() {
-        calls.add(&[("type", grpc_type), ("code", &code.to_string())], count);
+}
+
+fn write_grpc_requests(page: &mut Page, counters: &RequestCounters) {
+    let types = counters.grpc();
+    let requests = page.counter(
+        "trine_grpc_requests",
+        "gRPC requests with a response, by the result code of Nacos or a gRPC status from 3 to 14",
+    );
+    for (grpc_type, series) in &types {
+        for (code, count) in &series.codes {
+            requests.add(&[("type", grpc_type), ("code", &code.to_string())], *count);
+        }
+    }
+    let durations = page.histogram(
+        "trine_grpc_request_duration_seconds",
+        "Time from the head of a gRPC request to its response",
+    );
+    for (grpc_type, series) in &types {
+        durations.add_histogram(&[("type", grpc_type)], &series.durations);
     }
 }
 

@@ -140,8 +140,10 @@ pub(crate) fn route(
 #[must_use]
 pub fn result_code(payload: &Payload) -> u16 {
     let number = |text: &[u8]| {
-        let digits = text.iter().take_while(|byte| byte.is_ascii_digit()).take(4);
-        digits.fold(0, |number, digit| number * 10 + u16::from(digit - b'0'))
+        let digits = text.iter().take_while(|byte| byte.is_ascii_digit());
+        digits.fold(0_u16, |number, digit| {
+            number.saturating_mul(10).saturating_add(u16::from(digit - b'0'))
+        })
     };
     let Some(rest) = body(payload).strip_prefix(b"{\"resultCode\":") else { return 0 };
     let result = number(rest);

@@ -26,6 +26,7 @@ use prost::{
 use std::{
     net::IpAddr,
     sync::{Arc, atomic::Ordering},
+    time::Instant,
 };
 use tokio::sync::oneshot;
 
@@ -98,10 +99,22 @@ impl GrpcCall {
     }
 
     pub(crate) async fn serve(self, connection: &Arc<HttpConnection>) -> Response<ResponseBody> {
-        match self.method {
-            Ok(Method::Unary) => unary(connection, self.forwarded, self.body).await,
-            Ok(Method::Stream) => stream(connection.clone(), self.forwarded, self.body),
-            Err(error) => error.response(),
+        let Self { method, forwarded, body } = self;
+        let start = Instant::now();
+        let (grpc_type, result) = match method {
+            Ok(Method::Unary) => unary(connection, forwarded, body).await,
+            Ok(Method::Stream) => return stream(connection.clone(), forwarded, body),
+            Err(error) => (None, Err(error)),
+        };
+        // The codes of Nacos are 0 or above 100, so the two kinds cannot be confused.
+        let code = match &result {
+            Ok(payload) => nacos::result_code(payload),
+            Err(CallError(status, _)) => *status as u16,
+        };
+        connection.shared.request_counters.record_grpc(grpc_type, code, start.elapsed());
+        match result {
+            Ok(payload) => respond(ResponseBody::unary(connection, payload, success())),
+            Err(CallError(status, message)) => reject(status, message),
         }
     }
 }
@@ -120,26 +133,25 @@ fn method(connection: &HttpConnection, request: &Request<Incoming>) -> Result<Me
     }
 }
 
+/// Runs a unary call. Also returns the index of its type, if that is known.
 async fn unary(
     connection: &Arc<HttpConnection>,
     forwarded: Option<IpAddr>,
     body: Incoming,
-) -> Response<ResponseBody> {
+) -> (Option<usize>, Result<Payload, CallError>) {
     let (payload, _room) = match read_message(connection, forwarded, body).await {
         Ok(message) => message,
-        Err(error) => return error.response(),
+        Err(error) => return (None, Err(error)),
     };
     let counters = &connection.shared.request_counters;
     let grpc_type = counters.grpc_type(payload.metadata.as_ref().map_or("", |m| &m.r#type));
     let bytes = payload.body.as_ref().map_or(0, |body| body.value.len());
-    let sending = connection.call(bytes, |call| Arrival::Unary { call, forwarded, payload }).await;
-    match sending {
-        Some(Sending::Unary { payload, .. }) => {
-            counters.record_grpc(grpc_type, nacos::result_code(&payload));
-            respond(ResponseBody::unary(connection, payload, trailers(Status::Ok, "")))
-        }
-        _ => reject(Status::Unavailable, "the connection is closing"),
-    }
+    let arrival = |call| Arrival::Unary { call, forwarded, payload };
+    let result = match connection.call(bytes, arrival).await {
+        Some(Sending::Unary { payload, .. }) => Ok(payload),
+        _ => Err(CallError(Status::Unavailable, "the connection is closing")),
+    };
+    (grpc_type, result)
 }
 
 /// Reads the message of a unary call.
@@ -210,7 +222,7 @@ fn reject(status: Status, message: &'static str) -> Response<ResponseBody> {
     response
 }
 
-/// Trailers of a stream that the client has ended or abandoned.
+/// Trailers of a response, or of a stream that the client has ended or abandoned.
 pub(super) fn success() -> HeaderMap {
     trailers(Status::Ok, "")
 }
@@ -230,12 +242,6 @@ fn trailers(status: Status, message: &'static str) -> HeaderMap {
 
 /// Error status of a call.
 struct CallError(Status, &'static str);
-
-impl CallError {
-    fn response(self) -> Response<ResponseBody> {
-        reject(self.0, self.1)
-    }
-}
 
 impl From<BodyError> for CallError {
     fn from(error: BodyError) -> Self {

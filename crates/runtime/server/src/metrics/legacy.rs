@@ -35,8 +35,8 @@ pub(crate) fn page(gauges: &Gauges, host: &Host, counters: &RequestCounters) -> 
     let called = |grpc_type: &str| {
         grpc_types
             .iter()
-            .filter(|(name, _, _)| *name == grpc_type)
-            .map(|(_, _, count)| count)
+            .filter(|(name, _)| *name == grpc_type)
+            .map(|(_, series)| series.count())
             .sum::<u64>()
     };
     let read = count("/cs/configs", "GET") + count("/cs/config", "GET");

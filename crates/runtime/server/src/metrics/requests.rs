@@ -56,14 +56,34 @@ pub(crate) struct RequestCounters {
 #[derive(Default)]
 struct Shard {
     http: BTreeMap<Route, Series>,
-    /// Numbers of gRPC requests, by type and result code.
-    grpc: BTreeMap<(usize, u16), u64>,
+    /// By the index of the type.
+    grpc: BTreeMap<usize, Series>,
 }
 
-#[derive(Clone, Default)]
-struct Series {
-    codes: BTreeMap<u16, u64>,
-    durations: HistogramCounts,
+/// Counters of one route or gRPC type.
+#[derive(Default)]
+pub(crate) struct Series {
+    pub(crate) codes: BTreeMap<u16, u64>,
+    pub(crate) durations: HistogramCounts,
+}
+
+impl Series {
+    /// Number of requests.
+    pub(crate) fn count(&self) -> u64 {
+        self.codes.values().sum()
+    }
+
+    fn record(&mut self, code: u16, duration: Duration) {
+        *self.codes.entry(code).or_default() += 1;
+        self.durations.observe(duration);
+    }
+
+    fn add(&mut self, other: &Self) {
+        for (code, count) in &other.codes {
+            *self.codes.entry(*code).or_default() += count;
+        }
+        self.durations.add(&other.durations);
+    }
 }
 
 /// Counters of one route.
@@ -103,15 +123,12 @@ impl RequestCounters {
     }
 
     pub(crate) fn record_http(&self, route: Route, code: u16, duration: Duration) {
-        let mut shard = self.thread_shard();
-        let series = shard.http.entry(route).or_default();
-        *series.codes.entry(code).or_default() += 1;
-        series.durations.observe(duration);
+        self.thread_shard().http.entry(route).or_default().record(code, duration);
     }
 
-    pub(crate) fn record_grpc(&self, grpc_type: Option<usize>, code: u16) {
+    pub(crate) fn record_grpc(&self, grpc_type: Option<usize>, code: u16, duration: Duration) {
         let grpc_type = grpc_type.unwrap_or(self.grpc_types.len());
-        *self.thread_shard().grpc.entry((grpc_type, code)).or_default() += 1;
+        self.thread_shard().grpc.entry(grpc_type).or_default().record(code, duration);
     }
 
     /// Index of a gRPC type, if it is known.
@@ -121,16 +138,7 @@ impl RequestCounters {
 
     /// Counters of all HTTP requests.
     pub(crate) fn http(&self) -> Vec<RouteCounts> {
-        let mut sums: BTreeMap<Route, Series> = BTreeMap::new();
-        for shard in &self.shards {
-            for (route, series) in &lock(shard).http {
-                let sum = sums.entry(*route).or_default();
-                for (code, count) in &series.codes {
-                    *sum.codes.entry(*code).or_default() += count;
-                }
-                sum.durations.add(&series.durations);
-            }
-        }
+        let sums = self.sum(|shard| &shard.http);
         let named = sums.into_iter().map(|(route, Series { codes, durations })| {
             let path = self.paths.get(route.path).map_or(OTHER, String::as_str).to_owned();
             let (plane, method) = (plane(&path), METHODS[route.method]);
@@ -139,26 +147,31 @@ impl RequestCounters {
         named.collect()
     }
 
+    /// Counters of all gRPC requests, by type.
+    pub(crate) fn grpc(&self) -> Vec<(&'static str, Series)> {
+        let name = |index: usize| self.grpc_types.get(index).copied().unwrap_or(OTHER);
+        let sums = self.sum(|shard| &shard.grpc);
+        sums.into_iter().map(|(index, series)| (name(index), series)).collect()
+    }
+
     /// Number of all requests.
     pub(crate) fn total(&self) -> u64 {
         let count = |shard: &Mutex<Shard>| {
             let shard = lock(shard);
-            let http = shard.http.values().flat_map(|series| series.codes.values());
-            http.chain(shard.grpc.values()).sum::<u64>()
+            shard.http.values().chain(shard.grpc.values()).map(Series::count).sum::<u64>()
         };
         self.shards.iter().map(count).sum()
     }
 
-    /// Counters of all gRPC requests, by type and result code.
-    pub(crate) fn grpc(&self) -> Vec<(&'static str, u16, u64)> {
-        let mut sums: BTreeMap<(usize, u16), u64> = BTreeMap::new();
+    /// Adds up one table of all shards.
+    fn sum<K: Copy + Ord>(&self, table: fn(&Shard) -> &BTreeMap<K, Series>) -> BTreeMap<K, Series> {
+        let mut sums: BTreeMap<K, Series> = BTreeMap::new();
         for shard in &self.shards {
-            for (key, count) in &lock(shard).grpc {
-                *sums.entry(*key).or_default() += count;
+            for (key, series) in table(&lock(shard)) {
+                sums.entry(*key).or_default().add(series);
             }
         }
-        let name = |index: usize| self.grpc_types.get(index).copied().unwrap_or(OTHER);
-        sums.into_iter().map(|((index, code), count)| (name(index), code, count)).collect()
+        sums
     }
 
     /// Shard of the current thread.
@@ -213,11 +226,13 @@ mod tests {
             let method = Method::from_bytes(format!("M{number}").as_bytes()).expect("a method");
             let route = counters.route(&method, &format!("/nacos/{number}"));
             counters.record_http(route, 404, Duration::ZERO);
-            counters.record_grpc(counters.grpc_type(&format!("Type{number}")), 302);
+            let grpc_type = counters.grpc_type(&format!("Type{number}"));
+            counters.record_grpc(grpc_type, 302, Duration::from_micros(1));
         }
         let counts = counters.http();
         assert_eq!((counts.len(), counts[0].codes[&404]), (1, 10_000));
-        assert_eq!(counters.grpc(), [(OTHER, 302, 10_000)]);
+        let [(OTHER, series)] = &counters.grpc()[..] else { panic!("not one series") };
+        assert_eq!((series.codes[&302], series.durations.sum_us), (10_000, 10_000));
     }
 
     #[test]

@@ -287,6 +287,7 @@ async fn metrics_page_has_documented_names() {
         "trine_node_info{node=\"",
         "trine_http_request_duration_seconds_count{plane=\"registry\"",
         "trine_grpc_requests_total{type=\"HealthCheckRequest\",code=\"200\"}",
+        "trine_grpc_request_duration_seconds_count{type=\"HealthCheckRequest\"}",
         "trine_registry_heartbeats_total",
         "trine_registry_expirations_total{reason=\"silent\"}",
         "trine_registry_subscribers",

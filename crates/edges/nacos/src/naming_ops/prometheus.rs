@@ -11,12 +11,9 @@ use crate::{
     },
 };
 use access::Action;
-use naming::{Instance, ServiceView};
+use naming::{Instance, ServiceKey, ServiceView};
 use serde::Serialize;
 use std::{collections::BTreeMap, sync::Arc};
-
-/// Label for the cluster name, as in Nacos.
-const CLUSTER_LABEL: &str = "__meta_clusterName";
 
 /// Lists all instances of the selected services that the caller may read. Unhealthy ones are
 /// included, because Prometheus must monitor them too.
@@ -35,10 +32,17 @@ struct Target<'a> {
 }
 
 impl<'a> Target<'a> {
-    fn of(instance: &'a Instance) -> Self {
+    fn of(service: &'a ServiceKey, instance: &'a Instance) -> Self {
         let pairs = instance.metadata.iter().map(|(name, value)| (label(name), &**value));
         let mut labels: BTreeMap<String, &str> = pairs.collect();
-        labels.insert(CLUSTER_LABEL.to_owned(), &instance.cluster_name);
+        let own: [(&str, &str); 5] = [
+            ("__meta_namespaceId", &service.namespace),
+            ("__meta_groupName", &service.group),
+            ("__meta_serviceName", &service.name),
+            ("__meta_clusterName", &instance.cluster_name),
+            ("__meta_healthy", if instance.healthy { "true" } else { "false" }),
+        ];
+        labels.extend(own.map(|(name, value)| (name.to_owned(), value)));
         let Instance { ip, port, .. } = instance;
         let target =
             if ip.contains(':') { format!("[{ip}]:{port}") } else { format!("{ip}:{port}") };
@@ -52,7 +56,19 @@ fn label(name: &str) -> String {
     let allowed = |c: char| if c.is_ascii_alphanumeric() { c } else { '_' };
     let label: String = name.chars().map(allowed).collect();
     let is_valid = label.starts_with(|c: char| !c.is_ascii_digit());
-    if is_valid { label } else { format!("_{label}") }
+    if !is_valid {
+        format!("_{label}")
+    } else if is_reserved(&label) {
+        format!("__meta_metadata_{label}")
+    } else {
+        label
+    }
+}
+
+/// Whether Prometheus itself acts on a label. With these, whoever registers an instance could
+/// choose the address, path and parameters of a scrape, or write into the series of another job.
+fn is_reserved(label: &str) -> bool {
+    label.starts_with("__") || ["job", "instance"].contains(&label)
 }
 
 pub(crate) fn all(_: &Form) -> Result<Operation, ApiError> {
@@ -87,8 +103,10 @@ impl ListTargets {
             has_name && may_read()
         };
         let found = context.views.services(self.namespace.as_deref(), &matches, 0, usize::MAX);
-        let instances = found.items.iter().flat_map(|view| view.instances.iter());
-        let targets: Vec<Target<'_>> = instances.map(|instance| Target::of(instance)).collect();
-        respond(Response::json(&targets))
+        let targets = found
+            .items
+            .iter()
+            .flat_map(|view| view.instances.iter().map(|instance| Target::of(&view.key, instance)));
+        respond(Response::json(&targets.collect::<Vec<_>>()))
     }
 }

@@ -27,7 +27,16 @@ fn prometheus_lists_only_readable_instances() {
         access::Permission { resource: "public:*:naming/shop".into(), action: "r".into() };
     test.views.access.permissions.entry("team".into()).or_default().insert(permission);
     let ann = "Basic YW5uOnB3";
-    let shop = r#"[{"targets":["10.1.1.1:8080"],"labels":{"__meta_clusterName":"DEFAULT"}},{"targets":["10.1.1.2:8080"],"labels":{"__meta_clusterName":"C2"}}]"#;
+    let service = r#""__meta_namespaceId":"public","__meta_serviceName":"shop""#;
+    let target = |address: &str, cluster: &str, healthy: bool| {
+        let labels = format!(
+            r#""__meta_clusterName":"{cluster}","__meta_groupName":"DEFAULT_GROUP","__meta_healthy":"{healthy}""#
+        );
+        format!(r#"{{"targets":["{address}"],"labels":{{{labels},{service}}}}}"#)
+    };
+    let first = target("10.1.1.1:8080", "DEFAULT", true);
+    let second = target("10.1.1.2:8080", "C2", false);
+    let shop = &*format!("[{first},{second}]");
     for (path, list) in [
         ("", shop),
         ("/namespaceId/public", shop),
@@ -41,14 +50,38 @@ fn prometheus_lists_only_readable_instances() {
     }
 }
 
+/// Labels of an instance with this metadata, as `name=value`, without those that every target has.
+fn metadata_labels(metadata: &str) -> Vec<String> {
+    let labels = |metadata: &str| {
+        let mut registry = Registry::new();
+        let instance = format!("serviceName=s&ip=10.0.0.1&port=80&metadata={metadata}");
+        registry.http(&format!("POST /nacos/v1/ns/instance?{instance}"));
+        let list = registry.http("GET /nacos/prometheus/namespaceId/public/service/s");
+        let (_, labels) = list.split_once(r#""labels":{"#).expect("a target");
+        let (labels, _) = labels.split_once('}').expect("an object");
+        labels.split(',').map(|pair| pair.replace('"', "").replace(':', "=")).collect::<Vec<_>>()
+    };
+    let common = labels("");
+    labels(metadata).into_iter().filter(|label| !common.contains(label)).collect()
+}
+
 /// A single invalid label name would make Prometheus refuse the whole list.
 #[test]
 fn metadata_key_becomes_valid_prometheus_label() {
-    let mut registry = Registry::new();
-    let metadata = "metadata=app.name%3Dshop,prometheus-port%3D9,1st%3Da,a/b%3Dc,%3Dd";
-    registry
-        .http(&format!("POST /nacos/v1/ns/instance?serviceName=s&ip=10.0.0.1&port=80&{metadata}"));
-    let list = registry.http("GET /nacos/prometheus/namespaceId/public/service/s");
-    let labels = r#""labels":{"_":"d","_1st":"a","__meta_clusterName":"DEFAULT","a_b":"c","app_name":"shop","prometheus_port":"9"}"#;
-    assert!(list.contains(labels), "{list}");
+    let labels = metadata_labels("app.name%3Dshop,prometheus-port%3D9,1st%3Da,a/b%3Dc,%3Dd");
+    assert_eq!(labels, ["_=d", "_1st=a", "a_b=c", "app_name=shop", "prometheus_port=9"]);
+}
+
+#[test]
+fn metadata_cannot_set_reserved_prometheus_labels() {
+    for (key, label) in [
+        ("job", "__meta_metadata_job"),
+        ("instance", "__meta_metadata_instance"),
+        ("__address__", "__meta_metadata___address__"),
+        ("..metrics-path..", "__meta_metadata___metrics_path__"),
+        ("__meta_serviceName", "__meta_metadata___meta_serviceName"),
+        ("jobs", "jobs"),
+    ] {
+        assert_eq!(metadata_labels(&format!("{key}%3Dx")), [format!("{label}=x")]);
+    }
 }

@@ -86,7 +86,7 @@ mod tests;
 
 pub use content_diff::read_properties;
 pub use op::node::openapi_get::OPENAPI;
-pub use route::{has_side_effects, http_api};
+pub use route::{has_side_effects, http_api, route_pattern};
 pub use session::{CALLS_MAX, STREAMS_MAX, Session};
 pub use surface::{ConsoleFacts, Input, Output};
 

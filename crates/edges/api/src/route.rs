@@ -586,6 +586,12 @@ pub fn http_api() -> impl Iterator<Item = (&'static str, &'static str)> {
     ROUTES.iter().map(|route| (route.method.as_str(), route.path))
 }
 
+/// The path of a request as [`http_api`] lists it, which has `{}` in place of names.
+#[must_use]
+pub fn route_pattern(path: &str) -> Option<&'static str> {
+    ROUTES.iter().map(|route| route.path).find(|pattern| find::match_path(pattern, path).is_some())
+}
+
 /// Whether a request with a safe method, such as `GET`, must be protected against foreign web pages
 /// like a write.
 #[must_use]

@@ -90,6 +90,16 @@ struct Received {
     of_node: Option<(Principal, LogIndex)>,
 }
 
+/// The route and the client of a request.
+struct Identified {
+    route: &'static route::Route,
+    /// The parts of the path at the `{}` of the route.
+    segments: Vec<String>,
+    identity: Identity,
+    /// Log index that the client has seen so far.
+    seen: LogIndex,
+}
+
 #[derive(Debug)]
 pub(crate) struct Call {
     pub(crate) id: CallId,
@@ -214,40 +224,56 @@ impl Session {
             received.request.uri().path(),
             crate::names::of_nodes(views).of(self.facts.connection.node)
         );
-        match self.begin(now, views, received, &location) {
+        let identified = self.identify(now, views, &received);
+        let principal =
+            identified.as_ref().map_or(Principal::Anonymous, |it| it.identity.principal.clone());
+        match identified.and_then(|it| self.begin(views, received, it, &location)) {
             Ok((call, start)) => self.admit(views, call, start, None),
             Err(problem) => {
                 self.note_denial(&problem, &location, &address, &Right::Everyone);
                 if self.pending.len() >= CALLS_MAX {
                     self.rejected = Some(edge::limits::CALLS);
                 }
-                self.refuse(views, id, &location, problem);
+                self.refuse(views, id, principal, &location, problem);
             }
         }
     }
 
-    /// Routes, authenticates and parses a request.
-    fn begin(
+    /// Routes and authenticates a request.
+    fn identify(
         &self,
         now: Now,
         views: &dyn Views,
-        received: Received,
-        location: &str,
-    ) -> Result<(Box<Call>, Start), Problem> {
-        let Received { call, address, request, of_node } = received;
-        let (head, body) = request.into_parts();
-        let (route, segments) = route::find(&head.method, head.uri.path())?;
+        received: &Received,
+    ) -> Result<Identified, Problem> {
+        let Received { request, of_node, .. } = received;
+        let (route, segments) = route::find(request.method(), request.uri().path())?;
         if !route.probe {
             self.check_capacity(views)?;
         }
-        let (Identity { principal, token, authorization }, seen) = match &of_node {
+        let (identity, seen) = match of_node {
             Some((principal, seen)) => (Identity::without_token(principal.clone()), *seen),
             None => {
-                let client = auth::identify(now, &self.facts, views, route.token, &head.headers)?;
-                (client, seen(&head.headers)?)
+                let client =
+                    auth::identify(now, &self.facts, views, route.token, request.headers())?;
+                (client, seen(request.headers())?)
             }
         };
-        let seen = self.seen.max(seen);
+        Ok(Identified { route, segments, identity, seen: self.seen.max(seen) })
+    }
+
+    /// Parses a request.
+    fn begin(
+        &self,
+        views: &dyn Views,
+        received: Received,
+        identified: Identified,
+        location: &str,
+    ) -> Result<(Box<Call>, Start), Problem> {
+        let Received { call, address, request, of_node } = received;
+        let Identified { route, segments, identity, seen } = identified;
+        let Identity { principal, token, authorization } = identity;
+        let (head, body) = request.into_parts();
         let mut params = Params::parse(head.uri.query().unwrap_or_default())?;
         let node = if route.can_ask_node() { params.node(views)? } else { None };
         let node_only = of_node.is_some() || node.is_some();
@@ -445,7 +471,8 @@ impl Session {
 
     fn respond(&mut self, views: &dyn Views, call: &Call, response: HttpResponse) {
         if !call.dropped {
-            self.send(views, call.id, self.freshness_of(views, call), response);
+            let freshness = self.freshness_of(views, call);
+            self.send(views, call.id, call.principal.clone(), freshness, response);
         }
     }
 
@@ -473,16 +500,24 @@ impl Session {
         self.denied.push((request, right.describe()));
     }
 
-    fn refuse(&mut self, views: &dyn Views, call: CallId, location: &str, problem: Problem) {
+    fn refuse(
+        &mut self,
+        views: &dyn Views,
+        call: CallId,
+        principal: Principal,
+        location: &str,
+        problem: Problem,
+    ) {
         let mut response = problem.response(location);
         response.allow = problem.allow;
-        self.send(views, call, None, response);
+        self.send(views, call, principal, None, response);
     }
 
     fn send(
         &mut self,
         views: &dyn Views,
         call: CallId,
+        principal: Principal,
         freshness: Option<Freshness>,
         mut response: HttpResponse,
     ) {
@@ -502,7 +537,7 @@ impl Session {
             head = head.header(header::WWW_AUTHENTICATE, "Bearer");
         }
         let response = head.body(response.body).expect("our own headers are well-formed");
-        self.outputs.push_back(Output::Http { call, response });
+        self.outputs.push_back(Output::Http { call, response, principal });
     }
 
     /// Response head with the headers of every response.

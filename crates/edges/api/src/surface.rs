@@ -73,6 +73,8 @@ pub enum Output {
         call: CallId,
         /// The response itself.
         response: http::Response<Bytes>,
+        /// The client. Anonymous if the request was answered before its login was checked.
+        principal: access::Principal,
     },
     /// Head of a streamed response: server-sent events, or a file. The body follows in chunks.
     StreamStart {
@@ -80,6 +82,8 @@ pub enum Output {
         call: CallId,
         /// Status and headers.
         head: http::Response<()>,
+        /// The client.
+        principal: access::Principal,
     },
     /// Part of a streamed body. `Input::Sent` allows the next one.
     StreamChunk {

@@ -100,9 +100,10 @@ pub use http_check::http_check_request;
 pub use limits::{CALLS_MAX, LISTENED_KEYS_MAX, Limits, POLL_HOLD_MAX};
 pub use metric::{AdmittedRequest, DeniedInstance, Metric, PushKind};
 pub use naming_ops::cluster::parse_health_check;
-pub use routes::grpc::{grpc_api, result_code};
+pub use routes::grpc::{grpc_api, request_id, result_code};
 pub use routes::{
-    BODY_BYTES_MAX, CONFIG_BODY_BYTES_MAX, accepts_configs, has_side_effects, http_api, serves,
+    BODY_BYTES_MAX, CONFIG_BODY_BYTES_MAX, accepts_configs, has_side_effects, http_api,
+    route_pattern, serves,
 };
 pub use session::lock_waits::LOCK_WAITS_MAX;
 pub use session::moving::{ClientHost, MovableClient};

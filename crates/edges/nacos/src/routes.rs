@@ -108,6 +108,24 @@ pub fn http_api() -> impl Iterator<Item = (&'static str, String, bool)> {
     })
 }
 
+/// The path of a request as [`http_api`] lists it, which has `{key}` in place of a name.
+#[must_use]
+pub fn route_pattern(path: &str) -> Option<String> {
+    let below = below_nacos(path);
+    let mut patterns = table_of(below).iter().map(|(_, pattern, _)| pattern);
+    let pattern = patterns.find(|pattern| match_path(pattern, below).is_some())?;
+    serves(path).then(|| format!("/nacos{pattern}"))
+}
+
+/// Returns the part of `below` at the `{key}` of a pattern, which is empty if it has none. `None`
+/// if the path does not match.
+fn match_path<'a>(pattern: &str, below: &'a str) -> Option<&'a str> {
+    match pattern.strip_suffix("{key}") {
+        Some(stem) => below.strip_prefix(stem),
+        None => (pattern == below).then_some(""),
+    }
+}
+
 /// Whether a request has side effects although its method is `GET` or `HEAD`.
 #[must_use]
 pub fn has_side_effects(method: &Method, path: &str) -> bool {
@@ -144,8 +162,7 @@ pub(crate) fn route(method: &Method, path: &str, form: &Form) -> Result<Operatio
     let reads_configs = verb == "GET" && below.contains("/cs/");
     let mut known = false;
     for (route_verb, route_path, handler) in table_of(below) {
-        let value = route_path.strip_suffix("{key}").map(|stem| below.strip_prefix(stem));
-        if value.map_or(*route_path == below, |value| value.is_some()) {
+        if let Some(value) = match_path(route_path, below) {
             known = true;
             if *route_verb == verb {
                 let filtered =
@@ -157,12 +174,8 @@ pub(crate) fn route(method: &Method, path: &str, form: &Form) -> Result<Operatio
                         filtered(parse).map(Operation::for_administrators)
                     }
                     Handler::ForWriters(parse) => filtered(parse).map(Operation::for_writers),
-                    Handler::PathValue(parse) => {
-                        parse(&decode_path_value(value.flatten().unwrap_or_default()))
-                    }
-                    Handler::PathValueAndForm(parse) => {
-                        parse(&decode_path_value(value.flatten().unwrap_or_default()), form)
-                    }
+                    Handler::PathValue(parse) => parse(&decode_path_value(value)),
+                    Handler::PathValueAndForm(parse) => parse(&decode_path_value(value), form),
                     Handler::Refused(reason) => Err(ApiError::unsupported(format!(
                         "not supported: {method} {path}: {reason}"
                     ))),

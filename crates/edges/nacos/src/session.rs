@@ -290,7 +290,7 @@ impl Session {
             Err(error) => {
                 let text = format!("the other node sent an invalid path: {error}");
                 let response = response::http(http::StatusCode::BAD_REQUEST, None, text);
-                self.send(call, Response::Http(response));
+                self.send(call, Principal::Anonymous, Response::Http(response));
             }
         }
     }
@@ -332,7 +332,7 @@ impl Session {
                 }
                 NodePhase::Ready => setup::server_check(&transport, &self.name),
             };
-            return self.send(call, rendered);
+            return self.send(call, Principal::Anonymous, rendered);
         }
         self.liveness.record_call();
         let route = grpc::route(kind, &mut json, self.client.registered);
@@ -491,14 +491,14 @@ impl Session {
     ) {
         let Call { transport, state, .. } = &*call;
         match result.and_then(|response| self.complete(now, views, call, response)) {
-            Ok(response) => self.send(state.id, response),
+            Ok(response) => self.send(state.id, state.principal.clone(), response),
             Err(fault) => {
                 self.metrics.extend(fault.limit.map(Metric::Rejected));
                 let mut response = transport.error_response(&fault, now.unix_ms);
                 if let Some(fresh) = state.freshness.filter(|fresh| fresh.unconfirmed.is_some()) {
                     response.add_freshness(&fresh);
                 }
-                self.send(state.id, response);
+                self.send(state.id, state.principal.clone(), response);
                 self.metrics.extend(fault.denial.map(|why| Metric::Denied {
                     request: state.denied_request(&self.facts, transport, why),
                     needed: state.guard.right().describe(),
@@ -595,13 +595,13 @@ impl Session {
 
     fn refuse(&mut self, now: Now, call: CallId, transport: &Transport, fault: &ApiError) {
         self.metrics.extend(fault.limit.map(Metric::Rejected));
-        self.send(call, transport.error_response(fault, now.unix_ms));
+        self.send(call, Principal::Anonymous, transport.error_response(fault, now.unix_ms));
     }
 
-    fn send(&mut self, call: CallId, rendered: Response) {
+    fn send(&mut self, call: CallId, principal: Principal, rendered: Response) {
         self.outputs.push_back(match rendered {
-            Response::Http(response) => Output::Http { call, response },
-            Response::Grpc(payload) => Output::Unary { call, payload },
+            Response::Http(response) => Output::Http { call, response, principal },
+            Response::Grpc(payload) => Output::Unary { call, payload, principal },
         });
     }
 

@@ -1,6 +1,7 @@
 //! Inputs and outputs of a session.
 
 use crate::{Limits, Payload, UdpSubscription};
+use access::Principal;
 use base::RequestId;
 use bytes::Bytes;
 use edge::{CallId, HostPort, Login, NodeRead, Request, SessionEvent};
@@ -69,10 +70,14 @@ pub enum Output {
     Http {
         call: CallId,
         response: http::Response<Bytes>,
+        /// Anonymous if the request was answered before its login was checked.
+        principal: Principal,
     },
     Unary {
         call: CallId,
         payload: Payload,
+        /// As for `Http`.
+        principal: Principal,
     },
     /// Send this payload on the stream.
     Stream(Payload),

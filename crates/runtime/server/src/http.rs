@@ -13,6 +13,7 @@ mod protocol;
 pub(crate) mod proxies;
 pub(crate) mod rejection;
 pub(crate) mod request_body;
+mod request_log;
 mod reserve;
 pub(crate) mod response_body;
 mod socket;

@@ -219,7 +219,7 @@ impl BoundServer {
             nacos_console,
             lab: self.lab,
             certificates: certificates.clone(),
-            ..shared_state(&settings, host.clone(), clock, peer_log)
+            ..shared_state(&settings, host.clone(), clock, peer_log, server.span.clone())
         };
         let shared = server.spawn_listeners([api, grpc, metrics, console], shared, permits, &phase);
         let (rng, source) = (server.rng.fork(), self.source);
@@ -268,10 +268,12 @@ fn shared_state(
     host: Arc<Host>,
     clock: Clock,
     peer_log: Arc<PeerLog>,
+    span: Span,
 ) -> SharedState {
     let shared = SharedState {
         host,
         clock,
+        span,
         limits: Arc::new(settings.limits.clone()),
         body_budget: Arc::default(),
         request_counters: Arc::new(RequestCounters::new()),

@@ -36,7 +36,7 @@ fn request(part: &[u8]) -> Option<http::Request<Bytes>> {
 
 fn check(sent: &[Sending], answered: &mut BTreeSet<edge::CallId>) {
     for sending in sent {
-        if let Sending::Http { call, response } = sending {
+        if let Sending::Http { call, response, .. } = sending {
             assert!(answered.insert(*call), "two answers to {call:?}");
             check_http(response);
         }

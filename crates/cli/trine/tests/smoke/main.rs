@@ -13,6 +13,7 @@ mod lists;
 mod open_files;
 mod planes;
 mod reload;
+mod request_log;
 mod stored_login;
 #[cfg(target_os = "linux")]
 mod systemd;

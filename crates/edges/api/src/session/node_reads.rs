@@ -53,7 +53,7 @@ impl Session {
                 let of_node = Some((read.principal, read.seen));
                 self.request(now, views, Received { call, address, request, of_node });
             }
-            Err(problem) => self.refuse(views, call, &location, problem),
+            Err(problem) => self.refuse(views, call, read.principal, &location, problem),
         }
     }
 
@@ -78,7 +78,7 @@ impl Session {
                     "another node has forwarded a request that is not about a cache key",
                     "check that all nodes run the same version",
                 );
-                self.refuse(views, call, &format!("{method} {uri}"), problem);
+                self.refuse(views, call, principal, &format!("{method} {uri}"), problem);
             }
         }
     }
@@ -96,8 +96,11 @@ impl Session {
             }
             head = head.header(name, value);
         }
+        let principal = call.principal.clone();
         match head.body(Bytes::from(response.body)) {
-            Ok(response) => self.outputs.push_back(Output::Http { call: call.id, response }),
+            Ok(response) => {
+                self.outputs.push_back(Output::Http { call: call.id, response, principal })
+            }
             Err(error) => {
                 let problem = Problem::new(
                     502,
@@ -106,7 +109,7 @@ impl Session {
                     error.to_string(),
                     "check that all nodes run the same version",
                 );
-                self.refuse(views, call.id, &call.location, problem);
+                self.refuse(views, call.id, principal, &call.location, problem);
             }
         }
     }

@@ -37,7 +37,8 @@ impl Session {
         }
         let head = self.head(views, self.freshness_of(views, &call), 200, watch.media_type());
         let head = head.body(()).expect("our own headers are well-formed");
-        self.outputs.push_back(Output::StreamStart { call: call.id, head });
+        let principal = call.principal.clone();
+        self.outputs.push_back(Output::StreamStart { call: call.id, head, principal });
         let is_confirmed = call.freshness.is_some_and(|it| it.level == Consistency::Linearizable);
         let must_wait = watch.needs_confirmation() && !is_confirmed;
         let mut stream = Stream {

@@ -656,7 +656,7 @@ fn state(word: &str) -> NodePhase {
 
 fn show(output: &Output) -> String {
     match output {
-        Output::Http { call, response } => {
+        Output::Http { call, response, .. } => {
             let body = String::from_utf8_lossy(response.body());
             // Masks the token, because its text is different for each signing key.
             let body = match body.split_once("\"token\":\"") {
@@ -668,7 +668,7 @@ fn show(output: &Output) -> String {
             };
             format!("{} {}\n    {body}", call.0, head(response))
         }
-        Output::StreamStart { call, head: response } => {
+        Output::StreamStart { call, head: response, .. } => {
             format!("{} {}", call.0, head(response))
         }
         Output::StreamChunk { call, chunk } => {

@@ -135,6 +135,12 @@ pub(crate) fn route(
     }
 }
 
+/// The `requestId` of a request. Parses its whole body.
+#[must_use]
+pub fn request_id(payload: &Payload) -> Option<String> {
+    RequestJson::of(payload).into_request_id().unwrap_or_default()
+}
+
 /// Returns `errorCode` for a failed response, `resultCode` for a successful response, and 0 for any
 /// other payload. Only the start of the JSON is read, because these two fields come first.
 #[must_use]

@@ -314,7 +314,7 @@ proptest! {
             execute(&mut test, &requests, step);
             while let Some(output) = test.poll() {
                 match output {
-                    Output::Http { call, response } => {
+                    Output::Http { call, response, .. } => {
                         prop_assert!(answered.insert(call), "two answers to {call:?}");
                         let kind = response.headers().get("content-type");
                         if kind.is_some_and(|kind| kind == "application/json") && !response.body().is_empty() {
@@ -322,7 +322,7 @@ proptest! {
                             prop_assert!(json.is_ok(), "{:?}", response);
                         }
                     }
-                    Output::Unary { call, payload } => {
+                    Output::Unary { call, payload, .. } => {
                         prop_assert!(answered.insert(call), "two answers to {call:?}");
                         let body = &payload.body.as_ref().unwrap().value;
                         let json: serde_json::Value = serde_json::from_slice(body).unwrap();

@@ -310,10 +310,10 @@ impl World {
         for (id, connection) in open {
             while let Some(sending) = host.connections.take_sending(connection) {
                 match sending {
-                    Sending::Unary { call, payload } => {
+                    Sending::Unary { call, payload, .. } => {
                         self.send_to_client(id, ClientInput::Unary { call, payload });
                     }
-                    Sending::Http { call, response } => {
+                    Sending::Http { call, response, .. } => {
                         self.with_reader(id, |reader, now| reader.answered(now, call, &response));
                         self.send_to_client(id, ClientInput::Http { call, response });
                     }

@@ -5,6 +5,7 @@ use crate::{
     Signal,
     mutex::{Mutex, MutexGuard, lock},
 };
+use access::Principal;
 use base::{Budget, NodeId, Now};
 use bytes::Bytes;
 use edge::{CallId, Login};
@@ -42,19 +43,21 @@ pub enum StoreMail {
     Access(Arc<access::View>),
 }
 
-/// An item to send on a connection.
+/// An item to send on a connection. Replies name their client, for the log. It is anonymous if the
+/// request was answered before its login was checked.
 #[derive(Debug)]
 pub enum Sending {
     /// Reply to an HTTP request.
-    Http { call: CallId, response: http::Response<Bytes> },
+    Http { call: CallId, response: http::Response<Bytes>, principal: Principal },
     /// Reply to a unary gRPC call.
-    Unary { call: CallId, payload: Payload },
+    Unary { call: CallId, payload: Payload, principal: Principal },
     /// Head of an event stream that answers an HTTP request. `Host::poll_stream` returns its
     /// chunks.
     Events {
         call: CallId,
         /// The head of the response.
         response: http::Response<()>,
+        principal: Principal,
     },
     /// Message for a store of the cache.
     Store(StoreMail),

@@ -42,10 +42,12 @@ impl HostedSession for Session {
         state.session.logins().for_each(|event| sessions.auditor.record_login(now, event));
         while let Some(output) = state.session.poll() {
             match output {
-                Output::Http { call, response } => sessions.send_http(slot, call, response),
-                Output::StreamStart { call, head } => {
+                Output::Http { call, response, principal } => {
+                    sessions.send_http(slot, call, response, principal);
+                }
+                Output::StreamStart { call, head, principal } => {
                     slot.connection().streams().open(now.instant, StreamId::Events(call));
-                    slot.connection().send(Sending::Events { call, response: head });
+                    slot.connection().send(Sending::Events { call, response: head, principal });
                 }
                 Output::StreamChunk { call, chunk } => {
                     let chunk = slot.connection().hold(chunk);

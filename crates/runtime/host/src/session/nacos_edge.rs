@@ -60,10 +60,12 @@ impl HostedSession for Session {
         }
         while let Some(output) = state.session.poll() {
             match output {
-                Output::Http { call, response } => sessions.send_http(slot, call, response),
-                Output::Unary { call, payload } => {
+                Output::Http { call, response, principal } => {
+                    sessions.send_http(slot, call, response, principal);
+                }
+                Output::Unary { call, payload, principal } => {
                     let payload = payload.map_body(|body| slot.connection().hold(body));
-                    slot.connection().send(Sending::Unary { call, payload });
+                    slot.connection().send(Sending::Unary { call, payload, principal });
                 }
                 Output::Stream(payload) => {
                     let payload = payload.map_body(|body| slot.connection().hold(body));

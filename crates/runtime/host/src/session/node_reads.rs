@@ -7,6 +7,7 @@ use super::{
     slot::{AnySlot, HostedSession},
 };
 use crate::work::ForwardedRequest;
+use access::Principal;
 use base::{ConnectionId, NodeId, Now};
 use bytes::Bytes;
 use edge::{CallId, Login, NodeResponse};
@@ -69,12 +70,13 @@ impl Sessions {
         slot: &dyn AnySlot,
         call: CallId,
         response: http::Response<Bytes>,
+        principal: Principal,
     ) {
         match slot.connection().answers {
             Some(query) => self.end_node_read(slot.id(), query, &response),
             None => {
                 let response = response.map(|body| slot.connection().hold(body));
-                slot.connection().send(Sending::Http { call, response });
+                slot.connection().send(Sending::Http { call, response, principal });
             }
         }
     }

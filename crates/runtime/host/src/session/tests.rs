@@ -49,7 +49,7 @@ impl Scene {
     fn received(&self) -> (String, Option<String>) {
         let (mut watched, mut polled) = (String::new(), None);
         while let Some(sending) = self.host.connections.take_sending(self.transport) {
-            if let Sending::Http { call, response } = sending {
+            if let Sending::Http { call, response, .. } = sending {
                 assert_eq!(call, POLL);
                 polled = Some(String::from_utf8_lossy(response.body()).into_owned());
             }

@@ -8,6 +8,7 @@ use super::{
     origins::OriginPolicy,
     plain,
     proxies::Proxies,
+    request_log::RequestLog,
     response_body::ResponseBody,
 };
 use crate::{
@@ -51,6 +52,8 @@ use tokio::{
 pub(crate) struct SharedState {
     pub(crate) host: Arc<Host>,
     pub(crate) clock: Clock,
+    /// Adds the node to a log line.
+    pub(crate) span: tracing::Span,
     pub(crate) limits: Arc<Limits>,
     /// Size of the unprocessed request bodies of all connections.
     pub(crate) body_budget: Arc<BodyBudget>,
@@ -314,11 +317,13 @@ pub(crate) fn handle(
         let route = counters.route(request.method(), request.uri().path());
         let start = std::time::Instant::now();
         let needs_date = request.version() == Version::HTTP_2;
-        let mut response = plain::serve(connection.clone(), request).await;
+        let mut log = RequestLog::http(&connection, &request);
+        let mut response = plain::serve(connection.clone(), request, &mut log).await;
         if needs_date {
             response.headers_mut().insert(DATE, current_date());
         }
         counters.record_http(route, response.status().as_u16(), start.elapsed());
+        log.finish(response.status().as_u16());
         Ok(guard.respond(response))
     })
 }

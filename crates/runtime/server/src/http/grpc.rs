@@ -8,13 +8,14 @@ use super::{
     connection::HttpConnection,
     proxies::REJECTION,
     request_body::{BodyError, BodyUsage, RequestBody},
+    request_log::RequestLog,
     response_body::{Parts, ResponseBody, StreamBody},
 };
 use crate::limits;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use host::{Arrival, Sending, StreamId};
 use http::{
-    HeaderMap, HeaderName, HeaderValue, Request, Response,
+    HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode,
     header::{CONTENT_TYPE, ORIGIN},
 };
 use hyper::body::Incoming;
@@ -82,6 +83,7 @@ pub(crate) struct GrpcCall {
     /// Client address that a trusted proxy reported.
     forwarded: Option<IpAddr>,
     body: Incoming,
+    log: RequestLog,
 }
 
 enum Method {
@@ -94,16 +96,21 @@ impl GrpcCall {
         Self {
             method: method(connection, &request),
             forwarded: connection.forwarded_address(request.headers()),
+            log: RequestLog::grpc(connection, request.headers()),
             body: request.into_body(),
         }
     }
 
     pub(crate) async fn serve(self, connection: &Arc<HttpConnection>) -> Response<ResponseBody> {
-        let Self { method, forwarded, body } = self;
+        let Self { method, forwarded, body, mut log } = self;
         let start = Instant::now();
         let (grpc_type, result) = match method {
-            Ok(Method::Unary) => unary(connection, forwarded, body).await,
-            Ok(Method::Stream) => return stream(connection.clone(), forwarded, body),
+            Ok(Method::Unary) => unary(connection, forwarded, body, &mut log).await,
+            Ok(Method::Stream) => {
+                log.set_grpc_type("BiRequestStream");
+                log.finish(StatusCode::OK.as_u16());
+                return stream(connection.clone(), forwarded, body);
+            }
             Err(error) => (None, Err(error)),
         };
         // The codes of Nacos are 0 or above 100, so the two kinds cannot be confused.
@@ -112,6 +119,7 @@ impl GrpcCall {
             Err(CallError(status, _)) => *status as u16,
         };
         connection.shared.request_counters.record_grpc(grpc_type, code, start.elapsed());
+        log.finish(code);
         match result {
             Ok(payload) => respond(ResponseBody::unary(connection, payload, success())),
             Err(CallError(status, message)) => reject(status, message),
@@ -138,6 +146,7 @@ async fn unary(
     connection: &Arc<HttpConnection>,
     forwarded: Option<IpAddr>,
     body: Incoming,
+    log: &mut RequestLog,
 ) -> (Option<usize>, Result<Payload, CallError>) {
     let (payload, _room) = match read_message(connection, forwarded, body).await {
         Ok(message) => message,
@@ -146,9 +155,16 @@ async fn unary(
     let counters = &connection.shared.request_counters;
     let grpc_type = counters.grpc_type(payload.metadata.as_ref().map_or("", |m| &m.r#type));
     let bytes = payload.body.as_ref().map_or(0, |body| body.value.len());
-    let arrival = |call| Arrival::Unary { call, forwarded, payload };
+    let arrival = |call| {
+        // Inside of `call`, where parsing a large message does not hold up other clients.
+        log.set_message(&payload);
+        Arrival::Unary { call, forwarded, payload }
+    };
     let result = match connection.call(bytes, arrival).await {
-        Some(Sending::Unary { payload, .. }) => Ok(payload),
+        Some(Sending::Unary { payload, principal, .. }) => {
+            log.set_principal(principal);
+            Ok(payload)
+        }
         _ => Err(CallError(Status::Unavailable, "the connection is closing")),
     };
     (grpc_type, result)

@@ -8,6 +8,7 @@ use super::{
     proxies,
     rejection::Rejection,
     request_body::{BodyError, BodyUsage, RequestBody},
+    request_log::RequestLog,
     reserve,
     response_body::{Parts, ResponseBody, StreamBody},
 };
@@ -35,16 +36,17 @@ const FIELDS_MAX: usize = 100;
 pub(super) const PROBES: [&str; 3] = ["/livez", "/readyz", endpoint::HEALTH_PATH];
 
 /// Processes a request. Every response gets the freshness headers.
-pub(crate) async fn serve(
+pub(super) async fn serve(
     connection: Arc<HttpConnection>,
     request: Request<Incoming>,
+    log: &mut RequestLog,
 ) -> Response<ResponseBody> {
     // Copies the bytes of the path and the origin. Clones would share hyper's read buffer and keep
     // it in use, so hyper would allocate a second buffer while a long poll waits.
     let (method, path) = (request.method().clone(), request.uri().path().to_owned());
     let origin = request.headers().get(header::ORIGIN);
     let origin = origin.and_then(|origin| HeaderValue::from_bytes(origin.as_bytes()).ok());
-    let mut response = respond(&connection, request).await.unwrap_or_else(|rejection| {
+    let mut response = respond(&connection, request, log).await.unwrap_or_else(|rejection| {
         rejection.response(&method, &path, connection.shared.host.id())
     });
     if method == Method::HEAD {
@@ -126,6 +128,7 @@ fn endpoint_health(endpoint: Option<&Endpoint>) -> Response<ResponseBody> {
 async fn respond(
     connection: &Arc<HttpConnection>,
     request: Request<Incoming>,
+    log: &mut RequestLog,
 ) -> Result<Response<ResponseBody>, Rejection> {
     check_head(connection, &request)?;
     if let Some(response) = respond_without_session(connection, &request) {
@@ -161,11 +164,13 @@ async fn respond(
         .call(request.body().len(), |call| Arrival::Http { call, forwarded, request })
         .await
     {
-        Some(Sending::Http { response, .. }) => {
+        Some(Sending::Http { response, principal, .. }) => {
+            log.set_principal(principal);
             Ok(response.map(|bytes| ResponseBody::new(connection, bytes)))
         }
-        Some(Sending::Events { call, response }) => Ok(response.map(|()| {
-            ResponseBody::Stream(StreamBody {
+        Some(Sending::Events { call, response, principal }) => {
+            log.set_principal(principal);
+            let body = StreamBody {
                 host: connection.shared.host.clone(),
                 clock: connection.shared.clock,
                 connection: connection.id,
@@ -175,8 +180,9 @@ async fn respond(
                 request_end: None,
                 rest: Parts::default(),
                 last_part_bytes: 0,
-            })
-        })),
+            };
+            Ok(response.map(|()| ResponseBody::Stream(body)))
+        }
         _ => Err(Rejection::stopping()),
     }
 }

@@ -5,7 +5,7 @@ use crate::tests::*;
 
 pub(in crate::tests) fn format_output(output: &Output) -> String {
     match output {
-        Output::Http { call, response } => {
+        Output::Http { call, response, .. } => {
             let header = |name| response.headers().get(name).map(|v| v.to_str().unwrap());
             let kind = header("content-type").unwrap_or("-");
             let body = String::from_utf8_lossy(response.body()).replace('\n', "\\n");
@@ -21,7 +21,9 @@ pub(in crate::tests) fn format_output(output: &Output) -> String {
             }
             text
         }
-        Output::Unary { call, payload } => format!("unary {} {}", call.0, format_payload(payload)),
+        Output::Unary { call, payload, .. } => {
+            format!("unary {} {}", call.0, format_payload(payload))
+        }
         Output::Stream(payload) => format!("stream {}", format_payload(payload)),
         Output::StreamSucceeded => "stream ends with OK".to_owned(),
         Output::Request { id, request, .. } => format!("ask {id} {}", format_request(request)),

@@ -1,18 +1,24 @@
 """Lets the Prometheus exporter for Redis read Redis and the cache after the same commands: `exporter.py SERVER EXPORTER`.
+Then lets it read the cache as the user that the manual gives it.
 
 TRINE_BIN is the server's binary. `python/run --prepare` installs the client library into python/.venv.
 """
 
 import contextlib
+import os
+import re
 import subprocess
 import sys
 import tempfile
 import time
 import urllib.request
+from pathlib import Path
 
 import redis
 from exchange import start_ours, start_theirs, stop
-from launcher import reserve_port
+from launcher import PASSWORD, Process, reserve_port, trine_command
+
+MANUAL = Path(__file__).resolve().parents[3] / "docs/operate/cache/monitor.md"
 
 # These metrics must have the same value for both servers.
 EQUAL = """
@@ -47,10 +53,11 @@ def work(client):
     return subscription
 
 
-def scrape(exporter, client):
+def scrape(exporter, client, login=None):
     address = f"127.0.0.1:{reserve_port()}"
     target = f"redis://127.0.0.1:{client.connection_pool.connection_kwargs['port']}"
-    process = subprocess.Popen([exporter, "--redis.addr", target, "--web.listen-address", address], stderr=subprocess.DEVNULL)
+    command = [exporter, "--redis.addr", target, "--web.listen-address", address]
+    process = subprocess.Popen(command, env=os.environ | (login or {}), stderr=subprocess.DEVNULL)
     try:
         for _ in range(600):
             with contextlib.suppress(OSError):
@@ -60,6 +67,37 @@ def scrape(exporter, client):
         sys.exit("the exporter does not answer")
     finally:
         stop(process)
+
+
+def check_user(exporter, client):
+    """The manual's user gets all metrics that an administrator gets, has no unused permission, and cannot read keys."""
+    command = re.search(r"^ACL SETUSER exporter .*", MANUAL.read_text(), re.M)[0].split()
+    client.execute_command(*command)
+    user = {"REDIS_USER": "exporter", "REDIS_PASSWORD": command[4].removeprefix(">")}
+    logins = [{"REDIS_USER": "nacos", "REDIS_PASSWORD": PASSWORD}, user]
+    complete, own = ({name.split("{")[0] for name in scrape(exporter, client, login)} for login in logins)
+    assert complete <= own, f"the manual's user lacks {complete - own}"
+    assert not client.acl_log(), client.acl_log()
+    used = {f"+{name.removeprefix('cmdstat_')}" for name in client.info("commandstats")}
+    assert set(command[5:]) <= used, f"the exporter does not need {set(command[5:]) - used}"
+    assert client.acl_dryrun("exporter", "GET", "key") != b"OK"
+    print(f"exporter: the manual's user gets all {len(complete)} kinds of metrics")
+
+
+def check_user_in_cluster(exporter):
+    """A sharded cache, because the exporter sends more commands to it."""
+    port = reserve_port()
+    with tempfile.TemporaryDirectory() as scratch:
+        options = ["--memory", "--cache-cluster=auto", "--cache-stores=1", f"--listen-redis=127.0.0.1:{port}"]
+        server = Process(scratch, trine_command("server", *options))
+        server.spawn()
+        try:
+            server.await_ready()
+            client = redis.Redis(port=port, username="nacos", password=PASSWORD)
+            server.wait_for("its slots", lambda: client.set("key", "value"), redis.RedisError)
+            check_user(exporter, client)
+        finally:
+            server.kill()
 
 
 def main(binary, exporter):
@@ -77,6 +115,7 @@ def main(binary, exporter):
     print(f"exporter: {len(EQUAL) + len(POSITIVE)} metrics, {len(wrong)} wrong")
     for name in wrong:
         print(f"  {name}: Redis {theirs.get(name)}, cache {ours.get(name)}")
+    check_user_in_cluster(exporter)
     sys.exit(bool(wrong))
 
 

@@ -5,6 +5,7 @@
 
 pub(crate) mod capabilities;
 mod commit;
+mod endpoint;
 pub(crate) mod mcp;
 mod search;
 pub(crate) mod skills;

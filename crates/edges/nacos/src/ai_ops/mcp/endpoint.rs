@@ -4,18 +4,16 @@
 
 use super::{model::ServiceRef, server::Target};
 use crate::{
+    ai_ops::endpoint::{DEREGISTER, REGISTER, instance},
     naming_ops::fields::{resource, success_response},
-    operation::{Context, Next, Operation, Step, check, respond},
-    wire::{error::ApiError, form::DEFAULT_CLUSTER, request_json::RequestJson},
+    operation::{Context, Next, Operation, Step, respond},
+    wire::{error::ApiError, request_json::RequestJson},
 };
 use access::Action;
 use edge::ask;
 use naming::{ClientId, Instance, ServiceKey};
 use serde::Deserialize;
-use std::collections::{BTreeMap, BTreeSet};
-
-const REGISTER: &str = "registerEndpoint";
-const DEREGISTER: &str = "deregisterEndpoint";
+use std::collections::BTreeSet;
 
 #[derive(Debug)]
 struct ChangeMcpEndpoint {
@@ -24,34 +22,6 @@ struct ChangeMcpEndpoint {
     kind: &'static str,
     version: Option<String>,
     instance: Instance,
-}
-
-/// Whether `address` has only characters of a host name or IP address. Others, such as `/`, could
-/// change the meaning of a URL.
-pub(super) fn is_host(address: &str) -> bool {
-    address.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:[]".contains(c))
-}
-
-/// Builds the registry instance that represents an endpoint.
-pub(super) fn instance(ip: &str, port: Option<i64>, ephemeral: bool) -> Result<Instance, ApiError> {
-    if ip.is_empty() {
-        return Err(ApiError::required("address"));
-    }
-    check::ip(ip)?;
-    if !is_host(ip) {
-        return Err(ApiError::plain("the address is illegal: use an IP address or a host name"));
-    }
-    Ok(Instance {
-        ip: ip.into(),
-        port: check::port(port)?,
-        cluster_name: DEFAULT_CLUSTER.into(),
-        weight: 1.0,
-        healthy: true,
-        enabled: true,
-        ephemeral,
-        metadata: BTreeMap::new().into(),
-        instance_id: None,
-    })
 }
 
 pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {

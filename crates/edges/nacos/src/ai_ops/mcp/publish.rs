@@ -2,13 +2,13 @@
 //! and `POST` and `PUT ai/mcp` of the admin and console APIs.
 
 use super::{
-    endpoint::instance,
     model::{Object, ServiceRef, Specification, Version},
     server::{self, RESOURCES, SPECIFICATION, Server, TOOLS, Target},
 };
 use crate::{
     ai_ops::{
         commit::{Plan, RegistryChange, commit},
+        endpoint::instance,
         store,
     },
     naming_ops::fields::resource,

@@ -2,12 +2,11 @@
 //! `/v0/servers/NAME/versions` and `/v0/servers/NAME/versions/VERSION`.
 
 use super::{
-    endpoint::is_host,
     model::{Endpoint, Specification, Version, object},
     server::{Server, Target, endpoints},
 };
 use crate::{
-    ai_ops::store::LATEST,
+    ai_ops::{endpoint::is_host, store::LATEST},
     operation::{Context, Next, Operation, respond},
     wire::{
         dates,

@@ -31,6 +31,7 @@ const ATTEMPTS_MAX: usize = 8;
 pub(super) struct Plan {
     /// Config changes, in the order in which they become visible to readers. New configs must come
     /// first, then the index, then removals, so that the index never refers to a missing config.
+    /// Empty if the configs are already as requested.
     pub(super) changes: Vec<Change>,
     /// Requests to the service registry. They are sent after `changes` succeed, so that a
     /// conflicting change registers nothing.
@@ -66,6 +67,9 @@ pub(super) fn commit(context: &Context<'_>, plan: impl Planner) -> Next {
 
 fn attempt(context: &Context<'_>, plan: impl Planner, number: usize) -> Next {
     let Plan { changes, instances, response } = plan(context)?;
+    if changes.is_empty() {
+        return change_registry(instances, response);
+    }
     for change in &changes {
         context.authorize(Action::Write, &resource(&change.key))?;
     }

@@ -307,7 +307,6 @@ fn released_mcp_server_gets_endpoints_of_connection() {
     let mut driver = Driver::new(Login::Open);
     assert_eq!(driver.endpoint("registerEndpoint")["errorCode"], 404);
     let id = driver.release("1")["mcpId"].take();
-    assert_eq!(driver.release("1")["errorCode"], 409);
     assert_eq!(driver.endpoint("registerEndpoint")["type"], "registerEndpoint");
     let found = driver.grpc("QueryMcpServerRequest", &json!({"mcpName": "a/b"}));
     let found = &found["mcpServerDetailInfo"];
@@ -321,6 +320,31 @@ fn released_mcp_server_gets_endpoints_of_connection() {
     assert_eq!(driver.data(&format!("POST /nacos/v3/client/ai/mcp | {}", server("a/b", "2"))), id);
     assert_eq!(driver.endpoint("deregisterEndpoint")["type"], "deregisterEndpoint");
     assert_eq!(driver.instances(), ["mcp-endpoints@@a/b::2 10.0.0.5"]);
+}
+
+#[test]
+fn mcp_release_can_be_repeated_with_same_content() {
+    let mut driver = Driver::new(Login::Open);
+    let release = format!("POST /nacos/v3/client/ai/mcp | {}", server("m", "1"));
+    let with_tools = format!(r#"{release}&toolSpecification={{"tools":[]}}"#);
+    // Both replicas read the state before the first write is applied.
+    for address in ["10.0.0.5", "10.0.0.6"] {
+        driver.test.command(&format!("http {}", with_tools.replace("10.0.0.5", address)));
+    }
+    let responses = driver.settle();
+    let is_ok = |output| format_output(output).contains(" 200 ");
+    assert_eq!(responses.iter().map(is_ok).collect::<Vec<_>>(), [true, true]);
+    assert_eq!(driver.instances().len(), 2);
+
+    driver.data(&format!("PUT {MCP} | {}", server("m", "2")));
+    let before = driver.test.views.configs.clone();
+    driver.test.command("wait 1000");
+    driver.data(&with_tools);
+    let instances = driver.instances();
+    for other in [release, with_tools.replace("[]", "[{}]"), with_tools.replace("/sse", "/other")] {
+        assert_eq!(driver.codes(&other), (409, json!(50_002)), "{other}");
+    }
+    assert_eq!((&driver.test.views.configs, driver.instances()), (&before, instances));
 }
 
 #[test]

@@ -11,6 +11,7 @@ use crate::{
         endpoint::instance,
         store,
     },
+    config_ops,
     naming_ops::fields::resource,
     operation::{Context, Operation, check},
     routes::reason,
@@ -55,8 +56,9 @@ enum Mode {
     /// Updates an existing MCP server. If `overrides` is true and the request gives an address
     /// (type `DIRECT`), this address replaces the earlier addresses of the version.
     Update { is_latest: bool, overrides: bool },
-    /// Adds a version that must not exist yet. If the request has no endpoint, the server's
-    /// instances register themselves later.
+    /// Adds a version. If the request has no endpoint, the server's instances register themselves
+    /// later. Unlike in Nacos, the version may exist with the same content, because replicas that
+    /// start together all release it.
     Release,
 }
 
@@ -148,6 +150,25 @@ fn from_body(mut body: Body, mode: Mode) -> Result<Operation, ApiError> {
     Ok(PublishMcpServer { mode, target, version, specification, body }.into_operation())
 }
 
+fn exists(text: String) -> ApiError {
+    store::conflict(text).with_code(ErrorCode::McpServerExists)
+}
+
+/// Whether a config already has the content of a change, apart from the date of its release.
+fn is_stored(context: &Context<'_>, change: &Change) -> Result<bool, ApiError> {
+    // The answer reveals the content to someone who guesses it.
+    context.authorize(Action::Write, &config_ops::fields::resource(&change.key))?;
+    let (Some(entry), Some((content, _))) = (store::find(context, &change.key)?, &change.to) else {
+        return Ok(false);
+    };
+    let undated = |text: &str| {
+        let mut fields: Object = json::read(text.as_bytes()).ok()?;
+        fields.remove("versionDetail");
+        Some(fields)
+    };
+    Ok(undated(&entry.content).is_some_and(|stored| Some(stored) == undated(content.text())))
+}
+
 impl PublishMcpServer {
     fn into_operation(self) -> Operation {
         Operation::new(self.target.guard(Action::Write), move |context| {
@@ -158,18 +179,13 @@ impl PublishMcpServer {
     /// Returns the stored server, or a new server if none is stored. Fails if `mode` does not allow
     /// the change.
     fn server(&self, context: &Context<'_>) -> Result<Server, ApiError> {
-        let (name, version) = (&self.specification.name, &self.version);
-        let exists = |text| Err(store::conflict(text).with_code(ErrorCode::McpServerExists));
+        let name = &self.specification.name;
         let server = match (self.target.find(context)?, self.mode) {
             (None, Mode::Update { .. }) => return Err(self.target.not_found()),
             (None, Mode::Create | Mode::Release) => self.target.new_server(name),
             (Some(_), Mode::Create) => {
-                return exists(format!("MCP server `{name}` already exists: update it instead"));
-            }
-            (Some(server), Mode::Release) if server.index.version(Some(version)).is_some() => {
-                return exists(format!(
-                    "version `{version}` of MCP server `{name}` already exists"
-                ));
+                let text = format!("MCP server `{name}` already exists: update it instead");
+                return Err(exists(text));
             }
             (Some(server), Mode::Update { .. } | Mode::Release) => server,
         };
@@ -280,9 +296,24 @@ impl PublishMcpServer {
         }
     }
 
+    /// Fails unless the configs of an existing version are the same as in `changes`.
+    fn check_repeated(&self, context: &Context<'_>, changes: &[Change]) -> Result<(), ApiError> {
+        for change in changes {
+            if !is_stored(context, change)? {
+                let (name, version, key) = (&self.specification.name, &self.version, &change.key);
+                return Err(exists(format!(
+                    "version `{version}` of MCP server `{name}` already exists, with other content \
+                     in {key}: release a new version, or update this one"
+                )));
+            }
+        }
+        Ok(())
+    }
+
     fn plan(&self, context: &Context<'_>) -> Result<Plan, ApiError> {
         let mut server = self.server(context)?;
-        if server.index.version(Some(&self.version)).is_none() {
+        let is_new = server.index.version(Some(&self.version)).is_none();
+        if is_new {
             store::check_version_count(server.index.version_details.len())?;
         }
         let mut specification = self.specification.clone();
@@ -308,7 +339,12 @@ impl PublishMcpServer {
         self.enter(&mut server, &mut specification, context.now.unix_ms);
         server.check_size(&specification)?;
         changes.push(server::put(server.key(SPECIFICATION, &self.version), &specification));
-        changes.push(server.index_change());
+        if self.mode == Mode::Release && !is_new {
+            self.check_repeated(context, &changes)?;
+            changes.clear();
+        } else {
+            changes.push(server.index_change());
+        }
         let response = match (context.transport, self.mode) {
             (Transport::Grpc { .. }, _) => context.transport.ok(json!({"mcpId": server.index.id})),
             (Transport::Http { .. }, Mode::Update { .. }) => Response::text("ok"),

@@ -14,6 +14,8 @@ import com.alibaba.nacos.api.exception.runtime.NacosRuntimeException;
 import java.util.List;
 import java.util.Properties;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CyclicBarrier;
+import java.util.concurrent.FutureTask;
 
 /** The step `mcp`, described in ../README.md. It is in this suite because it needs nacos-client 3.3, too. */
 final class Mcp {
@@ -27,11 +29,14 @@ final class Mcp {
         String name = Suite.name("mcp");
         require(errorCode(() -> second.getMcpServer(name)) == 404, "an unknown server is not 404");
 
-        String id = release(first, name);
+        List<String> ids = atOnce(() -> release(first, name, "forecast"), () -> release(second, name, "forecast"));
+        String id = ids.get(0);
+        require(ids.get(1).equals(id), "two replicas got the ids " + ids);
         McpServerDetailInfo found = second.getMcpServer(name);
         require(found.getId().equals(id), "another client reads the id " + found.getId());
         require(found.getToolSpec().getTools().get(0).getName().equals("forecast"), "the tool is missing");
-        require(errorCode(() -> release(second, name)) == 409, "a second release of the version is not 409");
+        require(release(second, name, "forecast").equals(id), "a repeated release got another id");
+        require(errorCode(() -> release(second, name, "other")) == 409, "a release with another tool is not 409");
 
         first.registerMcpServerEndpoint(name, "10.0.0.7", 8080, "1.0.0");
         awaitEndpoints(second, name, List.of("10.0.0.7:8080"));
@@ -65,7 +70,7 @@ final class Mcp {
         return AiFactory.createAiService(Suite.settings(address, Suite.env("TRINE_PASSWORD")));
     }
 
-    private static String release(AiService service, String name) throws NacosException {
+    private static String release(AiService service, String name, String toolName) throws NacosException {
         ServerVersionDetail version = new ServerVersionDetail();
         version.setVersion("1.0.0");
         McpServerBasicInfo server = new McpServerBasicInfo();
@@ -73,7 +78,7 @@ final class Mcp {
         server.setProtocol("mcp-sse");
         server.setVersionDetail(version);
         McpTool tool = new McpTool();
-        tool.setName("forecast");
+        tool.setName(toolName);
         McpToolSpecification tools = new McpToolSpecification();
         tools.setTools(List.of(tool));
         return service.releaseMcpServer(server, tools);
@@ -85,6 +90,18 @@ final class Mcp {
                     .map(endpoint -> endpoint.getAddress() + ":" + endpoint.getPort()).toList();
             require(endpoints.equals(expected), "the endpoints are " + endpoints);
         });
+    }
+
+    /** Makes two calls at the same time, and returns their results. */
+    static <T> List<T> atOnce(Callable<T> first, Callable<T> second) throws Exception {
+        CyclicBarrier start = new CyclicBarrier(2);
+        FutureTask<T> other = new FutureTask<>(() -> {
+            start.await();
+            return second.call();
+        });
+        new Thread(other).start();
+        start.await();
+        return List.of(first.call(), other.get());
     }
 
     /** Error code of a call; 0 if it succeeds. */

@@ -177,7 +177,7 @@ def refused() -> None:
     want_error(["501", "online at once"], "skill-publish", source)
     specs = {"list": [], "get": ["a"], "describe": ["a"], "review": ["a"], "release": ["a", *version], "upload": [source], "publish": [source]}
     for verb, options in specs.items():
-        want_error(["501", "no prompts, agents, A2A cards, agent specs"], f"agentspec-{verb}", *options)
+        want_error(["501", "no prompts, other agent APIs, agent specs"], f"agentspec-{verb}", *options)
 
 
 STEPS = [profile, login, config, config_list, namespace, terminal, skill_upload, skill_list, skill_get, skill_sync, refused]

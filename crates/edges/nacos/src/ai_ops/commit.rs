@@ -1,7 +1,7 @@
 //! Executes a change of the AI registry: first publishes the configs atomically, then sends the
 //! requests to the service registry.
 //!
-//! Each MCP server and skill has an index config, which lists its versions. Each change is a
+//! Each MCP server, agent and skill has an index config, which lists its versions. Each change is a
 //! compare-and-set on the md5 of that index. If a concurrent change wins, the operation reads the
 //! new state and computes a new `Plan`.
 

@@ -16,9 +16,10 @@ use http::StatusCode;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
 
-/// Maximum number of versions of an MCP server or a skill. It is low enough that one atomic change
-/// can remove all versions.
+/// Maximum number of versions of an MCP server, agent or skill. It is low enough that one atomic
+/// change can remove all versions.
 pub(super) const VERSIONS_MAX: usize = 80;
+pub(super) const VERSION_CHARS_MAX: usize = 64;
 /// Alias for the latest version. No version may have this name.
 pub(super) const LATEST: &str = "latest";
 
@@ -76,16 +77,16 @@ pub(super) fn conflict(text: String) -> ApiError {
 
 /// Checks that a version can be part of a data id.
 pub(super) fn check_version(version: &str) -> Result<(), ApiError> {
-    const CHARS_MAX: usize = 64;
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-    if (1..=CHARS_MAX).contains(&version.len())
+    if (1..=VERSION_CHARS_MAX).contains(&version.len())
         && version.chars().all(is_allowed)
         && version != LATEST
     {
         return Ok(());
     }
     Err(ApiError::plain(format!(
-        "the version is illegal: use 1 to {CHARS_MAX} letters, digits, `-`, `_` or `.`, and not `{LATEST}`"
+        "the version is illegal: use 1 to {VERSION_CHARS_MAX} letters, digits, `-`, `_` or `.`, \
+         and not `{LATEST}`"
     )))
 }
 

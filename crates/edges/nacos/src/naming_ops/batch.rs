@@ -12,7 +12,7 @@ use crate::{
 };
 use edge::ask;
 use http::StatusCode;
-use naming::{ClientId, Instance};
+use naming::{ClientId, Instance, ServiceKey};
 
 /// Maximum number of instances in one request.
 pub(crate) const BATCH_INSTANCES_MAX: usize = 10_000;
@@ -57,11 +57,20 @@ pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiErro
             ));
         }
     }
+    Ok(replace_instances(service, instances, "batchRegisterInstance"))
+}
+
+/// Replaces the connection's instances of a service. `kind` is the `type` of the response.
+pub(crate) fn replace_instances(
+    service: ServiceKey,
+    instances: Vec<Instance>,
+    kind: &'static str,
+) -> Operation {
     let reported = instances.iter().take(DENIED_PER_BATCH).map(|it| (it.ip.clone(), it.port));
     let attempt = Attempt::RegisterBatch(service.clone(), reported.collect());
-    let operation = Operation::new(write_guard(&service), |context| {
+    let operation = Operation::new(write_guard(&service), move |context| {
         let client = ClientId::Connection(context.facts.connection);
-        apply(ask::naming::RegisterBatch { client, service, instances }, "batchRegisterInstance")
+        apply(ask::naming::RegisterBatch { client, service, instances }, kind)
     });
-    Ok(operation.reported_as(attempt))
+    operation.reported_as(attempt)
 }

@@ -245,7 +245,7 @@ pub(crate) fn success_response(transport: &Transport, kind: &'static str) -> Res
 }
 
 /// Sends a change to the registry, and confirms it with [`success_response`].
-pub(super) fn apply<A: Ask>(change: A, kind: &'static str) -> Next {
+pub(crate) fn apply<A: Ask>(change: A, kind: &'static str) -> Next {
     Step::ask(change, move |context, _| respond(success_response(context.transport, kind)))
 }
 
@@ -271,7 +271,7 @@ pub(super) fn read_clients_guard(service: &ServiceKey) -> Guard {
     Guard::read_node(resource(service))
 }
 
-pub(super) fn write_guard(service: &ServiceKey) -> Guard {
+pub(crate) fn write_guard(service: &ServiceKey) -> Guard {
     Guard::write(resource(service))
 }
 

@@ -2,7 +2,7 @@
 //! reason and, if there is one, the alternative in Trine.
 
 pub(super) const AI_IMPORT: &str = "the server does not connect to addresses that a request names; send the tools as `toolSpecification`";
-pub(crate) const AI_KINDS: &str = "the AI registry of Trine has MCP servers and skills, but no prompts, agents, A2A cards, agent specs, pipelines or imports; store such data as configs";
+pub(crate) const AI_KINDS: &str = "the AI registry of Trine has MCP servers, skills and, over gRPC only, A2A cards, but no prompts, other agent APIs, agent specs, pipelines or imports; store such data as configs";
 pub(crate) const AI_LIFECYCLE: &str = "there are no drafts, reviews, labels, scopes or imports of MCP servers; create or update a version, which is online at once, and read the server for its versions";
 pub(super) const AI_SEARCH: &str =
     "there is no search by keywords; use `list` of the admin API, or `/nacos/v0/servers`";

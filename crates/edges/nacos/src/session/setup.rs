@@ -139,7 +139,8 @@ pub(crate) fn abilities(request: u64) -> Payload {
         lock: true,
         mcp: true,
         mcp_draft_release: false,
-        agent: false,
+        agent: true,
+        // Without this ability, SDKs add the fields of A2A 0.3 to a card of A2A 1.0.
         agent_card_v1: false,
         rad_v1: false,
         rad_watch_v1: false,

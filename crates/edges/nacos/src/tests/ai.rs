@@ -1,6 +1,8 @@
 //! MCP servers and skills. The test driver applies each write to the views, because operations read
 //! what earlier ones wrote.
 
+mod a2a;
+
 use super::*;
 use crate::routes::grpc;
 use serde_json::{Value, json};
@@ -21,6 +23,20 @@ impl Driver {
         let mut test = TestSession::new(login);
         test.command("setup");
         Self { test, login: String::new() }
+    }
+
+    /// The caller is a user without permissions.
+    fn logged_in() -> Self {
+        let mut driver = Self::new(Login::Required);
+        driver.test.views.user("u", "r");
+        let token = driver.test.views.access.issue("u", BEGIN.unix_ms, Duration::from_secs(60), "");
+        driver.login = format!("@accessToken={} ", token.unwrap());
+        driver
+    }
+
+    fn permit(&mut self, resource: &str) {
+        let permission = access::Permission { resource: resource.into(), action: "rw".into() };
+        self.test.views.access.permissions.entry("r".into()).or_default().insert(permission);
     }
 
     /// Answers all requests of the session, and returns its responses.
@@ -55,6 +71,9 @@ impl Driver {
             edge::Request::Naming(
                 Deregister { service, ip, .. } | DeregisterPersistent { service, ip, .. },
             ) => self.edit(service, |instances| instances.retain(|it| it.ip != ip)),
+            edge::Request::Naming(RegisterBatch { service, instances: batch, .. }) => {
+                self.edit(service, |all| *all = batch.into_iter().map(Arc::new).collect())
+            }
             edge::Request::Naming(RemoveService { service }) => {
                 assert!(self.test.views.services.remove(&service).unwrap().instances.is_empty());
                 parse_reply("done")
@@ -349,22 +368,15 @@ fn mcp_release_can_be_repeated_with_same_content() {
 
 #[test]
 fn mcp_rights_are_those_of_configs_and_services() {
-    let mut driver = Driver::new(Login::Required);
-    driver.test.views.user("u", "r");
-    let token = driver.test.views.access.issue("u", BEGIN.unix_ms, Duration::from_secs(60), "");
-    driver.login = format!("@accessToken={} ", token.unwrap());
-    let permit = |driver: &mut Driver, resource: &str| {
-        let permission = access::Permission { resource: resource.into(), action: "rw".into() };
-        driver.test.views.access.permissions.entry("r".into()).or_default().insert(permission);
-    };
-    permit(&mut driver, "public:mcp-server-versions:config/*");
+    let mut driver = Driver::logged_in();
+    driver.permit("public:mcp-server-versions:config/*");
     assert_eq!(driver.release("1")["errorCode"], 403);
-    permit(&mut driver, "public:mcp-server:config/*");
+    driver.permit("public:mcp-server:config/*");
     assert_eq!(driver.release("1")["errorCode"], 0);
     let query = json!({"mcpName": "a/b"});
     assert_eq!(driver.grpc("QueryMcpServerRequest", &query)["errorCode"], 403);
     assert_eq!(driver.endpoint("registerEndpoint")["errorCode"], 403);
-    permit(&mut driver, "public:mcp-endpoints:naming/*");
+    driver.permit("public:mcp-endpoints:naming/*");
     assert_eq!(driver.grpc("QueryMcpServerRequest", &query)["errorCode"], 0);
     assert_eq!(driver.endpoint("registerEndpoint")["errorCode"], 0);
 }

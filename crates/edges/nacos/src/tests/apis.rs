@@ -21,6 +21,9 @@ const BODY: &str = r#"{"serviceName":"s","groupName":"G","namespace":"n1","type"
     "instances":[{"ip":"1.1.1.1","port":1}],"dataId":"a","group":"G","tenant":"n1","content":"x","pageNo":1,"pageSize":9,
     "groupKeyPattern":"n1>>G>>a","watchType":"WATCH","subscribe":true,
     "mcpName":"m","address":"1.1.1.1","port":1,"serverSpecification":{"name":"m","version":"1"},
+    "agentName":"a","endpoint":{"address":"a","port":1,"version":"1"},
+    "endpoints":[{"address":"a","port":1,"version":"1"}],
+    "agentCard":{"name":"a","version":"1","url":"u","preferredTransport":"t","protocolVersion":"1"},
     "lockInstance":{"key":"a","lockType":"NACOS_LOCK"},"lockOperationEnum":"RELEASE",
     "configListenContexts":[{"dataId":"a","group":"G","tenant":"n1","md5":""}]}"#;
 
@@ -112,7 +115,9 @@ fn body_of(kind: &str) -> String {
     let body = BODY.replace('\n', " ");
     match kind {
         "BatchInstanceRequest" => body.replace("registerInst", "batchRegisterInst"),
-        "McpServerEndpointRequest" => body.replace("registerInstance", "registerEndpoint"),
+        "McpServerEndpointRequest" | "AgentEndpointRequest" => {
+            body.replace("registerInstance", "registerEndpoint")
+        }
         _ => body,
     }
 }

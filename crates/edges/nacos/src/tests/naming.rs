@@ -12,7 +12,7 @@ fn only_clients_with_abilities_get_server_abilities() {
         "#),
         r#"
         tell Opened { agent: "Nacos-Java-Client:v3.1.1" }
-        stream SetupAckRequest {"headers":{},"requestId":"1","abilityTable":{"supportPersistentInstanceByGrpc":true,"fuzzyWatch":true,"lock":true,"mcp":true,"mcpDraftRelease":false,"agent":false,"agentCardV1":false,"radV1":false,"radWatchV1":false},"module":"internal"}
+        stream SetupAckRequest {"headers":{},"requestId":"1","abilityTable":{"supportPersistentInstanceByGrpc":true,"fuzzyWatch":true,"lock":true,"mcp":true,"mcpDraftRelease":false,"agent":true,"agentCardV1":false,"radV1":false,"radWatchV1":false},"module":"internal"}
         "#,
     );
     check(

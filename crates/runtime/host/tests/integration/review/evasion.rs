@@ -97,6 +97,7 @@ impl Target {
             let body = json!({
                 "tenant": ns, "namespaceId": ns, "group": "DEFAULT_GROUP", "dataId": "app", "content": "evil",
                 "mcpName": "new", "serverSpecification": server,
+                "agentName": "new", "agentCard": agent_card("new"),
             });
             return Call::grpc(kind, &body);
         }
@@ -127,6 +128,11 @@ impl Target {
 
 fn mcp_server(name: &str, version: &str) -> Value {
     json!({"name": name, "protocol": "stdio", "versionDetail": {"version": version}})
+}
+
+fn agent_card(name: &str) -> Value {
+    let interface = json!({"url": "http://a", "protocolBinding": "GRPC", "protocolVersion": "1.0"});
+    json!({"name": name, "version": "1", "supportedInterfaces": [interface]})
 }
 
 fn zip(name: &str, content: &str) -> Bytes {

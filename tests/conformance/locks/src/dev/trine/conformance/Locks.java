@@ -42,6 +42,7 @@ public final class Locks {
         Suite suite = new Suite();
         Locks locks = new Locks();
         suite.step("mcp", 60, Mcp::run);
+        suite.step("agent_cards", 90, AgentCards::run);
         suite.step("old_api", 30, locks::oldApi);
         suite.step("reentrant", 30, locks::reentrant);
         suite.step("non_reentrant", 30, locks::nonReentrant);

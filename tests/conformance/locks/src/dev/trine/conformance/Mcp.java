@@ -44,7 +44,6 @@ final class Mcp {
         awaitEndpoints(second, name, List.of());
         useHttp(name, id);
 
-        require(errorCode(() -> first.getAgentCard(name)) == 501, "an agent call is not 501");
         require(errorCode(() -> first.getPrompt(name)) == 501, "a prompt call is not 501");
         first.shutdown();
         second.shutdown();
@@ -66,7 +65,7 @@ final class Mcp {
         service.shutdown();
     }
 
-    private static AiService service(String address) throws Exception {
+    static AiService service(String address) throws Exception {
         return AiFactory.createAiService(Suite.settings(address, Suite.env("TRINE_PASSWORD")));
     }
 
@@ -105,7 +104,7 @@ final class Mcp {
     }
 
     /** Error code of a call; 0 if it succeeds. */
-    private static int errorCode(Callable<?> call) throws Exception {
+    static int errorCode(Callable<?> call) throws Exception {
         try {
             call.call();
             return 0;

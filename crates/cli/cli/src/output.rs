@@ -1,14 +1,17 @@
 //! Output as tables or JSON.
 
+mod rows;
+
+pub(crate) use rows::{Destination, Rows};
+
 use crate::{
     problem::{Exit, Failure},
     progress,
 };
 use clap::ValueEnum;
-use comfy_table::{Table, presets::UTF8_FULL_CONDENSED};
 use serde::Serialize;
 use std::{
-    io::{self, IsTerminal, Write},
+    io::{self, Write},
     path::Path,
     sync::OnceLock,
 };
@@ -32,38 +35,6 @@ pub(crate) fn format() -> Format {
     FORMAT.get().copied().unwrap_or(Format::Table)
 }
 
-/// Table rows with a heading.
-#[derive(Debug)]
-pub(crate) struct Rows {
-    heading: &'static [&'static str],
-    rows: Vec<Vec<String>>,
-}
-
-impl Rows {
-    pub(crate) fn new(heading: &'static [&'static str]) -> Self {
-        Self { heading, rows: Vec::new() }
-    }
-
-    pub(crate) fn push<const N: usize>(&mut self, row: [String; N]) {
-        assert_eq!(N, self.heading.len(), "a row has a cell for each column");
-        self.rows.push(row.map(|cell| replace_control_characters(&cell)).into());
-    }
-
-    /// Formats the rows: with borders for a terminal, otherwise one line per row with tabs between
-    /// the cells.
-    pub(crate) fn text(&self, terminal: bool) -> String {
-        if terminal {
-            let mut table = Table::new();
-            table.load_style(UTF8_FULL_CONDENSED).set_header(self.heading);
-            table.add_rows(&self.rows);
-            return format!("{table}\n");
-        }
-        let lines = std::iter::once(self.heading.join("\t"))
-            .chain(self.rows.iter().map(|row| row.join("\t")));
-        lines.map(|line| line + "\n").collect()
-    }
-}
-
 /// Replaces control characters. Names and metadata come from users and must not move the cursor,
 /// break columns and lines, or reverse the direction of the text.
 pub(crate) fn replace_control_characters(text: &str) -> String {
@@ -75,7 +46,7 @@ pub(crate) fn replace_control_characters(text: &str) -> String {
 pub(crate) fn write(format: Format, data: &impl Serialize, rows: impl FnOnce() -> Rows) {
     match format {
         Format::Json => json(data),
-        Format::Table => text(&rows().text(io::stdout().is_terminal())),
+        Format::Table => text(&rows().text(Destination::stdout())),
     }
 }
 
@@ -182,16 +153,6 @@ pub(crate) fn duration(seconds: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn table_has_borders_only_on_a_terminal() {
-        let mut rows = Rows::new(&["NAME", "COUNT"]);
-        rows.push(["web".to_owned(), "2".to_owned()]);
-        rows.push(["a\tb\u{1b}[31m".to_owned(), "0".to_owned()]);
-        assert_eq!(rows.text(false), "NAME\tCOUNT\nweb\t2\na\u{fffd}b\u{fffd}[31m\t0\n");
-        let with_borders = rows.text(true);
-        assert!(with_borders.starts_with('┌') && with_borders.contains("│ web"), "{with_borders}");
-    }
 
     #[test]
     fn duration_shows_its_two_largest_units() {

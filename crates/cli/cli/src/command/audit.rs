@@ -87,7 +87,8 @@ async fn export(client: &Client, args: &Args) -> Result<(), Failure> {
 
 fn rows(records: &[AuditRecord]) -> Rows {
     let mut rows =
-        Rows::new(&["TIME", "ACTOR", "ADDRESS", "ACTION", "RESOURCE", "RESULT", "DETAIL"]);
+        Rows::new(&["TIME", "ACTOR", "ADDRESS", "ACTION", "RESOURCE", "RESULT", "DETAIL"])
+            .with_optional(&["ADDRESS"]);
     for record in records.iter().cloned() {
         let AuditRecord { at, actor, address, action, resource, detail, result, count, .. } =
             record;

@@ -273,7 +273,8 @@ fn is_standalone_replica(store: &CacheStore) -> bool {
 
 fn store_rows(stores: &[CacheStore]) -> Rows {
     let mut rows =
-        Rows::new(&["STORE", "ADDRESS", "ROLE", "EPOCH", "SLOTS", "KEYS", "OFFSET", "STATE"]);
+        Rows::new(&["STORE", "ADDRESS", "ROLE", "EPOCH", "SLOTS", "KEYS", "OFFSET", "STATE"])
+            .with_optional(&["OFFSET", "EPOCH"]);
     for store in stores {
         let primary = stores.iter().find(|other| other.id.is_some() && other.id == store.primary);
         let role = match (store.role, primary) {
@@ -393,7 +394,8 @@ mod tests {
             "disk": "off", "disk_bytes": 0, "hits": 0, "misses": 0, "expired": 0, "evicted": 0,
             "commands": 0, "connections": 0, "stores": [store],
         });
-        let text = status_rows(&serde_json::from_value(status).unwrap()).text(false);
+        let text =
+            status_rows(&serde_json::from_value(status).unwrap()).text(output::Destination::Pipe);
         assert!(text.contains("replica\tlink down\n"), "{text}");
     }
 }

@@ -194,7 +194,8 @@ fn shard_rows(shards: &[CacheShard]) -> Rows {
         "SINCE",
         "CONSISTENCY",
         "STATE",
-    ]);
+    ])
+    .with_optional(&["SINCE", "CAUSE", "EPOCH", "CPU", "CONSISTENCY", "MEMORY"]);
     for shard in shards {
         let primary = shard.primary.as_ref();
         rows.push([

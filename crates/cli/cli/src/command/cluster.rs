@@ -397,7 +397,7 @@ fn print_rebalance_result(result: &RebalanceResult, dry_run: bool) -> Result<(),
 fn member_rows(members: &[Member]) -> Rows {
     let heading =
         &["NODE", "STATE", "ROLE", "LINK", "PEER", "API", "CLIENTS", "LAG", "BEHIND", "VERSION"];
-    let mut rows = Rows::new(heading);
+    let mut rows = Rows::new(heading).with_optional(&["PEER", "API", "CLIENTS"]);
     for member in members {
         let text = |text: &Option<String>| text.clone().unwrap_or_else(|| "-".to_owned());
         rows.push([
@@ -617,7 +617,7 @@ pub(super) mod tests {
             asked: 5,
             silent: Vec::new(),
         };
-        let shown = client_rows(&result).text(false);
+        let shown = client_rows(&result).text(output::Destination::Pipe);
         let lines: Vec<Vec<&str>> =
             shown.lines().map(|line| line.split_whitespace().collect()).collect();
         assert_eq!(lines[1], ["n1", "9", "10", "5", "0"], "{shown}");

@@ -469,7 +469,8 @@ fn config_rows(list: &List<ConfigSummary>) -> Rows {
         "MD5",
         "LISTENERS",
         "BEHIND",
-    ]);
+    ])
+    .with_optional(&["MD5", "TYPE", "BYTES", "USER", "MODIFIED"]);
     let count = |count: Option<usize>| count.map_or_else(|| "-".to_owned(), |n| n.to_string());
     for line in &list.items {
         rows.push([
@@ -509,7 +510,8 @@ pub(super) fn review_text(approval: Option<(u64, &str)>, bypass_reason: Option<&
 fn change_rows(history: &ConfigHistory) -> Rows {
     let mut rows = Rows::new(&[
         "REVISION", "CHANGE", "TIME", "USER", "ADDRESS", "BYTES", "MD5", "REVIEW", "NOTE",
-    ]);
+    ])
+    .with_optional(&["MD5", "ADDRESS", "BYTES", "REVIEW"]);
     for change in &history.changes {
         rows.push([
             change.revision.to_string(),

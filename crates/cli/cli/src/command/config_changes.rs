@@ -117,7 +117,8 @@ fn start_ms(text: &str) -> Result<u64, String> {
 
 fn rows(sets: &[ChangeSet]) -> Rows {
     let mut rows =
-        Rows::new(&["REVISION", "TIME", "USER", "GROUP", "DATA ID", "CHANGE", "REVIEW", "NOTE"]);
+        Rows::new(&["REVISION", "TIME", "USER", "GROUP", "DATA ID", "CHANGE", "REVIEW", "NOTE"])
+            .with_optional(&["REVIEW", "GROUP", "TIME"]);
     for set in sets {
         let review = review_text(
             set.change_request.zip(set.approved_by.as_deref()),

@@ -104,7 +104,8 @@ pub(super) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
 
 fn rows(list: &List<GrayVersion>) -> Rows {
     let mut rows =
-        Rows::new(&["VERSION", "CLIENTS", "BYTES", "REVISION", "MODIFIED", "USER", "MD5"]);
+        Rows::new(&["VERSION", "CLIENTS", "BYTES", "REVISION", "MODIFIED", "USER", "MD5"])
+            .with_optional(&["MD5", "BYTES", "USER"]);
     for GrayVersion { name, ips, labels, config } in &list.items {
         let clients = labels.as_ref().map_or_else(
             || ips.join(","),

@@ -14,7 +14,8 @@ pub(super) async fn run(client: &Client, format: Format, call: Call) -> Result<(
 }
 
 fn rows(listeners: &ConfigListeners) -> Rows {
-    let mut rows = Rows::new(&["APPLICATION", "ADDRESS", "SDK", "NODE", "VERSION", "STATE", "MD5"]);
+    let mut rows = Rows::new(&["APPLICATION", "ADDRESS", "SDK", "NODE", "VERSION", "STATE", "MD5"])
+        .with_optional(&["MD5", "SDK"]);
     for listener in &listeners.items {
         rows.push([
             listener.application.to_string(),

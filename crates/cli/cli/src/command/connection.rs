@@ -72,7 +72,8 @@ fn rows(connections: &[Connection]) -> Rows {
         "SINCE",
         "SDK",
         "APPLICATION",
-    ]);
+    ])
+    .with_optional(&["SDK", "SINCE", "USER", "ADDRESS"]);
     for it in connections {
         rows.push([
             it.id.clone(),

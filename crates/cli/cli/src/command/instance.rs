@@ -350,7 +350,8 @@ fn signal_error(error: std::io::Error) -> Failure {
 }
 
 pub(super) fn rows(instances: &[Instance]) -> Rows {
-    let mut rows = Rows::new(&["INSTANCE", "CLUSTER", "STATE", "WEIGHT", "KIND", "METADATA"]);
+    let mut rows = Rows::new(&["INSTANCE", "CLUSTER", "STATE", "WEIGHT", "KIND", "METADATA"])
+        .with_optional(&["KIND", "METADATA"]);
     for instance in instances {
         let kind = if instance.ephemeral { "ephemeral" } else { "persistent" };
         let metadata: Vec<_> =
@@ -370,7 +371,7 @@ pub(super) fn rows(instances: &[Instance]) -> Rows {
 fn provider_rows(found: &ProvidedInstances) -> Rows {
     let heading =
         &["INSTANCE", "STATE", "LISTED BY", "OWNER", "SINCE", "SDK", "APPLICATION", "USER"];
-    let mut rows = Rows::new(heading);
+    let mut rows = Rows::new(heading).with_optional(&["SDK", "USER", "SINCE"]);
     for ProvidedInstance { instance, listed_by, provider } in &found.items {
         let text = |of: fn(&Provider) -> Option<&str>| {
             provider.as_ref().and_then(of).unwrap_or("-").to_owned()

@@ -52,7 +52,7 @@ mod tests {
             silent: Vec::new(),
         };
         assert_eq!(
-            rows(&load).text(false),
+            rows(&load).text(output::Destination::Pipe),
             "TIME\tREGISTRATIONS\tPUSHES\tCONFIG WRITES\tREQUESTS\n\
              2026-11-21T03:42:00.000Z\t1\t0\t0\t5\n\
              2026-11-21T03:44:00.000Z\t2\t1\t0\t6\n\

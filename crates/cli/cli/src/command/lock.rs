@@ -159,7 +159,8 @@ fn print_grant(format: Format, grant: &Grant, owner: &str) {
 }
 
 fn rows(locks: &[Lock]) -> Rows {
-    let mut rows = Rows::new(&["KEY", "OWNER", "TOKEN", "TTL MS", "GRANTED", "RENEWED", "WAITERS"]);
+    let mut rows = Rows::new(&["KEY", "OWNER", "TOKEN", "TTL MS", "GRANTED", "RENEWED", "WAITERS"])
+        .with_optional(&["RENEWED", "GRANTED"]);
     for lock in locks {
         rows.push([
             lock.key.to_string(),

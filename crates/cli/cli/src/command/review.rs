@@ -130,7 +130,8 @@ fn state(request: &ChangeRequestSummary) -> &'static str {
 }
 
 fn rows(requests: &[ChangeRequestSummary]) -> Rows {
-    let mut rows = Rows::new(&["ID", "NAMESPACE", "STATE", "AUTHOR", "CREATED", "CONFIGS", "NOTE"]);
+    let mut rows = Rows::new(&["ID", "NAMESPACE", "STATE", "AUTHOR", "CREATED", "CONFIGS", "NOTE"])
+        .with_optional(&["CREATED"]);
     for request in requests {
         let configs = match &request.configs[..] {
             [only] => only.clone(),

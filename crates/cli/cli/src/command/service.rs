@@ -156,7 +156,8 @@ pub(super) fn view(event: &crate::client::Event) -> Result<Service, Failure> {
 }
 
 fn service_rows(list: &List<ServiceSummary>) -> Rows {
-    let mut rows = Rows::new(&["GROUP", "SERVICE", "INSTANCES", "HEALTHY", "CALLERS", "CHANGED"]);
+    let mut rows = Rows::new(&["GROUP", "SERVICE", "INSTANCES", "HEALTHY", "CALLERS", "CHANGED"])
+        .with_optional(&["CHANGED"]);
     for line in &list.items {
         rows.push([
             line.group.to_string(),
@@ -195,7 +196,8 @@ fn differing_rows(list: &List<ServiceSummary>) -> Rows {
 }
 
 fn subscriber_rows(found: &Subscribers) -> Rows {
-    let mut rows = Rows::new(&["APPLICATION", "ADDRESS", "SDK", "NODE", "BY", "LIST"]);
+    let mut rows =
+        Rows::new(&["APPLICATION", "ADDRESS", "SDK", "NODE", "BY", "LIST"]).with_optional(&["SDK"]);
     for subscriber in &found.items {
         rows.push([
             subscriber.application.to_string(),

@@ -1,9 +1,8 @@
 //! The comparison as three tables.
 
 use super::Language;
-use crate::output::{self, Rows};
+use crate::output::{self, Destination, Rows};
 use lab::{Column, Comparison, Rate, Spread, Traffic};
-use std::io::{self, IsTerminal};
 
 /// The median, and the range of the seeds unless it vanishes in the rounding.
 fn figure(spread: Spread, factor: f64, decimals: usize, unit: &str) -> String {
@@ -30,19 +29,19 @@ pub(super) fn print(comparison: &Comparison, stale_reads: bool, lang: Language) 
             fsyncs,
         ]);
     }
-    let terminal = io::stdout().is_terminal();
+    let stdout = Destination::stdout();
     output::line(&format!(
         "{nodes} nodes, in virtual time. Medians of {} seeds, with their ranges. Lost writes are those of the worst seed.",
         seeds.len()
     ));
     output::line(&format!(
         "\nOne write at the node in charge, without faults:\n{}",
-        costs.text(terminal)
+        costs.text(stdout)
     ));
     output::line(&format!("During a fault of {} s:", until - from));
-    output::text(&faults(comparison, &columns, lang).text(terminal));
+    output::text(&faults(comparison, &columns, lang).text(stdout));
     output::line("\nTraffic per second in idle clusters with two stores per node:");
-    output::text(&traffic(&comparison.traffic).text(terminal));
+    output::text(&traffic(&comparison.traffic).text(stdout));
 }
 
 fn traffic(sizes: &[Traffic]) -> Rows {

@@ -12,10 +12,7 @@ use crate::{
 };
 use migrate::{Difference, Gap, Inventory, Item, State};
 use serde::Serialize;
-use std::{
-    collections::BTreeSet,
-    io::{self, IsTerminal},
-};
+use std::collections::BTreeSet;
 
 /// Maximum number of missing items of one kind that the plan lists on the terminal. JSON contains
 /// all of them.
@@ -128,7 +125,7 @@ impl Report {
                 of(|state| matches!(state, State::Blocked(_))),
             ]);
         }
-        output::text(&rows.text(io::stdout().is_terminal()));
+        output::text(&rows.text(output::Destination::stdout()));
         for gap in &self.gaps {
             note(&format!("not in the plan: {gap}"));
         }

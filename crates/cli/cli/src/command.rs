@@ -60,6 +60,7 @@ mod role;
 mod scale_in;
 mod search;
 mod service;
+mod similar;
 mod status;
 mod token_key;
 mod user;
@@ -75,6 +76,7 @@ use crate::{
     problem::{Exit, Failure},
 };
 use clap::Subcommand;
+use similar::Wanted;
 use std::process::ExitCode;
 
 /// Commands for a server.
@@ -158,6 +160,19 @@ pub enum Command {
     Man(man::Args),
 }
 
+impl Command {
+    /// The service or config without which this command fails.
+    fn wanted(&self) -> Option<Wanted> {
+        match self {
+            Self::Service(verb) => verb.wanted(),
+            Self::Instance(verb) => verb.wanted(),
+            Self::Drain(args) => Some(args.instance.wanted()),
+            Self::Config(verb) => verb.wanted(),
+            _ => None,
+        }
+    }
+}
+
 /// Runs a command. `program` defines the whole command line, for completion and manual pages.
 /// Returns the exit code of the command; for `lock run`, the exit code of the program that it ran.
 pub(crate) async fn run(
@@ -166,6 +181,7 @@ pub(crate) async fn run(
     command: Command,
 ) -> Result<ExitCode, Failure> {
     let format = global.output;
+    let wanted = command.wanted().filter(|_| !global.is_json());
     let result = match command {
         Command::Lock(verb) => return lock::run(&Client::new(global)?, format, verb).await,
         // The commands from here to `Login` need no token, so an unreadable `--token-file` must not
@@ -184,10 +200,26 @@ pub(crate) async fn run(
             cache::run(&client_of_one_node(global)?, format, verb).await
         }
         Command::Status => status::run(&Client::new(global)?, format).await,
-        Command::Service(verb) => service::run(&Client::new(global)?, format, verb).await,
-        Command::Instance(verb) => instance::run(&Client::new(global)?, format, verb).await,
-        Command::Drain(args) => drain::run(&Client::new(global)?, format, &args).await,
-        Command::Config(verb) => config::run(&Client::new(global)?, format, verb).await,
+        Command::Service(verb) => {
+            let client = Client::new(global)?;
+            let result = service::run(&client, format, verb).await;
+            similar::suggest(&client, wanted, result).await
+        }
+        Command::Instance(verb) => {
+            let client = Client::new(global)?;
+            let result = instance::run(&client, format, verb).await;
+            similar::suggest(&client, wanted, result).await
+        }
+        Command::Drain(args) => {
+            let client = Client::new(global)?;
+            let result = drain::run(&client, format, &args).await;
+            similar::suggest(&client, wanted, result).await
+        }
+        Command::Config(verb) => {
+            let client = Client::new(global)?;
+            let result = config::run(&client, format, verb).await;
+            similar::suggest(&client, wanted, result).await
+        }
         Command::Cache(verb) => cache::run(&Client::new(global)?, format, verb).await,
         Command::Review(verb) => review::run(&Client::new(global)?, format, verb).await,
         Command::Ns(verb) => ns::run(&Client::new(global)?, format, verb).await,

@@ -10,7 +10,9 @@ use super::{
     config_own_keys, config_plan, config_promote, config_retention, config_rollback,
     config_rollout,
     review::{BypassOption, ReviewOptions},
-    search, service, watch,
+    search, service,
+    similar::Wanted,
+    watch,
 };
 use crate::{
     client::{Call, Client},
@@ -206,6 +208,25 @@ pub(crate) struct PublishArgs {
     options: PublishOptions,
     #[command(flatten)]
     review: ReviewOptions,
+}
+
+impl Verb {
+    pub(super) fn wanted(&self) -> Option<Wanted> {
+        let config = match self {
+            Self::Get { config, .. }
+            | Self::History { config, .. }
+            | Self::Rollback { config, .. }
+            | Self::Delete { config, .. }
+            | Self::OwnKeys(config_own_keys::Args { config, .. })
+            | Self::Rollout(
+                config_rollout::Verb::Start { config, .. }
+                | config_rollout::Verb::Status { config, .. }
+                | config_rollout::Verb::Stop(config),
+            ) => config,
+            _ => return None,
+        };
+        Some(Wanted::config(&config.name, &config.scope))
+    }
 }
 
 impl ConfigArgs {

@@ -16,7 +16,7 @@ use std::sync::Arc;
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
     #[command(flatten)]
-    config: ConfigArgs,
+    pub(super) config: ConfigArgs,
     /// Mark this key, such as spring.datasource.url; can be repeated
     #[arg(long, value_name = "KEY")]
     add: Vec<Arc<str>>,

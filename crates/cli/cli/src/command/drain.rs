@@ -25,7 +25,7 @@ const NAMED_MAX: usize = 10;
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
     #[command(flatten)]
-    instance: InstanceArgs,
+    pub(super) instance: InstanceArgs,
     /// Extra time to wait after the last subscriber has confirmed, because callers may cache the
     /// instance list; Spring Cloud LoadBalancer caches it for 35s
     #[arg(long, value_parser = duration, value_name = "DURATION")]

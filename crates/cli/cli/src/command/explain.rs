@@ -2,9 +2,8 @@
 
 mod missing_config;
 mod service;
-mod similar;
 
-use super::{events, service::ServiceArgs};
+use super::{events, service::ServiceArgs, similar};
 use crate::{
     client::{Call, Client},
     options::{ConsistencyOption, PastOption, ScopeOptions},

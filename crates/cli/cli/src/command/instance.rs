@@ -3,6 +3,7 @@
 use super::{
     drain, events, search,
     service::{self, ServiceArgs, print_write_result},
+    similar::Wanted,
     watch,
 };
 use crate::{
@@ -150,7 +151,26 @@ fn map(pairs: &[(String, String)]) -> BTreeMap<Arc<str>, Arc<str>> {
     pairs.iter().map(|(key, value)| (key.as_str().into(), value.as_str().into())).collect()
 }
 
+impl Verb {
+    pub(super) fn wanted(&self) -> Option<Wanted> {
+        match self {
+            Self::List { service, .. } | Self::Providers { service, .. } => Some(service.wanted()),
+            Self::Get { instance, .. }
+            | Self::Delete(instance)
+            | Self::Enable(instance)
+            | Self::Disable(instance)
+            | Self::Weight { instance, .. }
+            | Self::Metadata { instance, .. } => Some(instance.wanted()),
+            _ => None,
+        }
+    }
+}
+
 impl InstanceArgs {
+    pub(super) fn wanted(&self) -> Wanted {
+        Wanted::service(&self.service, &self.scope)
+    }
+
     /// Creates a call for this instance. `subpath` is added to the path.
     pub(super) fn call(&self, method: Method, subpath: &[&str]) -> Call {
         let mut path = vec!["v1", "services", &self.service, "instances", &self.address];

@@ -1,6 +1,6 @@
 //! `trine service list|get|put|delete|subscribers|watch|history`.
 
-use super::{events, instance, watch};
+use super::{events, instance, similar::Wanted, watch};
 use crate::{
     client::{Call, Client},
     options::{ConsistencyOption, NamespacedListOptions, PastOption, ScopeOptions},
@@ -74,7 +74,20 @@ pub(crate) struct ServiceArgs {
     pub(super) scope: ScopeOptions,
 }
 
+impl Verb {
+    pub(super) fn wanted(&self) -> Option<Wanted> {
+        match self {
+            Self::Get { service, .. } | Self::Delete(service) => Some(service.wanted()),
+            _ => None,
+        }
+    }
+}
+
 impl ServiceArgs {
+    pub(super) fn wanted(&self) -> Wanted {
+        Wanted::service(&self.name, &self.scope)
+    }
+
     fn call(&self, method: Method) -> Call {
         Call::new(method, &["v1", "services", &self.name]).query(self.scope.query())
     }

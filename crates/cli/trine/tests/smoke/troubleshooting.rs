@@ -79,6 +79,33 @@ fn missing_config_names_listeners_and_similar_configs() {
 }
 
 #[test]
+fn error_about_a_missing_name_suggests_similar_ones() {
+    let server = Server::start(&Home::new(), "server --memory --auth off --listen-api 127.0.0.1:0");
+    for line in ["service put orders", "service put stock -g shop", "service put stocks"] {
+        server.run(line);
+    }
+    server.run("config put app.yml --content a");
+    for (line, meant) in [
+        ("instance list order", "`orders`"),
+        ("instance providers order", "`orders`"),
+        ("instance get order 127.0.0.1:1", "`orders`"),
+        ("drain order 127.0.0.1:1", "`orders`"),
+        ("service get stock", "`stock --group shop` or `stocks`"),
+        ("config get app.yaml", "`app.yml`"),
+        ("config history app.yaml", "`app.yml`"),
+    ] {
+        let error = server.fails(3, line);
+        assert!(error.contains(&format!("did you mean {meant}?")), "{line}: {error}");
+    }
+    for line in
+        ["instance list web", "instance get stocks 127.0.0.1:1", "service get order -o json"]
+    {
+        let error = server.fails(3, line);
+        assert!(!error.contains("did you mean"), "{line}: {error}");
+    }
+}
+
+#[test]
 fn explained_service_names_instances_without_traffic() {
     let server = Server::logged_in();
     for instance in ["127.0.0.1:1", "127.0.0.1:2", "[::1]:3 --weight 0 --cluster east"] {

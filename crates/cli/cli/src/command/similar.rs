@@ -26,6 +26,64 @@ pub(super) struct Name {
     name: String,
 }
 
+/// The service or config that a command names.
+pub(super) struct Wanted {
+    kind: &'static str,
+    name: String,
+    scope: ScopeOptions,
+}
+
+impl Wanted {
+    pub(super) fn service(name: &str, scope: &ScopeOptions) -> Self {
+        Self { kind: "services", name: name.to_owned(), scope: scope.clone() }
+    }
+
+    pub(super) fn config(data_id: &str, scope: &ScopeOptions) -> Self {
+        Self { kind: "configs", name: data_id.to_owned(), scope: scope.clone() }
+    }
+
+    /// The arguments that would select similar names, the closest first.
+    fn alternatives(&self, mut names: Vec<Name>) -> Vec<String> {
+        let is_in_group = |it: &Name| it.group == self.scope.group;
+        if names.iter().any(|it| it.name == self.name && is_in_group(it)) {
+            // Something else is missing, such as an instance or a revision.
+            return Vec::new();
+        }
+        names.retain(|it| is_similar(&self.name, &it.name));
+        names.sort_by_cached_key(|it| strsim::osa_distance(&self.name, &it.name));
+        let arguments = |it: &Name| {
+            if is_in_group(it) {
+                format!("`{}`", it.name)
+            } else {
+                format!("`{} --group {}`", it.name, it.group)
+            }
+        };
+        names.iter().take(SUGGESTIONS_MAX).map(arguments).collect()
+    }
+}
+
+/// Adds similar names to the error of a command that did not find what it `wanted`.
+///
+/// Scripts often test whether a name exists, so this searches only one namespace.
+pub(super) async fn suggest(
+    client: &Client,
+    wanted: Option<Wanted>,
+    result: Result<(), Failure>,
+) -> Result<(), Failure> {
+    let (failure, wanted) = match (result, wanted) {
+        (Err(failure), Some(wanted)) if failure.exit == Exit::NotFound => (failure, wanted),
+        (result, _) => return result,
+    };
+    // A failed search must not replace the error of the command.
+    let names = names_in_namespace(client, wanted.kind, &wanted.scope).await.unwrap_or_default();
+    let alternatives = wanted.alternatives(names);
+    if alternatives.is_empty() {
+        return Err(failure);
+    }
+    let next = format!("did you mean {}?\n{}", alternatives.join(" or "), failure.advice());
+    Err(failure.with_next(&next))
+}
+
 /// Returns similar names in the same namespace, and equal names in others, the closest first.
 /// `kind` is `configs` or `services`.
 pub(super) async fn find(
@@ -48,22 +106,35 @@ async fn search(
     scope: &ScopeOptions,
 ) -> Result<Vec<Name>, Failure> {
     let own = scope.namespace.namespace.as_str();
-    let names_in = |namespace: &str| Call::get(&["v1", kind]).with("namespace", Some(namespace));
-    let mut found: Vec<Name> = list(client, names_in(own)).await?;
-    if found.is_empty() {
-        // The user may be allowed to list only this group.
-        found = list(client, names_in(own).with("group", Some(&scope.group))).await?;
-    }
+    let mut found = names_in_namespace(client, kind, scope).await?;
     found.retain(|it| is_similar(name, &it.name) && (it.name != name || it.group != scope.group));
     let namespaces: Vec<Namespace> = list(client, Call::get(&["v1", "namespaces"])).await?;
     for other in namespaces.iter().filter(|other| &*other.id != own).take(NAMESPACES_MAX) {
         let names: Vec<Name> =
-            list(client, names_in(&other.id).with("contains", Some(name))).await?;
+            list(client, list_call(kind, &other.id).with("contains", Some(name))).await?;
         found.extend(names.into_iter().filter(|it| it.name == name));
     }
     found.sort_by_cached_key(|it| strsim::osa_distance(name, &it.name));
     found.truncate(SUGGESTIONS_MAX);
     Ok(found)
+}
+
+async fn names_in_namespace(
+    client: &Client,
+    kind: &str,
+    scope: &ScopeOptions,
+) -> Result<Vec<Name>, Failure> {
+    let call = list_call(kind, &scope.namespace.namespace);
+    let names = list(client, call.clone()).await?;
+    if !names.is_empty() {
+        return Ok(names);
+    }
+    // The user may be allowed to list only this group.
+    list(client, call.with("group", Some(&scope.group))).await
+}
+
+fn list_call(kind: &str, namespace: &str) -> Call {
+    Call::get(&["v1", kind]).with("namespace", Some(namespace))
 }
 
 /// Reads a list. It is empty if the user may not read it.

@@ -3,20 +3,19 @@
   import { problemOf } from '../api/client'
   import { ALWAYS, Loader } from '../api/load.svelte'
   import type { Problem } from '../api/types'
-  import { changeFaults, devCluster, type FaultChange, readFaults } from '../lib/faults.svelte'
+  import {
+    changeFaults,
+    DEV_STATES,
+    devCluster,
+    type FaultChange,
+    FAULTS_INTERVAL_MS,
+    readFaults,
+  } from '../lib/faults.svelte'
   import { t } from '../lib/text'
   import NodeName from './NodeName.svelte'
   import ProblemView from './ProblemView.svelte'
 
-  const INTERVAL_MS = 1000
-  const STATES = {
-    running: 'faults.running',
-    stopping: 'faults.stopping',
-    stopped: 'faults.stopped',
-    killed: 'faults.killed',
-  } as const
-
-  const faults = new Loader(readFaults, INTERVAL_MS, ALWAYS)
+  const faults = new Loader(readFaults, FAULTS_INTERVAL_MS, ALWAYS)
   const names = $derived(faults.data?.nodes.map(({ node }) => node) ?? [])
   const isCut = (from: string, to: string) => faults.data!.cut.some(([a, b]) => a === from && b === to)
   /** Both directions of a link share one entry. */
@@ -59,7 +58,7 @@
       {#each faults.data.nodes as { node, state } (node)}
         <li>
           <NodeName {node} />
-          <span class={{ warn: state !== 'running' }}>{t(STATES[state])}</span>
+          <span class={{ warn: state !== 'running' }}>{t(DEV_STATES[state])}</span>
           <span class="acts">
             {#if state === 'running'}
               {#if names.length > 1}{@render act(t('faults.split'), node, { action: 'split', nodes: [node] })}{/if}

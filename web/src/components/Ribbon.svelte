@@ -10,6 +10,8 @@
   import { t } from '../lib/text'
 
   const WIDTH = 1000
+  const HEIGHT = 26
+  const ROW_HEIGHT_MAX = 6
   /** So close to its end, the ribbon returns to now. */
   const NOW_MS = 4000
   /** The pages follow when the slider rests for this time. */
@@ -22,6 +24,8 @@
   const { from, ticks, share } = $derived(cluster.timeline)
   const at = $derived(dragged ?? past.at)
   const x = (at: number) => share(at) * WIDTH
+  const rows = $derived(cluster.members.length)
+  const y = (row: number) => HEIGHT / 2 + (row - (rows - 1) / 2) * Math.min(ROW_HEIGHT_MAX, HEIGHT / rows)
 
   /** A node that cannot be reached is marked at once. Its first difference is noticed only some seconds later. */
   const marked = $derived([
@@ -39,7 +43,7 @@
       start,
       clock.now,
     )
-    return times.map(([from, to]) => `M${x(from)} ${7 + row * 6}H${x(to)}`).join('')
+    return times.map(([from, to]) => `M${x(from)} ${y(row)}H${x(to)}`).join('')
   }
 
   function drag(event: Event & { currentTarget: HTMLInputElement }) {
@@ -56,7 +60,7 @@
 <div class="ribbon">
   <div class="ribbon-lines" title={t('time.hint')}>
     <svg
-      viewBox="0 0 {WIDTH} 26"
+      viewBox="0 0 {WIDTH} {HEIGHT}"
       preserveAspectRatio="none"
       role="img"
       aria-label={agreement.spans.length > 0
@@ -64,7 +68,7 @@
         : t(agreement.data?.agree ? 'time.agreed' : 'headline.unknown')}
     >
       {#each marked as { from, to }}
-        <rect class="trouble" x={x(from) - 2} y="0" width={x(to ?? clock.now) - x(from) + 4} height="26" />
+        <rect class="trouble" x={x(from) - 2} y="0" width={x(to ?? clock.now) - x(from) + 4} height={HEIGHT} />
       {/each}
       {#if agreement.data}{#each cluster.members as member, row (member.node)}<path
             class={cluster.colour(member.node)}

@@ -5,7 +5,7 @@ import { Pace } from './pace'
 import type { Client, Kind, Link, Message, SlotRange, Trace, TraceEvent } from './trace'
 
 /** Number of colours in `tokens.css`. */
-const COLOURS = 5
+const COLOURS = 6
 
 export type Entry = TraceEvent<'append'>
 

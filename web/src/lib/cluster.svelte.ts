@@ -6,8 +6,10 @@ import { clock } from './clock.svelte'
 import { isolatedFrom } from './isolation'
 import { timeline } from './timeline'
 
-const COLOURS = 5
+const COLOURS = 6
 const ENGINES: Record<string, string> = { raft: 'Raft', paxos: 'Multi-Paxos', zab: 'ZAB' }
+
+export type LinkState = 'linked' | 'cut' | 'unknown'
 
 const isApart = (member: Member) => !member.linked || member.state === 'down' || member.state === 'suspect'
 
@@ -37,11 +39,16 @@ class ClusterState {
   opinion = (by: string, about: string): Member | undefined =>
     this.perspectives.find(({ node }) => node === by)?.members.find(({ node }) => node === about)
 
-  isLinked = (a: string, b: string) =>
-    !this.apart.includes(a) &&
-    !this.apart.includes(b) &&
-    this.opinion(a, b)?.linked !== false &&
-    this.opinion(b, a)?.linked !== false
+  /** Only its two ends know a link, so the links behind a partition are unknown. */
+  link = (a: string, b: string): LinkState => {
+    const apart = [a, b].filter((node) => this.apart.includes(node))
+    if (apart.length > 0 && [a, b].includes(this.status!.node)) return 'cut'
+    const opinions = [this.opinion(a, b), this.opinion(b, a)].filter((opinion) => opinion !== undefined)
+    if (opinions.some(isApart)) return 'cut'
+    return opinions.length === 0 && apart.length > 0 ? 'unknown' : 'linked'
+  }
+
+  isLinked = (a: string, b: string) => this.link(a, b) === 'linked'
 
   /** Name of a node. Headers and the ids of connections contain its id instead. */
   name = (node: string) => this.#known.find((member) => member.id === node)?.node ?? node

@@ -3,6 +3,15 @@
 import { get, send } from '../api/client'
 import { Loader } from '../api/load.svelte'
 import { session } from '../api/session.svelte'
+import type { LinkState } from './cluster.svelte'
+
+export const DEV_STATES = {
+  running: 'faults.running',
+  stopping: 'faults.stopping',
+  stopped: 'faults.stopped',
+  killed: 'faults.killed',
+} as const
+export const FAULTS_INTERVAL_MS = 1000
 
 const PATH = 'v1/lab/faults'
 /** The lab belongs to no node, so its responses say nothing about the freshness of the page. */
@@ -10,7 +19,7 @@ const NO_NODE = { node: undefined }
 
 export interface DevNode {
   node: string
-  state: 'running' | 'stopping' | 'stopped' | 'killed'
+  state: keyof typeof DEV_STATES
   api: string | null
 }
 
@@ -33,6 +42,15 @@ export type FaultChange =
 export const readFaults = (signal: AbortSignal) => get<Faults>(PATH, NO_NODE, signal)
 
 export const changeFaults = (change: FaultChange) => send('POST', PATH, { query: NO_NODE, body: change })
+
+/** State of a link in `trine dev`, which runs all its nodes and the network between them. */
+export function linkInDev({ nodes, cut }: Faults, ends: [string, string]): LinkState {
+  const states = ends.map((end) => nodes.find(({ node }) => node === end)?.state)
+  // A node of another process has joined.
+  if (states.includes(undefined)) return 'unknown'
+  const isCut = cut.some((direction) => direction.every((node) => ends.includes(node)))
+  return isCut || states.some((state) => state !== 'running') ? 'cut' : 'linked'
+}
 
 const portOf = (address: string | null) => address?.split(':').at(-1)
 

@@ -1,8 +1,8 @@
 import { pointsOnCircle } from './circle'
 
 const COLOURS = {
-  light: ['#3355c8', '#0a7280', '#a13a85', '#6d4cc2', '#4d6d14'],
-  dark: ['#8fa9ff', '#4fc0cc', '#e48fd0', '#b7a1f8', '#a9c765'],
+  light: ['#3355c8', '#0a7280', '#a13a85', '#6d4cc2', '#4d6d14', '#63391f'],
+  dark: ['#8fa9ff', '#4fc0cc', '#e48fd0', '#b7a1f8', '#a9c765', '#bd9173'],
 }
 
 /** Draws the nodes into the icon of the browser's tab. A node that cannot be reached is a ring. */

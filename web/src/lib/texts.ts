@@ -117,7 +117,8 @@ export const texts = {
   'picture.whole': ['{n|One node|{n} nodes, connected to each other}', '{n} 个节点，彼此连通'],
   'picture.cut': ['No link to {names}', '与 {names} 断开'],
   'picture.clients': ['{n} {n|client|clients}', '{n} 个客户端'],
-  'picture.no_link': ['no link', '断开'],
+  'picture.link_cut': ['no link', '断开'],
+  'picture.link_unknown': ['unknown', '未知'],
 
   'plane.registry': ['Registry', '注册中心'],
   'plane.registry_same': ['Every node lists the same instances.', '各节点列出的实例相同。'],

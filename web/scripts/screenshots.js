@@ -15,6 +15,8 @@ const LANGUAGES = [
 /** Time for a page to load its data, and for the cluster to react to its start or to a fault. */
 const PAGE_SETTLE_MS = 3_000
 const CLUSTER_SETTLE_MS = 15_000
+/** Time until the charts of the overview have three complete minutes. */
+const CHARTS_MS = 210_000
 /** Time until an instance without heartbeats is removed. */
 const EXPIRY_MS = 35_000
 
@@ -62,6 +64,7 @@ async function drain(page) {
 
 try {
   await withDemo([], async () => {
+    await sleep(CHARTS_MS)
     await capture('overview', '')
     await capture('service', 'service/DEFAULT_GROUP/orders', openInstance)
     await capture('config', 'config/DEFAULT_GROUP/orders.yaml', (page) =>

@@ -23,6 +23,20 @@ test('cards of the overview name their protocols', async () => {
   expect(await cutOff(page, '.planes')).toEqual([])
 })
 
+test('charts say what they count, for how long, and how high they reach', async () => {
+  const load = { pushes: [0, 1200, 3], config_writes: [0, 0, 0], requests: [5] }
+  await page.route('**/v1/load', (route) => route.fulfill({ json: load }))
+  await page.reload()
+  await expect
+    .poll(async () => (await page.locator('.planes figure').allInnerTexts()).map((text) => text.split(/\n+/)), PATIENCE)
+    .toEqual([
+      ['Pushes per minute', 'last 3 min', expect.stringMatching(/^peak 1.200$/)],
+      ['Config changes per minute', 'last 3 min', 'peak 0'],
+      ['Requests per minute', 'no data yet'],
+    ])
+  expect(await cutOff(page, '.planes')).toEqual([])
+})
+
 test('timeline of a new cluster is shorter than an hour', async () => {
   const length = await page.getByRole('slider').evaluate(({ min, max }: HTMLInputElement) => Number(max) - Number(min))
   expect(length).toBeLessThan(3_600_000)

@@ -16,6 +16,7 @@
   import { cluster } from './lib/cluster.svelte'
   import { devCluster } from './lib/faults.svelte'
   import { drawFavicon } from './lib/favicon'
+  import { focusAfterNavigation, focusMain } from './lib/focus'
   import { hasLab } from './lib/has_lab.svelte'
   import { handleKey } from './lib/keys'
   import { rights } from './lib/me.svelte'
@@ -85,14 +86,14 @@
     href="#main"
     onclick={(event) => {
       event.preventDefault()
-      document.getElementById('main')?.focus()
+      focusMain()
     }}
   >
     {t('frame.skip')}
   </a>
   <div class={['frame', { past: past.at !== undefined }]}>
     <Side find={() => (isFinding = true)} />
-    <main id="main" tabindex="-1">
+    <main id="main" tabindex="-1" {@attach focusAfterNavigation}>
       <ProtectedBand />
       <Ribbon />
       <NodeDownNotice />

@@ -2,6 +2,7 @@
   import type { Snippet } from 'svelte'
   import { problemOf } from '../api/client'
   import type { Problem } from '../api/types'
+  import { modal } from '../lib/focus'
   import { t } from '../lib/text'
   import InNamespace from './InNamespace.svelte'
   import ProblemView from './ProblemView.svelte'
@@ -32,11 +33,8 @@
     children,
   }: Props = $props()
 
-  let dialog: HTMLDialogElement
   let problem = $state.raw<Problem>()
   let isBusy = $state(false)
-
-  $effect(() => dialog.showModal())
 
   async function run(event: Event, send = submit) {
     event.preventDefault()
@@ -53,7 +51,7 @@
   }
 </script>
 
-<dialog class="form" bind:this={dialog} onclose={close} aria-label={title}>
+<dialog class="form" {@attach modal} onclose={close} aria-label={title}>
   <form onsubmit={run}>
     <h2>{title}</h2>
     {#if namespace}<InNamespace id={namespace} />{/if}

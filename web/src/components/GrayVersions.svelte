@@ -3,6 +3,7 @@
   import { get, path, problemOf } from '../api/client'
   import { Loader } from '../api/load.svelte'
   import type { Config, GrayVersion, List, Problem } from '../api/types'
+  import { focusTab } from '../lib/focus'
   import { rights } from '../lib/me.svelte'
   import { sendChange } from '../lib/review'
   import { t } from '../lib/text'
@@ -24,6 +25,8 @@
     try {
       await action()
       versions.reload()
+      // The pressed button disappears with its version.
+      focusTab()
     } catch (error) {
       problem = problemOf(error)
     }

@@ -1,9 +1,11 @@
 <!-- Ctrl K: every page, protocol, service, config and action by a few letters. -->
 <script lang="ts">
+  import { tick } from 'svelte'
   import { get } from '../api/client'
   import { session } from '../api/session.svelte'
   import type { ConfigSummary, List, ServiceSummary } from '../api/types'
   import { cluster } from '../lib/cluster.svelte'
+  import { focusMain, modal } from '../lib/focus'
   import { hasLab } from '../lib/has_lab.svelte'
   import { logOut } from '../lib/logout'
   import { match } from '../lib/match'
@@ -28,12 +30,16 @@
   }
   let { close }: { close: () => void } = $props()
 
-  let dialog: HTMLDialogElement
   let text = $state('')
   let chosen = $state(0)
   let found = $state.raw<Entry[]>([])
 
-  const open = (href: string) => () => (location.hash = href)
+  const open = (href: string) => async () => {
+    location.hash = href
+    // The page is inert until the dialog is gone.
+    await tick()
+    focusMain()
+  }
   const protocolEntry = (
     protocol: string,
     page: 'services' | 'configs' | 'cluster' | 'lab',
@@ -94,7 +100,6 @@
       .concat(everywhere),
   )
 
-  $effect(() => dialog.showModal())
   $effect(() => {
     const query = { namespace: router.namespace, contains: text.trim(), limit: SHOWN_MAX }
     if (!query.contains) {
@@ -148,9 +153,9 @@
 </script>
 
 <dialog
-  bind:this={dialog}
+  {@attach modal}
   onclose={close}
-  onclick={(event) => event.target === dialog && close()}
+  onclick={(event) => event.target === event.currentTarget && close()}
   aria-label={t('frame.find')}
 >
   <label class="field wide">

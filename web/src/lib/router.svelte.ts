@@ -30,9 +30,14 @@ export function format({ page, parts, query }: Route): string {
 class Router {
   route = $state.raw(parse(location.hash))
   namespace = $derived(this.route.query.get('namespace') ?? DEFAULT_NAMESPACE)
+  /** Whether the user has left the address with which the document was loaded. */
+  hasNavigated = false
 
   constructor() {
-    addEventListener('hashchange', () => (this.route = parse(location.hash)))
+    addEventListener('hashchange', () => {
+      this.hasNavigated = true
+      this.route = parse(location.hash)
+    })
   }
 
   /** Changes parameters of the current page without a new entry in the browser's history. */

@@ -29,6 +29,7 @@
   import { showCommand } from '../lib/command.svelte'
   import { typeOf } from '../lib/config_types'
   import { Draft } from '../lib/draft.svelte'
+  import { keepFocus } from '../lib/focus'
   import { t as keyText } from '../lib/key_text'
   import { rights } from '../lib/me.svelte'
   import { notify } from '../lib/notice.svelte'
@@ -99,6 +100,7 @@
   function discard() {
     draft.set(undefined)
     note = ''
+    void keepFocus()
   }
 
   function restore(text: string, key = '') {

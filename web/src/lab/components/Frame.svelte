@@ -2,6 +2,7 @@
   import '../drawing.css'
   import '../lab.css'
   import type { Component } from 'svelte'
+  import { focusAfterNavigation, focusMain } from '../../lib/focus'
   import { router } from '../../lib/router.svelte'
   import Compare from '../compare/Compare.svelte'
   import Running from '../compare/Running.svelte'
@@ -32,16 +33,17 @@
 
   function skip(event: Event) {
     event.preventDefault()
-    document.getElementById('main')?.focus()
+    focusMain()
   }
 </script>
 
 <a class="skip" href="#main" onclick={skip}>{t('frame.skip')}</a>
 <div class={['frame lab', { alone: isAlone }]}>
   <Side {contents} current={name} {isAlone} hasSandbox={Sandbox !== undefined} />
-  <main id="main" tabindex="-1">
+  <main id="main" tabindex="-1" {@attach focusAfterNavigation}>
     <Loaded load={async () => (contents = await source.contents())}>
-      {#snippet children({ stories })}
+      {#snippet children({ stories, hasComparison })}
+        {const reach = $derived({ stories, hasComparison, hasSandbox: Sandbox !== undefined })}
         {#key JSON.stringify([name, fault, protocol, nodes, network])}
           {#if Sandbox && name === SANDBOX}
             <Sandbox />

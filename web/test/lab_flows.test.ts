@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Browser } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
-import type { Comparison, Trace } from '../src/lab/trace'
+import type { Comparison, StorySummary, Trace } from '../src/lab/trace'
 import { violations, withAxe } from './accessibility'
 import { launch, openTab, type Tab } from './browser'
 import { BINARY } from './cluster'
@@ -86,6 +86,47 @@ test('story links to its protocol page and its source file', async () => {
   await page.locator('#caption').waitFor()
   await atStep(page, 2)
 })
+
+test('protocol page has headings of three sizes, and links that work', async () => {
+  const page = await open(`${lab.url}#/lab/paxos-duel?read=page`)
+  const article = page.locator('article')
+  await article.getByRole('link', { name: 'as in Raft' }).click()
+  await article.getByRole('heading', { name: 'Raft', exact: true }).waitFor()
+  const top = async (name: string) => (await article.getByRole('heading', { name, exact: true }).boundingBox())!.y
+  expect(await top('Raft')).toBeLessThan(0)
+  expect(await top('Extensions')).toBeLessThan(page.viewportSize()!.height)
+
+  const size = (name: string) =>
+    article.getByRole('heading', { name, exact: true }).evaluate((it) => parseFloat(getComputedStyle(it).fontSize))
+  expect(await size('Raft')).toBeGreaterThan(await size('How it works'))
+  expect(await size('How it works')).toBeGreaterThan(await size('Reading'))
+  expect(await article.locator('ol li').count()).toBeGreaterThan(0)
+
+  await article.getByRole('link', { name: 'Bob and Tom' }).click()
+  await page.waitForURL(`${lab.url}#/lab/${STORY}`)
+  await atStep(page, 0)
+})
+
+test.each(['intro', 'raft', 'distro', 'gossip', 'paxos', 'zab'])(
+  'protocol page of %s shows no markup, and links only to what exists',
+  async (group) => {
+    const stories: StorySummary[] = JSON.parse(run('list', '-o', 'json'))
+    const places = [...stories.map(({ story }) => story), 'compare', 'sandbox'].map((name) => `#/lab/${name}`)
+    const page = await open(`${lab.url}#/lab/${stories.find((story) => story.group === group)!.story}?read=page`)
+    await page.locator('article').waitFor()
+    for (const look of LOOKS) {
+      await setLook(tab, look)
+      const prose = await page.locator('article > :not(pre)').allInnerTexts()
+      expect(prose.join()).not.toMatch(/\]\(|\*\*|`|<!--|&\w+;|\|--/)
+      const links = await page.locator('article a').evaluateAll((all) => all.map((link) => link.getAttribute('href')!))
+      expect(links).not.toEqual([])
+      expect(links.filter((href) => !href.startsWith('https://') && !places.includes(href.split('?')[0]))).toEqual([])
+      if (process.env.PICTURES)
+        await page.screenshot({ path: join(process.env.PICTURES, `page-${group}-${look.join('-')}.png`) })
+      expect(await violations(page)).toEqual([])
+    }
+  },
+)
 
 test('check of the texts finds planted faults', async () => {
   const page = await openStep(1)

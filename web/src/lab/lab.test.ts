@@ -4,7 +4,7 @@ import { choicesOf } from './choices'
 import { adviceFor } from './compare/advice'
 import { range } from './geometry'
 import { layoutOf } from './layout'
-import { blocksOf } from './markdown'
+import { slug, targetOf } from './markdown'
 import { textWidth, wrap } from './measure'
 import { appliedEntry, copiesOf, entryLook, indexesOf, removedAt } from './panels/logs'
 import { Recording } from './recording'
@@ -189,22 +189,16 @@ test('broken link has a mark, unless a wall crosses it', () => {
   ).toEqual([1, 0])
 })
 
-test('page of the manual becomes blocks', () => {
-  expect(
-    blocksOf('# A\n\n**b** [`c`](d.md)\ne\n\n| f | g |\n|---|---|\n| h | |\n\n- i\n  j\n- k\n\n```sh\nl\n\nm\n```\n'),
-  ).toEqual([
-    { kind: 'heading', text: 'A' },
-    { kind: 'paragraph', text: 'b `c` e' },
-    {
-      kind: 'table',
-      rows: [
-        ['f', 'g'],
-        ['h', ''],
-      ],
-    },
-    { kind: 'list', items: ['i j', 'k'] },
-    { kind: 'code', text: 'l\n\nm' },
-  ])
+test('link of a protocol page leads only to what the lab has', () => {
+  const stories = [{ story: 'sally', group: 'raft' as const, title: WORDS }]
+  const target = (href: string) =>
+    targetOf(href, 'docs/zh/protocols/paxos.md', { stories, hasComparison: false, hasSandbox: false })
+  expect(target('../../../crates/lab/lab/stories/sally.txt')).toEqual({ kind: 'lab', href: '#/lab/sally' })
+  expect(target('raft.md#a-b')).toEqual({ kind: 'lab', href: '#/lab/sally?read=page&section=a-b' })
+  expect(target('../reference/cache.md#a')).toEqual({ kind: 'file', path: 'docs/zh/reference/cache.md' })
+  for (const href of ['zab.md', 'comparison.md', 'sandbox.md', 'javascript:alert(1)'])
+    expect(target(href).kind).toBe('file')
+  expect(['Raft, Multi-Paxos and `ZAB`', '扩展'].map(slug)).toEqual(['raft-multi-paxos-and-zab', '扩展'])
 })
 
 test.each([1, 2, 3, 7, 24])('drawings of %i nodes have finite coordinates', (count) => {
@@ -286,8 +280,4 @@ test.each(['held', 'lost'])('%s message has its own sign in each drawing', (fate
   const view = [recording, recording.stateAt(0), layoutOf(recording, 800), false] as const
   const marks = [...stageOf(...view).arrows, ...spacetimeOf(...view).arrows, ...packetsOf(...view)]
   expect(marks.map(({ stop }) => stop)).toEqual([fate, fate, fate])
-})
-
-test('comments in a protocol page are not shown', () => {
-  expect(blocksOf('<!-- measured -->\n\nText\n\n<!-- end -->')).toEqual([{ kind: 'paragraph', text: 'Text' }])
 })

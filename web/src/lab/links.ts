@@ -13,6 +13,7 @@ export const storyLink = (story: string) => format({ page: 'lab', parts: [story]
 /** Link from the current step to the story's protocol page or source file; without a name, back to the step. */
 export function readingLink(name?: 'page' | 'source') {
   const query = new URLSearchParams(router.route.query)
+  query.delete('section')
   if (name) query.set('read', name)
   else query.delete('read')
   return format({ ...router.route, query })

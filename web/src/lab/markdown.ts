@@ -1,42 +1,47 @@
-// The Markdown that the manual's protocol pages use. Links and emphasis become plain text; `code` keeps its quotes.
+// Links and headings of the manual's protocol pages, which the lab shows without the rest of the manual.
 
-export type Block =
-  | { kind: 'heading' | 'paragraph' | 'code'; text: string }
-  | { kind: 'list'; items: string[] }
-  | { kind: 'table'; rows: string[][] }
+import { COMPARE, SANDBOX, storyLink } from './links'
+import type { Contents } from './source'
 
-const BULLET = /^(?:-|\d+\.) /m
+const STORIES = 'crates/lab/lab/stories'
+const COMPARISON = 'crates/lab/lab/comparison.json'
+const PROTOCOL_PAGE = /^docs\/(?:zh\/)?protocols\/(\w+)\.md$/
 
-const plain = (text: string) =>
-  text
-    .replace(/\[([^\]]+)\]\([^)]+\)/g, '$1')
-    .replace(/(\*\*?)([^*]+)\1/g, '$2')
-    .replace(/\s+/g, ' ')
-    .trim()
-
-function blockOf(text: string): Block {
-  if (text.startsWith('#')) return { kind: 'heading', text: plain(text.replace(/^#+/, '')) }
-  if (text.search(BULLET) === 0) return { kind: 'list', items: text.split(BULLET).slice(1).map(plain) }
-  if (text.startsWith('|'))
-    return {
-      kind: 'table',
-      rows: text
-        .split('\n')
-        .toSpliced(1, 1)
-        .map((row) => row.split('|').slice(1, -1).map(plain)),
-    }
-  return { kind: 'paragraph', text: plain(text) }
+/** What this lab can show. A standalone file may have only one story. */
+export interface Reach extends Pick<Contents, 'stories' | 'hasComparison'> {
+  hasSandbox: boolean
 }
 
-export function blocksOf(page: string): Block[] {
-  return page.split(/^```.*$/m).flatMap((part, at): Block[] => {
-    const isCode = at % 2 === 1
-    return isCode
-      ? [{ kind: 'code', text: part.slice(1, -1) }]
-      : part
-          .trim()
-          .split(/\n{2,}/)
-          .filter((text) => text && !text.startsWith('<!--'))
-          .map(blockOf)
-  })
+export type Target =
+  | { kind: 'lab' | 'web'; href: string }
+  /** A file of the repository that the lab does not have. */
+  | { kind: 'file'; path: string }
+
+/** The anchor of a heading, as on GitHub. */
+export const slug = (heading: string) =>
+  heading
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N} _-]/gu, '')
+    .replaceAll(' ', '-')
+
+/** Target of a link in the page at the path `from`. */
+export function targetOf(href: string, from: string, reach: Reach): Target {
+  if (href.startsWith('https://')) return { kind: 'web', href }
+  const url = new URL(href, `file:///${from}`)
+  const path = url.pathname.slice(1)
+  const inLab = labLink(path, url.hash.slice(1), reach)
+  return inLab ? { kind: 'lab', href: inLab } : { kind: 'file', path }
+}
+
+function labLink(path: string, anchor: string, { stories, hasComparison, hasSandbox }: Reach): string | undefined {
+  const page = PROTOCOL_PAGE.exec(path)?.[1]
+  if (path === COMPARISON || page === 'comparison') return hasComparison ? storyLink(COMPARE) : undefined
+  if (page === 'sandbox') return hasSandbox ? storyLink(SANDBOX) : undefined
+  if (page) {
+    // A page comes with the stories of the group that has its name.
+    const first = stories.find(({ group }) => group === page)
+    return first && `${storyLink(first.story)}?read=page${anchor && `&section=${anchor}`}`
+  }
+  const linked = stories.find(({ story }) => path === STORIES || path === `${STORIES}/${story}.txt`)
+  return linked && storyLink(linked.story)
 }

@@ -49,13 +49,14 @@
             <Sandbox />
           {:else if !isComparison}
             <Loaded load={() => source.story(name)} waiting={t('frame.running')}>
-              {#snippet children(trace)}<Story {trace} {source} isBuiltIn={!isAlone} />{/snippet}
+              {#snippet children(trace)}<Story {trace} {source} {reach} isBuiltIn={!isAlone} />{/snippet}
             </Loaded>
           {:else if protocol}
             <Loaded load={loadCell} waiting={t('frame.running')}>
               {#snippet children(trace)}<Story
                   {trace}
                   {source}
+                  {reach}
                   up="{compareLink({ nodes, network })}&fault={encodeURIComponent(fault)}"
                 />{/snippet}
             </Loaded>

@@ -4,6 +4,7 @@
   import { preferences } from '../../lib/preferences.svelte'
   import { router } from '../../lib/router.svelte'
   import { readingLink } from '../links'
+  import type { Reach } from '../markdown'
   import Hashes from '../panels/Hashes.svelte'
   import Keys from '../panels/Keys.svelte'
   import Logs from '../panels/Logs.svelte'
@@ -41,12 +42,13 @@
   interface Props {
     trace: Trace
     source: Source
+    reach: Reach
     /** Whether the program knows the story by its name. */
     isBuiltIn?: boolean
     /** Link to the comparison that contains this run. */
     up?: string
   }
-  let { trace: original, source, isBuiltIn = false, up }: Props = $props()
+  let { trace: original, source, reach, isBuiltIn = false, up }: Props = $props()
 
   const linkedStep = $derived((Math.floor(Number(router.route.query.get('step'))) || 1) - 1)
   const player = untrack(() => new Player(new Recording(original), linkedStep))
@@ -176,7 +178,7 @@
       {#if source.branch && !reading}<span>{t('play.hint')}</span>{/if}
     </p>
   {/if}
-  {#if reading}<Reading document={reading} {recording} />{/if}
+  {#if reading}<Reading document={reading} {recording} {reach} />{/if}
   <div class={['story', { wide: !isScriptOpen }]} hidden={reading !== undefined} aria-busy={isRunning}>
     <Caption {recording} step={player.step} />
     <Drawing

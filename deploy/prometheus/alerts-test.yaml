@@ -1,20 +1,17 @@
-# Each alert fires alone in one test, and is silent in the first one, with values just below its threshold.
+# Each alert fires in a test, and is silent in the first one, with values just below its threshold.
 rule_files: [alerts.yaml]
 evaluation_interval: 30s
 tests:
   - name: healthy cluster
     interval: 30s
     input_series:
+      - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x400" }
       # A restart takes less than two minutes.
       - { series: 'up{job="trine", instance="n1"}', values: "1x20 0x3 1x40" }
       - { series: 'up{job="trine", instance="n2"}', values: "1x64" }
       - { series: 'up{job="other", instance="n3"}', values: "0x64" }
-      - { series: 'trine_ready{job="trine", instance="n1"}', values: "1x20 0x8 1x40" }
       - { series: 'trine_raft_is_leader{job="trine", instance="n1"}', values: "1x20 0x44" }
       - { series: 'trine_raft_is_leader{job="trine", instance="n2"}', values: "0x21 1x43" }
-      - { series: 'trine_disk_full{job="trine", instance="n1"}', values: "0x64" }
-      - { series: 'trine_peer_linked{job="trine", instance="n1", peer="n2:7848"}', values: "1x20 0x8 1x40" }
-      - { series: 'trine_registry_lag_seconds{job="trine", instance="n1", peer="n2:7848"}', values: "59x64" }
       - { series: 'trine_clock_skew_rejected_total{job="trine", instance="n1"}', values: "7x64" }
       - { series: 'trine_rejected_total{job="trine", instance="n1", limit="connections"}', values: "3x64" }
       - { series: 'trine_rejected_total{job="trine", instance="n1", limit="idle_timeout"}', values: "0+9x64" }
@@ -22,174 +19,202 @@ tests:
       - { series: 'process_max_fds{job="trine", instance="n1"}', values: "100x64" }
       - { series: 'trine_auth_failures_total{job="trine", instance="n1", reason="wrong_password"}', values: "0+2x64" }
       - { series: 'trine_auth_failures_total{job="trine", instance="n1", reason="no_credential"}', values: "0+90x64" }
-      - { series: 'trine_health_state{job="trine", instance="n1", state="lagging"}', values: "0x20 1x1 0x42" }
       - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="0.25"}', values: "0+91x64" }
       - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="1.0"}', values: "0+100x64" }
       - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="+Inf"}', values: "0+100x64" }
       - { series: 'trine_disk_pending_seconds{job="trine", instance="n1"}', values: "1x64" }
       - { series: 'trine_tls_certificate_expiry_timestamp_seconds{job="trine", instance="n1", used_by="clients"}', values: "1296000x64" }
-      - { series: 'trine_identity_provider_up{job="trine", instance="n1", provider="ldap"}', values: "1x50 0x9 1x3" }
       - { series: 'trine_cache_shards_down{job="trine", instance="n1"}', values: "0x20 1x1 0x42" }
-      - { series: 'trine_cache_cluster_down{job="trine", instance="n1", store="1"}', values: "0x20 1x1 0x42" }
-      - { series: 'trine_cache_shards_without_replica{job="trine", instance="n1"}', values: "0x20 1x1 0x42" }
-      - { series: 'trine_cache_unacknowledged_losses{job="trine", instance="n1"}', values: "0x64" }
+      - { series: 'process_start_time_seconds{job="trine", instance="n1"}', values: "1x20 2x10 3x32" }
+      - { series: 'trine_warnings{job="trine", instance="n2", kind="upgrade-pending", severity="info"}', values: "1x64" }
+      - { series: 'trine_warnings{job="trine", instance="n2", kind="shard-down", severity="critical", delay="1m"}', values: "_x20 1x1 stale" }
+      - { series: 'trine_warnings{job="trine", instance="n2", kind="replicas-lacking", severity="warning", delay="5m"}', values: "_x20 1x8 stale" }
     promql_expr_test:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 11m }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 13m }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 20m }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 30m }
 
-  - name: a node is down, and so are the links to it
+  - name: each delay has a rule, and several reports are one alert
     interval: 30s
     input_series:
-      - { series: 'up{job="trine", instance="n2"}', values: "0x40" }
-      - { series: 'trine_peer_linked{job="trine", instance="n1", peer="n2:7848"}', values: "0x40" }
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_warnings{job="trine", instance="a", kind="data-loss", severity="critical", delay="0s", runbook="operate/runbooks/data-loss.md"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="b", kind="data-loss", severity="critical", delay="0s", runbook="operate/runbooks/data-loss.md"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="a", kind="cache-full", severity="critical", delay="1m"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="b", kind="cache-full", severity="critical", delay="1m"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="a", kind="replicas-lacking", node="n2", severity="warning", delay="5m"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="b", kind="replicas-lacking", node="n2", severity="warning", delay="5m"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="a", kind="node-down", node="n3", severity="warning"}', values: "1x1 stale" }
     promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineNodeDown"}', value: 1 }]
+      - expr: 'count by (alertname, kind, node) (ALERTS{alertstate="firing"})'
+        eval_time: 30s
+        exp_samples:
+          - { labels: '{alertname="TrineNeedsAttention", kind="data-loss"}', value: 1 }
+      - expr: 'count by (alertname, kind, node) (ALERTS{alertstate="firing"})'
+        eval_time: 4m30s
+        exp_samples:
+          - { labels: '{alertname="TrineNeedsAttention", kind="data-loss"}', value: 1 }
+          - { labels: '{alertname="TrineNeedsAttention", kind="cache-full"}', value: 1 }
+      - expr: 'count by (alertname, kind, node) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="TrineNeedsAttention", kind="data-loss"}', value: 1 }
+          - { labels: '{alertname="TrineNeedsAttention", kind="cache-full"}', value: 1 }
+          - { labels: '{alertname="TrineNeedsAttention", kind="replicas-lacking", node="n2"}', value: 1 }
+    alert_rule_test:
+      - alertname: TrineNeedsAttention
+        eval_time: 0s
+        exp_alerts:
+          - exp_labels: { job: trine, kind: data-loss, severity: critical, delay: 0s, runbook: operate/runbooks/data-loss.md }
+            exp_annotations:
+              summary: The cluster reports data-loss
+              command: trine cluster warnings
+              runbook_url: docs/operate/runbooks/data-loss.md
 
-  - name: a node does not become ready
+  - name: a dead node keeps its name, and explains its lost replica
     interval: 30s
     input_series:
-      - { series: 'trine_ready{job="trine", instance="n1"}', values: "0x40" }
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_node_info{job="trine", instance="b", node="n2"}', values: "1 stale" }
+      - { series: 'up{job="trine", instance="b"}', values: "1 0x40" }
+      - { series: 'trine_warnings{job="trine", instance="a", kind="replicas-lacking", node="n2", severity="warning", delay="5m"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="a", kind="node-down", node="n2", severity="warning"}', values: "1x40" }
     promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+      - expr: 'count by (alertname, kind, node) (ALERTS{alertstate="firing"})'
         eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineNodeNotReady"}', value: 1 }]
+        exp_samples:
+          - { labels: '{alertname="TrineNodeDown", node="n2"}', value: 1 }
 
-  - name: no node leads
+  - name: a damaged store explains its lost replica
     interval: 30s
     input_series:
-      - { series: 'trine_raft_is_leader{job="trine", instance="n1"}', values: "0x40" }
-      - { series: 'trine_raft_is_leader{job="trine", instance="n2"}', values: "0x40" }
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_warnings{job="trine", instance="a", kind="replicas-lacking", node="n2", severity="warning", delay="5m"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="b", kind="store-damaged", node="n2", severity="critical", delay="1m"}', values: "1x40" }
     promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+      - expr: 'count by (alertname, kind, node) (ALERTS{alertstate="firing"})'
         eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineNoLeader"}', value: 1 }]
+        exp_samples:
+          - { labels: '{alertname="TrineNeedsAttention", kind="store-damaged", node="n2"}', value: 1 }
 
-  - name: a disk is full
+  - name: a full cache explains the memory of its replica, but no other limit
     interval: 30s
     input_series:
-      - { series: 'trine_disk_full{job="trine", instance="n1"}', values: "1x40" }
-      - { series: 'trine_disk_filling{job="trine", instance="n1"}', values: "1x40" }
-      - { series: 'trine_health_state{job="trine", instance="n1", state="lagging"}', values: "1x40" }
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_warnings{job="trine", instance="a", kind="cache-full", delay="1m"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="b", kind="limit-filling", limit="cache_memory", delay="5m"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="b", kind="limit-filling", limit="users", delay="5m"}', values: "1x40" }
     promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+      - expr: 'count by (kind, limit) (ALERTS{alertstate="firing"})'
         eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineDiskFull"}', value: 1 }]
+        exp_samples:
+          - { labels: '{kind="cache-full"}', value: 1 }
+          - { labels: '{kind="limit-filling", limit="users"}', value: 1 }
 
-  - name: the tables of a node are damaged
+  - name: a node has never answered
     interval: 30s
     input_series:
-      - { series: 'trine_disk_full{job="trine", instance="n1"}', values: "0x40" }
-      - { series: 'trine_tables_damaged{job="trine", instance="n1"}', values: "1x40" }
-      - { series: 'trine_health_state{job="trine", instance="n1", state="lagging"}', values: "1x40" }
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'up{job="trine", instance="b"}', values: "0x40" }
     promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+      - expr: 'count by (alertname, kind, node) (ALERTS{alertstate="firing"})'
         eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineTablesDamaged"}', value: 1 }]
+        exp_samples:
+          - { labels: '{alertname="TrineNodeDown", node="b"}', value: 1 }
 
-  - name: a disk is filling up
+  - name: a node has left the discovery
     interval: 30s
     input_series:
-      - { series: 'trine_disk_filling{job="trine", instance="n1"}', values: "1x40" }
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_warnings{job="trine", instance="a", kind="node-down", node="n2", severity="warning"}', values: "1x40" }
     promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+      - expr: 'count by (alertname, kind, node) (ALERTS{alertstate="firing"})'
         eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineDiskFilling"}', value: 1 }]
+        exp_samples:
+          - { labels: '{alertname="TrineNodeDown", node="n2"}', value: 1 }
 
-  - name: a limit is filling up
+  - name: a partitioned node takes the others for down
     interval: 30s
     input_series:
-      - { series: 'trine_limit_usage_ratio{job="trine", instance="n1", limit="config_quota"}', values: "0.8x40" }
-      - { series: 'trine_limit_usage_ratio{job="trine", instance="n2", limit="config_quota"}', values: "0.8x40" }
-      - { series: 'trine_limit_usage_ratio{job="trine", instance="n1", limit="users"}', values: "0.79x40" }
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_node_info{job="trine", instance="a", node="n1"}', values: "1x40" }
+      - { series: 'trine_node_info{job="trine", instance="b", node="n2"}', values: "1x40" }
+      - { series: 'up{job="trine", instance="a"}', values: "1x40" }
+      - { series: 'up{job="trine", instance="b"}', values: "1x40" }
+      - { series: 'trine_health_state{job="trine", instance="a", state="serving"}', values: "1x40" }
+      - { series: 'trine_health_state{job="trine", instance="b", state="serving"}', values: "0x40" }
+      - { series: 'trine_warnings{job="trine", instance="a", kind="node-down", node="n2", severity="warning"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="b", kind="node-down", node="n1", severity="warning"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="b", kind="node-isolated", node="n2", severity="warning"}', values: "1x40" }
     promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+      - expr: 'count by (alertname, kind, node) (ALERTS{alertstate="firing"})'
         eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineLimitFilling"}', value: 1 }]
+        exp_samples:
+          - { labels: '{alertname="TrineNodeDown", node="n2"}', value: 1 }
 
-  - name: two running nodes have no link
+  - name: the last node has no leader, dies, and leaves the discovery
     interval: 30s
     input_series:
-      - { series: 'up{job="trine", instance="n2"}', values: "1x40" }
-      - { series: 'trine_peer_linked{job="trine", instance="n1", peer="n2:7848"}', values: "0x40" }
+      - { series: 'trine_node_info{job="trine", instance="a", node="n1"}', values: "1x9 stale" }
+      - { series: 'up{job="trine", instance="a"}', values: "1x9 0x9 stale" }
+      - { series: 'trine_raft_is_leader{job="trine", instance="a"}', values: "0x9 stale" }
+      - { series: 'trine_raft_is_leader{job="other", instance="b"}', values: "1x40" }
     promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+      - expr: 'count by (alertname, kind, node) (ALERTS{alertstate="firing"})'
+        eval_time: 1m
+        exp_samples:
+          - { labels: '{alertname="TrineNoLeader"}', value: 1 }
+      - expr: 'count by (alertname, kind, node) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - { labels: '{alertname="TrineNoLeader"}', value: 1 }
+          - { labels: '{alertname="TrineNodeDown", node="n1"}', value: 1 }
+      - expr: 'count by (alertname, kind, node) (ALERTS{alertstate="firing"})'
         eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineLinkDown"}', value: 1 }]
+        exp_samples:
+          - { labels: '{alertname="TrineNoLeader"}', value: 1 }
+      # It has never stopped firing.
+      - expr: 'count_over_time(ALERTS{alertname="TrineNoLeader", alertstate="pending"}[17m])'
+        eval_time: 18m
+        exp_samples: []
 
-  - name: two nodes list different instances
+  - name: a pod keeps restarting, once with a new address
     interval: 30s
     input_series:
-      - { series: 'trine_registry_lag_seconds{job="trine", instance="n1", peer="n2:7848"}', values: "0+30x40" }
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_node_info{job="trine", instance="a", node="n1"}', values: "1x7 stale" }
+      - { series: 'trine_node_info{job="trine", instance="b", node="n1"}', values: "_x8 1x60" }
+      - { series: 'process_start_time_seconds{job="trine", instance="a"}', values: "1x3 2x3 stale" }
+      - { series: 'process_start_time_seconds{job="trine", instance="b"}', values: "_x8 3x3 4x60" }
     promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineListsDiffer"}', value: 1 }]
-
-  - name: applications keep lost configs
-    interval: 30s
-    input_series:
-      - { series: 'trine_config_unknown{job="trine", instance="n1"}', values: "3x40" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineConfigsUnknown"}', value: 1 }]
-
-  - name: the MTU is wrong
-    interval: 30s
-    input_series:
-      - { series: 'trine_peer_stalled{job="trine", instance="n1"}', values: "1x40" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineLargePacketsLost"}', value: 1 }]
-
-  - name: a clock is eight hours behind
-    interval: 30s
-    input_series:
-      - { series: 'trine_clock_skew_seconds{job="trine", instance="n1"}', values: "-28800x40" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineClockSkewed"}', value: 1 }]
+      - expr: 'count by (alertname, kind, node) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples: []
+      - expr: 'count by (alertname, kind, node) (ALERTS{alertstate="firing"})'
+        eval_time: 7m
+        exp_samples:
+          - { labels: '{alertname="TrineNodeRestarts", node="n1"}', value: 1 }
+      - expr: 'count by (alertname, kind, node) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples: []
 
   - name: a clock is wrong
     interval: 30s
     input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x400" }
       - { series: 'trine_clock_skew_rejected_total{job="trine", instance="n1"}', values: "0+1x40" }
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineClockWrong"}', value: 1 }]
 
-  - name: the receiver of a webhook is down
-    interval: 30s
-    input_series:
-      - { series: 'trine_webhook_delay_seconds{job="trine", instance="n1", webhook="chat"}', values: "0+30x40" }
-      - { series: 'trine_webhook_delay_seconds{job="trine", instance="n2", webhook="chat"}', values: "0+30x40" }
-      - { series: 'trine_webhook_delay_seconds{job="trine", instance="n1", webhook="ci"}', values: "7x40" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineWebhookFailing"}', value: 1 }]
-
-  - name: the backlog of a webhook overflows
-    interval: 30s
-    input_series:
-      - { series: 'trine_webhook_dropped_events_total{job="trine", instance="n1", webhook="chat"}', values: "0x30 26x10" }
-      - { series: 'trine_webhook_dropped_events_total{job="trine", instance="n2", webhook="chat"}', values: "0x30 26x10" }
-      - { series: 'trine_webhook_dropped_events_total{job="trine", instance="n1", webhook="ci"}', values: "7x40" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineWebhookEventsDropped"}', value: 1 }]
-
   - name: the log collector of one node stalls
     interval: 30s
     input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x400" }
       - { series: 'trine_log_lines_dropped_total{job="trine", instance="n1"}', values: "0x30 26x10" }
       - { series: 'trine_log_lines_dropped_total{job="trine", instance="n2"}', values: "7x40" }
     promql_expr_test:
@@ -200,42 +225,19 @@ tests:
   - name: connections are refused
     interval: 30s
     input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x400" }
       - { series: 'trine_rejected_total{job="trine", instance="n1", limit="connections"}', values: "0+5x40" }
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineRefusesRequests"}', value: 1 }]
 
-  - name: many providers are lost
-    interval: 30s
-    input_series:
-      - { series: 'trine_preservation_lost_instances{job="trine", instance="n1"}', values: "0 12 12 0" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 1m
-        exp_samples: [{ labels: '{alertname="TrineClientsLost"}', value: 1 }]
-
-  - name: a peer is silent
-    interval: 30s
-    input_series:
-      - { series: 'trine_preservation_fallback_seconds{job="trine", instance="n1"}', values: "3590-30x10" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 2m
-        exp_samples: [{ labels: '{alertname="TrinePreservesInstances"}', value: 1 }]
-
-  - name: a node has no route to persistent instances
-    interval: 30s
-    input_series:
-      - { series: 'trine_registry_unreachable_instances{job="trine", instance="n1"}', values: "8x20" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 6m
-        exp_samples: [{ labels: '{alertname="TrineCannotReachInstances"}', value: 1 }]
-
   - name: open files run out
     interval: 30s
     input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x400" }
       - { series: 'process_open_fds{job="trine", instance="n1"}', values: "81x40" }
       - { series: 'process_max_fds{job="trine", instance="n1"}', values: "100x40" }
     promql_expr_test:
@@ -246,6 +248,8 @@ tests:
   - name: an application has an old password
     interval: 30s
     input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x400" }
       - { series: 'trine_auth_failures_total{job="trine", instance="n1", reason="wrong_password"}', values: "0+6x40" }
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
@@ -255,6 +259,8 @@ tests:
   - name: a store is stuck
     interval: 30s
     input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x400" }
       - { series: 'trine_cache_busy_seconds{job="trine", instance="n1", store="1"}', values: "9x30 10+30x10" }
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
@@ -267,6 +273,8 @@ tests:
   - name: a script reaches its time limit
     interval: 30s
     input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x400" }
       - { series: 'trine_rejected_total{job="trine", instance="n1", limit="script_time"}', values: "0x30 1x10" }
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
@@ -279,34 +287,19 @@ tests:
   - name: the cache has restarted
     interval: 30s
     input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x400" }
       - { series: 'trine_cache_restarts_total{job="trine", instance="n1"}', values: "0x30 1x10" }
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineCacheRestarted"}', value: 1 }]
 
-  - name: the disk of the cache is full
-    interval: 30s
-    input_series:
-      - { series: 'trine_cache_disk_failing{job="trine", instance="n1"}', values: "0x30 1x10" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineCacheDiskFailing"}', value: 1 }]
-
-  - name: a node lags, and is therefore not ready
-    interval: 30s
-    input_series:
-      - { series: 'trine_health_state{job="trine", instance="n1", state="lagging"}', values: "1x40" }
-      - { series: 'trine_ready{job="trine", instance="n1"}', values: "0x40" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineNodeLagging"}', value: 1 }]
-
   - name: every fifth fsync is slow
     interval: 30s
     input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x400" }
       - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="0.25"}', values: "0+80x40" }
       - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="1.0"}', values: "0+100x40" }
       - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="+Inf"}', values: "0+100x40" }
@@ -318,6 +311,8 @@ tests:
   - name: an fsync never returns
     interval: 30s
     input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x400" }
       - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="0.25"}', values: "7x40" }
       - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="+Inf"}', values: "7x40" }
       - { series: 'trine_disk_pending_seconds{job="trine", instance="n1"}', values: "0+30x40" }
@@ -329,57 +324,19 @@ tests:
   - name: a certificate expires in 13 days
     interval: 30s
     input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x400" }
       - { series: 'trine_tls_certificate_expiry_timestamp_seconds{job="trine", instance="n1", used_by="clients"}', values: "1123200x40" }
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineCertificateExpiring"}', value: 1 }]
 
-  - name: a shard has no primary, which a starting node does not know yet
-    interval: 30s
-    input_series:
-      - { series: 'trine_cache_shards_down{job="trine", instance="n1"}', values: "1x40" }
-      - { series: 'trine_cache_shards_down{job="trine", instance="n2"}', values: "0x40" }
-      - { series: 'trine_cache_cluster_down{job="trine", instance="n1", store="1"}', values: "1x40" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineShardDown"}', value: 1 }]
-
-  - name: a linearizable shard has lost its last replica
-    interval: 30s
-    input_series:
-      - { series: 'trine_cache_shards_without_replica{job="trine", instance="n1"}', values: "1x40" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineShardWithoutReplica"}', value: 1 }]
-
-  - name: a node with stores is partitioned
-    interval: 30s
-    input_series:
-      - { series: 'trine_cache_shards_down{job="trine", instance="n1"}', values: "2x40" }
-      - { series: 'trine_cache_shards_down{job="trine", instance="n2"}', values: "0x40" }
-      - { series: 'trine_cache_shards_down{job="trine", instance="n3"}', values: "0x40" }
-      - { series: 'trine_cache_cluster_down{job="trine", instance="n1", store="1"}', values: "1x40" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineCacheDown"}', value: 1 }]
-
-  - name: a primary waits for a lost candidate
-    interval: 30s
-    input_series:
-      - { series: 'trine_cache_cluster_down{job="trine", instance="n1", store="1"}', values: "0x40" }
-      - { series: 'trine_cache_lease_missing{job="trine", instance="n1", store="1"}', values: "1x40" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineCacheDown"}', value: 1 }]
-
   - name: one node cannot reach the primary
     interval: 30s
     input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x400" }
       - { series: 'trine_cache_endpoint_down{job="trine", instance="n1"}', values: "1x40" }
       - { series: 'trine_cache_shards_down{job="trine", instance="n1"}', values: "0x40" }
     promql_expr_test:
@@ -387,19 +344,10 @@ tests:
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineCacheEndpointDown"}', value: 1 }]
 
-  - name: a store was promoted with loss
-    interval: 30s
-    input_series:
-      - { series: 'trine_cache_unacknowledged_losses{job="trine", instance="n1"}', values: "0x35 1x5" }
-      - { series: 'trine_cache_unacknowledged_losses{job="trine", instance="n2"}', values: "0x35 1x5" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineCacheDataLoss"}', value: 1 }]
-
   - name: the last backup, which one node has missed, grows old
     interval: 5m
     input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
       - { series: 'trine_backup_last_success_timestamp_seconds{job="trine", instance="n1"}', values: "7200x360" }
       - { series: 'trine_backup_last_success_timestamp_seconds{job="trine", instance="n2"}', values: "0x360" }
     promql_expr_test:
@@ -410,25 +358,10 @@ tests:
         eval_time: 30h
         exp_samples: [{ labels: '{alertname="TrineBackupOverdue"}', value: 1 }]
 
-  - name: the continuous backup keeps up, and then stops
-    interval: 1m
-    input_series:
-      - { series: 'trine_backup_unsaved_age_seconds{job="trine", instance="n1"}', values: "0x10 60x9 60+60x10" }
-      - { series: 'trine_backup_unsaved_age_seconds{job="trine", instance="n2"}', values: "0x31" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 9m
-        exp_samples: []
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 20m
-        exp_samples: []
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 30m
-        exp_samples: [{ labels: '{alertname="TrineBackupBehind"}', value: 1 }]
-
   - name: a cluster gets a continuous backup, and then loses all disks
     interval: 1m
     input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
       - { series: 'trine_backup_saved_index{job="trine", instance="n1"}', values: "0x10 70x9 0x10" }
       - { series: 'trine_backup_saved_index{job="trine", instance="n2"}', values: "0x31" }
     promql_expr_test:
@@ -445,18 +378,10 @@ tests:
   - name: a short burst of password guesses
     interval: 30s
     input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x400" }
       - { series: 'trine_rejected_total{job="trine", instance="n1", limit="login_failures"}', values: "0x30 4995x10" }
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrinePasswordGuessing"}', value: 1 }]
-
-  - name: one of two identity providers is down
-    interval: 30s
-    input_series:
-      - { series: 'trine_identity_provider_up{job="trine", instance="n1", provider="ldap"}', values: "1x20 0x20" }
-      - { series: 'trine_identity_provider_up{job="trine", instance="n1", provider="oidc"}', values: "1x40" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 18m
-        exp_samples: [{ labels: '{alertname="TrineIdentityProviderDown"}', value: 1 }]

@@ -46,7 +46,7 @@ def main() -> int:
     families = metric_families()
     names = {name for name, _, _ in families}
     names |= {f"{name}_{part}" for name, kind, _ in families if kind == "histogram" for part in ["bucket", "sum", "count"]}
-    expressions = re.findall(r"expr: (?:>-\n)?(.*)", rules)
+    expressions = re.findall(r"expr: (.*(?:\n {10}.*)*)", rules)
     used = {name for query in [*expressions, *queries] for name in METRIC.findall(query)}
     failures += [f"/metrics does not contain {name}" for name in sorted(used - names)]
     # The chart scopes the rules to its release by replacing this selector.
@@ -56,7 +56,8 @@ def main() -> int:
     for alert in re.findall(r"- alert: (\w+)", rules):
         if f'alertname="{alert}"' not in RULE_TESTS.read_text():
             failures.append(f"no test lets {alert} fire")
-    for runbook in re.findall(r"runbook: (.*)", rules):
+    # The tests of the crate `api` check the runbooks of the warnings.
+    for runbook in re.findall(r"runbook_url: ([^{#\n]*\.md)", rules):
         if not (ROOT / runbook).is_file():
             failures.append(f"there is no page {runbook}")
     for command in re.findall(r"command: trine (.*)", rules):

@@ -151,6 +151,8 @@ metrics:
   serviceMonitor: false
   # Installs the alerts for the targets of that ServiceMonitor.
   prometheusRule: false
+  # URL of the folder `docs` of this release, where your team can read it. Each alert's `runbook_url` begins with it.
+  runbookBaseUrl: ""
   # Labels by which Prometheus selects both.
   labels: {}
 

@@ -280,6 +280,13 @@ export const texts = {
     'A store has not started, and leaves its files as they are: {reason}',
     '有存储未能启动，其文件保持原样：{reason}',
   ],
+  'warning.cache_full': ['The cache is full, and rejects writes at {stores}', '缓存已满，{stores} 正在拒绝写入'],
+  'warning.tables_damaged': ['The state tables of {nodes} are damaged', '{nodes} 的状态表已损坏'],
+  'warning.backup_behind': ['The continuous backup lacks a change that is {age} old', '持续备份缺少 {age} 之前的变更'],
+  'warning.provider_down': [
+    '{nodes} cannot use the identity provider {providers}',
+    '{nodes} 无法使用身份提供方 {providers}',
+  ],
   'warning.cache_disk_failing': [
     'A store of the cache cannot write to its disk, and refuses writes',
     '有缓存实例无法写盘，正在拒绝写入',

@@ -14,6 +14,7 @@ const CACHE_OUTAGES = [
   'lease-missing',
   'shard-read-only',
   'cache-disk-failing',
+  'cache-full',
   'cache-loading',
 ]
 /** Everything works, but would not after the loss of one node. */
@@ -41,6 +42,7 @@ const RISKS = [
   'join-missing',
   'import-remains',
   'limit-filling',
+  'backup-behind',
   'webhook-dropped',
   'webhook-failing',
   'webhook-inactive',

@@ -206,6 +206,7 @@ impl Keyspace {
                 return Ok(());
             }
             if !self.evict() {
+                self.last_out_of_memory = Some(self.now.instant);
                 return Err(CommandError::OutOfMemory);
             }
         }

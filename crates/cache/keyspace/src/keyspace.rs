@@ -94,6 +94,8 @@ pub struct Keyspace {
     pub expired_keys: u64,
     /// Number of keys that were removed because the memory was full.
     pub evicted_keys: u64,
+    /// Last time at which a command was rejected, because no key could be evicted for it.
+    pub last_out_of_memory: Option<Instant>,
     /// Channels and their subscribers.
     pub pubsub: PubSub,
     /// The setting `stream-node-max-entries`. Approximate trimming removes whole nodes.
@@ -139,6 +141,7 @@ impl Keyspace {
             usage: Usage::default(),
             expired_keys: 0,
             evicted_keys: 0,
+            last_out_of_memory: None,
             pubsub: PubSub::default(),
             stream_node_entries: 100,
             eviction_samples: 5,

@@ -128,6 +128,7 @@ impl Store {
             memory_bytes: keyspace.heap_size() as u64,
             memory_bytes_max: limit.unwrap_or(0) as u64,
             eviction: eviction.name(),
+            last_out_of_memory: keyspace.last_out_of_memory,
             disk: self.state.persistence.disk(),
             disk_bytes: self.state.persistence.status().bytes(),
             hits: lookups.hits,
@@ -514,6 +515,23 @@ mod tests {
         clients.receive(client, fill(2).as_bytes());
         let (_, newest, _) = clients.state.keyspace.database_sizes().last().expect("keys");
         assert!(newest > 950 && clients.status().keys < 1050, "{newest}");
+    }
+
+    #[test]
+    fn status_is_full_while_writes_find_no_memory() {
+        let mut clients = clients(false);
+        let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
+        let set = |key: &str, len| {
+            format!("*3\r\n$3\r\nset\r\n$1\r\n{key}\r\n${len}\r\n{}\r\n", "v".repeat(len))
+        };
+        // No key expires, so this policy has none to evict.
+        clients.limit_memory(8 << 20, EvictionPolicy::VolatileLru);
+        clients.receive(client, set("a", 5 << 20).as_bytes());
+        assert!(!clients.status().is_full(Instant::START));
+        clients.receive(client, set("b", 5 << 20).as_bytes());
+        assert_eq!(clients.status().keys, 1);
+        assert!(clients.status().is_full(Instant::START));
+        assert!(!clients.status().is_full(Now::START.after(Duration::from_secs(60)).instant));
     }
 
     #[test]

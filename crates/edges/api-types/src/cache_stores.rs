@@ -84,6 +84,9 @@ pub struct StoreNumbers {
     /// with `noeviction`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub full_percent: Option<u64>,
+    /// Whether a primary rejects writes for lack of memory.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub out_of_memory: bool,
     /// `loading`, `full` or `failing` while the store rejects commands because of its files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_problem: Option<String>,

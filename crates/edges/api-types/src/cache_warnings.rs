@@ -24,6 +24,13 @@ impl Warning {
             found.push(warning.with("slots", unassigned));
         }
         found.extend(stores.iter().filter_map(Self::of_silent_store));
+        found.extend(Self::of_store_numbers(stores));
+        found
+    }
+
+    /// Warnings that follow from what each store reports about itself.
+    pub fn of_store_numbers(stores: &[CacheStore]) -> Vec<Self> {
+        let mut found = Vec::new();
         let matching = |condition: fn(&StoreNumbers) -> bool| {
             stores.iter().filter(move |store| store.numbers.as_ref().is_some_and(condition))
         };
@@ -40,8 +47,18 @@ impl Warning {
             let text = format!("replica {} receives no changes from its primary", store.name);
             found.push(Self::of_stores(Kind::ReplicaLinkDown, &[store], text, INFO));
         }
-        let percents = stores.iter().filter_map(|store| store.numbers.as_ref()?.full_percent);
-        found.extend(Self::of_limit(&edge::CacheStatus::limit_usage(percents)));
+        let full: Vec<&CacheStore> = matching(|numbers| numbers.out_of_memory).collect();
+        if full.is_empty() {
+            let percents = stores.iter().filter_map(|store| store.numbers.as_ref()?.full_percent);
+            found.extend(Self::of_limit(&edge::CacheStatus::limit_usage(percents)));
+        } else {
+            let text = format!(
+                "the cache is full, and rejects writes at {}: delete keys, raise `cache.max_memory`, \
+                 or change `cache.eviction`",
+                names(&full)
+            );
+            found.push(Self::of_stores(Kind::CacheFull, &full, text, INFO));
+        }
         found.extend(Self::of_disks(stores));
         found
     }

@@ -4,6 +4,7 @@
 mod access;
 mod accounts;
 mod agreement;
+mod alerting;
 mod anonymous_clients;
 mod api_tokens;
 mod audit;
@@ -62,6 +63,7 @@ pub use accounts::{
 };
 pub use agreement::Period;
 pub use agreement::{Agreement, NodeAgreement, PairAgreement, Span};
+pub use alerting::{AlertDelay, AlertSubject, AlertTrigger, Alerting, Severity};
 pub use anonymous_clients::{AnonymousClient, AnonymousClients};
 pub use api_tokens::{ApiToken, ApiTokenOptions, NewApiToken};
 pub use audit::{AuditRecord, AuditRecords};

@@ -10,12 +10,16 @@ use std::fmt;
 pub enum WarningKind {
     /// A node advertises an address at which other nodes cannot reach it.
     AddressWrong,
+    /// The continuous backup has lacked a change for more than five minutes.
+    BackupBehind,
     /// `cache.anonymous_from` admits cache clients without a login.
     CacheAnonymous,
     /// A store rejects writes, because its disk fails or is full.
     CacheDiskFailing,
     /// Stores reply with `CLUSTERDOWN`.
     CacheDown,
+    /// A store rejects writes, because its memory is full.
+    CacheFull,
     /// A store is loading its keys, and rejects commands.
     CacheLoading,
     /// The cache runs on one node, without a replica.
@@ -90,6 +94,8 @@ pub enum WarningKind {
     PeerCertificateExpired,
     /// In `manual` mode, one node has at least half of the primaries.
     PrimariesOnOneNode,
+    /// A node cannot use the LDAP directory or the OIDC provider.
+    ProviderDown,
     /// The registries of two nodes have differed for more than five seconds.
     RegistryDiffers,
     /// A replica receives no changes from its primary.
@@ -118,6 +124,8 @@ pub enum WarningKind {
     StoreDamaged,
     /// A store without slots does not answer.
     StoreDown,
+    /// A node has found damage in its state tables.
+    TablesDamaged,
     /// The cache has too few nodes for its replicas.
     TooFewNodes,
     /// The cluster has two voters, so losing either stops writes of configs and locks.
@@ -128,7 +136,7 @@ pub enum WarningKind {
     VotersInOneZone,
     /// A webhook's full backlog has dropped events.
     WebhookDropped,
-    /// A webhook's events cannot be delivered.
+    /// A webhook's events cannot be delivered, or have waited for more than five minutes.
     WebhookFailing,
     /// A webhook does not announce changes yet.
     WebhookInactive,

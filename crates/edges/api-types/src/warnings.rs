@@ -17,6 +17,9 @@ use std::{
 /// milliseconds.
 const LAG_MS_MAX: u128 = 5_000;
 
+/// A warning is reported if the continuous backup has lacked a change for longer than this.
+const UNSAVED_TIME_MAX: Duration = Duration::from_secs(300);
+
 const MEMBERS: &str = "trine cluster members";
 
 /// Conditions that need the attention of an operator, as all nodes see them.
@@ -155,6 +158,13 @@ impl Warning {
                 "trine config retention",
             ));
         }
+        if status.tables_damaged {
+            let text = format!(
+                "the state tables of {this} are damaged: see \
+                 docs/operate/runbooks/tables-damaged.md"
+            );
+            found.push(Self::new(Kind::TablesDamaged, vec![this.clone()], text, "trine health"));
+        }
         found.extend(status.wrong_addresses.iter().map(|it| Self::of_address(status, it)));
         // Such a peer runs, although gossip may take it for down. A restart would not help.
         let is_explained = |node| status.wrong_addresses.iter().any(|it| it.node == node);
@@ -272,6 +282,34 @@ impl Warning {
         let reason = health.reason()?;
         let text = format!("{node} is {}: {reason}", health.state.name());
         Some(Self::new(kind, vec![node], text, "trine health").with("reason", reason))
+    }
+
+    /// Warning about a continuous backup that has lacked a change for minutes.
+    pub fn of_backup(status: &edge::Status, now: base::Instant) -> Option<Self> {
+        let age = now.since(status.unsaved_since?);
+        if age <= UNSAVED_TIME_MAX {
+            return None;
+        }
+        let age = humantime::format_duration(Duration::from_secs(age.as_secs()));
+        let text = format!(
+            "the continuous backup lacks a change that is {age} old: see \
+             docs/operate/runbooks/backup-behind.md"
+        );
+        let command = "journalctl -u trine-backup-follow";
+        Some(Self::new(Kind::BackupBehind, Vec::new(), text, command).with("age", age))
+    }
+
+    /// Warning about the identity providers that have failed the last probe of a node.
+    pub fn of_providers(node: String, probes: &BTreeMap<access::Provider, bool>) -> Option<Self> {
+        let failed = probes.iter().filter(|(_, is_up)| !**is_up);
+        let labels: Vec<&str> = failed.map(|(provider, _)| provider.label()).collect();
+        if labels.is_empty() {
+            return None;
+        }
+        let labels = labels.join(", ");
+        let text = format!("{node} cannot use the identity provider {labels}: its logins fail");
+        let command = "journalctl -u trine --grep 'identity provider unavailable'";
+        Some(Self::new(Kind::ProviderDown, vec![node], text, command).with("providers", labels))
     }
 
     /// Warning about a node whose clock the other clocks contradict.

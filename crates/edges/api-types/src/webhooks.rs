@@ -3,8 +3,12 @@
 use crate::{Warning, WarningKind as Kind};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 use webhook::{DeliveryState, Status};
+
+/// A webhook whose oldest event has waited longer counts as failing, even if its receiver is only
+/// slow.
+const DELAY_MAX: Duration = Duration::from_secs(300);
 
 /// The webhooks in the settings files of all nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -62,7 +66,7 @@ impl Warning {
                 it.state == DeliveryState::Inactive
             }),
             warn(Kind::WebhookFailing, "events cannot be delivered", |it| {
-                matches!(it.state, DeliveryState::Failing(_))
+                matches!(it.state, DeliveryState::Failing(_)) || it.delay > DELAY_MAX
             }),
             warn(Kind::WebhookDropped, "the full backlog has dropped events", |it| {
                 it.has_dropped_recently

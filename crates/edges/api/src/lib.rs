@@ -76,6 +76,7 @@ mod past;
 mod problem;
 mod review;
 mod route;
+mod scrape;
 mod search;
 mod session;
 mod stream;
@@ -83,10 +84,12 @@ mod surface;
 mod task;
 #[cfg(test)]
 mod tests;
+mod warnings;
 
 pub use content_diff::read_properties;
 pub use op::node::openapi_get::OPENAPI;
 pub use route::{has_side_effects, http_api, route_pattern};
+pub use scrape::{Scrape, WarningSeries};
 pub use session::{CALLS_MAX, STREAMS_MAX, Session};
 pub use surface::{ConsoleFacts, Input, Output};
 

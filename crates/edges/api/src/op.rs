@@ -33,7 +33,7 @@ fn service_right(action: Action, key: &ServiceKey) -> Right {
     Right::To(action, service_resource(key))
 }
 
-fn service_resource(key: &ServiceKey) -> Resource {
+pub(crate) fn service_resource(key: &ServiceKey) -> Resource {
     Resource::Service {
         namespace: Arc::clone(&key.namespace),
         group: Arc::clone(&key.group),
@@ -54,7 +54,7 @@ fn config_scope(namespace: &Arc<str>, group: Option<&Arc<str>>) -> Resource {
     }
 }
 
-fn config_resource(key: &ConfigKey) -> Resource {
+pub(crate) fn config_resource(key: &ConfigKey) -> Resource {
     Resource::Config {
         namespace: Arc::clone(&key.namespace),
         group: Arc::clone(&key.group),

@@ -1,5 +1,6 @@
 //! Scripts, explanations, permissions and limits.
 
+mod alerting;
 mod explanation;
 pub(crate) mod fake;
 mod fake_cache;
@@ -8,5 +9,6 @@ mod fake_review;
 mod fake_shards;
 mod limits;
 mod permissions;
+mod scrape;
 mod scripts;
 mod shard_warnings;

@@ -187,6 +187,12 @@ impl CacheDisk {
     }
 }
 
+/// Time for which a store counts as full after it has rejected a command. It is shorter than the
+/// delay of the alert, so that one oversized write wakes nobody.
+const FULL_TIME: base::Duration = base::Duration::from_secs(30);
+/// A store that evicts nothing counts as full from this usage on, even if nobody writes.
+const FULL_PERCENT: u64 = 99;
+
 /// Statistics of a store. Counters begin at its start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CacheStatus {
@@ -198,6 +204,8 @@ pub struct CacheStatus {
     pub memory_bytes_max: u64,
     /// Eviction policy, by its name in Redis.
     pub eviction: &'static str,
+    /// Last time at which a command was rejected, because no key could be evicted for it.
+    pub last_out_of_memory: Option<Instant>,
     /// Whether the keys are on disk.
     pub disk: CacheDisk,
     /// Size of the files with the keys.
@@ -233,6 +241,15 @@ impl CacheStatus {
     pub fn full_percent(&self) -> Option<u64> {
         let percent = (self.memory_bytes * 100).checked_div(self.memory_bytes_max);
         percent.filter(|_| self.eviction == "noeviction")
+    }
+
+    /// Whether a primary lacks the memory for writes. Its usage alone cannot tell: large values are
+    /// rejected earlier, and a `volatile-` policy may find no key to evict.
+    #[must_use]
+    pub fn is_full(&self, now: Instant) -> bool {
+        let has_rejected = self.last_out_of_memory.is_some_and(|at| now.since(at) < FULL_TIME);
+        let is_at_limit = self.full_percent().is_some_and(|percent| percent >= FULL_PERCENT);
+        self.is_link_up.is_none() && (has_rejected || is_at_limit)
     }
 
     /// The usage of the memory limit, from the [`Self::full_percent`] of several stores.

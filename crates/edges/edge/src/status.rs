@@ -1,7 +1,7 @@
 //! The status of a node.
 
 use crate::Reply;
-use base::{Duration, LogIndex, NodeId, Term};
+use base::{Duration, Instant, LogIndex, NodeId, Term};
 use std::{net::SocketAddr, sync::Arc};
 
 /// The status of a node, as the node itself knows it.
@@ -23,12 +23,17 @@ pub struct Status {
     pub applied: LogIndex,
     /// No applied entry after this log index has changed the state that a continuous backup saves.
     pub last_change: LogIndex,
+    /// When this node applied the oldest change that the continuous backup lacks. `None` if it
+    /// lacks nothing, or the cluster expects no such backup.
+    pub unsaved_since: Option<Instant>,
     /// Voters of the Raft group.
     pub voters: Vec<NodeId>,
     /// Writes are refused because the disk is full, or publishes because it is nearly full.
     pub disk_full: bool,
     /// Whether so little disk space is left that an operator should act.
     pub disk_filling: bool,
+    /// Whether the node has found damage in its state tables.
+    pub tables_damaged: bool,
     /// The TLS certificates of this node.
     pub certificates: Vec<Certificate>,
     /// Time since the node started.

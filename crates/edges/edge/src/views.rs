@@ -167,6 +167,10 @@ pub trait Views {
     fn has_provider(&self, _provider: access::Provider) -> bool {
         false
     }
+    /// Whether each identity provider has passed its last probe.
+    fn provider_probes(&self) -> BTreeMap<access::Provider, bool> {
+        BTreeMap::new()
+    }
 
     /// The members of the cluster; `None` while the node starts.
     fn cluster(&self) -> Option<Arc<membership::View>>;

@@ -57,7 +57,12 @@ impl Naming {
 
     /// Returns the number of subscribers that each service has on this node.
     pub(crate) fn count_subscribers(&self, services: &[ServiceKey]) -> Reply {
-        let count = |key| self.views.get(key).map_or(0, |service| service.subscribers.len());
-        Reply::SubscriberCounts(services.iter().map(count).collect())
+        Reply::SubscriberCounts(services.iter().map(|key| self.subscriber_count(key)).collect())
+    }
+
+    /// Number of subscribers that a service has on this node.
+    #[must_use]
+    pub fn subscriber_count(&self, service: &ServiceKey) -> usize {
+        self.views.get(service).map_or(0, |service| service.subscribers.len())
     }
 }

@@ -9,11 +9,10 @@ use crate::{
     mutex::{Mutex, lock},
     session::AnySlot,
 };
-use access::{ClientNetwork, Provider};
+use access::ClientNetwork;
 use base::{ConnectionId, Instant, Limit, RequestId};
 use edge::IdentityRequest;
 use queue::Queue;
-use std::collections::BTreeMap;
 
 /// Identifies a request until it is answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,7 +22,6 @@ pub struct IdentityCall(ConnectionId, RequestId);
 #[derive(Default)]
 pub struct IdentityRequests {
     queue: Mutex<Queue>,
-    probes: Mutex<BTreeMap<Provider, bool>>,
     /// Raised when there is a new request.
     pub signal: Signal,
 }
@@ -33,17 +31,6 @@ impl IdentityRequests {
     #[must_use]
     pub fn take(&self) -> Vec<(IdentityCall, IdentityRequest)> {
         lock(&self.queue).take_new()
-    }
-
-    /// Records whether a provider has passed a probe.
-    pub fn record_probe(&self, provider: Provider, is_up: bool) {
-        lock(&self.probes).insert(provider, is_up);
-    }
-
-    /// Whether each provider has passed its last probe.
-    #[must_use]
-    pub fn probes(&self) -> BTreeMap<Provider, bool> {
-        lock(&self.probes).clone()
     }
 
     /// # Errors

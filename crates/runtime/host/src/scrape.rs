@@ -8,6 +8,8 @@ use std::{collections::BTreeMap, sync::Arc};
 /// Values of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gauges {
+    /// The status from which the warnings follow.
+    pub status: edge::Status,
     pub health: Arc<edge::Health>,
     /// Time for which the disk has had jobs without completing any.
     pub disk_pending: Duration,
@@ -50,7 +52,6 @@ pub struct Gauges {
     pub sessions_broken: u64,
     /// Time since the start of the node.
     pub uptime: Duration,
-    pub node: base::NodeId,
     pub counters: edge::Counters,
     /// Counts by namespace. If there are more than `NAMESPACES_SHOWN_MAX` namespaces, the rest are
     /// combined under the name `other`.
@@ -98,11 +99,11 @@ impl Host {
     /// rare.
     #[must_use]
     pub fn gauges(&self, now: Now) -> Gauges {
-        let (status, links, unsaved_since) = self.driver.read(now, |node| {
+        let (status, links) = self.driver.read(now, |node| {
             let status = node.status();
             let links = status.peers.iter().filter_map(|peer| link_gauge(&self.links, node, *peer));
             let links = links.collect();
-            (status, links, node.unsaved_since())
+            (status, links)
         });
         let disk_pending_since = self.disk.watch(now.instant);
         Gauges {
@@ -123,20 +124,27 @@ impl Host {
             configs: self.views.configs_len(),
             last_backup_ms: self.views.access().last_backup_ms,
             saved_index: self.views.access().continuous_backup.saved,
-            unsaved_age: now.instant.since(unsaved_since.unwrap_or(now.instant)),
+            unsaved_age: now.instant.since(status.unsaved_since.unwrap_or(now.instant)),
             connections_open: self.connections.clients_count(),
             connections_opened: self.connections.opened_count(),
             sessions_broken: self.sessions.broken_count(),
             uptime: status.uptime,
-            node: status.node,
-            counters: *status.counters,
+            counters: (*status.counters).clone(),
             namespaces: self.views.namespaces(NAMESPACES_SHOWN_MAX),
             pushes_in_flight: self.counters.in_flight.load(std::sync::atomic::Ordering::Relaxed),
             streams_bytes: self.views.output_budget().used(),
             links,
             link_counts: self.counters.links.counts(),
             udp_refused: self.udp.refused_count(),
+            status,
         }
+    }
+
+    /// Number of subscribers that each service has on this node. Waits for the node's lock.
+    #[must_use]
+    pub fn subscriber_counts(&self, now: Now, services: &[naming::ServiceKey]) -> Vec<usize> {
+        self.driver
+            .read(now, |node| services.iter().map(|key| node.subscriber_count(key)).collect())
     }
 }
 

@@ -57,6 +57,8 @@ pub struct ViewStore {
     pub(crate) http_users: http_users::HttpUsers,
     /// The configured identity providers.
     providers: std::sync::OnceLock<Vec<Provider>>,
+    /// Whether each of them has passed its last probe.
+    probes: Mutex<BTreeMap<Provider, bool>>,
     server: ServerFacts,
 }
 
@@ -161,6 +163,7 @@ impl ViewStore {
             credentials,
             http_users: http_users::HttpUsers::default(),
             providers: std::sync::OnceLock::new(),
+            probes: Mutex::default(),
             server,
         }
     }
@@ -168,6 +171,11 @@ impl ViewStore {
     /// Names the configured providers. Only the first call has an effect.
     pub fn enable_providers(&self, providers: Vec<Provider>) {
         self.providers.get_or_init(|| providers);
+    }
+
+    /// Records whether a provider has passed a probe.
+    pub fn record_probe(&self, provider: Provider, is_up: bool) {
+        lock(&self.probes).insert(provider, is_up);
     }
 
     /// Sets whether clients must log in. The server status shows it, and protected namespaces
@@ -620,6 +628,10 @@ impl Views for ViewStore {
 
     fn has_provider(&self, provider: Provider) -> bool {
         self.providers.get().is_some_and(|all| all.contains(&provider))
+    }
+
+    fn provider_probes(&self) -> BTreeMap<Provider, bool> {
+        lock(&self.probes).clone()
     }
 
     fn output(&self) -> &OutputBudget {

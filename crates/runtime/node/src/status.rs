@@ -22,10 +22,12 @@ impl Node {
             commit: self.log.own_commit(self.applied.index()).max(self.health.reported_commit()),
             applied: self.applied.index(),
             last_change: self.unsaved.last(),
+            unsaved_since: self.unsaved_since(),
             uptime: self.lifecycle.uptime(self.now.instant),
             voters: voters.to_vec(),
             disk_full: self.disk.is_full() || self.needs_disk_space(),
             disk_filling: self.health.is_disk_filling(),
+            tables_damaged: self.disk.has_damaged_tables(),
             certificates: self.certificates.all().to_vec(),
             peers: self.peers.iter().copied().collect(),
             wrong_addresses: self.wrong_addresses.clone(),
@@ -71,10 +73,13 @@ impl Node {
         (agreed_at.map(|at| self.now.instant.since(at)), unsent)
     }
 
-    /// When this node applied the oldest change that the continuous backup lacks. `None` if it
-    /// lacks nothing, or the cluster expects no such backup.
+    /// Number of subscribers that a service has on this node.
     #[must_use]
-    pub fn unsaved_since(&self) -> Option<Instant> {
+    pub fn subscriber_count(&self, service: &naming::ServiceKey) -> usize {
+        self.planes.naming.subscriber_count(service)
+    }
+
+    fn unsaved_since(&self) -> Option<Instant> {
         let backup = self.planes.access.view().continuous_backup;
         self.unsaved.oldest_after(backup.saved).filter(|_| backup.is_expected)
     }

@@ -124,7 +124,7 @@ impl Providers {
                 Provider::Ldap => Box::pin(self.ldap().probe()).await,
                 Provider::Oidc => in_time(Box::pin(self.oidc().probe())).await,
             };
-            host.identity_requests.record_probe(provider, result.is_ok());
+            host.views.record_probe(provider, result.is_ok());
             if let Err(Failure::Provider(error)) = result {
                 tracing::warn!(provider = provider.label(), error, "identity provider unavailable");
             }

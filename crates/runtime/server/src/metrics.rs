@@ -14,6 +14,7 @@ mod page;
 mod peers;
 pub(crate) mod process;
 pub(crate) mod requests;
+mod warnings;
 mod webhooks;
 
 use crate::http::{
@@ -24,6 +25,7 @@ use access::{Denial, DeniedRequest};
 pub(crate) use authorization::MetricsAccess;
 use bytes::Bytes;
 pub(crate) use counted_limits::COUNTED_LIMITS;
+use edge::Views;
 use host::{Gauges, Host};
 use http::{HeaderValue, Method, Request, Response, StatusCode, header};
 use hyper::body::Incoming;
@@ -89,7 +91,9 @@ fn deny(
 fn page(gauges: &Gauges, connection: &HttpConnection) -> String {
     let host = &*connection.shared.host;
     let mut page = Page::default();
+    let running = cache::running(&connection.shared.stores);
     write_node(&mut page, gauges);
+    warnings::write(&mut page, &connection.shared, &gauges.status, &running);
     write_requests(&mut page, &connection.shared.request_counters);
     write_grpc_requests(&mut page, &connection.shared.request_counters);
     write_connections(&mut page, gauges, host);
@@ -107,6 +111,7 @@ fn page(gauges: &Gauges, connection: &HttpConnection) -> String {
     write_rejections(&mut page, gauges, host);
     write_identity_providers(&mut page, host);
     cache::write(&mut page, &connection.shared.stores, connection.shared.clock.instant());
+    cache::write_replication(&mut page, &running, &host.views.shards(), gauges.status.node);
     cache::write_endpoint(&mut page, connection.shared.endpoint.as_deref());
     cache::write_shards(&mut page, &host.views.shards());
     process::write(&mut page);
@@ -120,7 +125,7 @@ fn write_node(page: &mut Page, gauges: &Gauges) {
         ("rustc", RUSTC.unwrap_or("unknown")),
     ];
     page.gauge("trine_build_info", "Version of the program").add(&build, true);
-    let node = gauges.node.to_string();
+    let node = gauges.status.cluster.names.of(gauges.status.node);
     let node = [("node", node.as_str()), ("roles", "registry,config")];
     page.gauge("trine_node_info", "Name of the node").add(&node, true);
     page.gauge("trine_up", "1 while the process responds").set(true);
@@ -412,7 +417,7 @@ fn write_identity_providers(page: &mut Page, host: &Host) {
         "trine_identity_provider_up",
         "1 if the LDAP directory or OIDC provider has passed its last probe",
     );
-    for (provider, is_up) in host.identity_requests.probes() {
+    for (provider, is_up) in host.views.provider_probes() {
         providers.add(&[("provider", provider.label())], is_up);
     }
 }

@@ -15,7 +15,7 @@ pub(crate) mod scan;
 pub(crate) mod shards;
 pub(crate) mod slots;
 pub(crate) mod status;
-mod stores;
+pub(crate) mod stores;
 pub(crate) mod write;
 
 use super::node::node_read;

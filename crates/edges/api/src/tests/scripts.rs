@@ -611,7 +611,7 @@ fn refused(why: membership::Refusal) -> edge::Reply {
     edge::Reply::Cluster(membership::Reply::Refused(why))
 }
 
-fn status() -> edge::Status {
+pub(super) fn status() -> edge::Status {
     edge::Status {
         certificates: Vec::new(),
         node: NodeId(1),
@@ -622,9 +622,11 @@ fn status() -> edge::Status {
         commit: LogIndex(9),
         applied: LogIndex(9),
         last_change: LogIndex(7),
+        unsaved_since: None,
         voters: vec![NodeId(1)],
         disk_full: false,
         disk_filling: false,
+        tables_damaged: false,
         unreachable: Vec::new(),
         uptime: Duration::from_secs(61),
         peers: Vec::new(),

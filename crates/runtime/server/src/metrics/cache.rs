@@ -2,7 +2,7 @@
 
 use super::page::{Family, Page};
 use crate::{endpoint::Endpoint, resp::CacheMetrics};
-use base::Instant;
+use base::{Instant, NodeId};
 use edge::{CacheDisk, CacheStatus};
 use std::sync::Arc;
 
@@ -15,6 +15,12 @@ impl Stores {
             family.add(&[("store", store)], value(status));
         }
     }
+}
+
+/// Number and status of each store that runs.
+pub(super) fn running(metrics: &[Arc<CacheMetrics>]) -> Vec<(u8, CacheStatus)> {
+    let numbered = (1..=u8::MAX).zip(metrics);
+    numbered.filter_map(|(number, it)| Some((number, it.running_status()?))).collect()
 }
 
 pub(super) fn write(page: &mut Page, metrics: &[Arc<CacheMetrics>], now: Instant) {
@@ -121,6 +127,24 @@ fn write_slots(page: &mut Page, stores: &Stores, now: Instant) {
         "1 while the store owns slots but has no write lease, so that commands that change keys are refused",
     );
     stores.add(lease, |it| (it.slots > 0 && !it.has_lease(now)).into());
+}
+
+/// A store that is stopped, or that has no primary to wait for, has no series.
+pub(super) fn write_replication(
+    page: &mut Page,
+    running: &[(u8, CacheStatus)],
+    view: &shards::View,
+    node: NodeId,
+) {
+    let is_unassigned = |number| {
+        let store = shards::StoreName { node, number };
+        let is_placed = view.map.shards.values().any(|shard| shard.stores.contains(&store));
+        view.nodes.contains_key(&node) && (!is_placed || view.awaits_first_primary(store))
+    };
+    let assigned = running
+        .iter()
+        .filter(|(number, it)| it.is_link_up != Some(false) || !is_unassigned(*number));
+    let stores = Stores(assigned.map(|(number, it)| (number.to_string(), *it)).collect());
     let replica = page.gauge("trine_cache_replica", "1 if the store follows a primary");
     stores.add(replica, |it| it.is_link_up.is_some().into());
     let link = page.gauge(

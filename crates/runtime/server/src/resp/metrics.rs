@@ -13,8 +13,8 @@ use std::{
 
 #[derive(Default)]
 pub(crate) struct CacheMetrics {
-    /// The lock is held only while the value is copied.
-    status: Mutex<CacheStatus>,
+    /// `None` unless the store runs. The lock is held only while the value is copied.
+    status: Mutex<Option<CacheStatus>>,
     turns: Histogram,
     restarts: AtomicU64,
     /// Start of the present turn, or of the turn since which clients wait for a script or the disk,
@@ -43,14 +43,26 @@ impl CacheMetrics {
             self.set_idle();
         }
         self.turns.observe(took);
-        *self.status.lock().unwrap_or_else(PoisonError::into_inner) = status;
+        *self.status.lock().unwrap_or_else(PoisonError::into_inner) = Some(status);
+    }
+
+    /// Forgets the last status, which would otherwise pass for the present one.
+    pub(super) fn set_stopped(&self) {
+        self.set_idle();
+        *self.status.lock().unwrap_or_else(PoisonError::into_inner) = None;
     }
 
     pub(super) fn count_restart(&self) {
         self.restarts.fetch_add(1, Ordering::Relaxed);
     }
 
+    /// All zeros unless the store runs.
     pub(crate) fn status(&self) -> CacheStatus {
+        self.running_status().unwrap_or_default()
+    }
+
+    /// `None` unless the store runs.
+    pub(crate) fn running_status(&self) -> Option<CacheStatus> {
         *self.status.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -286,7 +286,7 @@ impl Loop {
         }
         // If the store was left behind, the metrics belong to its successor.
         if self.shared.close() {
-            self.context.metrics.set_idle();
+            self.context.metrics.set_stopped();
         }
     }
 
@@ -415,7 +415,7 @@ fn refuse_files(context: &StoreContext, error: &dyn Display) {
         context.name.number,
         Some(error.to_string().into()),
     );
-    context.metrics.set_idle();
+    context.metrics.set_stopped();
     context.state.send_replace(CacheState::Closed);
 }
 

@@ -4,7 +4,8 @@ use crate::operation::Context;
 use api_types::{
     CacheStore, KeyAmount, MovingKeys, StoreHealth, StoreNumbers, StoreRole, store_name,
 };
-use edge::{CacheDisk, StoreDescription, StoreOverview};
+use base::Instant;
+use edge::{CacheDisk, CacheStatus, StoreDescription, StoreOverview};
 use std::collections::{BTreeMap, btree_map::Entry};
 
 /// Number of hash slots.
@@ -15,18 +16,8 @@ pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreOverview) -> 
     let StoreOverview { status, mut myself, others, progress } = state;
     let names = cx.names();
     add_host(cx, &mut myself);
-    let lease = status.lease_end.filter(|_| status.slots > 0);
     let numbers =
         StoreNumbers {
-            keys: status.keys,
-            memory_bytes: status.memory_bytes,
-            full_percent: status.full_percent(),
-            disk_problem: (!matches!(status.disk, CacheDisk::Ok | CacheDisk::Off))
-                .then(|| status.disk.name().to_owned()),
-            offset: status.offset,
-            cluster_down: status.is_cluster_down,
-            lease_ms: lease.map(|end| end.since(cx.now.instant).as_millis() as u64),
-            link_up: status.is_link_up,
             lag_bytes: progress
                 .lags
                 .into_iter()
@@ -35,6 +26,7 @@ pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreOverview) -> 
             moving: progress.moving.map(|edge::MovingKeys { id, is_target, keys, bytes }| {
                 MovingKeys { index: id.0, target: is_target, amount: KeyAmount { keys, bytes } }
             }),
+            ..numbers(&status, cx.now.instant)
         };
     let node = Some(cx.node_name());
     let myself = CacheStore { name, node, numbers: Some(numbers), ..describe(myself) };
@@ -43,6 +35,24 @@ pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreOverview) -> 
         add_map_facts(cx, &mut stores);
     }
     stores
+}
+
+/// The statistics that follow from the status of a store.
+pub(crate) fn numbers(status: &CacheStatus, now: Instant) -> StoreNumbers {
+    let lease = status.lease_end.filter(|_| status.slots > 0);
+    StoreNumbers {
+        keys: status.keys,
+        memory_bytes: status.memory_bytes,
+        full_percent: status.full_percent(),
+        out_of_memory: status.is_full(now),
+        disk_problem: (!matches!(status.disk, CacheDisk::Ok | CacheDisk::Off))
+            .then(|| status.disk.name().to_owned()),
+        offset: status.offset,
+        cluster_down: status.is_cluster_down,
+        lease_ms: lease.map(|end| end.since(now).as_millis() as u64),
+        link_up: status.is_link_up,
+        ..StoreNumbers::default()
+    }
 }
 
 /// Adds the facts of the mode `auto` that Redis Cluster cannot express: names of other stores, and

@@ -1,0 +1,100 @@
+//! Tests the series of `trine_warnings`. `fake_shards::view` explains the layouts.
+
+use super::{fake, fake::Fake, fake_shards, scripts::status};
+use crate::Scrape;
+use base::{Duration, NodeId, Now};
+use edge::{CacheStatus, NodePhase};
+
+/// The series of node 1 for these kinds, each as the values of its labels up to the severity.
+fn series(views: &Fake, status: &edge::Status, store: CacheStatus, kinds: &str) -> Vec<String> {
+    let scrape = Scrape {
+        now: Now::START.after(Duration::from_secs(301)),
+        status,
+        views,
+        stores: &[(1, store)],
+        count_subscribers: &|services| vec![0; services.len()],
+    };
+    let mut found = Vec::new();
+    for series in scrape.count_warnings().keys() {
+        let labels = series.labels().into_iter().take_while(|(name, _)| *name != "severity");
+        let values: Vec<String> = labels.map(|(_, value)| value).collect();
+        if kinds.split(' ').any(|kind| kind == values[0]) {
+            found.push(values.join(" "));
+        }
+    }
+    found
+}
+
+fn with_shards(layout: &str) -> Fake {
+    let mut views = Fake::new();
+    views.shards = fake_shards::view(&layout.split(' ').collect::<Vec<_>>()).into();
+    views
+}
+
+fn status_with_shards() -> edge::Status {
+    let cluster = membership::View { cache: None, ..fake::three_nodes() };
+    edge::Status { cluster: cluster.into(), ..status() }
+}
+
+#[test]
+fn full_cache_replaces_the_filling_limit() {
+    let found = |memory_bytes, is_link_up| {
+        let store = CacheStatus {
+            memory_bytes,
+            memory_bytes_max: 100,
+            eviction: "noeviction",
+            is_link_up,
+            ..CacheStatus::default()
+        };
+        series(&Fake::new(), &status(), store, "cache-full limit-filling")
+    };
+    assert_eq!(found(79, None), [""; 0]);
+    assert_eq!(found(90, None), ["limit-filling cache_memory"]);
+    assert_eq!(found(99, None), ["cache-full"]);
+    assert_eq!(found(99, Some(true)), ["limit-filling cache_memory"], "a replica rejects nothing");
+}
+
+#[test]
+fn only_a_node_in_contact_reports_a_shard_as_down() {
+    const KINDS: &str = "shard-down cache-down";
+    let store = CacheStatus { is_cluster_down: true, ..CacheStatus::default() };
+    let mut views = with_shards("1/1,2/2 2/1,1/2 down=2 reported=1");
+    assert_eq!(series(&views, &status_with_shards(), store, KINDS), ["shard-down"]);
+    views.state = NodePhase::Starting;
+    let alone = edge::Status { leader: None, ..status_with_shards() };
+    assert_eq!(series(&views, &alone, store, KINDS), ["cache-down"]);
+}
+
+#[test]
+fn lost_replica_is_reported_once_and_names_its_node() {
+    const KINDS: &str = "replicas-lacking replica-link-down";
+    let store = CacheStatus { is_link_up: Some(false), ..CacheStatus::default() };
+    let views = with_shards("1/1,2/2 2/1,3/2 3/1,1/2?");
+    assert_eq!(series(&views, &status_with_shards(), store, KINDS), ["replicas-lacking n1"]);
+    assert_eq!(series(&Fake::new(), &status(), store, KINDS), ["replica-link-down n1"]);
+}
+
+#[test]
+fn registry_of_a_node_that_is_down_may_differ() {
+    let found = |state| {
+        let mut cluster = fake::three_nodes();
+        cluster.members[1].state = state;
+        let lags = vec![(NodeId(2), Duration::from_secs(60))];
+        let status = edge::Status { cluster: cluster.into(), lags, ..status() };
+        series(&Fake::new(), &status, CacheStatus::default(), "registry-differs")
+    };
+    assert_eq!(found(membership::State::Alive), ["registry-differs n1, n2"]);
+    assert_eq!(found(membership::State::Down), [""; 0]);
+}
+
+#[test]
+fn damaged_tables_and_an_old_backup_have_series() {
+    let found = |status: edge::Status| {
+        series(&Fake::new(), &status, CacheStatus::default(), "tables-damaged backup-behind")
+    };
+    let unsaved_since = |seconds| Some(Now::START.after(Duration::from_secs(seconds)).instant);
+    assert_eq!(found(edge::Status { unsaved_since: unsaved_since(1), ..status() }), [""; 0]);
+    let behind = edge::Status { unsaved_since: unsaved_since(0), ..status() };
+    assert_eq!(found(behind), ["backup-behind"]);
+    assert_eq!(found(edge::Status { tables_damaged: true, ..status() }), ["tables-damaged n1"]);
+}

@@ -1,0 +1,88 @@
+//! The warnings that a node finds by itself, for `/v1/warnings` and for `/metrics`.
+
+use crate::op::{config_resource, service_resource};
+use access::{Action, Principal, Resource};
+use api_types::Warning;
+use base::Now;
+use edge::{CacheUse, Views};
+use naming::ServiceView;
+use std::sync::Arc;
+
+/// Maximum number of services in the warnings of one node.
+const SERVICES_MAX: usize = 100;
+/// Maximum number of unencrypted configs that a warning names.
+const CONFIGS_MAX: usize = 10;
+
+/// Derives warnings from the views of a node.
+pub(crate) struct Observer<'a> {
+    pub(crate) views: &'a dyn Views,
+    /// Whose permissions limit the services, configs and keys. `None` for `/metrics`, which counts
+    /// all of them and names none.
+    pub(crate) reader: Option<&'a Principal>,
+}
+
+impl Observer<'_> {
+    /// Warnings about the node, the cluster and the shards.
+    pub(crate) fn of_node(&self, status: &edge::Status, now: Now) -> Vec<Warning> {
+        let names = &status.cluster.names;
+        let this = || names.of(status.node);
+        let mut found = Warning::of_status(status);
+        found.extend(Warning::of_health(this(), &self.views.health()));
+        found.extend(Warning::of_health_checks(status));
+        found.extend(Warning::of_webhooks(&status.counters.webhooks));
+        found.extend(Warning::of_clock(status));
+        found.extend(Warning::of_certificates(status, now.unix_ms));
+        found.extend(Warning::of_backup(status, now.instant));
+        found.extend(Warning::of_providers(this(), &self.views.provider_probes()));
+        found.extend(Warning::of_kept_configs(status, |key| self.may_read(&config_resource(key))));
+        found.extend(Warning::of_unencrypted_configs(&self.unencrypted_configs()));
+        for silence in &status.silences {
+            found.push(Warning::of_silence(names.of(silence.node), silence, now.unix_ms));
+        }
+        found.extend(Warning::of_lost_instances(status.lost_instances, now.unix_ms));
+        let networks = self.views.server().cache_anonymous_from;
+        found.extend(Warning::of_anonymous_cache(this(), &networks));
+        let access = self.views.access();
+        let shows_keys = self.reader.is_some_and(|it| CacheUse::List.check(&access, it).is_ok());
+        let shards = self.views.shards();
+        found.extend(Warning::of_shards(status.node, &shards, &status.cluster, shows_keys));
+        found
+    }
+
+    /// Looks at the services that have instances, but none that gets traffic. Returns warnings
+    /// about those without a healthy instance, and the other ones for [`of_disabled`].
+    pub(crate) fn of_services(&self) -> (Vec<Warning>, Vec<Arc<ServiceView>>) {
+        let matches = |view: &ServiceView| {
+            !view.instances.is_empty()
+                && !view.instances.iter().any(|instance| instance.takes_traffic())
+                && self.may_read(&service_resource(&view.key))
+        };
+        let found = self.views.services(None, &matches, 0, SERVICES_MAX).items;
+        let (disabled, unhealthy): (Vec<_>, Vec<_>) =
+            found.into_iter().partition(|view| view.instances.iter().any(|it| it.healthy));
+        (unhealthy.iter().map(|view| Warning::unhealthy(view)).collect(), disabled)
+    }
+
+    /// Finds the `cipher-` configs without a data key.
+    fn unencrypted_configs(&self) -> edge::Page<Arc<config::Entry>> {
+        let matches = |entry: &config::Entry| {
+            entry.key.has_cipher_prefix()
+                && entry.details.encrypted_data_key.is_empty()
+                && self.may_read(&config_resource(&entry.key))
+        };
+        self.views.configs(None, &matches, 0, CONFIGS_MAX)
+    }
+
+    fn may_read(&self, resource: &Resource) -> bool {
+        self.reader.is_none_or(|it| self.views.access().allows(it, Action::Read, resource).is_ok())
+    }
+}
+
+/// Warnings about disabled services. They only need attention if they have subscribers.
+pub(crate) fn of_disabled(
+    services: &[Arc<ServiceView>],
+    subscriber_counts: Vec<usize>,
+) -> impl Iterator<Item = Warning> {
+    let called = services.iter().zip(subscriber_counts).filter(|(_, count)| *count > 0);
+    called.map(|(view, _)| Warning::disabled(view))
+}

@@ -103,6 +103,16 @@ pub enum Error {
 }
 
 impl Error {
+    /// Whether the files may be intact, but have data or commands that the cache does not support.
+    #[must_use]
+    pub fn is_unsupported(&self) -> bool {
+        match self {
+            Self::Keys { source, .. } => source.error.is_unsupported(),
+            Self::Command { source, .. } => matches!(source, LogError::Refused { .. }),
+            _ => false,
+        }
+    }
+
     /// Adds the path to an error of the operating system.
     pub(crate) fn io(file: &str) -> impl FnOnce(io::Error) -> Self {
         let file = file.to_owned();

@@ -1,5 +1,9 @@
+use crate::{file::code, form::Dialect};
 use std::fmt;
 use thiserror::Error;
+
+/// Number of bytes of a key that an error shows.
+const KEY_BYTES_SHOWN: usize = 100;
 
 /// Reason why bytes cannot be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
@@ -10,9 +14,33 @@ pub enum Error {
     /// The bytes contradict the format.
     #[error("{0}")]
     Corrupt(&'static str),
-    /// The data has a type or feature that this crate does not read, such as the value of a module.
+    /// The data has a feature or size that the reader does not support.
     #[error("{0} are not supported")]
     Unsupported(&'static str),
+    /// The data has a type or an opcode that this crate does not read. Redis and Valkey give some
+    /// numbers different meanings.
+    #[error("{} is not supported", describe(*.0, *.1))]
+    UnsupportedNumber(Dialect, u8),
+}
+
+impl Error {
+    /// Whether the bytes may be intact, so that no repair would help.
+    #[must_use]
+    pub fn is_unsupported(self) -> bool {
+        matches!(self, Self::Unsupported(_) | Self::UnsupportedNumber(..))
+    }
+}
+
+fn describe(dialect: Dialect, number: u8) -> String {
+    let kind = if number < code::MIN { "type" } else { "opcode" };
+    let meaning = match (dialect, number) {
+        (_, 6 | 7) => " (a module's value)",
+        (_, code::MODULE) | (Dialect::Redis, code::SLOT_IMPORT) => " (a module's data)",
+        (Dialect::Valkey, code::SLOT_IMPORT) => " (an unfinished slot import)",
+        (_, code::OLD_FUNCTION) => " (a function of a 7.0 release candidate)",
+        _ => "",
+    };
+    format!("{dialect} RDB {kind} {number}{meaning}")
 }
 
 /// Reason why a file cannot be read, and the position in the file.
@@ -32,9 +60,9 @@ impl fmt::Display for FileError {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { error, offset, key } = self;
         write!(formatter, "{error}, at byte {offset}")?;
-        match key {
-            Some(key) => write!(formatter, ", key '{}'", key.escape_ascii()),
-            None => Ok(()),
-        }
+        let Some(key) = key else { return Ok(()) };
+        let (shown, rest) = key.split_at(key.len().min(KEY_BYTES_SHOWN));
+        let more = if rest.is_empty() { "" } else { "..." };
+        write!(formatter, ", key '{}{more}'", shown.escape_ascii())
     }
 }

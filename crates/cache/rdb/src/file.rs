@@ -15,8 +15,12 @@ const MAGIC_VALKEY: &[u8] = b"VALKEY";
 /// Length of the magic string and the version together, in bytes.
 const MAGIC_LEN: usize = 9;
 
-/// Opcodes of a file. Any other number in their place is the type of a value.
+/// Opcodes of a file.
 pub(crate) mod code {
+    /// Lower numbers are the types of values. New types count up from 0, and new opcodes down from
+    /// 255.
+    pub const MIN: u8 = 128;
+    /// Valkey's meaning. Redis uses this number for data that a module attaches to a key.
     pub const SLOT_IMPORT: u8 = 243;
     pub const SLOT_INFO: u8 = 244;
     pub const FUNCTION: u8 = 245;

@@ -4,16 +4,27 @@ use crate::{
     input::{write_length, write_string},
     value::{Element, Kind},
 };
+use std::fmt;
 
-/// Target server of the written data, Redis or Valkey. Determines the encoding of hashes with
-/// expiring fields, and the header of files. All other values are written the same way.
+/// The family of servers whose format the data has. Both have added their own types since Redis
+/// 7.2, partly with the same numbers. Of the written data, only hashes with expiring fields and the
+/// header of files differ.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Dialect {
-    /// Redis 7.4 and newer.
+    /// Redis, and Valkey before version 9.
     #[default]
     Redis,
     /// Valkey 9 and newer.
     Valkey,
+}
+
+impl fmt::Display for Dialect {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Self::Redis => "Redis",
+            Self::Valkey => "Valkey",
+        })
+    }
 }
 
 /// Encoding in which a value is written.

@@ -2,6 +2,7 @@
 
 use crate::{
     error::Error,
+    form::Dialect,
     input::Input,
     packed::{Elements, Packing},
     stream::{StreamPart, StreamReader},
@@ -89,9 +90,10 @@ pub struct ValueReader {
 impl ValueReader {
     /// Creates a reader for a value with this type number. Redis and Valkey use some numbers for
     /// different types.
-    pub fn new(number: u8, is_valkey: bool) -> Result<Self, Error> {
+    pub fn new(number: u8, dialect: Dialect) -> Result<Self, Error> {
         use Encoding::{Listpacks, Packed, Plain, Ziplists};
         use Kind::{Hash, List, Set, SortedSet, String};
+        let is_valkey = dialect == Dialect::Valkey;
         let (kind, encoding, shape) = match number {
             0 => (String, Plain, Shape::Text),
             1 => (List, Plain, Shape::Text),
@@ -99,7 +101,6 @@ impl ValueReader {
             3 => (SortedSet, Plain, Shape::TextScore),
             4 => (Hash, Plain, Shape::Field),
             5 => (SortedSet, Plain, Shape::Score),
-            6 | 7 => return Err(Error::Unsupported("values of modules")),
             9 => (Hash, Packed(Packing::Zipmap), Shape::Field),
             10 => (List, Packed(Packing::Ziplist), Shape::Text),
             11 => (Set, Packed(Packing::Intset), Shape::Text),
@@ -115,7 +116,7 @@ impl ValueReader {
             24 if !is_valkey => (Hash, Plain, Shape::RelativeExpiry),
             25 if !is_valkey => (Hash, Packed(Packing::Listpack), Shape::Expiry),
             26 | 27 if !is_valkey => (Kind::Stream, Plain, Shape::Text),
-            _ => return Err(Error::Unsupported("values of this type")),
+            _ => return Err(Error::UnsupportedNumber(dialect, number)),
         };
         let stream = (kind == Kind::Stream).then(|| Box::new(StreamReader::new(number)));
         Ok(Self { kind, encoding, shape, left: None, earliest_expiry: 0, stream })

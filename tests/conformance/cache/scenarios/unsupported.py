@@ -19,6 +19,7 @@ def expect_refused_files(start, key, source, name):
 
     [node] = start(None, prepare=prepare)
     until(lambda: any(key in line and "cache not started" in line for line in node.log().splitlines()))
+    expect("repair its files" in node.log(), False)
 
 
 def unsupported(binary, step, start):

@@ -132,9 +132,19 @@ fn files_of_other_servers_are_read() {
         ("redis 8.2", include_bytes!("../files/redis-8.2.rdb")),
         ("valkey 9.1", include_bytes!("../files/valkey-9.1.rdb")),
     ];
-    for (server, file) in files {
+    let newer = [
+        ("REDIS0015", files[1].1),
+        ("REDIS0017", files[1].1),
+        ("REDIS0099", files[1].1),
+        ("VALKEY081", files[2].1),
+    ];
+    // A checksum of 0 stands for none.
+    let newer = newer.map(|(magic, file)| {
+        (magic, [magic.as_bytes(), &file[magic.len()..file.len() - 8], &[0; 8]].concat())
+    });
+    for (server, file) in files.map(|(server, file)| (server, file.to_vec())).iter().chain(&newer) {
         let (mut expected, mut copy, mut loader) = (store(1), store(2), Loader::default());
-        let lines = SAVED.lines().filter(|line| server != "redis 7.0" || !line.starts_with("hpe"));
+        let lines = SAVED.lines().filter(|line| *server != "redis 7.0" || !line.starts_with("hpe"));
         lines.for_each(|line| drop(send(&mut expected, &line.replace("LONG", &"x".repeat(1000)))));
         assert_eq!(loader.receive(&mut copy, file), Ok(true), "{server}");
         assert_eq!(copy.len(), 8, "{server}");
@@ -207,4 +217,42 @@ fn restored_value_respects_the_memory_limit() {
     copy.limit_memory(Some(copy.heap_size() + 500_000), keyspace::EvictionPolicy::NoEviction);
     let reply = run(&mut copy, [&b"restore"[..], b"text", b"0", payload]);
     assert!(reply.starts_with(b"-OOM"), "{}", reply.escape_ascii());
+}
+
+/// Returns an intact payload of this RDB version.
+fn payload(content: &[u8], version: u16) -> Vec<u8> {
+    let bytes = [content, &version.to_le_bytes()].concat();
+    // CRC-64 with the reflected polynomial of Redis.
+    let shift = |sum: u64, _| (sum >> 1) ^ ((sum & 1) * 0x95ac_9329_ac4b_c9b5);
+    let checksum = bytes.iter().fold(0, |sum, byte| (0..8).fold(sum ^ u64::from(*byte), shift));
+    [&bytes[..], &checksum.to_le_bytes()].concat()
+}
+
+#[test]
+fn newer_payload_is_logged_with_a_known_version() {
+    const STRING: &[u8] = b"\x00\x01v";
+    for (version, logged) in [(10, 10), (14, 14), (15, 14), (17, 14), (81, 80), (99, 80)] {
+        let mut keyspace = store(1);
+        keyspace.record_log(true);
+        let reply = run(&mut keyspace, [&b"restore"[..], b"k", b"0", &payload(STRING, version)]);
+        assert_eq!(reply, b"+OK\r\n", "{version}");
+        assert_eq!(send(&mut keyspace, "get k"), b"$1\r\nv\r\n");
+        keyspace.serve_waiting();
+        let mut log = Vec::new();
+        keyspace.take_log(&mut log);
+        assert!(log.ends_with(&[&payload(STRING, logged)[..], b"\r\n"].concat()), "{version}");
+    }
+}
+
+#[test]
+fn payload_of_unsupported_type_changes_nothing() {
+    for (number, version, name) in [(30, 15, "Redis RDB type 30"), (24, 81, "Valkey RDB type 24")] {
+        let mut keyspace = store(1);
+        send(&mut keyspace, "set k old");
+        let payload = payload(&[number, 0], version);
+        let reply = run(&mut keyspace, [&b"restore"[..], b"k", b"0", &payload, b"replace"]);
+        let expected = format!("-ERR Bad data format: {name} is not supported, key 'k'\r\n");
+        assert_eq!(String::from_utf8_lossy(&reply), expected);
+        assert_eq!(send(&mut keyspace, "get k"), b"$3\r\nold\r\n");
+    }
 }

@@ -2,8 +2,8 @@ use super::{MAGIC_LEN, MAGIC_REDIS, MAGIC_VALKEY, code};
 use crate::{
     checksum::{CRC, Digest},
     error::{Error, FileError},
+    form::Dialect,
     input::Input,
-    payload::{VALKEY_VERSION_MIN, is_readable},
     value::{Element, Kind, ValueReader},
 };
 
@@ -45,6 +45,7 @@ type Accept<'f> = &'f mut dyn FnMut(Event<'_>) -> Result<(), Error>;
 #[derive(Clone)]
 pub struct FileReader {
     part: Part,
+    dialect: Dialect,
     version: u16,
     /// Metadata of the next key.
     facts: KeyFacts,
@@ -70,6 +71,7 @@ impl Default for FileReader {
     fn default() -> Self {
         Self {
             part: Part::Magic,
+            dialect: Dialect::Redis,
             version: 0,
             facts: KeyFacts::default(),
             key: Vec::new(),
@@ -154,18 +156,14 @@ impl FileReader {
         }
     }
 
-    fn is_valkey(&self) -> bool {
-        self.version >= VALKEY_VERSION_MIN
-    }
-
     fn read_magic(&mut self, input: &mut Input<'_>) -> Result<(), Error> {
         let magic = input.bytes(MAGIC_LEN)?;
         let version = magic.strip_prefix(MAGIC_REDIS).or_else(|| magic.strip_prefix(MAGIC_VALKEY));
         let version = version.ok_or(Error::Corrupt("this is no RDB file"))?;
         let version = std::str::from_utf8(version).ok().and_then(|text| text.parse().ok());
         self.version = version.ok_or(Error::Corrupt("the version is no number"))?;
-        if !is_readable(self.version) || magic.starts_with(MAGIC_VALKEY) != self.is_valkey() {
-            return Err(Error::Unsupported("files of this version"));
+        if magic.starts_with(MAGIC_VALKEY) {
+            self.dialect = Dialect::Valkey;
         }
         self.part = Part::Code;
         Ok(())
@@ -193,16 +191,10 @@ impl FileReader {
             code::IDLE => self.facts.idle = Some(input.length()?),
             code::FREQUENCY => self.facts.frequency = Some(input.byte()?),
             code::FUNCTION => accept(Event::Library(&input.string()?))?,
-            code::OLD_FUNCTION => {
-                return Err(Error::Unsupported("functions of Redis 7.0 release candidates"));
-            }
-            code::MODULE => return Err(Error::Unsupported("values of modules")),
-            code::SLOT_IMPORT if self.is_valkey() => {
-                return Err(Error::Unsupported("unfinished imports of slots"));
-            }
-            code::SLOT_IMPORT => return Err(Error::Unsupported("facts of modules about keys")),
             code::END if self.version < CHECKSUM_VERSION_MIN => self.part = Part::Nothing,
             code::END => self.part = Part::Checksum,
+            // The layout of an unknown opcode is unknown, too, so no key can be read after it.
+            number @ code::MIN.. => return Err(Error::UnsupportedNumber(self.dialect, number)),
             number => self.read_key(number, input, accept)?,
         }
         Ok(())
@@ -215,7 +207,7 @@ impl FileReader {
         accept: Accept<'_>,
     ) -> Result<(), Error> {
         self.key = input.string()?.into_owned();
-        let value = ValueReader::new(number, self.is_valkey())?;
+        let value = ValueReader::new(number, self.dialect)?;
         self.facts.database = self.database;
         accept(Event::Key(&self.key, value.kind(), std::mem::take(&mut self.facts)))?;
         self.part = Part::Value(value);

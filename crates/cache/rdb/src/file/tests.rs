@@ -1,5 +1,5 @@
 use super::*;
-use crate::{Dialect, Element, Error, Form, Kind};
+use crate::{Dialect, Element, Form, Kind};
 use std::fmt::Write as _;
 
 /// Returns a file with a string, a sorted set and a hash.
@@ -66,13 +66,46 @@ fn damaged_file_is_refused() {
     }
 }
 
+/// Returns the error for a file with one string, which `rest` follows.
+fn refusal(magic: &str, rest: &[u8]) -> String {
+    let file = [magic.as_bytes(), b"\x00\x01a\x01b", rest].concat();
+    let error = read(&file, 4).1.expect_err("the file is refused");
+    assert!(error.error.is_unsupported(), "{error}");
+    error.to_string()
+}
+
 #[test]
-fn unsupported_value_names_its_key() {
-    let file = b"REDIS0010\x00\x01a\x01b\x07\x03log\x01";
-    let (_, end) = read(file, 4);
-    let error = end.expect_err("modules are not supported");
-    assert_eq!((error.error, error.offset), (Error::Unsupported("values of modules"), 14));
-    assert_eq!(error.to_string(), "values of modules are not supported, at byte 14, key 'log'");
+fn unsupported_type_names_its_number_and_key() {
+    for (magic, number, name) in [
+        ("REDIS0010", 7, "Redis RDB type 7 (a module's value)"),
+        ("REDIS0015", 30, "Redis RDB type 30"),
+        ("VALKEY081", 23, "Valkey RDB type 23"),
+        // Each dialect has a supported type with the number that the other one lacks.
+        ("REDIS0099", 22, "Redis RDB type 22"),
+        ("VALKEY081", 24, "Valkey RDB type 24"),
+    ] {
+        let expected = format!("{name} is not supported, at byte 14, key 'log'");
+        assert_eq!(refusal(magic, &[number, 3, b'l', b'o', b'g', 1]), expected);
+    }
+}
+
+/// The bytes after the opcode are no valid key, or the start of a very long one.
+#[test]
+fn unsupported_opcode_is_not_taken_for_a_type() {
+    for (magic, rest, name) in [
+        ("REDIS0015", &b"\xf2\xff"[..], "Redis RDB opcode 242"),
+        ("REDIS0017", b"\xf1\x80\x01\x00\x00\x00", "Redis RDB opcode 241"),
+        ("REDIS0014", b"\xf3", "Redis RDB opcode 243 (a module's data)"),
+        ("VALKEY080", b"\xf3", "Valkey RDB opcode 243 (an unfinished slot import)"),
+    ] {
+        assert_eq!(refusal(magic, rest), format!("{name} is not supported, at byte 14"));
+    }
+}
+
+#[test]
+fn error_shortens_a_long_key() {
+    let error = refusal("REDIS0015", &[&[30, 0x41, 0][..], &[b'k'; 256]].concat());
+    assert!(error.ends_with(&format!("key '{}...'", "k".repeat(100))), "{error}");
 }
 
 #[test]

@@ -410,6 +410,18 @@ fn refuse_files(context: &StoreContext, error: &dyn Display) {
         %error,
         "cache not started: repair its files, or move them to another directory to begin without keys, and run `trine cache restart STORE`"
     );
+    close_store(context, error);
+}
+
+fn refuse_unsupported_files(context: &StoreContext, error: &dyn Display) {
+    tracing::error!(
+        %error,
+        "cache not started: its files have unsupported data. Remove that data on the server that wrote them, copy them again, and run `trine cache restart STORE`"
+    );
+    close_store(context, error);
+}
+
+fn close_store(context: &StoreContext, error: &dyn Display) {
     context.host.report_store_damage(
         context.clock.now(),
         context.name.number,

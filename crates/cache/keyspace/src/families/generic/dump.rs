@@ -89,8 +89,12 @@ pub fn restore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         call.keyspace.restore_access(call.at, key, options.idle, options.frequency);
         let time = if ttl == 0 { 0 } else { expires_at }.to_string();
         let absolute = (ttl > 0 && !options.is_absolute).then_some(&b"ABSTTL"[..]);
-        let effect = [b"RESTORE", key, time.as_bytes()].into_iter().chain(call.args.iter_from(3));
-        call.keyspace.effects.name(effect.chain(absolute));
+        // An older replica must be able to read the log, and so must this store after a rollback.
+        let payload = rdb::lower_version(payload);
+        let effect = [b"RESTORE", key, time.as_bytes(), &payload];
+        call.keyspace
+            .effects
+            .name(effect.into_iter().chain(call.args.iter_from(4)).chain(absolute));
         call.keyspace.changed(key, Class::Generic, "restore");
     }
     call.reply.ok();
@@ -133,7 +137,9 @@ fn read(call: &mut Call<'_, '_>, payload: &[u8]) -> Result<Value, CommandError> 
 /// Converts a decoding error to a reply. For a damaged payload, clients expect the same error text
 /// as from Redis. For an unsupported type, the reply also names the type and the key.
 fn refuse(call: &Call<'_, '_>, error: Error) -> CommandError {
-    let Error::Unsupported(_) = error else { return "ERR Bad data format".into() };
+    if !error.is_unsupported() {
+        return "ERR Bad data format".into();
+    }
     let key = call.args[1].escape_ascii();
     CommandError::Other(format!("ERR Bad data format: {error}, key '{key}'").into())
 }

@@ -1,6 +1,8 @@
 //! Carries out the outputs of a store.
 
-use super::{super::disk::DiskThread, Loop, TurnResult, refuse_files, stop::Outlet};
+use super::{
+    super::disk::DiskThread, Loop, TurnResult, refuse_files, refuse_unsupported_files, stop::Outlet,
+};
 use crate::resp::{CacheState, notices};
 use keyspace::ClientId;
 use std::{io, ops::ControlFlow, thread};
@@ -67,7 +69,11 @@ impl Loop {
                 Output::Notice(notice) => self.report(notice),
                 Output::Restart => return self.reload_files(outlet),
                 Output::Failed(error) => {
-                    refuse_files(&self.context, &error);
+                    if error.is_unsupported() {
+                        refuse_unsupported_files(&self.context, &error);
+                    } else {
+                        refuse_files(&self.context, &error);
+                    }
                     return ControlFlow::Break(Ok(()));
                 }
             }

@@ -1616,6 +1616,7 @@ export interface components {
                 [key: string]: number;
             };
             lease_ms?: number;
+            link_failure?: string;
             link_up?: boolean;
             memory_bytes: number;
             moving?: components["schemas"]["MovingKeys"];

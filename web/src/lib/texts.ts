@@ -305,6 +305,10 @@ export const texts = {
     'Replica {stores} receives no changes from its primary',
     '副本 {stores} 收不到主实例的变更',
   ],
+  'warning.replica_link_failed': [
+    'Replica {stores} receives no changes from its primary: {reason}',
+    '副本 {stores} 收不到主实例的变更：{reason}',
+  ],
   'warning.cache_on_one_node': [
     'The cache runs only on {nodes}, and does not survive its loss',
     '缓存只运行在 {nodes} 上，该节点故障时缓存不可用',

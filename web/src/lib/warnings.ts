@@ -66,6 +66,7 @@ export const anyFault = (warnings: Warning[]) => warnings.find((one) => !isRisk(
 /** `undefined` for a kind that this console does not know. */
 export function warningText({ kind, values }: Warning): TextKey | undefined {
   if (kind === 'hot-slot' && values?.key) return 'warning.hot_key'
+  if (kind === 'replica-link-down' && values?.reason) return 'warning.replica_link_failed'
   if (kind === 'self-preservation' && !values?.held_until) return 'warning.fallback_only'
   if (kind === 'limit-filling' && values?.namespace) return 'warning.quota_filling'
   const key = `warning.${kind.replaceAll('-', '_')}`

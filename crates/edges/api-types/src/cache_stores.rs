@@ -102,6 +102,9 @@ pub struct StoreNumbers {
     /// Whether a replica receives the changes of its primary. Absent for a primary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub link_up: Option<bool>,
+    /// Why the replica's last connection to its primary has failed. Absent while the link is up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub link_failure: Option<String>,
     /// For a primary in the mode `auto`: the bytes of its stream that each connected replica has
     /// not confirmed, by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

@@ -44,8 +44,7 @@ impl Warning {
             found.push(Self::of_stores(Kind::LeaseMissing, &[store], text, "trine cache slots"));
         }
         for store in matching(|numbers| numbers.link_up == Some(false)) {
-            let text = format!("replica {} receives no changes from its primary", store.name);
-            found.push(Self::of_stores(Kind::ReplicaLinkDown, &[store], text, INFO));
+            found.push(Self::of_unlinked_replica(store));
         }
         let full: Vec<&CacheStore> = matching(|numbers| numbers.out_of_memory).collect();
         if full.is_empty() {
@@ -61,6 +60,15 @@ impl Warning {
         }
         found.extend(Self::of_disks(stores));
         found
+    }
+
+    fn of_unlinked_replica(store: &CacheStore) -> Self {
+        let text = format!("replica {} receives no changes from its primary", store.name);
+        let warning = |text| Self::of_stores(Kind::ReplicaLinkDown, &[store], text, INFO);
+        match store.numbers.as_ref().and_then(|numbers| numbers.link_failure.as_ref()) {
+            Some(reason) => warning(format!("{text}: {reason}")).with("reason", reason),
+            None => warning(text),
+        }
     }
 
     fn of_disks(stores: &[CacheStore]) -> Vec<Self> {

@@ -39,6 +39,7 @@ def unsupported(binary, step, start):
         until(lambda: late.call("CLUSTER REPLICATE", stock.id()))
         until(lambda: key in late.log())
         expect(stock.call("WAIT", 1, 100), 0)
+        expect(key.encode() in late.call("INFO", "replication"), True)
         expect(b"loading:1" in late.call("INFO", "persistence").split(), True)
     with step("the value stays at the source of MIGRATE"):
         slot = stock.call("CLUSTER KEYSLOT", key)

@@ -25,9 +25,7 @@ const SECTIONS: &[Section] = &[
     ("Memory", |context| lines(memory(context))),
     ("Persistence", |context| lines(persistence(context))),
     ("Stats", |context| lines(statistics(context))),
-    ("Replication", |context| {
-        lines(context.state.replication.info(&context.state.role, context.state.now.instant))
-    }),
+    ("Replication", |context| lines(replication(context))),
     ("CPU", |context| lines(cpu(context))),
     ("Modules", |_| String::new()),
     (COMMAND_STATISTICS, command_statistics),
@@ -249,6 +247,12 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
         ("tracking_total_items", items.to_string()),
         ("tracking_total_prefixes", prefixes.to_string()),
     ]
+}
+
+fn replication(context: &Context<'_, '_>) -> Fields {
+    let state = &context.state;
+    let shows_keys = context.session.caller.rights.allow_reading_all_keys(&context.args[0]);
+    state.replication.info(&state.role, shows_keys, state.now.instant)
 }
 
 fn cpu(context: &Context<'_, '_>) -> Fields {

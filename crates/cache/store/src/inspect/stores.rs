@@ -13,9 +13,12 @@ impl Store {
     pub(super) fn store_state(&self) -> StoreOverview {
         let status = self.status();
         let progress = self.state.cluster.progress(&self.state.replication, &self.state.keyspace);
+        let link = self.state.role.link_status();
+        let link_failure = link.and_then(|link| link.last_failure).map(str::to_owned);
         let Some(member) = self.state.cluster.member() else {
             return StoreOverview {
                 status,
+                link_failure,
                 myself: describe_single(&self.state.facts),
                 others: Vec::new(),
                 progress,
@@ -27,6 +30,7 @@ impl Store {
             nodes.iter().filter(|node| node.id != me && !node.flags.any(NodeFlags::HANDSHAKE));
         StoreOverview {
             status,
+            link_failure,
             myself: find(&nodes, me),
             others: others.map(describe).collect(),
             progress,

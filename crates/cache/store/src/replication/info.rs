@@ -34,8 +34,14 @@ impl Replication {
         }
     }
 
-    /// The section `Replication` of `INFO`.
-    pub fn info(&self, role: &RoleState, now: Instant) -> Vec<(&'static str, String)> {
+    /// The section `Replication` of `INFO`. The reason for a failed link can name a key, so it is
+    /// left out unless `shows_keys`.
+    pub fn info(
+        &self,
+        role: &RoleState,
+        shows_keys: bool,
+        now: Instant,
+    ) -> Vec<(&'static str, String)> {
         let flag = |is_set: bool| u8::from(is_set).to_string();
         let offset = self.backlog.end.to_string();
         let mut fields = Vec::new();
@@ -58,6 +64,10 @@ impl Replication {
             if !link.is_online {
                 let seconds = now.since(link.down_since).as_secs();
                 fields.push(("master_link_down_since_seconds", seconds.to_string()));
+            }
+            if let Some(reason) = link.last_failure.filter(|_| shows_keys) {
+                // Clients would split the value at its commas.
+                fields.push(("master_link_down_reason", reason.replace(',', ";")));
             }
         } else {
             fields.push(("role", "master".to_owned()));

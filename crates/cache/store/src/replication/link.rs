@@ -29,6 +29,8 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 const TRANSFER_GAP_MAX: Duration = Duration::from_secs(5);
 /// Interval at which a replica reports its offset to the primary. As in Redis.
 const OFFSET_INTERVAL: Duration = Duration::from_secs(1);
+/// Maximum number of characters in the reason for a failure, which can quote the primary.
+const REASON_CHARS_MAX: usize = 600;
 /// Version that the replica announces in `REPLCONF version`. A Valkey 9 primary sends hashes with
 /// expiring fields only to replicas that announce at least this version.
 const VALKEY_VERSION: &[u8] = b"9.0.0";
@@ -72,6 +74,7 @@ pub(crate) struct LinkStatus<'a> {
     pub has_synced: bool,
     pub contact: Option<Instant>,
     pub down_since: Instant,
+    pub last_failure: Option<&'a str>,
 }
 
 impl LinkStatus<'_> {
@@ -84,6 +87,7 @@ impl LinkStatus<'_> {
             has_synced: false,
             contact: None,
             down_since,
+            last_failure: None,
         }
     }
 
@@ -173,9 +177,8 @@ pub(crate) struct Link {
     /// Whether the store can request a partial synchronisation, because its keys match a known
     /// offset of the stream.
     can_continue: bool,
-    /// Reason why the connection last ended. It is kept so that a repeated failure is reported only
-    /// once.
-    last_failure: String,
+    /// Reason why the connection last ended, until the store receives the stream again.
+    last_failure: Option<String>,
 }
 
 impl Link {
@@ -193,7 +196,7 @@ impl Link {
             down_since: now,
             has_synced: false,
             can_continue,
-            last_failure: String::new(),
+            last_failure: None,
         }
     }
 
@@ -233,6 +236,7 @@ impl Link {
             has_synced: self.has_synced,
             contact: self.contact,
             down_since: self.down_since,
+            last_failure: self.last_failure.as_deref(),
         }
     }
 
@@ -370,8 +374,9 @@ impl Link {
         self.input.clear();
         self.output.clear();
         replication.link_requests.push_back(LinkRequest::Close);
-        if self.last_failure != failure.reason {
-            self.last_failure.clone_from(&failure.reason);
+        // A repeated failure is reported only once.
+        if self.last_failure.as_ref() != Some(&failure.reason) {
+            self.last_failure = Some(failure.reason.clone());
             let primary = self.endpoint();
             let reason = failure.reason;
             replication.events.push_back(if has_diverged {
@@ -422,6 +427,7 @@ impl Link {
 
 /// Reason for the end of a connection.
 pub(super) struct Failure {
+    /// One line of text.
     pub reason: String,
     /// Whether the primary has sent damaged or unsupported data.
     pub is_unsupported: bool,
@@ -433,7 +439,9 @@ pub(super) struct Failure {
 
 impl<T: Into<String>> From<T> for Failure {
     fn from(reason: T) -> Self {
-        Self { reason: reason.into(), is_unsupported: false, is_refusal: false, denies_sync: false }
+        let reason: String = reason.into();
+        let reason = reason.chars().filter(|it| !it.is_control()).take(REASON_CHARS_MAX).collect();
+        Self { reason, is_unsupported: false, is_refusal: false, denies_sync: false }
     }
 }
 

@@ -342,8 +342,10 @@ fn unsupported_command_stops_replication() {
     clients.begin_turn(pair.now);
     assert_eq!(clients.state.replication.take_link_request(), None);
     assert_eq!(pair.replica.ask("get a"), "$1\r\n1\r\n");
+    assert_eq!(pair.replica.info("master_link_down_reason"), reason);
     pair.replica.clients.follow(primary);
     pair.catch_up();
+    assert!(!pair.replica.ask("info replication").contains("reason"));
     assert_eq!(pair.primary.info("sync_full"), "2");
 }
 
@@ -360,6 +362,11 @@ fn keys_of_refused_file_are_never_served() {
     let event = store.clients.state.replication.take_event();
     let Some(ReplicationEvent::Lost { reason, .. }) = event else { panic!("{event:?}") };
     assert!(reason.contains("events"), "{reason}");
+    assert_eq!(
+        store.info("master_link_down_reason"),
+        "Redis RDB type 7 (a module's value) is not supported; at byte 14; key 'events'"
+    );
+    assert_eq!(store.clients.status().keys, 0);
     for command in ["get a", "dbsize", "save"] {
         assert!(store.ask(command).starts_with("-LOADING "), "{command}");
     }

@@ -395,3 +395,14 @@ fn flood_of_denials_hides_no_failed_login() {
         access::DeniedRequest::new(access::Denial::WrongPassword, "bob", "127.0.0.1", "redis AUTH");
     assert!(take_audited(&mut store.clients).contains(&crate::Audited::Denied(failed)));
 }
+
+#[test]
+fn reason_for_failed_link_needs_all_keys() {
+    let mut store = TestStore::new();
+    let (ann, bob) = (store.log_in("ann"), store.log_in("bob"));
+    store.clients.follow(Some(("10.0.0.1".to_owned(), 6379)));
+    store.clients.end_link("key\r\n 'secret'");
+    assert!(store.ask(bob, "info replication").contains("master_link_down_reason:key 'secret' "));
+    let info = store.ask(ann, "info replication");
+    assert!(info.contains("master_link_status:down") && !info.contains("secret"), "{info}");
+}

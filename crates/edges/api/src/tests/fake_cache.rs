@@ -86,6 +86,7 @@ fn reply(name: &str) -> CacheReply {
         ["status", "of", store, "unlinked"] => {
             let mut state = member(store);
             state.status.is_link_up = Some(false);
+            state.link_failure = Some("Redis RDB type 30 is not supported".to_owned());
             state.others[1].health = StoreHealth::Failed;
             CacheReply::Status(state)
         }
@@ -152,6 +153,7 @@ fn single() -> Box<StoreOverview> {
     let myself = StoreDescription { address, slots, ..StoreDescription::default() };
     Box::new(StoreOverview {
         status,
+        link_failure: None,
         myself,
         others: Vec::new(),
         progress: edge::ShardProgress::default(),

@@ -9,6 +9,8 @@ use std::sync::Arc;
 pub struct StoreOverview {
     /// Statistics of the store.
     pub status: CacheStatus,
+    /// Why a replica does not receive the stream of its primary, if an attempt has failed.
+    pub link_failure: Option<String>,
     /// The store itself.
     pub myself: StoreDescription,
     /// The other stores that it knows.

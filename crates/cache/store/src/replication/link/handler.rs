@@ -5,7 +5,7 @@ use crate::{
     clients::Clients,
     config_file::Config,
     pause::Pauses,
-    persistence::Persistence,
+    persistence::{Loading, Persistence},
     replication::{
         Replication, ReplicationEvent, StreamIds, durable::DurableOffset,
         key_events::adopt_key_events, transfer::Transfer,
@@ -56,10 +56,22 @@ impl LinkHandler<'_> {
     /// Handles the received bytes as far as possible.
     pub fn receive(mut self) -> Result<(), Failure> {
         let result = self.handle_input();
+        if result.is_err() && self.link.is_receiving_keys() {
+            self.discard_partial_keys();
+        }
         if self.link.is_online() {
             self.link.contact = Some(self.now);
         }
         result
+    }
+
+    /// Frees the keys of a refused file. Commands remain refused, because an empty store would look
+    /// like the primary's state.
+    fn discard_partial_keys(&mut self) {
+        if self.replication.has_partial_keys(self.keyspace) {
+            self.keyspace.reset();
+            self.persistence.note_loading(Some(Loading::default()), self.keyspace);
+        }
     }
 
     fn handle_input(&mut self) -> Result<(), Failure> {
@@ -152,7 +164,7 @@ impl LinkHandler<'_> {
                 link.has_synced = true;
                 // The primary knows no durable offset of this connection yet.
                 link.durable = DurableOffset::default();
-                link.last_failure.clear();
+                link.last_failure = None;
                 self.replication.events.push_back(event);
             }
             _ => {
@@ -207,7 +219,7 @@ impl LinkHandler<'_> {
         let link = &mut *self.link;
         link.has_synced = true;
         link.can_continue = true;
-        link.last_failure.clear();
+        link.last_failure = None;
         link.state = State::Streaming(Box::new(Stream::new(replication.database)));
         link.send_offset(offset, now);
         let primary = link.endpoint();

@@ -13,11 +13,12 @@ pub(super) const SLOTS: u16 = 16384;
 
 /// Describes a store of this node, followed by the other stores that it knows from the cluster bus.
 pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreOverview) -> Vec<CacheStore> {
-    let StoreOverview { status, mut myself, others, progress } = state;
+    let StoreOverview { status, link_failure, mut myself, others, progress } = state;
     let names = cx.names();
     add_host(cx, &mut myself);
     let numbers =
         StoreNumbers {
+            link_failure,
             lag_bytes: progress
                 .lags
                 .into_iter()
@@ -70,8 +71,11 @@ fn add_map_facts(cx: &Context<'_>, stores: &mut [CacheStore]) {
         }
         // Spares and the stores of a new shard wait like replicas, but have no primary to be linked
         // to.
-        if name.is_none_or(|name| view.awaits_first_primary(name)) {
-            store.numbers.iter_mut().for_each(|numbers| numbers.link_up = None);
+        if name.is_none_or(|name| view.awaits_first_primary(name))
+            && let Some(numbers) = &mut store.numbers
+        {
+            numbers.link_up = None;
+            numbers.link_failure = None;
         }
     }
 }

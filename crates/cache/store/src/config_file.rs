@@ -156,6 +156,16 @@ impl StoreState {
         lines.map(apply).collect()
     }
 
+    /// Applies the values that clients have set before a restart of the store.
+    pub fn inherit_config(&mut self, former: &Config) {
+        self.config.has_role |= former.has_role;
+        for (name, value) in &former.values {
+            // This cannot fail, because the store has accepted the same value before.
+            let changed = commands::configure(self, vec![(name.clone(), value.clone())]);
+            self.config.record(changed.unwrap_or_default());
+        }
+    }
+
     /// A role or a setting of the bus has no effect once the store runs in another mode.
     fn apply_line(&mut self, line: &str) -> Result<(), String> {
         let words = inline::split(line.as_bytes()).map_err(|error| error.to_string())?;

@@ -101,8 +101,12 @@ impl StoreHost {
         let store = self.store.successor(now, rng.fork(), facts(&self.setup, &mut rng));
         let space = self.store.state.persistence.space;
         let role = store.state.role.assigned();
-        *self = Self::around(store, rng, self.setup.clone());
+        let former = mem::replace(self, Self::around(store, rng, self.setup.clone())).store.state;
         self.store.state.persistence.space = space;
+        // Clients expect no restart from `REPLICAOF NO ONE`, so their `CONFIG SET` stays in effect.
+        if former.must_return_to_files() {
+            self.store.state.inherit_config(&former.config);
+        }
         // The present role is newer than that of the settings.
         if !self.store.state.cluster.assigns_roles() {
             self.store.state.assign_role(role);
@@ -254,6 +258,11 @@ impl StoreHost {
                         self.replies.end_turn();
                         self.store.output.clear();
                         self.phase = Phase::Idle;
+                        // Only now, so that `REPLICAOF NO ONE` has got its reply.
+                        if self.store.state.must_return_to_files() {
+                            self.phase = Phase::Failed;
+                            return Some(Output::Restart);
+                        }
                     }
                 },
             }

@@ -446,14 +446,8 @@ impl Replication {
         self.replicas.retain(|_, replica| replica.store.is_none());
     }
 
-    /// Begins to write the stream, under a new id. Discards the keys of an incomplete full
-    /// synchronisation.
-    pub fn take_over(
-        &mut self,
-        fits_stream: bool,
-        keyspace: &mut Keyspace,
-        persistence: &mut Persistence,
-    ) {
+    /// Begins to write the stream, under a new id.
+    pub fn take_over(&mut self, fits_stream: bool, keyspace: &mut Keyspace) {
         let id = new_id(&mut self.rng);
         if fits_stream {
             self.ids.branch(id, self.backlog.end);
@@ -461,10 +455,6 @@ impl Replication {
             self.ids = StreamIds::new(id);
         }
         keyspace.reselect_in_log();
-        if self.has_partial_keys(keyspace) {
-            keyspace.reset();
-            persistence.note_loading(None, keyspace);
-        }
     }
 }
 

@@ -341,7 +341,9 @@ impl Log {
             self.has_changed = true;
         }
         let was_replica = mem::replace(&mut self.is_replica, is_replica);
-        self.confirms_changes = !(is_replica && was_replica) || is_again && self.confirms_changes;
+        // A store that returns to its files has refused all writes, and no new base will come.
+        let may_have_written = !(is_replica && was_replica || store.state.must_return_to_files());
+        self.confirms_changes = may_have_written || is_again && self.confirms_changes;
         let StoreState { cluster, replication, role, keyspace, .. } = &store.state;
         let mark = cluster.marks_files().then(|| replication.mark(role, keyspace));
         let has_moved = mem::replace(&mut self.mark, mark) != mark;

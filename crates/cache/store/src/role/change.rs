@@ -37,6 +37,15 @@ impl StoreState {
         self.enter_role(false, None);
     }
 
+    /// Whether `REPLICAOF NO ONE` has ended an incomplete full sync, so that the store must restart
+    /// from its files. They still have its former keys, which may be the last copy.
+    pub fn must_return_to_files(&self) -> bool {
+        self.replication.has_partial_keys(&self.keyspace)
+            && self.persistence.has_files()
+            && !self.role.is_replica()
+            && !self.cluster.assigns_roles()
+    }
+
     fn role_conditions(&self) -> Conditions {
         let Self { cluster, role, replication, keyspace, .. } = self;
         Conditions {
@@ -51,6 +60,7 @@ impl StoreState {
     /// The arguments describe the keys that a new primary inherits from its former role.
     fn enter_role(&mut self, fits_stream: bool, position: Option<Position>) {
         assert!(!self.scripts.is_in_atomic_run(), "the role changes only between commands");
+        let returns_to_files = self.must_return_to_files();
         let Self { cluster, role, replication, keyspace, persistence, clients, .. } = self;
         replication.close_links(clients);
         keyspace.is_replica = role.is_replica();
@@ -61,7 +71,11 @@ impl StoreState {
             }
             replication.expire_waits();
         } else {
-            replication.take_over(fits_stream, keyspace, persistence);
+            replication.take_over(fits_stream, keyspace);
+            if replication.has_partial_keys(keyspace) && !returns_to_files {
+                keyspace.reset();
+                persistence.note_loading(None, keyspace);
+            }
         }
         replication.update_recording(role, persistence, keyspace);
         let Some(leading) = role.leading() else { return };

@@ -30,6 +30,7 @@ struct Machine {
     answer: Option<edge::CacheReply>,
     account_request: Option<crate::AccountRequest>,
     anonymous_uses: Vec<crate::AnonymousUse>,
+    must_restart: bool,
 }
 
 impl Machine {
@@ -49,11 +50,16 @@ impl Machine {
             answer: None,
             account_request: None,
             anonymous_uses: Vec::new(),
+            must_restart: false,
         };
-        while machine.host.deadline().is_some_and(|due| due <= machine.now.instant) {
-            machine.step(Input::Wake);
-        }
+        machine.load();
         machine
+    }
+
+    fn load(&mut self) {
+        while self.host.deadline().is_some_and(|due| due <= self.now.instant) {
+            self.step(Input::Wake);
+        }
     }
 
     fn on(directory: &TempDir, persist: Persist) -> Self {
@@ -85,6 +91,7 @@ impl Machine {
                         Output::ToPrimary(bytes) => self.to_primary.extend(bytes),
                         Output::Encode(encoding) => self.encoding = Some(encoding),
                         Output::Node(ToNode::Report(report)) => self.report = report,
+                        Output::Restart => self.must_restart = true,
                         _ => {}
                     }
                     continue;
@@ -132,13 +139,17 @@ impl Machine {
         primary.ask(user, "set new 1");
         let mut snapshot = primary.host.snapshot();
         let file: Vec<u8> = std::iter::from_fn(|| snapshot.next_part()).flatten().collect();
+        self.receive_file(operator, &file);
+    }
+
+    fn receive_file(&mut self, operator: ClientId, file: &[u8]) {
         self.step(Input::Received(operator, b"replicaof 10.0.0.2 6379\r\n"));
         self.step(Input::Wake);
         assert_eq!(self.dials, 1);
         self.step(Input::PrimaryOpened);
         let (id, length) = ("a".repeat(40), file.len());
         let head = format!("+PONG\r\n+OK\r\n+OK\r\n+OK\r\n+FULLRESYNC {id} 0\r\n${length}\r\n");
-        self.step(Input::FromPrimary(&[head.as_bytes(), &file].concat()));
+        self.step(Input::FromPrimary(&[head.as_bytes(), file].concat()));
     }
 }
 
@@ -193,6 +204,28 @@ fn changes_after_full_sync_wait_for_new_base() {
         let mut machine = Machine::on(&directory, Persist::Always);
         let user = machine.connect();
         assert_eq!(machine.ask(user, "exists new late\r\ndbsize"), ":2 :2");
+    }
+}
+
+#[test]
+fn promotion_after_refused_sync_restores_former_keys() {
+    for persist in [Persist::Always, Persist::Everysec] {
+        let directory = directory();
+        let mut machine = Machine::on(&directory, persist);
+        let [user, operator, late] = [(); 3].map(|()| machine.connect());
+        machine.ask(user, "set old 1\r\nconfig set maxmemory 7000000");
+        machine.run_disk();
+        machine.receive_file(operator, b"REDIS0015\x00\x03new\x011\x1e\x01k");
+        assert_eq!(machine.ask(late, "replicaof no one"), "+OK");
+        machine.run_disk();
+        assert!(machine.must_restart);
+        machine.worker = None;
+        machine.host.restart(machine.now, Rng::from_seed([2; 32]));
+        machine.load();
+        let user = machine.connect();
+        assert_eq!(machine.ask(user, "keys *"), "*1 $3 old");
+        assert!(machine.ask(user, "role").contains("master"));
+        assert!(machine.ask(user, "config get maxmemory").ends_with("7000000"));
     }
 }
 

@@ -101,7 +101,7 @@ impl Loop {
     }
 
     fn reload_files(&mut self, outlet: &mut Outlet) -> TurnResult {
-        tracing::warn!("store reloads its files, because its primary was lost during a full sync");
+        tracing::warn!("store reloads its files, because its full sync has not completed");
         outlet.disk = None;
         self.start_over();
         ControlFlow::Continue(())

@@ -1,4 +1,4 @@
-"""Sends the same random commands to Redis 7.2 and to the cache, in RESP2 and RESP3: `compare.py SERVER [SEED...]`.
+"""Sends the same random commands to Redis 7.4 and to the cache, in RESP2 and RESP3: `compare.py SERVER [SEED...]`.
 
 All replies must be equal byte for byte, except for the order of those in `UNORDERED`, and for `VARYING`. commands.txt has the patterns of the
 commands. TRINE_BIN is the server's binary. `python/run --prepare` installs the client library into python/.venv.
@@ -101,9 +101,6 @@ def compare(ours, theirs, protocol, seed, prefix):
     ours, theirs = Connection(ours, protocol), Connection(theirs, protocol)
     for number in range(COMMANDS):
         words = draw(rng, patterns)
-        # The cache accepts this id of Redis 7.4, which the reference server rejects.
-        if words[0] == "XREAD" and "+" in words:
-            continue
         found, expected = ours.ask(words), theirs.ask(words)
         if words[0].startswith("X"):
             found, expected = VARYING.sub(b"", found), VARYING.sub(b"", expected)
@@ -124,8 +121,8 @@ def main(binary, *seeds):
         other, theirs = start_theirs(binary, scratch, scratch)
         try:
             version = theirs.info("server")["redis_version"]
-            if not version.startswith("7.2."):
-                sys.exit(f"{binary} is Redis {version}, but the reference is 7.2: use the path that `reference-server` prints")
+            if not version.startswith("7.4."):
+                sys.exit(f"{binary} is Redis {version}, but the reference is 7.4: use the path that `reference-server` prints")
             # Streams also get runs of their own, because their groups need many commands to fill.
             results = [compare(ours, theirs, protocol, int(seed), prefix) for prefix in ("", "X") for seed in seeds or [1] for protocol in (2, 3)]
         finally:

@@ -1,6 +1,6 @@
 //! The table of all commands.
 //!
-//! `commands.tsv` has one line for each command of Redis 7.2, and for some newer commands. The
+//! `commands.tsv` has one line for each command of Redis 7.4, and for some newer commands. The
 //! columns are: name, group, number of arguments, flags, key positions, categories, tips and key
 //! specifications. The table is the source for `COMMAND`, for the checks before a command runs, and
 //! for the manual.

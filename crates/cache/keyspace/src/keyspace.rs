@@ -92,6 +92,8 @@ pub struct Keyspace {
     rejected_replies: usize,
     /// Number of keys that have expired.
     pub expired_keys: u64,
+    /// Number of hash fields that were removed because they have expired.
+    pub expired_fields: u64,
     /// Number of keys that were removed because the memory was full.
     pub evicted_keys: u64,
     /// Last time at which a command was rejected, because no key could be evicted for it.
@@ -140,6 +142,7 @@ impl Keyspace {
             rejected_replies: 0,
             usage: Usage::default(),
             expired_keys: 0,
+            expired_fields: 0,
             evicted_keys: 0,
             last_out_of_memory: None,
             pubsub: PubSub::default(),
@@ -685,7 +688,9 @@ impl Keyspace {
     /// Resets the counts of hits, misses, expired keys and evicted keys.
     pub fn reset_statistics(&mut self) {
         self.usage.lookups = Lookups::default();
-        (self.expired_keys, self.evicted_keys) = (0, 0);
+        self.expired_keys = 0;
+        self.expired_fields = 0;
+        self.evicted_keys = 0;
     }
 
     /// Number of keys in a hash slot, in all databases.

@@ -19,7 +19,8 @@ pub fn slot(key: &[u8]) -> u16 {
 }
 
 /// Returns the bytes between the first `{` and the next `}`, or `None` if there are none.
-fn hash_tag(key: &[u8]) -> Option<&[u8]> {
+#[must_use]
+pub fn hash_tag(key: &[u8]) -> Option<&[u8]> {
     let open = key.iter().position(|byte| *byte == b'{')?;
     let inner = &key[open + 1..];
     let close = inner.iter().position(|byte| *byte == b'}')?;

@@ -112,7 +112,7 @@ pub use bus::{
     ReplicaLogin, Route, Settings, Shard, ShardNode, SlotChange, SlotMap, SlotOwner, SlotRange,
     StoreReport,
 };
-pub use key_slot::{SLOTS, slot};
+pub use key_slot::{SLOTS, hash_tag, slot};
 pub use message::{
     Body, Extension, FRAME_BYTES_MAX, FrameReader, Gossip, GossipEntry, HEADER_BYTES, Header,
     Message, MessageError, MessageFlags, PUBLISH_BYTES_MAX, Publication, SlotUpdate, with_label,

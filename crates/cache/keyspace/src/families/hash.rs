@@ -104,6 +104,7 @@ impl Keyspace {
             return;
         }
         self.effects.record_unasked(key, [b"HDEL", key].into_iter().chain(names.iter().copied()));
+        self.expired_fields += names.len() as u64;
         self.notify(key, Class::Hash, "hexpired");
         if self.keys.find(at, key).is_none() {
             self.notify(key, Class::Generic, "del");

@@ -1,4 +1,4 @@
-//! Streams, as in Redis 7.2. The order of the checks is that of Redis, too, because it decides
+//! Streams, as in Redis 7.4. The order of the checks is that of Redis, too, because it decides
 //! which error a client gets.
 
 mod add;

@@ -229,6 +229,7 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
         ("pubsub_patterns", pubsub.count(Subscription::Pattern).to_string()),
         ("keyspace_hits", lookups.hits.to_string()),
         ("keyspace_misses", lookups.misses.to_string()),
+        ("expired_subkeys", context.state.keyspace.expired_fields.to_string()),
         ("expired_keys", context.state.keyspace.expired_keys.to_string()),
         ("evicted_keys", context.state.keyspace.evicted_keys.to_string()),
         ("total_error_replies", context.state.errors.total().to_string()),

@@ -66,8 +66,8 @@ fn statistics(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             Statistic::Excess(bytes) => reply.integer(bytes),
             Statistic::Ratio(ratio) => reply.double(ratio),
             Statistic::Tables => {
-                reply.map(3);
-                for table in ["main", "expires", "slot-to-keys"] {
+                reply.map(2);
+                for table in ["main", "expires"] {
                     reply.bulk(format!("overhead.hashtable.{table}").as_bytes());
                     reply.integer(0);
                 }
@@ -99,7 +99,10 @@ fn measure(state: &StoreState) -> Vec<(String, Statistic)> {
         ("functions.caches", Count(0)),
     ];
     let totals = [
+        ("overhead.db.hashtable.lut", Count(0)),
+        ("overhead.db.hashtable.rehashing", Count(0)),
         ("overhead.total", Count(backlog + clients + unwritten)),
+        ("db.dict.rehashing.count", Count(0)),
         ("keys.count", Count(keys)),
         ("keys.bytes-per-key", Count(used.checked_div(keys).unwrap_or(0))),
         ("dataset.bytes", Count(used)),
@@ -108,6 +111,7 @@ fn measure(state: &StoreState) -> Vec<(String, Statistic)> {
         ("allocator.allocated", Count(used)),
         ("allocator.active", Count(used)),
         ("allocator.resident", Count(used)),
+        ("allocator.muzzy", Count(0)),
         ("allocator-fragmentation.ratio", Ratio(1.0)),
         ("allocator-fragmentation.bytes", Excess(0)),
         ("allocator-rss.ratio", Ratio(1.0)),

@@ -1,4 +1,4 @@
-//! Commands of Redis 7.2 that the cache refuses, with the reason and what to use instead.
+//! Commands of Redis 7.4 that the cache refuses, with the reason and what to use instead.
 
 use keyspace::{CommandError, command::Command};
 

@@ -144,6 +144,7 @@ impl Cluster {
 const THEIRS: &str = "foo";
 /// A key in slot 5061, which the first store owns.
 const MINE: &str = "bar";
+const SORT_BY_DENIED: &str = "-ERR BY option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.";
 
 #[test]
 fn commands_are_redirected_as_by_redis() {
@@ -158,8 +159,19 @@ fn commands_are_redirected_as_by_redis() {
         (format!("get {free}"), "-CLUSTERDOWN Hash slot not served"),
         (format!("mget {MINE} {THEIRS}"), "-CROSSSLOT Keys in request don't hash to the same slot"),
         ("ping".to_owned(), "+PONG"),
-        (format!("sort {MINE} by w_*"), "-ERR BY option of SORT denied in Cluster mode."),
-        (format!("sort {MINE} get #"), "-ERR GET option of SORT denied in Cluster mode."),
+        (format!("rpush {{{MINE}}}list a b"), ":2"),
+        (format!("mset {{{MINE}}}a 2 {{{MINE}}}b 1"), "+OK"),
+        (
+            format!("sort {{{MINE}}}list by {{{MINE}}}* get # get {{{MINE}}}*"),
+            "*4 $1 b $1 1 $1 a $1 2",
+        ),
+        (format!("sort {MINE} by w_*"), SORT_BY_DENIED),
+        (format!("sort {MINE} by {{{THEIRS}}}*"), SORT_BY_DENIED),
+        // An element can bring its own hash tag.
+        (format!("sort {MINE} by *{{{MINE}}}"), SORT_BY_DENIED),
+        (format!("sort {MINE} by {MINE}*"), SORT_BY_DENIED),
+        (format!("sort {MINE} get # get w_*"), &SORT_BY_DENIED.replace("BY", "GET")),
+        (format!("del {{{MINE}}}list {{{MINE}}}a {{{MINE}}}b"), ":3"),
         (
             format!("eval 'return redis.call(\"get\", KEYS[1])' 1 {THEIRS}"),
             "-MOVED 12182 127.0.0.1:2",

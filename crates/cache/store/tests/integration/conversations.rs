@@ -1,4 +1,4 @@
-//! Sends commands to a store, and compares its replies with the recorded replies of Redis 7.2.
+//! Sends commands to a store, and compares its replies with the recorded replies of Redis 7.4.
 //!
 //! Each step of a test script is an inline command, as typed into `nc`. `b: get x` sends `get x`
 //! from a second client. To record the replies of a real server, start an empty Redis server and

@@ -196,7 +196,7 @@ impl World {
                 user_time: used.get(),
                 ..Default::default()
             }),
-            facts: Facts { port, redis_version: "7.2.4", ..Facts::default() },
+            facts: Facts { port, redis_version: "7.4.0", ..Facts::default() },
             primary_login: layout.login(),
             files: layout
                 .has_files

@@ -26,7 +26,7 @@ use tracing::Instrument;
 
 /// Redis version with which the cache is compatible. Clients use it to decide which features are
 /// available.
-const REDIS_VERSION: &str = "7.2.4";
+const REDIS_VERSION: &str = "7.4.0";
 /// Longest time to wait until the cluster has decided which node runs the cache, or has named this
 /// node.
 pub(super) const DECISION_TIMEOUT: Duration = Duration::from_secs(3);

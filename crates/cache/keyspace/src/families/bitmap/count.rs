@@ -14,10 +14,6 @@ fn resolve(len: usize, start: i64, end: i64, in_bits: bool) -> Range<usize> {
 }
 
 pub fn bitcount(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    if call.keyspace.string(call.at, &call.args[1])?.is_none() {
-        call.reply.integer(0);
-        return Ok(());
-    }
     let (start, end) = match call.args.len() {
         2 => (0, -1),
         4 | 5 => (call.integer(2)?, call.integer(3)?),
@@ -37,18 +33,17 @@ pub fn bitpos(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         1 => true,
         _ => return Err("ERR The bit argument must be 1 or 0.".into()),
     };
-    if call.keyspace.string(call.at, &call.args[1])?.is_none() {
-        call.reply.integer(if one { -1 } else { 0 });
-        return Ok(());
-    }
     let count = call.args.len();
-    let start = if count > 3 { call.integer(3)? } else { 0 };
-    let in_bits = parse_unit(call, 5)?;
-    let end = if count > 4 { call.integer(4)? } else { -1 };
     if count > 6 {
         return Err(CommandError::Syntax);
     }
-    let bytes = call.keyspace.string(call.at, &call.args[1])?.unwrap_or_default();
+    let start = if count > 3 { call.integer(3)? } else { 0 };
+    let in_bits = parse_unit(call, 5)?;
+    let end = if count > 4 { call.integer(4)? } else { -1 };
+    let Some(bytes) = call.keyspace.string(call.at, &call.args[1])? else {
+        call.reply.integer(if one { -1 } else { 0 });
+        return Ok(());
+    };
     let range = resolve(bytes.len(), start, end, in_bits);
     // If the client searches for a 0 and gives no end, the bits after the string count as zeros, as
     // in Redis.

@@ -85,7 +85,7 @@ enum Weight {
 
 pub fn sort(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let options = Options::read(call.args)?;
-    check_slots(call.keyspace, &options)?;
+    check_slots(call, &options)?;
     check_rights(call, &options)?;
     let results = sorted(call, &options)?;
     let Some(target) = options.target else {
@@ -119,15 +119,29 @@ pub fn sort_ro(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     sort(call)
 }
 
-/// Refuses `BY` and `GET` patterns in a cluster, because they can refer to keys of other stores.
-fn check_slots(keyspace: &Keyspace, options: &Options<'_>) -> Result<(), CommandError> {
-    if keyspace.is_in_cluster && options.by.is_some() && !options.keeps_order() {
-        return Err("ERR BY option of SORT denied in Cluster mode.".into());
+/// In a cluster, refuses `BY` and `GET` patterns that can refer to keys of other slots.
+fn check_slots(call: &Call<'_, '_>, options: &Options<'_>) -> Result<(), CommandError> {
+    if !call.keyspace.is_in_cluster {
+        return Ok(());
     }
-    if keyspace.is_in_cluster && !options.get.is_empty() {
-        return Err("ERR GET option of SORT denied in Cluster mode.".into());
+    let by = options.by.map(|pattern| ("BY", pattern));
+    let get = options.get.iter().map(|pattern| ("GET", *pattern));
+    for (option, pattern) in by.into_iter().chain(get) {
+        if !stays_in_slot(pattern, call.at.slot) {
+            let text = format!(
+                "ERR {option} option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots."
+            );
+            return Err(CommandError::Other(text.into()));
+        }
     }
     Ok(())
+}
+
+/// Whether all keys that a pattern can refer to are in this slot. Without `*`, it refers to none.
+fn stays_in_slot(pattern: &[u8], slot: u16) -> bool {
+    let Some(star) = pattern.iter().position(|byte| *byte == b'*') else { return true };
+    let prefix = &pattern[..star];
+    slots::hash_tag(prefix).is_some() && slots::slot(prefix) == slot
 }
 
 /// `BY` and `GET` patterns can refer to any key, so they require permission to read all keys.

@@ -50,7 +50,14 @@ fn condition(call: &Call<'_, '_>, number: usize) -> Option<Condition> {
     found.map(|(_, condition)| *condition)
 }
 
+/// Redis reports a key of another type before a wrong argument.
+fn check_type(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
+    call.keyspace.fields(call.at, &call.args[1])?;
+    Ok(())
+}
+
 fn expire(call: &mut Call<'_, '_>, unit: Unit) -> Result<(), CommandError> {
+    check_type(call)?;
     let new = arguments::expiry(call, 2, unit)?;
     let condition = condition(call, 3);
     let position = 3 + usize::from(condition.is_some());
@@ -69,6 +76,7 @@ fn expire(call: &mut Call<'_, '_>, unit: Unit) -> Result<(), CommandError> {
 }
 
 pub(super) fn hpersist(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
+    check_type(call)?;
     let names = arguments::fields(call, 2, INVALID_NUMBER)?;
     change(call, names, NEVER, |reply, field| {
         let outcome = match field.map(|field| field.expires_at) {
@@ -151,8 +159,10 @@ pub(super) fn hpexpiretime(call: &mut Call<'_, '_>) -> Result<(), CommandError> 
 }
 
 fn show(call: &mut Call<'_, '_>, time: fn(u64, u64) -> u64) -> Result<(), CommandError> {
-    let names = arguments::fields(call, 2, INVALID_NUMBER)?;
+    let names = arguments::fields(call, 2, INVALID_NUMBER);
+    // As in `check_type`, a wrong type is reported first.
     let fields = call.keyspace.fields(call.at, &call.args[1])?;
+    let names = names?;
     call.reply.array(names.len());
     for name in call.args.iter_from(names.start) {
         call.reply.integer(match fields.get(name).map(|field| field.expires_at) {

@@ -4,7 +4,6 @@ use super::{
     delivery::{self, Counting, Handout},
     error, ids, no_key_or_group,
     range::{insert_head, write_array, write_entry},
-    shown,
 };
 use crate::{
     arguments::Arguments,
@@ -117,12 +116,6 @@ impl<'a> Options<'a> {
 }
 
 fn parse_timeout(call: &Call<'_, '_>, number: usize) -> Result<u64, CommandError> {
-    if call.caller.is_script {
-        let name = shown(&call.args[0]);
-        return Err(error(format!(
-            "ERR {name} command is not allowed with BLOCK option from scripts"
-        )));
-    }
     let ms = call.integer(number).map_err(|_| "ERR timeout is not an integer or out of range")?;
     ms.checked_add(call.clock_ms()).ok_or("ERR timeout is out of range")?;
     Ok(u64::try_from(ms).map_err(|_| "ERR timeout is negative")?)

@@ -239,7 +239,7 @@ fn invalidation_follows_the_reply_of_a_slow_script() {
 fn memory_stats_has_the_fields_of_redis() {
     let mut machine = Machine::new(Setup::default());
     let reply = ask(&mut machine, "select 2; set a 1; memory stats");
-    for part in ["*56 $14 peak.allocated :", "db.2 *6 ", "keys.count :1 "] {
+    for part in ["*64 $14 peak.allocated :", "db.2 *4 ", "keys.count :1 "] {
         assert!(reply.contains(part), "{part}: {reply}");
     }
 }

@@ -18,7 +18,7 @@ impl Trine {
         let now = Now::START.after(Duration::from_secs(1_700_000_000));
         let facts = Facts {
             port: 7010,
-            redis_version: "7.2.4",
+            redis_version: "7.4.0",
             version: "0.1.0",
             answers_as_cluster: true,
             ..Facts::default()

@@ -1,17 +1,21 @@
-"""redis-py: RESP2, RESP3, TLS, and as a client of a cluster.
+"""redis-py: RESP2, RESP3, TLS, and as a client of a cluster. Also coredis, which checks the server's version.
 
 The contract (environment, steps, output) is in ../README.md.
 """
 
+import asyncio
 import os
 import subprocess
 import sys
 import threading
 import time
 
+import coredis
 import redis
+from redis.cache import CacheConfig
 
 PORT = int(os.environ["REDIS_PORT"])
+IS_CLUSTER = os.environ["REDIS_MODE"] == "auto"
 LOGIN = {"username": "nacos", "password": os.environ["REDIS_PASSWORD"]}
 TLS = {"ssl": True, "ssl_ca_certs": os.environ["REDIS_CA"]}
 CONNECTIONS = {
@@ -163,8 +167,33 @@ def login(connect, options):
         raise AssertionError("a wrong password was accepted")
 
 
-def run(connection, step, *arguments):
-    line = f"step redis-py {redis.__version__} {connection} {step.__name__}"
+def client_cache(connect, options, writer):
+    reader = connect("127.0.0.1", PORT, **LOGIN, **options, cache_config=CacheConfig())
+    writer.set("cached", "old")
+    assert reader.get("cached") == b"old"
+    hits = writer.info("stats")["keyspace_hits"]
+    assert reader.get("cached") == b"old"
+    assert writer.info("stats")["keyspace_hits"] == hits, "the second read has reached the server"
+    writer.set("cached", "new")
+    until(lambda: reader.get("cached") == b"new")
+    reader.close()
+
+
+def field_expiry(connect):
+    async def expire():
+        async with connect(host="127.0.0.1", port=PORT, **LOGIN) as client:
+            await client.hset("cart", {"brief": 1, "lasting": 2})
+            assert list(await client.hexpire("cart", 100, ["lasting"])) == [1]
+            assert 0 < (await client.httl("cart", ["lasting"]))[0] <= 100
+            await client.hpexpire("cart", 50, ["brief"])
+            while await client.hgetall("cart") != {b"lasting": b"2"}:
+                await asyncio.sleep(0.02)
+
+    asyncio.run(asyncio.wait_for(expire(), PATIENCE_S))
+
+
+def run(connection, step, *arguments, library=f"redis-py {redis.__version__}"):
+    line = f"step {library} {connection} {step.__name__}"
     try:
         step(*arguments)
     except Exception as error:  # each step reports its own
@@ -177,12 +206,16 @@ def run(connection, step, *arguments):
 def main():
     failed = 0
     for connection, (connect, options) in CONNECTIONS.items():
-        if (connection == "cluster") != (os.environ["REDIS_MODE"] == "auto"):
+        if (connection == "cluster") != IS_CLUSTER:
             continue
         failed += run(connection, login, connect, options)
         client = connect("127.0.0.1", PORT, **LOGIN, **options)
         for step in STEPS:
             failed += run(connection, step, client)
+        if options["protocol"] == 3:
+            failed += run(connection, client_cache, connect, options, client)
+    connection, connect = ("cluster", coredis.RedisCluster) if IS_CLUSTER else ("resp3", coredis.Redis)
+    failed += run(connection, field_expiry, connect, library=f"coredis {coredis.__version__}")
     return 1 if failed else 0
 
 

@@ -24,13 +24,21 @@ import redis.clients.jedis.RedisClient;
 import redis.clients.jedis.RedisClusterClient;
 import redis.clients.jedis.Response;
 import redis.clients.jedis.UnifiedJedis;
+import redis.clients.jedis.csc.CacheConfig;
 import redis.clients.jedis.params.SetParams;
 
 /** The steps with Jedis. */
 final class JedisClient implements Client {
+    private final String connection;
     private final UnifiedJedis jedis;
 
     JedisClient(String connection, String password) throws Exception {
+        this.connection = connection;
+        jedis = connect(connection, password, null);
+    }
+
+    /** Without client-side caching if {@code cache} is null. */
+    private static UnifiedJedis connect(String connection, String password, CacheConfig cache) throws Exception {
         HostAndPort server = new HostAndPort(Server.HOST, Server.PORT);
         var config = DefaultJedisClientConfig.builder().user(Server.USER).password(password);
         config = connection.equals("resp2") ? config.resp2() : config.resp3();
@@ -40,9 +48,9 @@ final class JedisClient implements Client {
         // Connections of the pool may have ended while they were idle.
         var pool = new ConnectionPoolConfig();
         pool.setTestOnBorrow(true);
-        jedis = connection.equals("cluster")
-                ? RedisClusterClient.builder().nodes(Set.of(server)).clientConfig(config.build()).poolConfig(pool).build()
-                : RedisClient.builder().hostAndPort(server).clientConfig(config.build()).poolConfig(pool).build();
+        return connection.equals("cluster")
+                ? RedisClusterClient.builder().nodes(Set.of(server)).clientConfig(config.build()).poolConfig(pool).cacheConfig(cache).build()
+                : RedisClient.builder().hostAndPort(server).clientConfig(config.build()).poolConfig(pool).cacheConfig(cache).build();
     }
 
     static TrustManagerFactory authorities() throws Exception {
@@ -168,6 +176,17 @@ final class JedisClient implements Client {
         Server.restart();
         Check.until(() -> "OK".equals(jedis.set("greeting", "hello again")));
         subscribe();
+    }
+
+    void clientCache() throws Exception {
+        try (UnifiedJedis reader = connect(connection, Server.PASSWORD, CacheConfig.builder().build())) {
+            jedis.set("cached", "old");
+            Check.equal("old", reader.get("cached"));
+            Check.equal("old", reader.get("cached"));
+            Check.equal(1L, reader.getCache().getStats().getHitCount());
+            jedis.set("cached", "new");
+            Check.until(() -> "new".equals(reader.get("cached")));
+        }
     }
 
     @Override

@@ -70,6 +70,9 @@ public final class Suite {
                 steps.put("wait", client::await);
                 steps.put("script", client::script);
                 steps.put("restart", client::restart);
+                if (client instanceof JedisClient jedis && !connection.equals("resp2")) {
+                    steps.put("client_cache", jedis::clientCache);
+                }
                 steps.forEach((name, step) -> step(library, connection, name, step));
             }
         }

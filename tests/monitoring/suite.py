@@ -9,8 +9,10 @@ import time
 import unittest
 from pathlib import Path
 
+from dashboard import check_dashboard
 from launcher import Process, cluster_options, reserve_port, trine_binary, trine_command
 from monitoring import ROOT, RUNBOOK_BASE, SPEEDUP, Monitoring
+from traffic import Traffic
 
 NODES = ["n1", "n2", "n3"]
 SINGLE = ["--cache-cluster=single", "--cache-replicas=1"]
@@ -99,14 +101,14 @@ class Alerts(unittest.TestCase):
         """With a scrape and an evaluation each minute, this delay keeps an alert within three minutes of its fault."""
         self.assertEqual(self.monitoring.received()[alert]["labels"]["delay"], "1m")
 
-    def check_dashboard(self, state):
-        """Is called in the states `healthy`, `after-elections` and `all-dead`, with Prometheus at `self.monitoring.url`."""
-
     def test_healthy_cluster(self):
         self.start(AUTO)
-        self.wait_for("some history", lambda: self.nodes_with("count_over_time(up[1h]) > 10") == NODES)
-        self.expect({})
-        self.check_dashboard("healthy")
+        addresses = (store.split(":") for store in self.stores.values())
+        stores = [f"{host}:{int(port) + offset}" for host, port in addresses for offset in (0, 1)]
+        with Traffic(self.apis["n1"], stores):
+            self.wait_for("some history", lambda: self.nodes_with("count_over_time(up[1h]) > 10") == NODES)
+            check_dashboard(self.monitoring.url, "healthy")
+            self.expect({})
 
     def test_advice_and_spare_store(self):
         self.start(SINGLE)
@@ -150,7 +152,7 @@ class Alerts(unittest.TestCase):
             node.kill()
         self.expect({"TrineNoLeader": "critical"} | {f"TrineNodeDown {node}": "warning" for node in NODES})
         self.assertEqual(self.monitoring.received()["TrineNoLeader"]["annotations"]["summary"], "No node of the cluster answers")
-        self.check_dashboard("all-dead")
+        check_dashboard(self.monitoring.url, "all-dead")
 
     def test_all_targets_vanish(self):
         self.start(SINGLE)
@@ -172,7 +174,7 @@ class Alerts(unittest.TestCase):
         restarted = self.nodes_with("changes(process_start_time_seconds[1h]) >= 3")
         self.assertTrue(restarted)
         self.expect({f"TrineNodeRestarts {node}": "warning" for node in restarted})
-        self.check_dashboard("after-elections")
+        check_dashboard(self.monitoring.url, "after-elections")
 
     def test_files_of_the_only_replica_are_damaged(self):
         self.start(SINGLE)

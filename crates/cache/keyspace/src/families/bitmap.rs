@@ -4,7 +4,6 @@ mod bits;
 mod count;
 mod field;
 mod operation;
-mod popcount;
 mod single;
 
 pub(crate) use field::bitfield_len;

@@ -1,6 +1,5 @@
 //! Reads and writes integers of any width at any bit position.
 
-use super::popcount;
 use std::ops::Range;
 
 /// Reads an integer of at most 64 bits. Bits after the end of the bytes count as zeros.
@@ -26,14 +25,8 @@ pub fn write(bytes: &mut [u8], offset: usize, width: u32, number: u64) {
 /// Number of bits in this range that are 1.
 pub fn count_ones(bytes: &[u8], bits: Range<usize>) -> usize {
     let edges = edges(bytes, &bits);
-    let (blocks, rest) = bytes[edges.whole].as_chunks();
-    let (words, rest) = rest.as_chunks::<8>();
-    let in_words: usize =
-        words.iter().map(|word| u64::from_ne_bytes(*word).count_ones() as usize).sum();
-    let others = rest.iter().copied().chain([edges.first, edges.last]);
-    popcount::count(blocks)
-        + in_words
-        + others.map(|byte| byte.count_ones() as usize).sum::<usize>()
+    let at_edges = edges.first.count_ones() + edges.last.count_ones();
+    simd_popcnt::popcnt(&bytes[edges.whole]) as usize + at_edges as usize
 }
 
 /// Position of the first bit in this range that has the wanted value: 1 if `one` is true,
@@ -102,7 +95,7 @@ mod tests {
 
         #[test]
         fn ranges_are_searched_bit_by_bit(
-            bytes in prop::collection::vec(prop_oneof![Just(0_u8), Just(0xFF), any::<u8>()], 0..40),
+            bytes in prop::collection::vec(prop_oneof![Just(0_u8), Just(0xFF), any::<u8>()], 0..600),
             start: usize,
             len: usize,
         ) {

@@ -6,9 +6,11 @@ use bytes::Bytes;
 use membership::{Introduction, LinkRefusal, WrongAddress};
 use std::{collections::BTreeMap, sync::Arc, task::Waker};
 
-/// Maximum number of accepted connections: two from each of 64 nodes. The server reserves twice
-/// this number of file descriptors, because it needs as many again for the links that it dials.
-pub const INBOUNDS_LEN_MAX: usize = 128;
+/// Maximum number of nodes in a cluster.
+const NODES_MAX: usize = 65;
+/// Maximum number of accepted connections: two from each other node. The server reserves twice this
+/// number of file descriptors, because it needs as many again for the links that it dials.
+pub const INBOUNDS_LEN_MAX: usize = 2 * (NODES_MAX - 1);
 
 /// Identifies an accepted connection from another node. Never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,7 +56,9 @@ pub enum AcceptError {
     #[error("another process with this node id still answers: if one is a copy, stop it")]
     Occupied,
     /// There are already `INBOUNDS_LEN_MAX` connections from other nodes.
-    #[error("there are {INBOUNDS_LEN_MAX} connections of other nodes")]
+    #[error(
+        "there are {INBOUNDS_LEN_MAX} connections of other nodes: a cluster has at most {NODES_MAX} nodes"
+    )]
     TooMany,
 }
 

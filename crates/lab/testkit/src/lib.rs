@@ -34,6 +34,8 @@
 //!
 //! [`process`] starts real servers. Each listens on port 0, or on a port from [`reserve_port`].
 //!
+//! [`scaling`] has a case for every Redis command.
+//!
 //! [`Format`] checks encodings on disk and between nodes against recorded bytes in `tests/formats`.
 #![forbid(unsafe_code)]
 
@@ -47,6 +49,7 @@ mod pages;
 mod ports;
 pub mod process;
 mod samples;
+pub mod scaling;
 mod script;
 mod seeds;
 mod tcp;

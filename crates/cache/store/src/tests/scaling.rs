@@ -1,17 +1,16 @@
 //! No command costs the product of two sizes that a client chooses, unless a limit ends it.
 //!
-//! Each case of `tests/scaling.txt` runs with one dimension enlarged, and with each pair. The
+//! Each case of [`testkit::scaling`] runs with one dimension enlarged, and with each pair. The
 //! measures are deterministic: allocated bytes, which bound the memory and reveal most repeated
 //! work, bytes of the log, and bytes of a backup or slot move.
 
-mod case;
 mod trial;
 
 use crate::commands;
-use case::{Case, Dimension, Sizes};
 use keyspace::command;
 use std::collections::{BTreeMap, BTreeSet};
-use trial::{Cost, Limit, Trial};
+use testkit::scaling::{self, Case, Dimension, Sizes};
+use trial::{Cost, Limit, Trial, expand};
 
 pub(super) use trial::encode;
 
@@ -80,6 +79,21 @@ const UNSCALED: &[(&str, &str)] = &[
     ),
 ];
 
+fn large(dimension: Dimension) -> usize {
+    match dimension {
+        Dimension::Name | Dimension::Value => 4096,
+        Dimension::Arguments | Dimension::Stored => 256,
+        Dimension::Clients => 32,
+    }
+}
+
+/// Names of the commands after the setup.
+fn command_names(case: &Case) -> Vec<&'static str> {
+    let templates = [case.others, case.measured].into_iter();
+    let commands = templates.flat_map(|template| expand(case, template, Sizes::SMALL));
+    commands.map(|args| commands::resolve(args.borrow()).expect("a command").name).collect()
+}
+
 /// Whether a cost exceeds the sum of two others, after allowing for its larger input.
 fn is_product(both: &Cost, one: &Cost, other: &Cost) -> bool {
     let input_factor = both.input.div_ceil(one.input + other.input);
@@ -98,20 +112,20 @@ fn is_square(large: &Cost, small: &Cost) -> bool {
 /// The pairs of dimensions with whose product the cost grows, each with the evidence.
 fn products(case: &Case) -> Vec<(String, String)> {
     let cost = |sizes| Trial::prepare(case, sizes, Limit::None).run();
-    let enlarge = |it: Dimension| Sizes::SMALL.with(it, it.large());
+    let enlarge = |it: Dimension| Sizes::SMALL.with(it, large(it));
     let singles: Vec<_> = case.dimensions().map(|it| (it, cost(enlarge(it)))).collect();
     let mut found = Vec::new();
     for (index, (first, one)) in singles.iter().enumerate() {
         for (second, other) in &singles[index..] {
-            let sizes = enlarge(*first).with(*second, second.large());
+            let sizes = enlarge(*first).with(*second, large(*second));
             let both = if first == second { one.clone() } else { cost(sizes) };
             // A count selects at most the stored elements, so a linear cost may grow only when both
             // do.
             let is_count = (*first, *second) == (Dimension::Arguments, Dimension::Stored);
             let grows = if first == second || is_count {
                 let smaller = sizes
-                    .with(*first, first.large() / SQUARE_RATIO)
-                    .with(*second, second.large() / SQUARE_RATIO);
+                    .with(*first, large(*first) / SQUARE_RATIO)
+                    .with(*second, large(*second) / SQUARE_RATIO);
                 is_square(&both, &cost(smaller))
             } else {
                 is_product(&both, one, other)
@@ -123,7 +137,7 @@ fn products(case: &Case) -> Vec<(String, String)> {
                     other.measures(),
                     both.measures()
                 );
-                found.push((format!("{} {first:?}*{second:?}", case.name()), evidence));
+                found.push((format!("{} {first:?}*{second:?}", command_names(case)[0]), evidence));
             }
         }
     }
@@ -152,7 +166,7 @@ fn check_products(cases: impl Iterator<Item = Case>) -> BTreeSet<String> {
 #[test]
 #[ignore = "slow without optimisation"]
 fn no_command_costs_a_product() {
-    let needed = check_products(case::all().into_iter());
+    let needed = check_products(scaling::all().into_iter());
     for Exception { reason, findings } in EXCEPTIONS {
         for finding in *findings {
             assert!(needed.contains(*finding), "remove the exception for {finding} ({reason})");
@@ -162,7 +176,7 @@ fn no_command_costs_a_product() {
 
 #[test]
 fn every_command_has_a_case() {
-    let covered: BTreeSet<_> = case::all().iter().flat_map(Case::commands).collect();
+    let covered: BTreeSet<_> = scaling::all().iter().flat_map(command_names).collect();
     let unscaled: BTreeSet<_> = UNSCALED.iter().flat_map(|(_, names)| names.split(' ')).collect();
     let built =
         command::all().iter().filter(|it| commands::check_built(it).is_ok() && !it.is_container);
@@ -174,13 +188,13 @@ fn every_command_has_a_case() {
             && sub != "help"
     };
     let missing: Vec<_> = built.map(|it| it.name).filter(is_missing).collect();
-    assert!(missing.is_empty(), "add cases to tests/scaling.txt for {missing:?}");
+    assert!(missing.is_empty(), "add cases to testkit's scaling.txt for {missing:?}");
 }
 
 /// A case that fails would measure nothing.
 #[test]
 fn every_case_succeeds_and_its_log_replays() {
-    for case in case::all() {
+    for case in scaling::all() {
         let mut trial = Trial::prepare(&case, Sizes::SMALL, Limit::None);
         assert_eq!(trial.run().error, None, "{case}");
         assert_eq!(trial.replay(), Ok(()), "{case}");
@@ -189,8 +203,8 @@ fn every_case_succeeds_and_its_log_replays() {
 
 #[test]
 fn no_command_stores_a_name_beyond_the_limits() {
-    let length = Dimension::Name.large();
-    for case in case::all().iter().filter(|case| case.has_new_key()) {
+    let length = large(Dimension::Name);
+    for case in scaling::all().iter().filter(|case| case.has_new_key()) {
         for limit in [Limit::Memory, Limit::KeyLength] {
             let cost =
                 Trial::prepare(case, Sizes::SMALL.with(Dimension::Name, length), limit).run();

@@ -1,12 +1,12 @@
 //! Runs one case at one size, in a new store.
 
-use super::case::{Case, Dimension, Sizes};
 use crate::{Facts, Store, output::Outgoing};
 use base::{Budget, Now, Rng};
 use keyspace::{
     ClientId, EvictionPolicy, Keyspace, LogError, LogReader, OwnedArguments, write_command,
 };
 use slots::SlotSet;
+use testkit::scaling::{Case, Dimension, Sizes};
 
 /// The limit that a trial lowers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,6 +48,11 @@ pub(super) struct Trial {
     error: Option<String>,
 }
 
+pub(super) fn expand(case: &Case, template: &str, sizes: Sizes) -> Vec<OwnedArguments> {
+    let commands = case.expand(template, sizes);
+    commands.iter().map(|words| words.iter().map(String::as_bytes).collect()).collect()
+}
+
 pub(crate) fn encode(command: &OwnedArguments) -> Vec<u8> {
     let mut request = Vec::new();
     write_command(&mut request, command.borrow().iter_from(0));
@@ -64,14 +69,14 @@ impl Trial {
         let empty = store.state.keyspace.heap_size();
         let client = store.connect("10.0.0.9:1", "10.0.0.1:6379");
         let requests =
-            |template| case.expand(template, sizes).iter().map(encode).collect::<Vec<_>>();
+            |template| expand(case, template, sizes).iter().map(encode).collect::<Vec<_>>();
         let mut trial =
             Self { store, client, requests: Vec::new(), input: 0, log: Vec::new(), error: None };
         trial.send(client, &requests(case.setup));
         // The setup repeats names, and the memory has overhead, so the smaller size is closer to
         // that of the data.
         trial.input = trial.input.min(trial.store.state.keyspace.heap_size() - empty);
-        for command in case.expand(case.measured, sizes) {
+        for command in expand(case, case.measured, sizes) {
             let request = encode(&trial.insert_payload(&command));
             trial.requests.push(request);
         }

@@ -1,12 +1,10 @@
-//! Reads `tests/scaling.txt`, whose head explains the notation, and expands its templates to
-//! commands.
+//! A case for every Redis command, at any size. The head of `scaling.txt` explains the notation.
 
-use crate::commands;
-use keyspace::OwnedArguments;
 use std::fmt;
 
+/// A size that a client chooses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Dimension {
+pub enum Dimension {
     /// Length of the names of keys, channels, groups and consumers.
     Name,
     /// Length of values, fields and members.
@@ -19,45 +17,45 @@ pub(super) enum Dimension {
     Clients,
 }
 
-impl Dimension {
-    pub fn large(self) -> usize {
-        match self {
-            Self::Name | Self::Value => 4096,
-            Self::Arguments | Self::Stored => 256,
-            Self::Clients => 32,
-        }
-    }
-}
-
 /// A size for each dimension.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Sizes([usize; 5]);
+pub struct Sizes([usize; 5]);
 
 impl Sizes {
+    /// The smallest sizes at which every case works.
     pub const SMALL: Self = Self([8, 8, 2, 2, 1]);
 
+    /// Replaces one size.
+    #[must_use]
     pub fn with(mut self, dimension: Dimension, size: usize) -> Self {
         self.0[dimension as usize] = size;
         self
     }
 
+    /// One size.
+    #[must_use]
     pub fn of(self, dimension: Dimension) -> usize {
         self.0[dimension as usize]
     }
 }
 
-#[derive(Clone, Copy)]
-pub(super) struct Case {
+/// Three templates of commands, which run in this order.
+#[derive(Clone, Copy, Debug)]
+pub struct Case {
+    /// Commands that create the data.
     pub setup: &'static str,
     /// Commands of each other client.
     pub others: &'static str,
+    /// The commands whose cost is of interest.
     pub measured: &'static str,
     /// Whether all repetitions of an argument are equal.
-    has_duplicates: bool,
+    pub has_duplicates: bool,
 }
 
-pub(super) fn all() -> Vec<Case> {
-    let lines = include_str!("../../../tests/scaling.txt").lines();
+/// All cases, in the order of the file.
+#[must_use]
+pub fn all() -> Vec<Case> {
+    let lines = include_str!("scaling.txt").lines();
     let mut cases = Vec::new();
     let mut setup = "";
     for line in lines.filter(|line| !line.is_empty() && !line.starts_with('#')) {
@@ -96,23 +94,15 @@ impl Case {
         used.into_iter().flatten()
     }
 
+    /// Whether the measured commands create a key.
+    #[must_use]
     pub fn has_new_key(&self) -> bool {
         self.measured.contains(" D")
     }
 
-    /// Names of the commands after the setup.
-    pub fn commands(&self) -> Vec<&'static str> {
-        let commands =
-            [self.others, self.measured].into_iter().flat_map(|it| self.expand(it, Sizes::SMALL));
-        commands.map(|args| commands::resolve(args.borrow()).expect("a command").name).collect()
-    }
-
-    /// The first command after the setup.
-    pub fn name(&self) -> &'static str {
-        self.commands()[0]
-    }
-
-    pub fn expand(&self, template: &str, sizes: Sizes) -> Vec<OwnedArguments> {
+    /// The commands of one of the three templates, each as its words.
+    #[must_use]
+    pub fn expand(&self, template: &str, sizes: Sizes) -> Vec<Vec<String>> {
         let mut words = Vec::new();
         let mut rest = template.split_whitespace();
         while let Some(word) = rest.next() {
@@ -135,7 +125,7 @@ impl Case {
             }
         }
         let commands = words.split(|word| word == ";").filter(|words| !words.is_empty());
-        commands.map(|words| words.iter().map(String::as_bytes).collect()).collect()
+        commands.map(<[String]>::to_vec).collect()
     }
 }
 

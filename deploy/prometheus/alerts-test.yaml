@@ -112,6 +112,18 @@ tests:
           - { labels: '{kind="cache-full"}', value: 1 }
           - { labels: '{kind="limit-filling", limit="users"}', value: 1 }
 
+  - name: a nearly full cache rejects a write every two minutes
+    interval: 30s
+    input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_warnings{job="trine", instance="a", kind="cache-full", delay="1m"}', values: "1 stale _ _ 1 stale _ _ 1 stale _ _ 1 stale" }
+      - { series: 'trine_warnings{job="trine", instance="a", kind="limit-filling", limit="cache_memory", delay="5m"}', values: "1x40" }
+    promql_expr_test:
+      - expr: 'count by (kind, limit) (ALERTS{alertstate="firing"})'
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{kind="limit-filling", limit="cache_memory"}', value: 1 }
+
   - name: a node has never answered
     interval: 30s
     input_series:

@@ -31,8 +31,8 @@ groups:
           delay: 1m
         annotations: *warning
 
-      # Leaves out two consequences whose cause another node reports: the lost replicas of a faulty node, and the
-      # memory of a full cache's replicas.
+      # Leaves out two consequences whose cause has its own alert: the lost replicas of a faulty node, and the
+      # memory of a full cache.
       - alert: TrineNeedsAttention
         expr: >-
           max by (job, namespace, kind, node, limit, severity, runbook) (
@@ -40,7 +40,7 @@ groups:
               trine_warnings{job="trine", kind="replicas-lacking"} and on (job, node)
               trine_warnings{job="trine", kind=~"node-down|node-starting|node-lagging|store-damaged|tables-damaged|disk-full|cache-disk-failing"}
             ) unless (
-              trine_warnings{job="trine", limit="cache_memory"} and on (job) trine_warnings{job="trine", kind="cache-full"}
+              trine_warnings{job="trine", limit="cache_memory"} and on (job) ALERTS{job="trine", kind="cache-full", alertstate="firing"}
             )
           )
         for: 5m

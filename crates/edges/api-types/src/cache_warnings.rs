@@ -47,10 +47,7 @@ impl Warning {
             found.push(Self::of_unlinked_replica(store));
         }
         let full: Vec<&CacheStore> = matching(|numbers| numbers.out_of_memory).collect();
-        if full.is_empty() {
-            let percents = stores.iter().filter_map(|store| store.numbers.as_ref()?.full_percent);
-            found.extend(Self::of_limit(&edge::CacheStatus::limit_usage(percents)));
-        } else {
+        if !full.is_empty() {
             let text = format!(
                 "the cache is full, and rejects writes at {}: delete keys, raise `cache.max_memory`, \
                  or change `cache.eviction`",
@@ -58,6 +55,9 @@ impl Warning {
             );
             found.push(Self::of_stores(Kind::CacheFull, &full, text, INFO));
         }
+        // This stays while `CacheFull` comes and goes, or neither would last until its alert.
+        let percents = stores.iter().filter_map(|store| store.numbers.as_ref()?.full_percent);
+        found.extend(Self::of_limit(&edge::CacheStatus::limit_usage(percents)));
         found.extend(Self::of_disks(stores));
         found
     }

@@ -37,7 +37,7 @@ fn status_with_shards() -> edge::Status {
 }
 
 #[test]
-fn full_cache_replaces_the_filling_limit() {
+fn full_cache_does_not_interrupt_the_filling_limit() {
     let found = |memory_bytes, is_link_up| {
         let store = CacheStatus {
             memory_bytes,
@@ -50,7 +50,7 @@ fn full_cache_replaces_the_filling_limit() {
     };
     assert_eq!(found(79, None), [""; 0]);
     assert_eq!(found(90, None), ["limit-filling cache_memory"]);
-    assert_eq!(found(99, None), ["cache-full"]);
+    assert_eq!(found(99, None), ["cache-full", "limit-filling cache_memory"]);
     assert_eq!(found(99, Some(true)), ["limit-filling cache_memory"], "a replica rejects nothing");
 }
 

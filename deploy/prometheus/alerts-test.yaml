@@ -124,6 +124,19 @@ tests:
         exp_samples:
           - { labels: '{kind="limit-filling", limit="cache_memory"}', value: 1 }
 
+  - name: two names of one target overlap, because Prometheus has missed the change
+    interval: 30s
+    input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
+      - { series: 'trine_node_info{job="trine", instance="a", node="n2759420121"}', values: "1 _x60" }
+      - { series: 'trine_node_info{job="trine", instance="a", node="n1"}', values: "_ 1x60" }
+      - { series: 'process_start_time_seconds{job="trine", instance="a"}', values: "1x12 2 3 4x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname, node) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="TrineNodeRestarts", node="n1"}', value: 1 }
+
   - name: a node has never answered
     interval: 30s
     input_series:

@@ -87,7 +87,7 @@ groups:
       - alert: TrineNodeRestarts
         expr: >-
           changes(max by (job, namespace, node) (
-            process_start_time_seconds{job="trine"} * on (job, instance) group_left (node) trine_node_info{job="trine"}
+            process_start_time_seconds{job="trine"} * on (job, instance) group_left (node) trine:node:info{job="trine"}
           )[15m:15s]) >= 3
         labels:
           severity: warning

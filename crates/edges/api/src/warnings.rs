@@ -8,7 +8,7 @@ use edge::{CacheUse, Views};
 use naming::ServiceView;
 use std::sync::Arc;
 
-/// Maximum number of services in the warnings of one node.
+/// Maximum number of services in each kind of warning of one node.
 const SERVICES_MAX: usize = 100;
 /// Maximum number of unencrypted configs that a warning names.
 const CONFIGS_MAX: usize = 10;
@@ -57,10 +57,7 @@ impl Observer<'_> {
                 && !view.instances.iter().any(|instance| instance.takes_traffic())
                 && self.may_read(&service_resource(&view.key))
         };
-        let found = self.views.services(None, &matches, 0, SERVICES_MAX).items;
-        let (disabled, unhealthy): (Vec<_>, Vec<_>) =
-            found.into_iter().partition(|view| view.instances.iter().any(|it| it.healthy));
-        (unhealthy.iter().map(|view| Warning::unhealthy(view)).collect(), disabled)
+        split_services(self.views.services(None, &matches, 0, usize::MAX).items)
     }
 
     /// Finds the `cipher-` configs without a data key.
@@ -76,6 +73,17 @@ impl Observer<'_> {
     fn may_read(&self, resource: &Resource) -> bool {
         self.reader.is_none_or(|it| self.views.access().allows(it, Action::Read, resource).is_ok())
     }
+}
+
+/// Limits each kind by itself, because disabled services are often harmless, and must not hide an
+/// outage.
+pub(crate) fn split_services(
+    found: Vec<Arc<ServiceView>>,
+) -> (Vec<Warning>, Vec<Arc<ServiceView>>) {
+    let (mut disabled, unhealthy): (Vec<_>, Vec<_>) =
+        found.into_iter().partition(|view| view.instances.iter().any(|it| it.healthy));
+    disabled.truncate(SERVICES_MAX);
+    (unhealthy.iter().take(SERVICES_MAX).map(|view| Warning::unhealthy(view)).collect(), disabled)
 }
 
 /// Warnings about disabled services. They only need attention if they have subscribers.

@@ -98,3 +98,11 @@ fn damaged_tables_and_an_old_backup_have_series() {
     assert_eq!(found(behind), ["backup-behind"]);
     assert_eq!(found(edge::Status { tables_damaged: true, ..status() }), ["tables-damaged n1"]);
 }
+
+#[test]
+fn many_disabled_services_hide_no_unhealthy_one() {
+    let mut found = vec![fake::service(1, &["-10.0.0.1:80"]); 150];
+    found.push(fake::service(1, &["!10.0.0.1:80"]));
+    let (unhealthy, disabled) = crate::warnings::split_services(found);
+    assert_eq!((unhealthy.len(), disabled.len()), (1, 100));
+}

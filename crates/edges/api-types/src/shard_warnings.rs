@@ -208,10 +208,12 @@ impl Layout<'_> {
             format!("check {}", self.store_names(&behind))
         };
         let (count, wanted) = (synced.len(), usize::from(policy.replicas));
-        let (kind, text) = if policy.acks == Acks::Durable && count == 0 {
+        // A shard without slots has no commands to reject.
+        let is_alone = count == 0 && !shard.slots.is_empty();
+        let (kind, text) = if policy.acks == Acks::Durable && is_alone {
             let text = "rejects reads and writes, because the cache is linearizable, and no replica is in sync";
             (Kind::ShardReadOnly, text.to_owned())
-        } else if policy.acks == Acks::Replica && count == 0 {
+        } else if policy.acks == Acks::Replica && is_alone {
             let text = "refuses writes, because `acks` is `replica`, and no replica is in sync";
             (Kind::ShardReadOnly, text.to_owned())
         } else if count < wanted && count + 1 < self.nodes_of(&shard.cache).len() {

@@ -21,18 +21,57 @@ const INTERFACE_LISTS: [&str; 2] = ["supportedInterfaces", "additionalInterfaces
 #[derive(Debug, Serialize)]
 pub(super) struct Card(Map<String, Value>);
 
-/// Adds the absent fields of `defaults`. Fails if a present one has another JSON type.
-fn complete(fields: &mut Map<String, Value>, defaults: Value) -> Result<(), String> {
-    let Value::Object(defaults) = defaults else { unreachable!("defaults are objects") };
-    fields.retain(|_, value| !value.is_null());
-    for (name, default) in defaults {
-        match fields.get_mut(&name) {
-            None => drop(fields.insert(name, default)),
-            Some(value) if discriminant(value) != discriminant(&default) => {
-                return Err(format!("`{name}` must be {}", type_name(&default)));
-            }
-            Some(Value::Object(inner)) => complete(inner, default)?,
-            Some(_) => {}
+/// The fields of A2A 0.3 that clients parse, each with an example of its type.
+///
+/// An absent field gets its example, or an empty list, unless its name ends with `?`.
+fn shape() -> Value {
+    let texts = json!([""]);
+    json!({
+        "name": "", "version": "", "description": "", "iconUrl?": "", "documentationUrl?": "",
+        "defaultInputModes": texts, "defaultOutputModes": texts,
+        "provider?": {"organization": "", "url": ""},
+        "capabilities": {
+            "streaming": false, "pushNotifications": false, "stateTransitionHistory": false,
+            "extensions?": [{"uri": "", "description?": "", "required?": false, "params?": {}}],
+        },
+        "skills": [{
+            "id": "", "name": "", "description": "", "tags": texts,
+            "examples?": texts, "inputModes?": texts, "outputModes?": texts, "security?": [{}],
+        }],
+        "additionalInterfaces?": [{"transport": ""}],
+        "security?": [{}], "securitySchemes?": {},
+        "signatures?": [{"protected": "", "signature": "", "header?": {}}],
+    })
+}
+
+/// Adds the absent fields of `shape` at any depth. Fails if a value has another JSON type.
+fn complete(name: &str, value: &mut Value, shape: &Value) -> Result<(), String> {
+    match (value, shape) {
+        (Value::Object(fields), Value::Object(shapes)) => complete_fields(fields, shapes),
+        (Value::Array(items), Value::Array(shapes)) => {
+            let name = format!("each item of {name}");
+            items.iter_mut().try_for_each(|item| complete(&name, item, &shapes[0]))
+        }
+        (value, shape) if discriminant(value) == discriminant(shape) => Ok(()),
+        _ => Err(format!("{name} must be {}", type_name(shape))),
+    }
+}
+
+fn complete_fields(
+    fields: &mut Map<String, Value>,
+    shapes: &Map<String, Value>,
+) -> Result<(), String> {
+    // The content of an object without known fields is none of our business.
+    fields.retain(|_, value| shapes.is_empty() || !value.is_null());
+    for (marked, shape) in shapes {
+        let name = marked.trim_end_matches('?');
+        if name == marked || fields.contains_key(name) {
+            let value = fields.entry(name).or_insert_with(|| match shape {
+                Value::Array(_) => json!([]),
+                Value::Object(_) => json!({}),
+                example => example.clone(),
+            });
+            complete(&format!("`{name}`"), value, shape)?;
         }
     }
     Ok(())
@@ -50,22 +89,16 @@ fn type_name(value: &Value) -> &'static str {
 impl Card {
     /// Fills in absent fields, because Python and AgentScope require some that other SDKs omit.
     /// The error says which field is wrong.
-    pub(super) fn new(card: Value) -> Result<Self, String> {
+    pub(super) fn new(mut card: Value) -> Result<Self, String> {
         let has_extended_card = card["capabilities"]["extendedAgentCard"] == true;
-        let mut defaults = json!({
-            "name": "", "version": "", "description": "",
-            "skills": [], "defaultInputModes": [], "defaultOutputModes": [],
-            "supportsAuthenticatedExtendedCard": has_extended_card,
-            "capabilities": {
-                "streaming": false, "pushNotifications": false, "stateTransitionHistory": false,
-            },
-        });
+        let mut shape = shape();
+        shape["supportsAuthenticatedExtendedCard"] = has_extended_card.into();
         // A card of A2A 1.0 has only `supportedInterfaces`, which older clients do not read.
         for (field, source) in ADDRESS_FIELDS {
-            defaults[field] = card["supportedInterfaces"][0][source].as_str().unwrap_or("").into();
+            shape[field] = card["supportedInterfaces"][0][source].as_str().unwrap_or("").into();
         }
-        let Value::Object(mut fields) = card else { return Err("it must be an object".into()) };
-        complete(&mut fields, defaults)?;
+        complete("it", &mut card, &shape)?;
+        let Value::Object(fields) = card else { unreachable!("the shape is an object") };
         for list in INTERFACE_LISTS {
             let are_interfaces = |items: &Vec<Value>| items.iter().all(|it| it["url"].is_string());
             if fields.get(list).is_some_and(|it| !it.as_array().is_some_and(are_interfaces)) {

@@ -116,6 +116,17 @@ fn released_agent_card_is_completed_and_never_replaced() {
     assert_eq!(driver.query(&json!({"namespaceId": "other"})), 404);
 }
 
+/// Java can leave these fields out, and Python cannot parse a card without them.
+#[test]
+fn nested_parts_of_an_agent_card_are_completed() {
+    let mut driver = Driver::new(Login::Open);
+    let parts = json!({"skills": [{"id": "s", "name": "n"}], "provider": {"organization": "o"}});
+    driver.release_card(&with(release_of("1"), &json!({"agentCard": parts})));
+    let card = driver.card("");
+    assert_eq!(card["skills"], json!([{"id": "s", "name": "n", "description": "", "tags": []}]));
+    assert_eq!(card["provider"], json!({"organization": "o", "url": ""}));
+}
+
 #[test]
 fn agent_card_with_only_interfaces_gets_main_address() {
     let mut driver = Driver::new(Login::Open);
@@ -167,6 +178,11 @@ fn invalid_agent_card_is_explained_and_changes_nothing() {
         (card(json!({"version": null, "url": " "})), "set `version`, `url`"),
         (card(json!({"version": 1})), "`version` must be a string"),
         (card(json!({"skills": {}})), "`skills` must be a list"),
+        (card(json!({"skills": [1]})), "each item of `skills` must be an object"),
+        (card(json!({"skills": [{"tags": [{}]}]})), "each item of `tags` must be a string"),
+        (card(json!({"provider": "x"})), "`provider` must be an object"),
+        (card(json!({"iconUrl": 5})), "`iconUrl` must be a string"),
+        (card(json!({"capabilities": {"extensions": 3}})), "`extensions` must be a list"),
         (card(json!({"capabilities": {"streaming": 1}})), "`streaming` must be true or false"),
         (card(json!({"supportedInterfaces": [{}]})), "objects with a `url`"),
         (card(json!({"name": "b"})), "must equal `agentName`"),

@@ -5,15 +5,17 @@ use crate::{
     wire::{error::ApiError, form::DEFAULT_CLUSTER},
 };
 use naming::Instance;
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, net::Ipv6Addr};
 
 pub(super) const REGISTER: &str = "registerEndpoint";
 pub(super) const DEREGISTER: &str = "deregisterEndpoint";
 
-/// Whether `address` has only characters of a host name or IP address. Others, such as `/`, could
+/// Whether `address` is a host name or an IP address. Other text, such as `/` or a port, could
 /// change the meaning of a URL.
 pub(super) fn is_host(address: &str) -> bool {
-    address.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:[]".contains(c))
+    let bare = address.strip_prefix('[').and_then(|it| it.strip_suffix(']')).unwrap_or(address);
+    bare.parse::<Ipv6Addr>().is_ok()
+        || address.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
 }
 
 /// Builds the registry instance that represents an endpoint.

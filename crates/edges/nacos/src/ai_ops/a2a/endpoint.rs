@@ -111,6 +111,12 @@ impl Endpoint {
         if self.protocol.as_ref().is_some_and(|it| !it.chars().all(is_in_scheme)) {
             return Err(ApiError::plain("the protocol is illegal: use a URL scheme, such as HTTP"));
         }
+        let breaks_url = |c: char| c.is_whitespace() || c.is_control();
+        if [&self.path, &self.query].into_iter().flatten().any(|it| it.contains(breaks_url)) {
+            return Err(ApiError::plain(
+                "the path or query is illegal: percent-encode spaces and control characters",
+            ));
+        }
         let fields = [
             ("transport", self.transport),
             ("supportTls", Some(self.support_tls.unwrap_or(false).to_string())),

@@ -19,7 +19,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 /// Maximum total size of the interfaces of a version. A response lists them twice, and must fit
-/// into the 10 MiB that SDKs accept.
+/// into the 10 MiB that SDKs accept. It leaves out further ones, because a caller needs only one.
 const INTERFACES_BYTES_MAX: usize = 4 << 20;
 
 #[derive(Debug)]
@@ -94,10 +94,7 @@ fn interfaces(
     for found in instances.filter(|it| it.takes_traffic()).filter_map(|it| interface(it, card)) {
         bytes += store::to_text(&found).len();
         if bytes > INTERFACES_BYTES_MAX {
-            return Err(ApiError::plain(format!(
-                "the endpoints of the agent have more than {INTERFACES_BYTES_MAX} bytes: use \
-                 fewer endpoints or shorter paths"
-            )));
+            break;
         }
         interfaces.push(found);
     }

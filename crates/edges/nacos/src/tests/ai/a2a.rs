@@ -295,6 +295,9 @@ fn invalid_agent_endpoint_changes_nothing() {
     for fields in [
         json!({"address": "a@evil/x"}),
         json!({"address": ""}),
+        json!({"address": "host:8080"}),
+        json!({"address": "[]"}),
+        json!({"path": "/a\nb"}),
         json!({"port": 65_536}),
         json!({"version": ""}),
         json!({"protocol": "http://evil/"}),
@@ -315,7 +318,7 @@ fn agent_card_omits_disabled_and_oversized_endpoints() {
     driver.release_card(&with(release_of("1"), &long));
     let endpoints = (10..60).map(|number| endpoint(&format!("10.0.0.{number}"), &json!({})));
     driver.register(&endpoints.collect::<Vec<_>>());
-    assert_eq!(driver.card(""), 400);
+    assert_eq!(driver.urls().len(), 41);
     let service = driver.test.views.services.keys().next().unwrap().clone();
     driver.edit(service, |instances| {
         instances.truncate(3);

@@ -9,6 +9,8 @@ use crate::{
 
 /// First RDB version that has a checksum at the end of the file. Files from Redis 2.4 have none.
 const CHECKSUM_VERSION_MIN: u16 = 5;
+/// Newest version that has only the types up to 25. It is that of Redis 7.4 to 8.4.
+const KNOWN_VERSION_MAX: u16 = 12;
 
 /// Metadata of a key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -193,6 +195,10 @@ impl FileReader {
             code::FUNCTION => accept(Event::Library(&input.string()?))?,
             code::END if self.version < CHECKSUM_VERSION_MIN => self.part = Part::Nothing,
             code::END => self.part = Part::Checksum,
+            // Damage to one of our own files must not look like a feature of a newer server.
+            26..code::SLOT_IMPORT if self.version <= KNOWN_VERSION_MAX => {
+                return Err(Error::Corrupt("this version has no such type or opcode"));
+            }
             // The layout of an unknown opcode is unknown, too, so no key can be read after it.
             number @ code::MIN.. => return Err(Error::UnsupportedNumber(self.dialect, number)),
             number => self.read_key(number, input, accept)?,

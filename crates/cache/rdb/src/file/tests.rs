@@ -103,6 +103,12 @@ fn unsupported_opcode_is_not_taken_for_a_type() {
 }
 
 #[test]
+fn number_that_an_old_version_lacks_is_damage() {
+    let error = read(b"REDIS0010\x40\x01a\x01b", 4).1.expect_err("the file is refused");
+    assert!(!error.error.is_unsupported(), "{error}");
+}
+
+#[test]
 fn error_shortens_a_long_key() {
     let error = refusal("REDIS0015", &[&[30, 0x41, 0][..], &[b'k'; 256]].concat());
     assert!(error.ends_with(&format!("key '{}...'", "k".repeat(100))), "{error}");

@@ -433,6 +433,16 @@ impl Keyspace {
         self.keys.find(at, key).map(|found| found.entry())
     }
 
+    /// Like [`Self::peek`], but counts a hit or a miss, as Redis does for `EXISTS` or `TTL`.
+    pub(crate) fn peek_counted(&mut self, at: KeyLocation, key: &[u8]) -> Option<Entry<'_, Value>> {
+        if self.peek(at, key).is_none() {
+            self.usage.lookups.misses += 1;
+            return None;
+        }
+        self.usage.lookups.hits += 1;
+        self.keys.find(at, key).map(|found| found.entry())
+    }
+
     /// Returns an entry that has not expired, and marks it as used.
     pub(crate) fn entry(&mut self, at: KeyLocation, key: &[u8]) -> Option<Entry<'_, Value>> {
         // Counts a miss in advance. The count is corrected below if the key is found.

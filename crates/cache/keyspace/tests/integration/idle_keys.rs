@@ -93,3 +93,15 @@ fn restored_key_can_be_older_than_the_store() {
     restore(&mut keyspace, "idletime", u64::MAX / 2);
     assert!(number(&mut keyspace, "object idletime {t}copy") > 97 * DAY);
 }
+
+#[test]
+fn inspection_counts_a_lookup_but_leaves_the_key_idle() {
+    let mut keyspace = store(EvictionPolicy::NoEviction);
+    write(&mut keyspace, "k", 1);
+    wait(&mut keyspace, 100);
+    for command in ["exists k0 missing", "ttl k0", "type missing"] {
+        run(&mut keyspace, command.split(' ').map(str::as_bytes));
+    }
+    assert_eq!((keyspace.lookups().hits, keyspace.lookups().misses), (2, 2));
+    assert_eq!(number(&mut keyspace, "object idletime k0"), 100);
+}

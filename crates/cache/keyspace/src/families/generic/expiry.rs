@@ -101,7 +101,7 @@ pub fn pexpiretime(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn show_expiry(call: &mut Call<'_, '_>, base: u64, unit: TimeUnit) -> Result<(), CommandError> {
-    let expiry = call.keyspace.peek(call.at, &call.args[1]).map(|entry| entry.expires_at);
+    let expiry = call.keyspace.peek_counted(call.at, &call.args[1]).map(|entry| entry.expires_at);
     call.reply.integer(match (expiry, unit) {
         (None, _) => -2,
         (Some(NEVER), _) => -1,

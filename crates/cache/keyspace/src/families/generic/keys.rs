@@ -18,8 +18,9 @@ pub fn del(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 
 pub fn exists(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let keys = call.args.iter_from(1);
-    let count =
-        keys.filter(|key| call.keyspace.peek(call.keyspace.locate(key), key).is_some()).count();
+    let count = keys
+        .filter(|key| call.keyspace.peek_counted(call.keyspace.locate(key), key).is_some())
+        .count();
     call.reply.integer(count as i64);
     Ok(())
 }
@@ -34,7 +35,7 @@ pub fn touch(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 pub fn type_of(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let entry = call.keyspace.peek(call.at, &call.args[1]);
+    let entry = call.keyspace.peek_counted(call.at, &call.args[1]);
     call.reply.status(entry.map_or("none", |entry| entry.value.type_name()));
     Ok(())
 }

@@ -24,7 +24,6 @@ tests:
       - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="+Inf"}', values: "0+100x64" }
       - { series: 'trine_disk_pending_seconds{job="trine", instance="n1"}', values: "1x64" }
       - { series: 'trine_tls_certificate_expiry_timestamp_seconds{job="trine", instance="n1", used_by="clients"}', values: "1296000x64" }
-      - { series: 'trine_cache_shards_down{job="trine", instance="n1"}', values: "0x20 1x1 0x42" }
       - { series: 'process_start_time_seconds{job="trine", instance="n1"}', values: "1x20 2x10 3x32" }
       - { series: 'trine_warnings{job="trine", instance="n2", kind="upgrade-pending", severity="info"}', values: "1x64" }
       - { series: 'trine_warnings{job="trine", instance="n2", kind="shard-down", severity="critical", delay="1m"}', values: "_x20 1x1 stale" }
@@ -363,11 +362,23 @@ tests:
       - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
       - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x400" }
       - { series: 'trine_cache_endpoint_down{job="trine", instance="n1"}', values: "1x40" }
-      - { series: 'trine_cache_shards_down{job="trine", instance="n1"}', values: "0x40" }
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineCacheEndpointDown"}', value: 1 }]
+
+  - name: a lost quorum explains the primary endpoint
+    interval: 30s
+    input_series:
+      - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x400" }
+      - { series: 'trine_cache_endpoint_down{job="trine", instance="n1"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="n1", kind="cache-down", delay="1m"}', values: "1x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples:
+          - { labels: '{alertname="TrineNoLeader"}', value: 1 }
+          - { labels: '{alertname="TrineNeedsAttention"}', value: 1 }
 
   - name: the last backup, which one node has missed, grows old
     interval: 5m

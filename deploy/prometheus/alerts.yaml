@@ -262,7 +262,7 @@ groups:
 
       - alert: TrineCacheEndpointDown
         expr: >-
-          (trine_cache_endpoint_down{job="trine"} == 1 unless on (job) quantile by (job) (0.5, trine_cache_shards_down{job="trine"}) > 0)
+          (trine_cache_endpoint_down{job="trine"} == 1 unless on (job) trine_warnings{job="trine", kind=~"shard-down|cache-down"})
           * on (job, instance) group_left (node) trine:node:info{job="trine"}
         for: 1m
         labels:

@@ -68,7 +68,7 @@ impl Arguments {
 }
 
 /// Command line options `-n` and `-g` for a namespace and a group. Default values are omitted.
-fn scope(namespace: &str, group: &str) -> String {
+pub(crate) fn scope(namespace: &str, group: &str) -> String {
     let mut options = String::new();
     if namespace != access::PUBLIC_NAMESPACE {
         options += &format!(" -n {}", quoted(namespace));

@@ -65,14 +65,15 @@ impl InstanceKey {
     }
 
     pub(crate) fn not_found(&self) -> Problem {
+        let scope = crate::explanation::scope(&self.service.namespace, &self.service.group);
         Problem::not_found(
             format!(
                 "{} has no instance {}:{} in cluster {}",
                 self.service, self.ip, self.port, self.cluster
             ),
             format!(
-                "`trine instance list {}` lists all of them; \
-                 `trine explain instance {} {}:{}` shows what happened to it",
+                "`trine instance list {}{scope}` lists all of them; \
+                 `trine explain instance {} {}:{}{scope}` shows what happened to it",
                 self.service.name, self.service.name, self.ip, self.port
             ),
         )

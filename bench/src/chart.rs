@@ -8,19 +8,25 @@ use crate::{
 };
 use std::time::Duration;
 
+/// Name of the build without profile-guided optimization.
+pub(crate) const PLAIN: &str = "plain";
 const LINE: usize = 22;
 /// Position of the ratio 1, and the width of a factor of 2.
 const TIE: f64 = 640.0;
 const DOUBLING: f64 = 55.0;
 
 /// For each workload that both servers have run, a bar for the median of the rounds and a line for
-/// their range. The scale is logarithmic, so gains and losses look equally large.
+/// their range. The scale is logarithmic, so gains and losses look equally large. If the plain
+/// build has run too, a circle shows its median.
 pub(crate) fn beside(rows: &[Row], peer: &str) -> String {
-    let (mut body, mut y) = (String::new(), 2 * LINE);
+    let position = |ratio: f64| TIE + DOUBLING * ratio.log2().clamp(-3.0, 2.0);
+    let plain_rows =
+        Vec::from_iter(rows.iter().filter(|it| [PLAIN, peer].contains(&it.server)).cloned());
+    let plain = results::pairs(&plain_rows, peer);
+    let (mut body, mut y) = (String::new(), 3 * LINE);
     for (own, other, Ratio { min, median: ratio, max }) in results::pairs(rows, peer) {
         y += LINE;
-        let [from, end, to] =
-            [min, ratio, max].map(|it| TIE + DOUBLING * it.log2().clamp(-3.0, 2.0));
+        let [from, end, to] = [min, ratio, max].map(position);
         let colour = if ratio < 0.9 {
             "#1a7f37"
         } else if ratio > 1.1 {
@@ -33,13 +39,20 @@ pub(crate) fn beside(rows: &[Row], peer: &str) -> String {
         body += &format!(
             "<text x='8' y='{y}'>{name}</text><rect x='{x:.0}' y='{top}' width='{width:.0}' height='15' fill='{colour}'/>\
              <path d='M{from:.0} {top}m0 7.5H{to:.0}' stroke='#000'/>\
-             <text x='765' y='{y}' fill='{colour}'>{ratio:.2}</text><text x='815' y='{y}'>{ours} / {theirs} {unit}</text>\n"
+             <text x='765' y='{y}' fill='{colour}'>{ratio:.2}</text><text x='855' y='{y}'>{ours} / {theirs} {unit}</text>\n"
         );
+        if let Some((_, _, Ratio { median, .. })) = plain.iter().find(|it| it.0.workload == *name) {
+            body += &format!(
+                "<circle cx='{:.0}' cy='{}.5' r='4' fill='#fff' stroke='#000'/><text x='805' y='{y}'>{median:.2}</text>\n",
+                position(*median),
+                top + 7
+            );
+        }
     }
     for (power, label) in (-3..).zip(["⅛", "¼", "½", "1", "2", "4"]) {
         let x = TIE + DOUBLING * f64::from(power);
         body += &format!(
-            "<path d='M{x} 48V{}' stroke='#0003'/><text x='{x}' y='42' text-anchor='middle'>{label}</text>\n",
+            "<path d='M{x} 70V{}' stroke='#0003'/><text x='{x}' y='64' text-anchor='middle'>{label}</text>\n",
             y + 6
         );
     }
@@ -47,11 +60,23 @@ pub(crate) fn beside(rows: &[Row], peer: &str) -> String {
         y += LINE;
         body += &format!("<text x='8' y='{y}' font-weight='bold'>{line}</text>\n");
     }
+    for line in results::summary(&plain_rows, peer) {
+        y += LINE;
+        body += &format!("<text x='8' y='{y}'>Plain build: {line}</text>\n");
+    }
+    let builds = if plain.is_empty() {
+        "Both are built without profile-guided optimization (PGO).".to_owned()
+    } else {
+        body += "<text x='765' y='64'>PGO</text><text x='805' y='64'>plain</text>\n";
+        format!(
+            "Bars: Trine's release, with profile-guided optimization (PGO). Circles: its plain build. {peer} is built without PGO."
+        )
+    };
     format!(
-        "<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 1000 {}' font-family='sans-serif' font-size='13'>\n\
+        "<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 1040 {}' font-family='sans-serif' font-size='13'>\n\
          <rect width='100%' height='100%' fill='#fff'/>\n\
          <text x='8' y='22' font-weight='bold'>Cost of Trine ÷ cost of {peer}: left is better</text>\
-         <text x='815' y='42'>Trine / {peer}</text>\n{body}</svg>\n",
+         <text x='8' y='42'>{builds}</text><text x='855' y='64'>Trine / {peer}</text>\n{body}</svg>\n",
         y + LINE
     )
 }
@@ -129,6 +154,16 @@ mod tests {
         for part in
             ["'#1a7f37'>0.50<", "'#cf222e'>8.00<", "2 rows: geometric mean 2.00, worst 8.00"]
         {
+            assert!(chart.contains(part), "{part} in {chart}");
+        }
+    }
+
+    #[test]
+    fn plain_build_stays_visible() {
+        let rows = [("trine", 1.0), (PLAIN, 3.0), ("etcd", 4.0)]
+            .map(|(server, cost)| Row { server, ..Row::of("write", cost, "µs") });
+        let chart = beside(&rows, "etcd");
+        for part in [">0.25<", ">0.75<", "<circle", "etcd is built without PGO"] {
             assert!(chart.contains(part), "{part} in {chart}");
         }
     }

@@ -20,7 +20,7 @@
 //!
 //! # Left out
 //!
-//! Open loops (a rate that does not wait for replies), several load machines, TLS.
+//! Open loops (a rate that does not wait for replies), and several load machines.
 #![forbid(unsafe_code)]
 #![allow(clippy::disallowed_methods)] // it measures real time on a real machine
 
@@ -90,6 +90,12 @@ struct Cli {
     /// Another build of Trine to compare with
     #[arg(long, value_name = "PATH")]
     other: Option<PathBuf>,
+    /// The build without profile-guided optimization, if --bin is the one with it
+    #[arg(long, value_name = "PATH", conflicts_with = "consensus")]
+    plain: Option<PathBuf>,
+    /// Run the training for profile-guided optimization, which needs only loopback
+    #[arg(long, conflicts_with_all = ["workload", "scenarios", "server"])]
+    train: bool,
     /// Write a chart for each compared server, and those of soak, into this directory
     #[arg(long, value_name = "DIRECTORY")]
     charts: Option<PathBuf>,
@@ -130,14 +136,15 @@ struct Turn {
 
 impl Cli {
     fn turns(&self) -> Vec<Turn> {
-        let workloads =
-            if self.workload.is_empty() { &Workload::CHARTED[..] } else { &self.workload };
+        let default = if self.train { &Workload::TRAINING[..] } else { &Workload::CHARTED };
+        let workloads = if self.workload.is_empty() { default } else { &self.workload };
         let scenarios =
             if self.scenarios.is_empty() { Scenario::value_variants() } else { &self.scenarios };
         let mut turns = Vec::new();
         for &workload in workloads {
             if workload == Workload::Cache {
-                turns.extend(scenarios.iter().map(|&it| Turn { workload, scenario: Some(it) }));
+                let scenarios = scenarios.iter().filter(|it| !self.train || it.is_self_contained());
+                turns.extend(scenarios.map(|&it| Turn { workload, scenario: Some(it) }));
             } else {
                 turns.push(Turn { workload, scenario: None });
             }
@@ -157,6 +164,7 @@ impl Cli {
             None => self.consensus.iter().copied().map(Some).map(trine).collect(),
         };
         let peers = [
+            (chart::PLAIN, ServerKind::Trine(None), &self.plain),
             ("r-nacos", ServerKind::RNacos, &self.r_nacos),
             ("etcd", ServerKind::Etcd, &self.etcd),
             ("redis", ServerKind::Redis, &self.redis),
@@ -198,12 +206,14 @@ fn report(cli: &Cli) -> Result<bool, Problem> {
         return Err(if cli.server.is_some() { Problem::NoCluster } else { network::isolate() });
     }
     let (mut rows, failed) = LocalSet::new().block_on(&runtime()?, run(cli));
-    println!("{}", results::table(&rows));
+    if !cli.train {
+        println!("{}", results::table(&rows));
+    }
     for peer in cli.sources()[1..].iter().map(ServerSource::name) {
         for line in results::summary(&rows, peer) {
             println!("{line}");
         }
-        if let Some(directory) = &cli.charts {
+        if let Some(directory) = cli.charts.as_ref().filter(|_| peer != chart::PLAIN) {
             std::fs::write(directory.join(format!("{peer}.svg")), chart::beside(&rows, peer))
                 .map_err(|source| Problem::System { what: "a chart", source })?;
         }
@@ -251,6 +261,9 @@ async fn measure(turn: Turn, source: &ServerSource, cli: &Cli) -> Result<Vec<Row
             let scenario = turn.scenario.expect("each turn of the cache has a scenario");
             workload::cache::run(scenario, source, length).await
         }
+        Workload::Commands if cli.train => workload::cache::commands::train(source).await,
+        Workload::Commands => workload::cache::commands::measure(source).await,
+        Workload::Secure => workload::secure::run(source, length).await,
         Workload::CacheBounds => workload::cache::bounds::run(source, length).await,
         Workload::CacheFailover => workload::cache::failover::run(source).await,
         Workload::Startup => workload::startup::run(source, length).await,
@@ -269,7 +282,7 @@ async fn measure(turn: Turn, source: &ServerSource, cli: &Cli) -> Result<Vec<Row
         Workload::BeatHttp => workload::beat_http::run(&source.server().await?, length).await,
         Workload::Commit => workload::commit::one_node(&source.server().await?, length).await,
         Workload::Disk => workload::disk::run(&source.server().await?).await,
-        Workload::Read => workload::read::run(&source.server().await?, length).await,
+        Workload::Read => workload::read::run(&source.server().await?, length, !cli.train).await,
         Workload::Search => workload::search::run(&source.server().await?).await,
         Workload::Stall => workload::stall::run(&source.server().await?, length).await,
         Workload::Instructions => {

@@ -6,9 +6,13 @@ pub(crate) use pipeline::{Expected, Pipeline, array};
 
 use crate::{http::REPLY_TIMEOUT, problem::WrongReply, tcp};
 use bytes::BytesMut;
-use std::{io, net::SocketAddr};
+use std::{
+    io,
+    net::SocketAddr,
+    time::{Duration, Instant},
+};
 use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
+    io::{AsyncRead, AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
 };
 
@@ -66,8 +70,41 @@ impl Resp {
 
     /// Sends a command whose arguments are separated by spaces, and returns its encoded reply.
     pub(crate) async fn query(&mut self, command: &str) -> Result<String, WrongReply> {
-        let reply = self.exchange(&array(command.split(' ')), 1).await?.concat();
-        Ok(String::from_utf8_lossy(&reply).into_owned())
+        Ok(String::from_utf8_lossy(&self.query_bytes(command).await?).into_owned())
+    }
+
+    pub(crate) async fn query_bytes(&mut self, command: &str) -> Result<Vec<u8>, WrongReply> {
+        Ok(self.exchange(&array(command.split(' ')), 1).await?.concat())
+    }
+
+    /// Sends encoded commands, and does not read their replies.
+    pub(crate) async fn write(&mut self, request: &[u8]) -> Result<(), WrongReply> {
+        within_timeout(self.stream.write_all(request)).await
+    }
+
+    /// Sends encoded commands, and returns the time until all their replies have arrived, of which
+    /// there can be any number. None may be an error.
+    pub(crate) async fn time(&mut self, request: &[u8]) -> Result<Duration, WrongReply> {
+        const END: &str = "the end of the replies";
+        let request = [request, array(["PING", END]).as_bytes()].concat();
+        let (end, input) = (bulk_string(END), &mut self.input);
+        let (mut reader, mut writer) = self.stream.split();
+        let read = async {
+            while !input.ends_with(end.as_bytes()) {
+                read_more(&mut reader, input).await?;
+            }
+            Ok(())
+        };
+        let began = Instant::now();
+        within_timeout(async { tokio::try_join!(writer.write_all(&request), read) }).await?;
+        let took = began.elapsed();
+        while let Some(length) = pipeline::reply_length(&self.input) {
+            let reply = self.input.split_to(length);
+            if reply.starts_with(b"-") {
+                return Err(WrongReply::expected("no error", &reply));
+            }
+        }
+        Ok(took)
     }
 
     /// Reads a numeric field of `INFO`.
@@ -82,11 +119,7 @@ impl Resp {
             self.stream.write_all(request.as_bytes()).await?;
             self.read_replies(count).await
         };
-        match tokio::time::timeout(REPLY_TIMEOUT, exchange).await {
-            Ok(Ok(replies)) => Ok(replies),
-            Ok(Err(error)) => Err(WrongReply(format!("a Redis command failed: {error}"))),
-            Err(_) => Err(WrongReply::new("a Redis command timed out")),
-        }
+        within_timeout(exchange).await
     }
 
     async fn read_replies(&mut self, count: usize) -> io::Result<Vec<BytesMut>> {
@@ -96,11 +129,24 @@ impl Resp {
                 replies.push(self.input.split_to(length));
                 continue;
             }
-            self.input.reserve(READ_BYTES);
-            if self.stream.read_buf(&mut self.input).await? == 0 {
-                return Err(io::ErrorKind::UnexpectedEof.into());
-            }
+            read_more(&mut self.stream, &mut self.input).await?;
         }
         Ok(replies)
+    }
+}
+
+async fn read_more(stream: &mut (impl AsyncRead + Unpin), input: &mut BytesMut) -> io::Result<()> {
+    input.reserve(READ_BYTES);
+    if stream.read_buf(input).await? == 0 {
+        return Err(io::ErrorKind::UnexpectedEof.into());
+    }
+    Ok(())
+}
+
+async fn within_timeout<T>(exchange: impl Future<Output = io::Result<T>>) -> Result<T, WrongReply> {
+    match tokio::time::timeout(REPLY_TIMEOUT, exchange).await {
+        Ok(Ok(replies)) => Ok(replies),
+        Ok(Err(error)) => Err(WrongReply(format!("a Redis command failed: {error}"))),
+        Err(_) => Err(WrongReply::new("a Redis command timed out")),
     }
 }

@@ -9,14 +9,14 @@ use crate::{
 };
 use base::Engine;
 use std::{
-    io,
+    env, io,
     net::{Ipv4Addr, SocketAddr},
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     process::{Command, Stdio},
     time::{Duration, Instant},
 };
-use testkit::process::{Process, trine_command};
+use testkit::process::{Process, trine_command, wait_for};
 use tokio::net::TcpStream;
 
 /// Offset from the API port to the gRPC port. SDKs compute the gRPC port this way.
@@ -87,6 +87,17 @@ struct ChildProcess {
     command: Command,
     data: tempfile::TempDir,
     is_killed: bool,
+}
+
+impl Drop for ChildProcess {
+    /// A binary with instrumentation writes its profile when it exits, but not if it is killed.
+    fn drop(&mut self) {
+        if env::var_os("LLVM_PROFILE_FILE").is_some() && matches!(self.child.0.try_wait(), Ok(None))
+        {
+            self.child.signal("TERM");
+            wait_for("the server exits, and writes its profile", || self.child.exit_code());
+        }
+    }
 }
 
 pub(crate) fn data_folder() -> Result<tempfile::TempDir, Problem> {
@@ -171,17 +182,22 @@ impl Server {
         Self { kind, api, grpc: if has_one_port { api } else { grpc }, metrics: api, pid, process }
     }
 
-    /// Stops the process in order, and starts it again with its data. Does not wait until it is
-    /// ready.
-    pub(crate) async fn restart(&mut self) -> Result<(), Problem> {
-        let failed = |source| Problem::System { what: "the restart", source };
+    /// Stops the process in order.
+    pub(crate) async fn stop(&mut self) -> Result<(), Problem> {
+        let failed = |source| Problem::System { what: "the stop", source };
         let process = self.process.as_mut().ok_or(Problem::NoCluster)?;
         process.child.signal("TERM");
         while process.child.0.try_wait().map_err(failed)?.is_none() {
             tokio::time::sleep(READY_RETRY).await;
         }
+        Ok(())
+    }
+
+    /// Starts a stopped process with its data. Does not wait until it is ready.
+    pub(crate) fn start_again(&mut self) -> Result<(), Problem> {
+        let process = self.process.as_mut().ok_or(Problem::NoCluster)?;
         process.child = Process::spawn_server(&mut process.command, process.data.path(), LOG_NAME)
-            .map_err(failed)?;
+            .map_err(|source| Problem::System { what: "the restart", source })?;
         self.pid = process.child.0.id();
         Ok(())
     }

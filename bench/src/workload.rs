@@ -23,6 +23,7 @@ pub(crate) mod read_http;
 pub(crate) mod register;
 pub(crate) mod scale;
 pub(crate) mod search;
+pub(crate) mod secure;
 pub(crate) mod soak;
 pub(crate) mod stall;
 pub(crate) mod startup;
@@ -87,6 +88,8 @@ pub(crate) enum Workload {
     Startup,
     /// Memory and CPU of the cache with realistic data; also with Valkey; needs Node.js and Maven
     Cache,
+    /// Every Redis command with large inputs; only for Trine
+    Commands,
     /// Longest turns of the cache with 10 million keys, and its memory during a snapshot
     CacheBounds,
     /// Write downtime after a primary of a Redis Cluster is killed; also with Valkey
@@ -101,6 +104,8 @@ pub(crate) enum Workload {
     ThreeBurst,
     /// Three nodes: writes and reads of the linearizable cache; also with etcd and Redis
     Linearizable,
+    /// Three nodes with logins, TLS and a cache; one restarts, and needs a snapshot
+    Secure,
     /// Three nodes: time from a registration at one node until the others list it
     ThreeListed,
     /// Three nodes: time from a changed instance at one node until all subscribers of the others
@@ -132,6 +137,26 @@ impl Workload {
         Self::ThreeListed,
     ];
 
+    /// The workloads of `--train`.
+    pub(crate) const TRAINING: [Self; 16] = [
+        Self::Register,
+        Self::LargeService,
+        Self::QueryGrpc,
+        Self::ListHttp,
+        Self::BeatHttp,
+        Self::Push,
+        Self::Read,
+        Self::Listen,
+        Self::Stall,
+        Self::Commit,
+        Self::ThreeCommit,
+        Self::ThreeListed,
+        Self::Linearizable,
+        Self::Secure,
+        Self::Cache,
+        Self::Commands,
+    ];
+
     pub(crate) fn runs_with(self, kind: ServerKind) -> bool {
         match kind {
             ServerKind::Trine(_) => true,
@@ -148,6 +173,8 @@ impl Workload {
                     | Self::Linearizable
                     | Self::Disk
                     | Self::Soak
+                    | Self::Secure
+                    | Self::Commands
                     | Self::Cache
                     | Self::CacheBounds
                     | Self::CacheFailover

@@ -6,6 +6,7 @@
 mod applications;
 mod bitmaps;
 pub(crate) mod bounds;
+pub(crate) mod commands;
 mod data_set;
 pub(crate) mod failover;
 mod hashes;
@@ -57,6 +58,13 @@ pub(crate) enum Scenario {
     Connections,
     GrowthLru,
     GrowthRandom,
+}
+
+impl Scenario {
+    /// Whether it works with nothing but this program, and with the default limit of open files.
+    pub(crate) fn is_self_contained(self) -> bool {
+        !matches!(self, Self::Bullmq | Self::Redisson | Self::Connections)
+    }
 }
 
 pub(crate) async fn run(

@@ -16,7 +16,11 @@ const CONNECTIONS: usize = 32;
 
 type Configs = Rc<[(String, String)]>;
 
-pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
+pub(crate) async fn run(
+    server: &Server,
+    length: Duration,
+    uses_wrk: bool,
+) -> Result<Vec<Row>, Problem> {
     let mut rows = Vec::new();
     for (keys, bytes) in [(2_000, 1_000), (8, 1_000_000)] {
         let configs: Configs = (0..keys)
@@ -47,7 +51,9 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
         rows.push(
             load::closed_loop(server, length, grpc, over_grpc).await?.with_name(&name("gRPC")),
         );
-        rows.push(with_wrk(server, key, length)?.with_name(&name("HTTP by wrk")));
+        if uses_wrk {
+            rows.push(with_wrk(server, key, length)?.with_name(&name("HTTP by wrk")));
+        }
     }
     Ok(rows)
 }

@@ -41,7 +41,8 @@ pub(crate) async fn run(mut cluster: Cluster, batch: u16) -> Result<Vec<Row>, Pr
 
     let restarted = (cluster.expect_leader().await? + 1) % NODES;
     clients.take_rows("");
-    cluster.nodes[restarted].restart().await?;
+    cluster.nodes[restarted].stop().await?;
+    cluster.nodes[restarted].start_again()?;
     rows.push(catch_up(&cluster, restarted).await?);
     wait(async || clients.are_registered()).await?;
     sleep(REST).await;

@@ -1,7 +1,7 @@
 //! Clients come and go, each with addresses, names, logins and keys that are never used again. The
 //! live data is constant, so whatever grows is history, a cache or a leak.
 
-mod client;
+pub(super) mod client;
 
 use crate::{
     chart::{self, Sample},

@@ -13,9 +13,9 @@ use http::Method;
 use serde_json::{Value, json};
 use std::net::{Ipv4Addr, SocketAddr};
 
-pub(super) const ADMIN: &str = "nacos";
+pub(crate) const ADMIN: &str = "nacos";
 /// The password of all users.
-pub(super) const PASSWORD: &str = "soak-password";
+pub(crate) const PASSWORD: &str = "soak-password";
 /// Its bcrypt hash with the lowest cost, so that the server does not spend the run on hashing.
 const PASSWORD_HASH: &str = "$2a$04$abcdefghijklmnopqrstuuZbELOaVYNhuOP0kMFX4Ys4jG11VmaQi";
 /// One in this many clients also has a namespace, a user and an API token.
@@ -36,14 +36,14 @@ pub(super) struct Ports {
 
 /// An HTTP connection with a login. It acts as a proxy for the client with some number, because the
 /// server does not remember logins from loopback addresses.
-pub(super) struct Session {
+pub(crate) struct Session {
     http: Http,
     ip: String,
     token: String,
 }
 
 impl Session {
-    pub(super) async fn open(api: SocketAddr, number: u64, user: &str) -> Result<Self, WrongReply> {
+    pub(crate) async fn open(api: SocketAddr, number: u64, user: &str) -> Result<Self, WrongReply> {
         let http = Http::open(api).await?;
         let mut session = Self { http, ip: naming::ip(number), token: String::new() };
         let login = json!({"username": user, "password": PASSWORD});
@@ -54,7 +54,11 @@ impl Session {
         Ok(session)
     }
 
-    pub(super) async fn call(
+    pub(crate) fn token(&self) -> &str {
+        &self.token
+    }
+
+    pub(crate) async fn call(
         &mut self,
         method: Method,
         path: &str,

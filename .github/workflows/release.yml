@@ -42,8 +42,9 @@ jobs:
           grep -Fx "version: $version" deploy/helm/trine/Chart.yaml
           grep -Fx "appVersion: $version" deploy/helm/trine/Chart.yaml
       - uses: ./.github/actions/setup
-      # Runs `cargo xtask dist all`, then installs and starts the results.
-      - run: .ci/run full packages
+      - run: rustup component add --toolchain stable llvm-tools
+      # Runs `cargo xtask dist --pgo all`, then installs and starts the results.
+      - run: PGO=yes .ci/run full packages
       - run: |
           mkdir release
           find target/dist -maxdepth 1 -type f -exec cp -t release {} +

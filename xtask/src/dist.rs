@@ -1,4 +1,5 @@
-//! Builds the files of a release in `target/dist`: `cargo xtask dist [--arch ARCH] [FORMAT…]`.
+//! Builds the files of a release in `target/dist`:
+//! `cargo xtask dist [--pgo] [--arch ARCH] [FORMAT…]`.
 //!
 //! The task always builds a `tar.gz` archive with the static binary. The optional formats (see
 //! `Format`) each need an external tool. `SHA256SUMS` covers all built files.
@@ -6,6 +7,7 @@
 mod architecture;
 mod binary;
 mod formats;
+mod profile;
 mod tree;
 
 use crate::command::{output, run_command, target_directory};
@@ -40,12 +42,18 @@ struct Release {
 /// Builds a release.
 ///
 /// # Errors
-/// If the architecture or a format is unknown, or a tool is missing or fails.
+/// If the architecture or a format is unknown, a tool is missing or fails, or the training of
+/// `--pgo` fails.
 pub fn run(root: &Path, arguments: &[&str]) -> Result<(), String> {
-    let (architecture, formats) = Architecture::parse(arguments)?;
+    let (pgo, arguments): (Vec<&str>, Vec<&str>) = arguments.iter().partition(|it| **it == "--pgo");
+    let (architecture, formats) = Architecture::parse(&arguments)?;
     let formats = Format::parse_all(formats)?;
     let release = Release::new(root, architecture)?;
-    let binaries = binary::build(&release)?;
+    let binaries = if pgo.is_empty() {
+        binary::build(&release)?
+    } else {
+        binary::build_with_profile(&release)?
+    };
     tree::write(&release, &binaries)?;
     release.archive()?;
     for format in formats {

@@ -22,8 +22,8 @@ const USAGE: &str = "usage: cargo xtask TASK
   mutate [NAME…]                plant bugs that the tests must find
   tidy                          check the rules of ARCHITECTURE.md
   codegen [rust] [manual] [web] regenerate the generated files
-  dist [--arch ARCH] [all | sbom deb rpm image chart]
-                                build the files of a release";
+  dist [--pgo] [--arch ARCH] [all | sbom deb rpm image chart]
+                                build the files of a release; --pgo trains the binary, and optimizes it for that profile";
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();

@@ -110,17 +110,17 @@ impl Lengths {
                 "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len",
             ));
         }
-        let mut lengths = Self { columns, cells: vec![0; count] };
+        let mut cells = vec![0; count];
         for (row, a) in first.iter().enumerate() {
-            for (column, b) in second.iter().enumerate() {
-                lengths.cells[(row + 1) * columns + column + 1] = if a == b {
-                    lengths.at(row, column) + 1
-                } else {
-                    lengths.at(row, column + 1).max(lengths.at(row + 1, column))
-                };
+            let (previous, current) = cells[row * columns..].split_at_mut(columns);
+            let mut length = 0;
+            for ((b, above), cell) in second.iter().zip(previous.windows(2)).zip(&mut current[1..])
+            {
+                length = if a == b { above[0] + 1 } else { above[1].max(length) };
+                *cell = length;
             }
         }
-        Ok(lengths)
+        Ok(Self { columns, cells })
     }
 
     fn at(&self, first: usize, second: usize) -> u32 {

@@ -39,9 +39,10 @@ pub(super) fn record(release: &Release) -> Result<Vec<String>, String> {
     merge(&profdata, &raw, &merged)?;
     Ok(vec![
         format!("-Cprofile-use={}", merged.display()),
-        // LLVM would optimize all but the hottest code for size, which makes some loops several
-        // times slower. Another application has other hot code than the training.
+        // Another application has other hot code than the training. LLVM would optimize all but the
+        // hottest code for size, and not inline what ran rarely. Both make some loops much slower.
         "-Cllvm-args=-pgso=false".to_owned(),
+        "-Cllvm-args=-profile-summary-cold-count=0".to_owned(),
     ])
 }
 

@@ -1,10 +1,9 @@
 // Takes the screenshots of the READMEs and the manual from `trine dev --demo`, in both languages.
 // Needs Chromium (or its path in CHROMIUM), a Chinese font, and the default ports of `trine dev`.
 
-import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { join } from 'node:path'
-import { chromium } from 'playwright-core'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { launchBrowser, trine, withDemo } from './demo.js'
 
 const CONSOLE = 'http://127.0.0.1:8848'
 const FOLDER = '../docs/img/console'
@@ -20,10 +19,7 @@ const CHARTS_MS = 210_000
 /** Time until an instance without heartbeats is removed. */
 const EXPIRY_MS = 35_000
 
-const binary = process.env.TRINE_BIN ?? join(process.env.CARGO_TARGET_DIR ?? '../target', 'debug/trine')
-const browser = await chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium' })
-const trine = (line) => execFileSync(binary, ['--server', CONSOLE, ...line.split(' ')])
-const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
+const browser = await launchBrowser()
 
 async function capture(name, route, prepare) {
   for (const [locale, ending] of LANGUAGES) {
@@ -34,19 +30,6 @@ async function capture(name, route, prepare) {
     await sleep(PAGE_SETTLE_MS)
     await page.screenshot({ path: join(FOLDER, name + ending) })
     await page.close()
-  }
-}
-
-async function withDemo(options, captureAll) {
-  const dev = spawn(binary, ['dev', '--demo', ...options, '-o', 'json'], { stdio: ['ignore', 'pipe', 'ignore'] })
-  const exited = once(dev, 'exit')
-  try {
-    await once(dev.stdout, 'data', { signal: AbortSignal.timeout(60_000) })
-    await sleep(CLUSTER_SETTLE_MS)
-    await captureAll()
-  } finally {
-    dev.kill('SIGKILL')
-    await exited
   }
 }
 
@@ -64,7 +47,7 @@ async function drain(page) {
 
 try {
   await withDemo([], async () => {
-    await sleep(CHARTS_MS)
+    await sleep(CLUSTER_SETTLE_MS + CHARTS_MS)
     await capture('overview', '')
     await capture('service', 'service/DEFAULT_GROUP/orders', openInstance)
     await capture('config', 'config/DEFAULT_GROUP/orders.yaml', (page) =>
@@ -76,6 +59,7 @@ try {
     await capture('explain', 'explain/instance/DEFAULT_GROUP/coupons/192.0.2.53:8080')
   })
   await withDemo(['--cache-cluster=auto'], async () => {
+    await sleep(CLUSTER_SETTLE_MS)
     await capture('cache', 'cache')
     trine('lab split n3')
     await sleep(CLUSTER_SETTLE_MS)

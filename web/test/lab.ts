@@ -24,6 +24,14 @@ export async function answerTo<T>(page: Page, route: string, act: () => Promise<
   return response.json()
 }
 
+/** Holds back the next request to `url`, until the returned function is called. */
+export async function holdBack(page: Page, url: string): Promise<() => void> {
+  let release!: () => void
+  const released = new Promise<void>((resolve) => (release = resolve))
+  await page.route(url, (route) => released.then(() => route.continue()), { times: 1 })
+  return release
+}
+
 /** Waits until the player shows a step. The first is 0. */
 export const atStep = (page: Page, step: number) =>
   page.locator(`.script li:nth-child(${step + 1}) [aria-current]`).waitFor({ state: 'attached' })

@@ -11,7 +11,7 @@ import type { Comparison, StorySummary, Trace } from '../src/lab/trace'
 import { violations, withAxe } from './accessibility'
 import { launch, openTab, type Tab } from './browser'
 import { BINARY } from './cluster'
-import { answerTo, atStep, type Lab, startLab } from './lab'
+import { answerTo, atStep, holdBack, type Lab, startLab } from './lab'
 import { collisions, LOOKS, setLook, WIDTHS } from './looks'
 
 const STORY = 'bob-and-tom'
@@ -37,6 +37,31 @@ async function openStep(step: number, width?: number) {
   const page = await open(`${lab.url}#/lab/${STORY}?step=${step + 1}`, width)
   await atStep(page, step)
   return page
+}
+
+/** Checks what the page shows while the run that `act` requests has not arrived. */
+async function expectWaiting(text: string, act: () => Promise<unknown>) {
+  const { page } = tab
+  const release = await holdBack(page, '**/v1/lab/runs')
+  await act()
+  const bar = page.getByRole('progressbar', { name: text })
+  await bar.waitFor()
+  expect(await bar.getAttribute('value'), 'the amount of work is unknown').toBeNull()
+  const isOnTop = await bar.evaluate((it) => {
+    const { x, y, width, height } = it.getBoundingClientRect()
+    return document.elementFromPoint(x + width / 2, y + height / 2) === it
+  })
+  expect(isOnTop).toBe(true)
+  await page.getByRole('status').getByText(text).waitFor()
+  await page
+    .getByRole('timer')
+    .getByText(/^[1-9]/)
+    .waitFor()
+  expect(await violations(page)).toEqual([])
+  if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `waiting-${text}.png`) })
+  release()
+  await bar.waitFor({ state: 'detached' })
+  await page.locator('#caption').waitFor()
 }
 
 beforeAll(async () => {
@@ -204,6 +229,24 @@ test('click on a link cuts it, also on a phone', async () => {
   await answerTo(page, 'runs', () => button('Cut cut n3 n4').click())
   await page.locator('.script .added', { hasText: '> cut n3 n4' }).waitFor()
   await expect.poll(() => page.locator('.link.cut').count(), POLL).toBe(1)
+})
+
+test('slow story, cell, branch and file show that they run, also on a phone', async () => {
+  const page = await openStep(0)
+  await expectWaiting('The simulator runs the story…', () => page.getByRole('link', { name: 'Introduction' }).click())
+
+  await page.getByRole('link', { name: 'Compare the protocols' }).click()
+  await setLook(tab, ['dark', 'zh'])
+  await expectWaiting('模拟器正在运行这个故事……', () => page.locator('.matrix a').first().click())
+
+  await setLook(tab, ['light', 'en'])
+  await page.setViewportSize({ width: 390, height: 700 })
+  await page.goto(`${lab.url}#/lab/${STORY}`)
+  await button('Act on n2').click()
+  await expectWaiting('Running again from here…', () => button('Kill process kill n2').click())
+
+  const file = { name: 'mine.txt', mimeType: 'text/plain', buffer: Buffer.from(trace.text) }
+  await expectWaiting('The simulator runs the story…', () => page.locator('.script input').setInputFiles(file))
 })
 
 test('refused line leaves the story as it is', async () => {

@@ -9,6 +9,8 @@ export const texts = {
   'frame.theme': ['Light or dark', '浅色或深色'],
   'frame.space': ['Space', '空格'],
   'frame.step': ['Step', '单步'],
+  'frame.loading': ['Loading the lab…', '正在加载实验室……'],
+  'frame.downloading': ['Downloading the recording…', '正在下载运行记录……'],
   'frame.running': ['The simulator runs the story…', '模拟器正在运行这个故事……'],
   'group.intro': ['Start here', '从这里开始'],
   'group.raft': ['Raft', 'Raft'],

@@ -1,5 +1,6 @@
 <!-- The progress of the comparison that the server computes. It runs one at a time, so that may still be an earlier one. -->
 <script lang="ts">
+  import Waiting from '../components/Waiting.svelte'
   import type { Source } from '../source'
   import { t } from '../text'
   import type { Progress } from '../trace'
@@ -8,6 +9,9 @@
 
   let { source }: { source: Source } = $props()
   let progress = $state.raw<Progress | null>()
+  const text = $derived(
+    progress ? t('compare.progress', { ...progress, network: t(`compare.${progress.network}`) }) : t('compare.loading'),
+  )
 
   $effect(() => {
     // If the server has gone, the request for the comparison reports it.
@@ -16,10 +20,4 @@
   })
 </script>
 
-{#if progress}
-  <progress aria-labelledby="waiting" value={progress.done} max={progress.total}></progress>
-  <p id="waiting">{t('compare.progress', { ...progress, network: t(`compare.${progress.network}`) })}</p>
-{:else}
-  <progress aria-labelledby="waiting"></progress>
-  <p id="waiting" role="status">{t('compare.loading')}</p>
-{/if}
+<Waiting {text} {progress} />

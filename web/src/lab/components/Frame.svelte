@@ -23,6 +23,7 @@
   const isComparison = $derived(name === COMPARE && contents?.hasComparison)
   /** A file with one story needs no list. */
   const isAlone = $derived(contents !== undefined && contents.stories.length + Number(contents.hasComparison) < 2)
+  const waitingForTrace = $derived(t(source.branch ? 'frame.running' : 'frame.downloading'))
 
   async function loadCell() {
     const { faults } = await source.comparison({ nodes, network })
@@ -41,18 +42,18 @@
 <div class={['frame lab', { alone: isAlone }]}>
   <Side {contents} current={name} {isAlone} hasSandbox={Sandbox !== undefined} />
   <main id="main" tabindex="-1" {@attach focusAfterNavigation}>
-    <Loaded load={async () => (contents = await source.contents())}>
+    <Loaded load={async () => (contents = await source.contents())} waiting={t('frame.loading')}>
       {#snippet children({ stories, hasComparison })}
         {const reach = $derived({ stories, hasComparison, hasSandbox: Sandbox !== undefined })}
         {#key JSON.stringify([name, fault, protocol, nodes, network])}
           {#if Sandbox && name === SANDBOX}
             <Sandbox />
           {:else if !isComparison}
-            <Loaded load={() => source.story(name)} waiting={t('frame.running')}>
+            <Loaded load={() => source.story(name)} waiting={waitingForTrace}>
               {#snippet children(trace)}<Story {trace} {source} {reach} isBuiltIn={!isAlone} />{/snippet}
             </Loaded>
           {:else if protocol}
-            <Loaded load={loadCell} waiting={t('frame.running')}>
+            <Loaded load={loadCell} waiting={waitingForTrace}>
               {#snippet children(trace)}<Story
                   {trace}
                   {source}
@@ -77,6 +78,9 @@
 </div>
 
 <style>
+  main {
+    position: relative;
+  }
   .alone {
     grid-template: auto minmax(0, 1fr) / minmax(0, 1fr);
     max-width: 1180px;

@@ -3,22 +3,16 @@
   import { type Snippet, untrack } from 'svelte'
   import { t } from '../text'
   import Failure from './Failure.svelte'
+  import Waiting from './Waiting.svelte'
 
-  let {
-    load,
-    waiting = '',
-    children,
-  }: { load: () => Promise<T>; waiting?: string | Snippet; children: Snippet<[T]> } = $props()
+  let { load, waiting, children }: { load: () => Promise<T>; waiting: string | Snippet; children: Snippet<[T]> } =
+    $props()
   let loading = $state.raw(untrack(() => load()))
 </script>
 
 {#await loading}
   <h1 class="unseen">{t('frame.lab')}</h1>
-  <div class="empty">
-    {#if typeof waiting === 'string'}<progress aria-labelledby="waiting"></progress>
-      <p id="waiting" role="status">{waiting || t('frame.lab')}</p>
-    {:else}{@render waiting()}{/if}
-  </div>
+  {#if typeof waiting === 'string'}<Waiting text={waiting} />{:else}{@render waiting()}{/if}
 {:then value}
   {@render children(value)}
 {:catch error}
@@ -27,18 +21,9 @@
 {/await}
 
 <style>
-  .empty {
-    animation: appear 0s 150ms both;
-    accent-color: var(--ink);
-  }
   .failed {
     width: min(640px, 100%);
     margin: 20vh auto;
     padding: var(--s4);
-  }
-  @keyframes appear {
-    from {
-      visibility: hidden;
-    }
   }
 </style>

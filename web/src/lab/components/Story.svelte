@@ -18,7 +18,7 @@
   import { Player } from '../player.svelte'
   import { Recording } from '../recording'
   import { type Source, SourceError } from '../source'
-  import { local, t } from '../text'
+  import { local, t, type TextKey } from '../text'
   import type { Trace } from '../trace'
   import Caption from './Caption.svelte'
   import Controls from './Controls.svelte'
@@ -26,6 +26,7 @@
   import Failure from './Failure.svelte'
   import Reading from './Reading.svelte'
   import Script from './Script.svelte'
+  import Waiting from './Waiting.svelte'
 
   const PANELS = {
     values: Values,
@@ -56,7 +57,8 @@
   let isScriptOpen = $state(false)
   /** The recordings that free play has left, and the times at which it did. */
   let earlier = $state.raw<{ recording: Recording; at: number }[]>([])
-  let isRunning = $state(false)
+  /** Says what the server is running. */
+  let running = $state<TextKey>()
   let problem = $state.raw<SourceError>()
 
   const recording = $derived(player.recording)
@@ -77,8 +79,8 @@
   })
   onDestroy(player.halt)
 
-  async function run(work: () => Promise<void>) {
-    isRunning = true
+  async function run(text: TextKey, work: () => Promise<void>) {
+    running = text
     isScriptOpen = true
     problem = undefined
     try {
@@ -87,12 +89,12 @@
       if (!(error instanceof SourceError)) throw error
       problem = error
     } finally {
-      isRunning = false
+      running = undefined
     }
   }
 
   const addLine = (line: string) =>
-    run(async () => {
+    run('play.running', async () => {
       const left = { recording, at: player.now }
       player.seek(left.at, new Recording(await source.branch!(trace, left.at, line)))
       earlier = [...earlier, left]
@@ -100,7 +102,7 @@
     })
 
   const open = (chosen: File) =>
-    run(async () => {
+    run('frame.running', async () => {
       const opened = await source.open!(chosen.name.replace(/\.txt$/, ''), await chosen.text())
       player.seek(opened.steps[0]?.at ?? 0, new Recording(opened))
       earlier = []
@@ -179,13 +181,13 @@
     </p>
   {/if}
   {#if reading}<Reading document={reading} {recording} {reach} />{/if}
-  <div class={['story', { wide: !isScriptOpen }]} hidden={reading !== undefined} aria-busy={isRunning}>
+  <div class={['story', { wide: !isScriptOpen }]} hidden={reading !== undefined} aria-busy={running !== undefined}>
     <Caption {recording} step={player.step} />
     <Drawing
       {player}
       {isStage}
       {withRoutine}
-      addLine={source.branch && !isRunning ? addLine : undefined}
+      addLine={source.branch && !running ? addLine : undefined}
       canPlay={source.branch !== undefined}
     />
     <Script
@@ -195,8 +197,8 @@
       open={source.open && open}
       changedAt={earlier.length > 0 ? Math.min(...earlier.map(({ at }) => at)) : undefined}
     >
-      {#if isRunning}{t('play.running')}
-      {:else if earlier.length > 0}{t('play.changed')} <button class="undo" onclick={undo}>{t('play.undo')}</button>
+      {#if earlier.length > 0}{t('play.changed')}
+        <button class="undo" disabled={running !== undefined} onclick={undo}>{t('play.undo')}</button>
       {:else}{t(source.branch ? 'play.hint' : 'play.recorded')}{/if}
     </Script>
     <div class="panels">
@@ -209,6 +211,7 @@
     </div>
   </div>
 </div>
+{#if running}<Waiting text={t(running)} />{/if}
 <footer class="command">
   <span aria-hidden="true">$</span><code>
     trine lab run {isBuiltIn && trace === original ? original.story : file} --seed {trace.seed}

@@ -27,9 +27,18 @@ export function recordStories(root: string, staticFiles: string) {
   const lab = (...args: string[]) =>
     execFileSync(binary, ["lab", ...args, "-o", "json"], { encoding: "utf8", maxBuffer: Infinity, stdio: ["ignore", "pipe", "inherit"] })
 
+  const template = readFileSync(join(root, PLAYER_TEMPLATE), "utf8")
+  const writePlayer = (name: string, data: object) => {
+    // A caption must not end the script element that holds the data.
+    const json = JSON.stringify({ ...data, manual: "../" }).replaceAll("<", "\\u003c")
+    writeFileSync(join(players, `${name}.html`), template.replace("__LAB_DATA__", () => json))
+  }
+
   const stories: { story: string }[] = JSON.parse(lab("list"))
   for (const { story } of stories) {
-    writeFileSync(join(players, `${story}.json`), lab("run", story, "--html", join(players, `${story}.html`)))
+    const trace = lab("run", story)
+    writeFileSync(join(players, `${story}.json`), trace)
+    writePlayer(story, { traces: [JSON.parse(trace)], comparison: null })
   }
 
   const comparison: Comparison = JSON.parse(lab("compare"))
@@ -41,9 +50,7 @@ export function recordStories(root: string, staticFiles: string) {
     writeFileSync(join(players, `${story}.json`), lab("run", file))
   }
 
-  // A caption must not end the script element that holds the data.
-  const data = JSON.stringify({ traces: [], stories, comparison }).replaceAll("<", "\\u003c")
-  writeFileSync(join(players, "index.html"), readFileSync(join(root, PLAYER_TEMPLATE), "utf8").replace("__LAB_DATA__", () => data))
+  writePlayer("index", { traces: [], stories, comparison })
 }
 
 /**

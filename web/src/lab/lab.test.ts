@@ -201,6 +201,14 @@ test('link of a protocol page leads only to what the lab has', () => {
   expect(['Raft, Multi-Paxos and `ZAB`', '扩展'].map(slug)).toEqual(['raft-multi-paxos-and-zab', '扩展'])
 })
 
+test('link of a protocol page leads to the manual on its site', () => {
+  const reach = { stories: [], hasComparison: false, hasSandbox: false, manual: '../' }
+  const target = (href: string) => targetOf(href, 'docs/zh/protocols/paxos.md', reach)
+  expect(target('../reference/cache.md#a')).toEqual({ kind: 'web', href: '../zh/reference/cache.html#a' })
+  expect(target('README.md')).toEqual({ kind: 'web', href: '../zh/protocols/index.html' })
+  expect(target('../../../crates/lab/README.md')).toEqual({ kind: 'file', path: 'crates/lab/README.md' })
+})
+
 test.each([1, 2, 3, 7, 24])('drawings of %i nodes have finite coordinates', (count) => {
   const nodes = range(count).map((at) => ({ id: `n${at + 1}` }))
   const split: TraceEvent = {

@@ -5,10 +5,11 @@ import type { Contents } from './source'
 
 const STORIES = 'crates/lab/lab/stories'
 const COMPARISON = 'crates/lab/lab/comparison.json'
+const MANUAL_PAGE = /^docs\/(.+)\.md$/
 const PROTOCOL_PAGE = /^docs\/(?:zh\/)?protocols\/(\w+)\.md$/
 
 /** What this lab can show. A standalone file may have only one story. */
-export interface Reach extends Pick<Contents, 'stories' | 'hasComparison'> {
+export interface Reach extends Pick<Contents, 'stories' | 'hasComparison' | 'manual'> {
   hasSandbox: boolean
 }
 
@@ -30,7 +31,9 @@ export function targetOf(href: string, from: string, reach: Reach): Target {
   const url = new URL(href, `file:///${from}`)
   const path = url.pathname.slice(1)
   const inLab = labLink(path, url.hash.slice(1), reach)
-  return inLab ? { kind: 'lab', href: inLab } : { kind: 'file', path }
+  if (inLab) return { kind: 'lab', href: inLab }
+  const page = MANUAL_PAGE.exec(path)?.[1].replace(/\bREADME$/, 'index')
+  return reach.manual && page ? { kind: 'web', href: `${reach.manual}${page}.html${url.hash}` } : { kind: 'file', path }
 }
 
 function labLink(path: string, anchor: string, { stories, hasComparison, hasSandbox }: Reach): string | undefined {

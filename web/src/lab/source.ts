@@ -5,6 +5,8 @@ export interface Contents {
   hasComparison: boolean
   /** Whether the console has other pages. */
   hasConsole: boolean
+  /** Address of the manual's site, if the lab is a part of it. */
+  manual?: string
 }
 
 /** Origin of the traces: the server, or the data in `standalone.html`. */

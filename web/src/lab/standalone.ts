@@ -15,9 +15,10 @@ interface Data {
   comparison: Comparison | null
   /** Only on the manual's site, where each trace is a file `NAME.json` beside the page. */
   stories?: StorySummary[]
+  manual?: string
 }
 
-const { traces, comparison, stories } = JSON.parse(document.getElementById('lab-data')!.textContent) as Data
+const { traces, comparison, stories, manual } = JSON.parse(document.getElementById('lab-data')!.textContent) as Data
 const cells = new Set(comparison?.faults.flatMap(({ runs }) => Object.values(runs).map((run) => run?.story)))
 
 async function present<T>(value: T | null | undefined, name: string): Promise<T> {
@@ -38,6 +39,7 @@ const source: Source = {
     stories: stories ?? traces.filter((trace) => !cells.has(trace.story)),
     hasComparison: Boolean(comparison),
     hasConsole: false,
+    manual,
   }),
   story,
   comparison: () => present(comparison, t('compare.name')),

@@ -5,6 +5,7 @@ export const texts = {
   'frame.stories': ['Stories', '故事'],
   'frame.sandbox': ['Sandbox', '沙盒'],
   'frame.console': ['Console', '控制台'],
+  'frame.manual': ['Manual', '手册'],
   'frame.skip': ['Skip to content', '跳到正文'],
   'frame.theme': ['Light or dark', '浅色或深色'],
   'frame.space': ['Space', '空格'],

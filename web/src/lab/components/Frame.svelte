@@ -43,8 +43,8 @@
   <Side {contents} current={name} {isAlone} hasSandbox={Sandbox !== undefined} />
   <main id="main" tabindex="-1" {@attach focusAfterNavigation}>
     <Loaded load={async () => (contents = await source.contents())} waiting={t('frame.loading')}>
-      {#snippet children({ stories, hasComparison })}
-        {const reach = $derived({ stories, hasComparison, hasSandbox: Sandbox !== undefined })}
+      {#snippet children({ stories, hasComparison, manual })}
+        {const reach = $derived({ stories, hasComparison, manual, hasSandbox: Sandbox !== undefined })}
         {#key JSON.stringify([name, fault, protocol, nodes, network])}
           {#if Sandbox && name === SANDBOX}
             <Sandbox />

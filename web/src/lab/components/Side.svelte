@@ -78,6 +78,11 @@
   </p>
   <div class="me">
     {#if contents?.hasConsole}<a href="#/"><Icon name="back" />{t('frame.console')}</a>{/if}
+    {#if contents?.manual && !isAlone}
+      <a href={contents.manual + (preferences.language === 'zh' ? 'zh/' : '')}>
+        <Icon name="back" />{t('frame.manual')}
+      </a>
+    {/if}
     <button onclick={preferences.switchLanguage} lang={preferences.language === 'zh' ? 'en' : 'zh'}>
       {preferences.language === 'zh' ? 'EN' : '中文'}
     </button>

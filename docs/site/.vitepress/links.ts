@@ -12,14 +12,14 @@ export function repositoryLinks(docs: string, sourceUrl: string | undefined) {
       for (const token of tokens.flatMap((token) => token.children ?? [])) {
         const href = token.type === "link_open" ? token.attrGet("href") : null
         if (!href || /^([a-z]+:|#|\/)/i.test(href)) continue
-        const [path] = href.split("#")
+        const [path, anchor = ""] = href.split(/(?=#)/)
         const file = resolve(dirname(env.path), decodeURI(path))
         if (!relative(docs, file).startsWith("..")) {
           token.attrSet("href", href.replace(/\bREADME\.md/, "index.md"))
           continue
         }
         if (!existsSync(file)) throw new Error(`${env.path}: no file at the link ${href}`)
-        if (sourceUrl) token.attrSet("href", `${sourceUrl}/${relative(resolve(docs, ".."), file)}`)
+        if (sourceUrl) token.attrSet("href", `${sourceUrl}/${relative(resolve(docs, ".."), file)}${anchor}`)
         else token.attrs = [] // `a` without `href` is text.
       }
     })

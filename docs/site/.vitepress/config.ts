@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { slug } from "github-slugger"
 import { defineConfig, type Plugin } from "vitepress"
@@ -29,6 +30,9 @@ export default defineConfig({
   srcExclude: ["site/**"],
   rewrites: (page) => page.replace(/\bREADME\.md$/, "index.md"),
   locales,
+  transformPageData({ filePath, frontmatter }) {
+    frontmatter.hasTranslation = existsSync(docs + (filePath.startsWith("zh/") ? filePath.slice("zh/".length) : `zh/${filePath}`))
+  },
   markdown: {
     // The anchors of the code host, so that links work in both places.
     anchor: { slugify: slug },

@@ -42,7 +42,7 @@ const chinese: Locale = {
     skipToContentLabel: "跳到正文",
     notFound: {
       title: "没有找到页面",
-      quote: "这个页面可能还没有中文版，请切换到英文版查看。",
+      quote: "请使用搜索，或者返回首页。",
       linkText: "返回首页",
     },
   },

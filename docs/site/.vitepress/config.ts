@@ -12,6 +12,11 @@ const docs = fileURLToPath(new URL("../..", import.meta.url))
 const site = fileURLToPath(new URL("..", import.meta.url))
 const staticFiles = `${site}.vitepress/cache/static`
 
+/** Without an icon, browsers request `/favicon.ico`, which is outside a site with a base path. */
+const ICON = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 32 32">
+  <circle cx="16" cy="7" r="5" fill="#3355c8"/><circle cx="26" cy="24" r="5" fill="#0a7280"/><circle cx="6" cy="24" r="5" fill="#a13a85"/>
+</svg>`
+
 recordStories(root, staticFiles)
 
 /** Finds the packages that compiled pages import. Pages are not in the folder with the packages. */
@@ -26,6 +31,8 @@ const packagesOfPages: Plugin = {
 
 export default defineConfig({
   title: "Trine",
+  base: `${process.env.BASE_PATH ?? ""}/`,
+  head: [["link", { rel: "icon", href: `data:image/svg+xml,${encodeURIComponent(ICON)}` }]],
   srcDir: docs,
   srcExclude: ["site/**"],
   rewrites: (page) => page.replace(/\bREADME\.md$/, "index.md"),

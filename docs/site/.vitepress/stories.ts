@@ -12,6 +12,7 @@ const PLAYERS = "lab"
 const FRAME_STYLE = "width: 100%; height: min(900px, 88vh); border: 1px solid var(--vp-c-divider); border-radius: 8px"
 
 interface Comparison {
+  protocols: { id: string }[]
   faults: { runs: Record<string, { story: string; text: string }> }[]
 }
 
@@ -43,8 +44,9 @@ export function recordStories(root: string, staticFiles: string) {
 
   const comparison: Comparison = JSON.parse(lab("compare"))
   const cells = comparison.faults.flatMap(({ runs }) => Object.values(runs))
+  const firstCell = comparison.faults[0].runs[comparison.protocols[0].id]
   // A debug build needs minutes for all cells.
-  for (const { story, text } of process.env.QUICK_LAB ? cells.slice(0, 1) : cells) {
+  for (const { story, text } of process.env.QUICK_LAB ? [firstCell] : cells) {
     const file = join(players, `${story}.txt`)
     writeFileSync(file, text)
     writeFileSync(join(players, `${story}.json`), lab("run", file))

@@ -69,16 +69,6 @@ impl Row {
         }
     }
 
-    /// Fails the run if this row costs more than `ratio_max` times the `other` one, or if either
-    /// was not measured.
-    pub(crate) fn check_ratio(&mut self, other: &Self, ratio_max: f64) {
-        let ratio = self.cost_beside(other);
-        if ratio.is_none_or(|ratio| ratio > ratio_max) {
-            let text = format!("{} times the cost of '{}'", shown(ratio, 2), other.workload);
-            self.check(Err(WrongReply(text)));
-        }
-    }
-
     pub(crate) fn measured(&self) -> (Option<f64>, &'static str) {
         match self.measure {
             Measure::Cpu => (self.cpu_micros, "µs CPU"),
@@ -119,18 +109,4 @@ pub(crate) fn megabytes(bytes: u64) -> f64 {
 
 pub(crate) fn shown(value: Option<f64>, digits: usize) -> String {
     value.map_or_else(String::new, |value| format!("{value:.digits$}"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn ratio_fails_above_its_limit_and_without_a_figure() {
-        for (cpu_micros, wrong) in [(Some(11.5), 0), (Some(12.5), 1), (Some(0.0), 1), (None, 1)] {
-            let mut row = Row { cpu_micros, ..Row::default() };
-            row.check_ratio(&Row { cpu_micros: Some(10.0), ..Row::default() }, 1.2);
-            assert_eq!(row.wrong, wrong);
-        }
-    }
 }

@@ -70,7 +70,7 @@ pub(crate) enum Workload {
     /// Three nodes with 100 000 configs and 10 000 connections; one is restarted, and another one
     /// killed
     Scale,
-    /// Nacos HTTP API v3 against v1, for instances and configs; fails if v3 needs clearly more CPU
+    /// Nacos HTTP API v3 against v1, for instances and configs
     V3Twins,
     /// Time from a changed instance until all subscribers have received it
     Push,

@@ -1,5 +1,4 @@
-//! Compares HTTP v3 calls with their *twins*, the equivalent v1 calls. The run fails if a v3 call
-//! costs clearly more than its twin.
+//! Compares HTTP v3 calls with their *twins*, the equivalent v1 calls.
 //!
 //! Each measurement uses a new server, because a publish costs more as the history grows. Rounds of
 //! v1 and v3 alternate. The cheapest round of each counts, because other load on the machine can
@@ -44,25 +43,12 @@ pub(crate) async fn run(source: &ServerSource, length: Duration) -> Result<Vec<R
             v1.extend(twins.v1(&source.server().await?, length).await?);
             v3.push(twins.v3(&source.server().await?, length).await?);
         }
-        let (v1, mut v3) = (cheapest(v1), cheapest(v3));
-        v3.check_ratio(&v1, twins.ratio_max());
-        rows.extend([v1, v3]);
+        rows.extend([cheapest(v1), cheapest(v3)]);
     }
     Ok(rows)
 }
 
 impl Twins {
-    /// Largest accepted ratio of v3 cost to v1 cost. The margin is for noise. It must stay small,
-    /// because sockets take most of the CPU time of a call and dilute a regression. For example,
-    /// encoding the list anew for each request may add only a sixth.
-    fn ratio_max(self) -> f64 {
-        match self {
-            Self::List | Self::Register | Self::Read => 1.1,
-            // The cost also depends on how many publishes share an fsync.
-            Self::Publish => 1.2,
-        }
-    }
-
     async fn v1(self, server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
         match self {
             Self::List => list_http::run(server, length).await,

@@ -1,6 +1,7 @@
 //! Checks that each guarantee of the manual has a number of its own, and a row with its tests.
 
 use super::{Finding, workspace::Workspace};
+use crate::tiers::SWEPT_PACKAGES;
 use std::collections::BTreeSet;
 
 const GUARANTEES: &str = "docs/reference/guarantees.md";
@@ -29,7 +30,56 @@ pub fn check(workspace: &Workspace) -> Vec<Finding> {
             }
         }
     }
+    findings.extend(filters_without_tests(workspace, page(PROOFS)));
     findings
+}
+
+/// A filter that selects nothing passes in silence, for example after a test has been renamed.
+fn filters_without_tests(workspace: &Workspace, page: &str) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for (line, text) in (1..).zip(page.lines()) {
+        for command in text.split('`').skip(1).step_by(2) {
+            let words = Vec::from_iter(command.split(' '));
+            let (folders, filters) = match &words[..] {
+                ["cargo", "test", "-p", package, rest @ ..] => (vec![format!("/{package}/")], rest),
+                ["cargo", "xtask", tier, rest @ ..] => (folders_of(tier), rest),
+                _ => continue,
+            };
+            let tests = tests_in(workspace, &folders);
+            for filter in filters.iter().filter(|word| !word.starts_with("--")) {
+                if !tests.iter().any(|test| test.contains(filter)) {
+                    findings.push(Finding {
+                        what_to_do: "name a module or a function that the command runs",
+                        ..finding(PROOFS, line, format!("`{filter}` selects no test"))
+                    });
+                }
+            }
+        }
+    }
+    findings
+}
+
+fn folders_of(tier: &str) -> Vec<String> {
+    match tier {
+        "sim" => vec!["/tests/simulation/".to_owned()],
+        "system" => vec!["/tests/process/".to_owned(), "/tests/sockets/".to_owned()],
+        _ => SWEPT_PACKAGES.map(|package| format!("/{package}/")).into(),
+    }
+}
+
+/// The names of the tests below these folders. A file counts too, because it can be a conversation,
+/// or generate its tests with a macro.
+fn tests_in(workspace: &Workspace, folders: &[String]) -> Vec<String> {
+    let mut tests = Vec::new();
+    for (path, text) in &workspace.files {
+        let below = folders.iter().find_map(|folder| path.split_once(folder.as_str()));
+        let Some((_, file)) = below else { continue };
+        let module = file.trim_end_matches(".rs").replace('/', "::");
+        let marked = ["#[test]", "#[tokio::test"].into_iter().flat_map(|it| text.split(it).skip(1));
+        let functions = marked.filter_map(|rest| rest.split_once("fn ")?.1.split('(').next());
+        tests.extend(functions.chain([""]).map(|function| format!("{module}::{function}")));
+    }
+    tests
 }
 
 fn titles(page: &str, title: fn(&str) -> Option<&str>) -> Vec<Title<'_>> {
@@ -81,6 +131,20 @@ mod tests {
         assert_eq!(count(ITEM, "| D1. Durability | none yet |"), 1);
         assert_eq!(count(ITEM, "| D1. Audit | `cargo test` |"), 2);
         assert_eq!(count("", ""), 1);
+    }
+
+    #[test]
+    fn filter_without_test_is_found() {
+        let count = |command: &str| {
+            let row = format!("| D1. Durability | `{command}` |");
+            let source = ("crates/a/tests/simulation/disk.rs", "fn help() {} #[test] fn torn() {}");
+            found(check, &[(GUARANTEES, ITEM), (PROOFS, &row), source]).len()
+        };
+        assert_eq!(count("cargo xtask sim disk:: torn --ignored"), 0);
+        assert_eq!(count("cargo test -p a disk::torn"), 0);
+        assert_eq!(count("cargo xtask sim disk:: help"), 1);
+        assert_eq!(count("cargo xtask system torn"), 1);
+        assert_eq!(count("cargo test -p b torn"), 1);
     }
 
     #[test]

@@ -43,7 +43,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The stage `compat` builds the previous release.
+          # The stages `compat` and `kubernetes` build the previous release.
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import json
+import os
 import re
 import secrets
 import sys
@@ -22,14 +23,18 @@ PASSWORD = secrets.token_hex(12)
 CLUSTER_SECRET = secrets.token_hex(32)
 SINGLE = "cache.enabled=true,cache.mode=single"
 CHART = Path(__file__).resolve().parents[2] / "deploy/helm/trine"
-# The chart's values and the clients for each mode of the cache.
+PREVIOUS_CHART = os.environ.get("TRINE_PREVIOUS_CHART")
+# An installation that its scenarios share, with the class of its clients.
+Mode = namedtuple("Mode", "values make_load chart", defaults=[CHART])
 MODES = {
     # As in the deployment guide. Its scenarios stop pods gracefully, which may lose no key.
-    "single": (SINGLE, StandaloneLoad),
+    "single": Mode(SINGLE, StandaloneLoad),
+    # The same with the previous release, and with the other templates that the guide enables.
+    "previous": Mode(f"{SINGLE},metrics.enabled=true,networkPolicy.enabled=true", StandaloneLoad, PREVIOUS_CHART),
     # With `acks = replica`, no failover may lose an acknowledged key.
-    "auto": ("cache.enabled=true,cache.acks=replica", Load),
+    "auto": Mode("cache.enabled=true,cache.acks=replica", Load),
     # Its scenarios replace the cluster, and check the data themselves.
-    "disaster": (SINGLE, None),
+    "disaster": Mode(SINGLE, None),
 }
 SCENARIO_S_MAX = 600
 
@@ -126,13 +131,13 @@ async def cluster_id(count):
     return views[0]["id"]
 
 
-async def upgrade(values):
-    await run(f"helm upgrade trine --reuse-values --set {values}", CHART)
+async def upgrade(values, chart=CHART):
+    await run(f"helm upgrade trine --reuse-values --set {values}", chart)
 
 
-async def resize(count):
+async def resize(count, chart=CHART):
     before = await container_ids()
-    await upgrade(f"replicas={count}")
+    await upgrade(f"replicas={count}", chart)
     await wait_ready(count)
     assert all(old == new for old, new in zip(before, await container_ids())), "a running pod has restarted"
     assert all(container(pod)["restartCount"] == 0 for pod in await pods()), "a new pod has crashed"
@@ -145,25 +150,39 @@ async def lose_volume(number):
     await run(f"kubectl delete pod trine-{number}")
 
 
-@contextlib.asynccontextmanager
-async def replacing_all_pods():
-    before = await container_ids()
-    yield
-    await run("kubectl rollout status statefulset/trine")
-    assert set(before).isdisjoint(await container_ids())
+async def check_release(chart):
+    """Checks that every pod runs the image of this chart, and reports its version."""
+    metadata = dict(re.findall(r"^(\w+): (.+)", Path(chart, "Chart.yaml").read_text(), re.MULTILINE))
+    images = [pod["spec"]["containers"][0]["image"] for pod in await pods()]
+    assert images == [f"trine:{metadata['appVersion']}"] * 3, images
+    for number in range(3):
+        members = (await trine(number, "cluster members"))["members"]
+        [version] = [member["version"] for member in members if member["self"]]
+        assert version == metadata["version"], f"trine-{number} runs {version}"
+    print(f"  all pods run {metadata['version']}, at {time.strftime('%T')}")
 
 
-@scenario(mode="single")
-async def rolling_upgrade():
-    """A new setting replaces the pods just as a new image does."""
-    async with replacing_all_pods():
-        await upgrade("env.TRINE_LOG_LEVEL=info")
+@scenario(mode="previous")
+async def upgrade_and_roll_back():
+    """Follows the manual. The second upgrade lacks the defaults of new values, and still has those of removed ones."""
+    cluster = await cluster_id(3)
+    await check_release(PREVIOUS_CHART)
+    for chart, command in [
+        (CHART, ["helm upgrade trine --reset-then-reuse-values --wait", CHART]),
+        (PREVIOUS_CHART, ["helm rollback trine --wait"]),
+        (CHART, ["helm upgrade trine --reuse-values --wait", CHART]),
+    ]:
+        await run(*command)
+        await check_release(chart)
+        assert await cluster_id(3) == cluster, "the pods have formed a new cluster"
 
 
 @scenario()
 async def rollout():
-    async with replacing_all_pods():
-        await run("kubectl rollout restart statefulset/trine")
+    before = await container_ids()
+    await run("kubectl rollout restart statefulset/trine")
+    await run("kubectl rollout status statefulset/trine")
+    assert set(before).isdisjoint(await container_ids())
 
 
 @scenario()
@@ -356,10 +375,10 @@ async def recover():
     await write_marks("recovered")
 
 
-async def install(values):
-    await run(f"helm install trine --set {values},replicas=1", CHART)
+async def install(mode):
+    await run(f"helm install trine --set {MODES[mode].values},replicas=1", MODES[mode].chart)
     await wait_ready(1)
-    await resize(3)
+    await resize(3, MODES[mode].chart)
     return await field("service/trine", ".spec.clusterIP")
 
 
@@ -383,9 +402,8 @@ async def show_pods():
 
 
 async def play_all(mode, names):
-    values, make_load = MODES[mode]
     async with asyncio.timeout(SCENARIO_S_MAX):
-        load = make_load([await install(values)], PASSWORD)
+        load = MODES[mode].make_load([await install(mode)], PASSWORD)
         await load.start()
         cluster = await cluster_id(3)
     failed = 0
@@ -400,8 +418,8 @@ async def play_all(mode, names):
     return failed
 
 
-async def play_without_load(values, names):
-    await asyncio.wait_for(install(values), SCENARIO_S_MAX)
+async def play_without_load(mode, names):
+    await asyncio.wait_for(install(mode), SCENARIO_S_MAX)
     for name in names:
         print(f"--- {name}, at {time.strftime('%T')}")
         await asyncio.wait_for(SCENARIOS[name].function(), SCENARIO_S_MAX)
@@ -409,11 +427,10 @@ async def play_without_load(values, names):
 
 
 async def play_in_namespace(mode, names):
-    values, make_load = MODES[mode]
     async with namespace("trine-test"):
-        if make_load:
+        if MODES[mode].make_load:
             return await play_all(mode, names)
-        await play_without_load(values, names)
+        await play_without_load(mode, names)
         return 0
 
 

@@ -1,4 +1,4 @@
-# Runs every stage of `.ci/run`. The script itself lists the jobs, so a new stage cannot be left out.
+# Runs the stages of `.ci/run`, except `kubernetes`. The script itself lists the jobs, so a new stage cannot be left out.
 name: Stages
 
 on:
@@ -43,7 +43,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The stages `compat` and `kubernetes` build the previous release.
+          # The stage `compat` builds the previous release.
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup

@@ -21,7 +21,7 @@ jobs:
   build:
     name: ${{ matrix.architecture }}
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 90
+    timeout-minutes: 120
     container:
       image: rust:1-bookworm
       options: --privileged --init
@@ -45,6 +45,9 @@ jobs:
       - run: rustup component add --toolchain stable llvm-tools
       # Runs `cargo xtask dist --pgo all`, then installs and starts the results.
       - run: PGO=yes .ci/run full packages
+      # The job `full` tests another binary, and no second training gives the same one.
+      - name: Run SDKs against the binary of the release
+        run: TRINE_BIN=$(realpath target/dist/trine-*-linux/trine) tests/conformance/run --auth on --nodes 3 go java2
       - run: |
           mkdir release
           find target/dist -maxdepth 1 -type f -exec cp -t release {} +

@@ -67,8 +67,8 @@ fn folders_of(tier: &str) -> Vec<String> {
     }
 }
 
-/// The names of the tests below these folders. A file counts too, because it can be a conversation,
-/// or generate its tests with a macro.
+/// The names of the tests below these folders. A file in a folder `tests` counts too, because it
+/// can be a conversation, or generate its tests with a macro.
 fn tests_in(workspace: &Workspace, folders: &[String]) -> Vec<String> {
     let mut tests = Vec::new();
     for (path, text) in &workspace.files {
@@ -77,7 +77,11 @@ fn tests_in(workspace: &Workspace, folders: &[String]) -> Vec<String> {
         let module = file.trim_end_matches(".rs").replace('/', "::");
         let marked = ["#[test]", "#[tokio::test"].into_iter().flat_map(|it| text.split(it).skip(1));
         let functions = marked.filter_map(|rest| rest.split_once("fn ")?.1.split('(').next());
-        tests.extend(functions.chain([""]).map(|function| format!("{module}::{function}")));
+        tests.extend(
+            functions
+                .chain(path.contains("/tests/").then_some(""))
+                .map(|function| format!("{module}::{function}")),
+        );
     }
     tests
 }
@@ -138,13 +142,15 @@ mod tests {
         let count = |command: &str| {
             let row = format!("| D1. Durability | `{command}` |");
             let source = ("crates/a/tests/simulation/disk.rs", "fn help() {} #[test] fn torn() {}");
-            found(check, &[(GUARANTEES, ITEM), (PROOFS, &row), source]).len()
+            let untested = ("crates/a/src/backup.rs", "");
+            found(check, &[(GUARANTEES, ITEM), (PROOFS, &row), source, untested]).len()
         };
         assert_eq!(count("cargo xtask sim disk:: torn --ignored"), 0);
         assert_eq!(count("cargo test -p a disk::torn"), 0);
         assert_eq!(count("cargo xtask sim disk:: help"), 1);
         assert_eq!(count("cargo xtask system torn"), 1);
         assert_eq!(count("cargo test -p b torn"), 1);
+        assert_eq!(count("cargo test -p a backup"), 1);
     }
 
     #[test]

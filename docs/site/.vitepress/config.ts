@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url"
 import { slug } from "github-slugger"
 import { defineConfig, type Plugin } from "vitepress"
 import { repositoryLinks } from "./links"
-import { locales, searchLocales } from "./navigation"
+import { locales, searchLocales, siteTitle } from "./navigation"
 import { tokenize } from "./search"
 import { recordStories, storyLinks } from "./stories"
 
@@ -50,6 +50,7 @@ export default defineConfig({
   },
   vite: { plugins: [packagesOfPages], publicDir: staticFiles },
   themeConfig: {
+    siteTitle,
     search: {
       provider: "local",
       options: { locales: searchLocales, miniSearch: { options: { tokenize } } },

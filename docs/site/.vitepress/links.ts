@@ -9,7 +9,8 @@ import type { MarkdownRenderer } from "vitepress"
 export function repositoryLinks(docs: string, sourceUrl: string | undefined) {
   return (markdown: MarkdownRenderer) => {
     markdown.core.ruler.push("repository-links", ({ tokens, env }) => {
-      for (const token of tokens.flatMap((token) => token.children ?? [])) {
+      const inline = tokens.flatMap((token) => token.children ?? [])
+      for (const [at, token] of inline.entries()) {
         const href = token.type === "link_open" ? token.attrGet("href") : null
         if (!href || /^([a-z]+:|#|\/)/i.test(href)) continue
         const [path, anchor = ""] = href.split(/(?=#)/)
@@ -20,8 +21,12 @@ export function repositoryLinks(docs: string, sourceUrl: string | undefined) {
         }
         if (!existsSync(file)) throw new Error(`${env.path}: no file at the link ${href}`)
         if (sourceUrl) token.attrSet("href", `${sourceUrl}/${relative(resolve(docs, ".."), file)}${anchor}`)
-        else token.attrs = [] // `a` without `href` is text.
+        else unlink(token, inline.slice(at).find(({ type }) => type === "link_close")!)
       }
     })
   }
+}
+
+function unlink(...ends: { tag: string; attrs: unknown }[]) {
+  for (const end of ends) Object.assign(end, { tag: "span", attrs: null })
 }

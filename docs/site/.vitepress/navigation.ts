@@ -18,10 +18,21 @@ function sidebar(folder: string): DefaultTheme.SidebarItem[] {
   }))
 }
 
+const version = readFileSync(new URL("../../../Cargo.toml", import.meta.url), "utf8").match(/^version = "(.+)"/m)![1]
+
+/** The name in the header. */
+export const siteTitle = `Trine ${version}`
+
+/** The links of the header to the code host, if the site knows it. */
+function sourceLinks(changelog: string, source: string): DefaultTheme.NavItem[] {
+  const url = process.env.SOURCE_URL
+  return url ? [{ text: changelog, link: `${url}/CHANGELOG.md` }, { text: source, link: url }] : []
+}
+
 const english: Locale = {
   description: "A service registry and config center for Nacos applications, in one small server",
   themeConfig: {
-    nav: [{ text: "Lab", link: "/lab/index.html#/lab?lang=en", target: "_blank" }],
+    nav: [{ text: "Lab", link: "/lab/index.html#/lab?lang=en", target: "_blank" }, ...sourceLinks("Changelog", "Source")],
     sidebar: sidebar("/"),
   },
 }
@@ -29,7 +40,7 @@ const english: Locale = {
 const chinese: Locale = {
   description: "兼容 Nacos 的轻量级注册中心与配置中心",
   themeConfig: {
-    nav: [{ text: "实验室", link: "/lab/index.html#/lab?lang=zh", target: "_blank" }],
+    nav: [{ text: "实验室", link: "/lab/index.html#/lab?lang=zh", target: "_blank" }, ...sourceLinks("更新日志", "源码")],
     sidebar: sidebar("/zh/"),
     outline: { label: "本页内容" },
     docFooter: { prev: "上一页", next: "下一页" },

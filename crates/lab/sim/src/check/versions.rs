@@ -39,9 +39,12 @@ pub(crate) fn check(history: &History) -> Findings {
     let mut all: BTreeMap<(usize, &str), ReceivedLists<'_>> = BTreeMap::new();
     let faults = FaultPeriods::read(history);
     let (mut clocks_differ, mut started) = (false, BTreeSet::new());
+    let mut is_restored = false;
     for (index, (at, event)) in history.iter().enumerate() {
-        // After a restore, the host does not know which versions it has issued.
-        if matches!(event, Event::DiskRestored { .. }) {
+        // After a restore, the host does not know which versions it has issued. Until it starts,
+        // lists of its former process can still arrive.
+        is_restored |= matches!(event, Event::DiskRestored { .. });
+        if matches!(event, Event::Up { .. }) && std::mem::take(&mut is_restored) {
             all.clear();
         }
         clocks_differ |= match event {
@@ -134,6 +137,19 @@ mod tests {
         assert_eq!(found(&[listed(1, &[]), pushed(2, 0, &[])]), 0, "both empty");
         let over = [vec![pushed(1, 5, &[])], restart(2, false), vec![pushed(4, 4, &[])]];
         assert_eq!(found(&over.concat()), 1, "after a restart");
+    }
+
+    #[test]
+    fn restored_disk_excuses_only_the_lists_of_the_next_start() {
+        let restored = (at(2), Event::DiskRestored { machine: 0, as_of: at(0) });
+        let up = |seconds| (at(seconds), Event::Up { machine: 0 });
+        let found = |later: &[TimedEvent]| {
+            check(&[&[pushed(1, 5, &[]), restored.clone()], later].concat()).violations.len()
+        };
+        assert_eq!(found(&[pushed(3, 6, &[]), up(4), pushed(5, 4, &[])]), 0, "6 was in flight");
+        assert_eq!(found(&[pushed(3, 4, &[])]), 1, "before the start");
+        assert_eq!(found(&[up(3), pushed(4, 4, &[]), pushed(5, 3, &[])]), 1, "after the start");
+        assert_eq!(found(&[up(3), pushed(4, 4, &[]), up(5), pushed(6, 3, &[])]), 1, "two starts");
     }
 
     #[test]

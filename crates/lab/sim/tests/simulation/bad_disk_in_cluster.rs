@@ -12,8 +12,6 @@ use storage::Survivors;
 const FIVE: Duration = Duration::from_secs(5);
 /// A leader keeps its term if it lacks a quorum for this long.
 const SHORT_CUT: Duration = Duration::from_millis(200);
-/// A leader steps down if it lacks a quorum for this long.
-const LONG_CUT: Duration = Duration::from_millis(2_300);
 
 /// Makes a machine lose its fsyncs for `millis` milliseconds. Then its power fails.
 fn lose_fsyncs(world: &mut World, machine: usize, millis: u64) {
@@ -45,13 +43,13 @@ fn halted(world: &World, machine: usize) -> Option<&str> {
 }
 
 /// Lets a follower lose an entry that only it and the leader have. The third machine does not hear
-/// the leader for `cut`. Returns the follower.
-fn lose_entry_of_follower(world: &mut World, cut: Duration) -> usize {
+/// the leader until `wait` returns, which is given the leader. Returns the follower.
+fn lose_entry_of_follower(world: &mut World, wait: impl FnOnce(&mut World, usize)) -> usize {
     let [leader, bad, third] = leader_first(world);
     lose_fsyncs(world, bad, 200);
     world.cut(leader, third);
     write(world, leader, "kept");
-    world.run(cut);
+    wait(world, leader);
     world.heal_network();
     world.run(secs(10));
     bad
@@ -61,7 +59,7 @@ fn lose_entry_of_follower(world: &mut World, cut: Duration) -> usize {
 fn follower_without_acknowledged_entries_halts() {
     for seed in testkit::seeds(0..3) {
         let mut world = cluster(seed, WorldSettings::default());
-        let bad = lose_entry_of_follower(&mut world, SHORT_CUT);
+        let bad = lose_entry_of_follower(&mut world, |world, _| world.run(SHORT_CUT));
         let reason = halted(&world, bad).expect("the leader detects the missing entries");
         assert!(reason.contains("had acknowledged the log"), "{reason}");
         assert_all_have(&mut world, "kept", &format!("seed {seed}"));
@@ -73,7 +71,9 @@ fn follower_without_acknowledged_entries_halts() {
 fn follower_without_entries_of_an_earlier_term_catches_up() {
     for seed in testkit::seeds(0..3) {
         let mut world = cluster(seed, WorldSettings::default());
-        let bad = lose_entry_of_follower(&mut world, LONG_CUT);
+        let bad = lose_entry_of_follower(&mut world, |world, leader| {
+            assert!(world.run_until(secs(4), |world| !world.is_leader(leader)), "it steps down");
+        });
         assert_eq!(halted(&world, bad), None);
         assert_all_have(&mut world, "kept", &format!("seed {seed}"));
     }

@@ -34,6 +34,8 @@ pub(crate) struct Context {
     pub(crate) budget: WorkBudget,
     /// See [`crate::Naming::work_done`].
     pub(crate) work_done: u64,
+    /// Whether a deregistration is among the changes that are not published yet.
+    pub(crate) has_deregistration: bool,
     /// Services that changed since they were last published.
     changes: BTreeMap<ServiceRef, ServiceChanges>,
     outputs: VecDeque<Output>,
@@ -63,6 +65,7 @@ impl Context {
             nodes: Nodes::new(node),
             pool: MetadataPool::default(),
             work_done: 0,
+            has_deregistration: false,
             changes: BTreeMap::new(),
             outputs: VecDeque::new(),
         }

@@ -25,6 +25,9 @@ impl Naming {
             }
             self.publish_service(&key, &changes);
         }
+        if std::mem::take(&mut self.context.has_deregistration) {
+            self.warm_start.write_early(&self.context);
+        }
     }
 
     /// Updates the timers that depend on whether an address shows an instance.

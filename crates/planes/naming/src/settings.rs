@@ -28,7 +28,8 @@ pub struct Settings {
     /// Time after which a service without instances and subscribers is removed from the lists. A
     /// service with properties set by an operator stays.
     pub empty_service_kept: Duration,
-    /// Interval at which changes are written to the warm-start snapshot.
+    /// Interval at which changes are written to the warm-start snapshot. A deregistration is
+    /// written earlier.
     pub warm_start_interval: Duration,
     /// Maximum number of simultaneous health checks of persistent instances. With the default of 0
     /// nothing is checked, and the instances keep the health status they were registered with. A

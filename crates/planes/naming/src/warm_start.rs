@@ -16,6 +16,8 @@
 //! exceed the size of the full list, a new snapshot is started. The old one stays on disk until the
 //! new one is complete.
 //!
+//! Changes are collected for some seconds. A deregistration ends that wait.
+//!
 //! A piece ends with `+` if its last service goes on in the next one. If a crash has lost that one,
 //! the older pieces apply.
 //!
@@ -34,9 +36,9 @@ mod piece;
 mod restore;
 mod write;
 
-#[cfg(test)]
-pub(crate) use piece::has_services;
 pub use piece::warm_start_high_water;
+#[cfg(test)]
+pub(crate) use piece::{has_services, stored_deletions};
 
 use restore::Restore;
 use write::SnapshotWriter;

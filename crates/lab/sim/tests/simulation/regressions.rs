@@ -148,7 +148,7 @@ fn client_from_node_with_fast_clock_receives_changes() {
     assert_sound(&world, "fast clock");
 }
 
-/// A machine crashed soon after a deregistration, with an older warm-start snapshot. By the time of
+/// A machine crashed after a deregistration, before its slow disk had stored that. By the time of
 /// its restart, all other nodes had restarted as well, so no node had the tombstone. The instance
 /// is listed again as an orphan, and disappears after the usual time.
 #[test]
@@ -163,6 +163,7 @@ fn forget_deregistration(restarts: usize) {
     let client = world.add_manual_client(vec![0], &["orders"]);
     world.register(client, "orders");
     world.run(Duration::from_secs(8));
+    world.plan_on(2, world.now(), Fault::SlowDisk(Some(secs(2))));
     world.deregister(client);
     world.run(Duration::from_millis(100));
     assert_eq!(counts(&mut world, &[0, 1, 2]), [Some(0); 3]);
@@ -181,6 +182,7 @@ fn forget_deregistration(restarts: usize) {
     let others = |world: &World| world.serves(0) && world.serves(1);
     assert!(world.run_until(Duration::from_secs(30), others), "{:?}", world.unrecovered());
     assert_eq!(counts(&mut world, &[0, 1]), [Some(0); 2]);
+    world.plan_on(2, world.now(), Fault::SlowDisk(None));
     world.power_on(2);
     world.run(Duration::from_millis(1));
     assert!(world.run_until(Duration::from_secs(30), World::is_ready), "{:?}", world.unrecovered());

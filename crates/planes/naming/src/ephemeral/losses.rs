@@ -63,6 +63,7 @@ impl Ephemeral {
         Deletion { version, reason }: Deletion,
         former: Option<Entry<Registration>>,
     ) {
+        context.has_deregistration |= reason == Reason::Deregistered;
         let lacks_beats = reason == Reason::Lost && matches!(*key.client, ClientId::Address { .. });
         if context.silences.is_any_silent() && !lacks_beats {
             self.deletions.push((key.clone(), version));

@@ -260,7 +260,7 @@ fn push_in_pieces_ends_with_newest_view_for_all() {
     let pushes = |said: String| said.matches("push").count();
     assert_eq!(pushes(conversation.command("wake")), WORK_PER_WAKE);
     // The service changes during the push, so subscribers with the old view get another push.
-    conversation.command("register c1 web 10.0.0.2:80");
+    conversation.command("register c2 web 10.0.0.2:80");
     assert_eq!(pushes(conversation.command("wake")), WORK_PER_WAKE);
     conversation.command("+1s");
     let newest = &conversation.views[&service("web")];

@@ -281,6 +281,13 @@ pub(crate) fn has_services(bytes: &[u8]) -> bool {
     !is_annex(bytes) && sections(0, bytes).count() > 1
 }
 
+/// Number of the deletions in these pieces.
+#[cfg(test)]
+pub(crate) fn stored_deletions(pieces: &[Vec<u8>]) -> usize {
+    let annexes = pieces.iter().filter_map(|piece| open_annex(piece));
+    annexes.map(|(stored, _)| stored.deletions.len()).sum()
+}
+
 /// The service whose section announces an annex.
 fn annex_marker() -> ServiceKey {
     ServiceKey { namespace: "".into(), group: "".into(), name: "".into() }

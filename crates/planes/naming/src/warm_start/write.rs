@@ -19,6 +19,11 @@ use std::collections::VecDeque;
 const CHANGES_BYTES_MIN: usize = 1 << 20;
 /// Maximum number of deletions in one annex.
 const DELETIONS_PER_PIECE: usize = 2048;
+/// Shortest time from the start of a write to an [early](WarmStart::write_early) one.
+const PAUSE_MIN: Duration = Duration::from_millis(100);
+/// Each byte of a write adds this much to that time, which limits early writes to 100 KB/s. One
+/// deregistration rewrites its whole service.
+const PAUSE_NANOS_PER_BYTE: u64 = 10_000;
 
 /// Schedule and progress of writing.
 #[derive(Debug)]
@@ -27,6 +32,9 @@ pub(super) struct SnapshotWriter {
     /// Time at which a piece is written even without changes. After a restart, it shows how long
     /// the node was down.
     refresh_due: Option<Instant>,
+    /// Whether the next write is due at `pause_until`, without waiting for the interval.
+    is_urgent: bool,
+    pause_until: Instant,
     are_silences_outdated: bool,
     /// Number of the first deletion that the snapshot lacks.
     next_deletion: usize,
@@ -71,6 +79,8 @@ impl Default for SnapshotWriter {
         Self {
             due: None,
             refresh_due: None,
+            is_urgent: false,
+            pause_until: Instant::START,
             are_silences_outdated: false,
             next_deletion: 0,
             changed: VecDeque::new(),
@@ -84,7 +94,8 @@ impl Default for SnapshotWriter {
 
 impl SnapshotWriter {
     /// Chooses between a full list and the changes.
-    fn begin(&mut self) -> WriteProgress {
+    fn begin(&mut self, now: Instant) -> WriteProgress {
+        (self.due, self.is_urgent, self.pause_until) = (None, false, now.after(PAUSE_MIN));
         let is_outgrown = |full: usize| self.changes_bytes > full.max(CHANGES_BYTES_MIN);
         if self.full_bytes.is_none_or(is_outgrown) {
             // The full list includes all changes.
@@ -100,16 +111,18 @@ impl SnapshotWriter {
         self.are_silences_outdated || !self.changed.is_empty()
     }
 
-    /// Schedules a write of the changed services, unless there are none or a write is already
-    /// scheduled or running.
+    /// Schedules a write of the changed services, unless there are none or a write is running. It
+    /// never postpones one.
     fn schedule(&mut self, context: &Context) {
-        if self.progress.is_none() && self.due.is_none() && self.has_changes() {
-            // A stopping node writes each change at once.
-            let is_leaving = context.nodes.is_leaving;
-            let interval =
-                if is_leaving { Duration::ZERO } else { context.settings.warm_start_interval };
-            self.due = Some(context.time.instant().after(interval));
+        if self.progress.is_some() || !self.has_changes() {
+            return;
         }
+        let now = context.time.instant();
+        // A stopping node writes each change at once.
+        let is_leaving = context.nodes.is_leaving;
+        let latest = if is_leaving { now } else { now.after(context.settings.warm_start_interval) };
+        let due = if self.is_urgent { self.pause_until.clamp(now, latest) } else { latest };
+        self.due = Some(self.due.map_or(due, |planned| planned.min(due)));
     }
 
     /// Writes the next part of the full list into `piece`. Returns the progress, or `None` if the
@@ -138,7 +151,7 @@ impl SnapshotWriter {
             progress.rest = piece.write_service(ephemeral, &key, rest, true);
             progress.after = Some(key);
         }
-        progress.bytes += emit(context, piece, begins, completes);
+        progress.bytes += self.emit(context, piece, begins, completes);
         if completes {
             (self.full_bytes, self.changes_bytes) = (Some(progress.bytes), 0);
         }
@@ -170,27 +183,41 @@ impl SnapshotWriter {
             };
             rest = piece.write_service(ephemeral, &key, rest, false);
         }
-        self.changes_bytes += emit(context, piece, false, false);
+        self.changes_bytes += self.emit(context, piece, false, false);
         (left > 0 || rest.is_some()).then_some(WriteProgress::Changes { left, rest })
     }
-}
 
-/// Hands a piece and its annex to the disk. Returns their size.
-fn emit(context: &mut Context, piece: PieceBuilder, begins: bool, completes: bool) -> usize {
-    let size = piece.size();
-    let (bytes, annex) = piece.finish(&mut context.budget);
-    context.effect(Effect::WarmStart(WarmStartPiece { begins, bytes, completes: false }));
-    context.effect(Effect::WarmStart(WarmStartPiece { begins: false, bytes: annex, completes }));
-    size
+    /// Hands a piece and its annex to the disk. Returns their size.
+    fn emit(
+        &mut self,
+        context: &mut Context,
+        piece: PieceBuilder,
+        begins: bool,
+        completes: bool,
+    ) -> usize {
+        let size = piece.size();
+        let pause = Duration::from_nanos(size as u64 * PAUSE_NANOS_PER_BYTE);
+        self.pause_until = self.pause_until.after(pause);
+        let (bytes, annex) = piece.finish(&mut context.budget);
+        context.effect(Effect::WarmStart(WarmStartPiece { begins, bytes, completes: false }));
+        context.effect(Effect::WarmStart(WarmStartPiece {
+            begins: false,
+            bytes: annex,
+            completes,
+        }));
+        size
+    }
 }
 
 impl WarmStart {
     /// Time at which the next piece is written or restored; `None` if there is nothing to do.
     pub(crate) fn deadline(&self, context: &Context) -> Option<Instant> {
+        let now = context.time.instant();
         if self.restore.is_some() || self.writer.progress.is_some() {
-            return Some(context.time.instant());
+            return Some(now);
         }
-        self.writer.due.or(self.writer.refresh_due)
+        // A deadline in the past would look like a pause of the node.
+        self.writer.due.or(self.writer.refresh_due).map(|due| due.max(now))
     }
 
     /// Time at which the next changes are written.
@@ -215,6 +242,15 @@ impl WarmStart {
 
     pub(crate) fn mark_silences_outdated(&mut self, context: &Context) {
         self.writer.are_silences_outdated = true;
+        self.writer.schedule(context);
+    }
+
+    /// Writes the changes without waiting for the interval. After a crash, clients repeat their
+    /// registrations, but no client repeats a deregistration.
+    pub(crate) fn write_early(&mut self, context: &Context) {
+        // During a silence, the tombstone is stored even if no service has changed here.
+        self.writer.are_silences_outdated |= context.silences.is_any_silent();
+        self.writer.is_urgent |= self.writer.has_changes();
         self.writer.schedule(context);
     }
 
@@ -246,8 +282,7 @@ impl WarmStart {
         if writer.progress.is_none()
             && writer.due.or(writer.refresh_due).is_some_and(|due| due <= context.time.instant())
         {
-            writer.due = None;
-            writer.progress = Some(writer.begin());
+            writer.progress = Some(writer.begin(context.time.instant()));
         }
         let Some(progress) = writer.progress.take() else { return };
         let now = context.time.now();

@@ -120,3 +120,18 @@ fn deregistration_of_unknown_instance_is_written_in_silence() {
     net.wait(Duration::from_millis(10));
     assert_eq!(stored_deletions(&net.snapshots[0]), 1);
 }
+
+#[test]
+fn new_snapshot_is_complete_only_with_all_deletions() {
+    let mut net = cut_off_node();
+    for port in 1..=5_000 {
+        net.request(0, deregister(&at_port(port)));
+    }
+    net.wait(Duration::from_secs(20));
+
+    let mut restarted = Net::new(1, &Settings::default());
+    restarted.step(0, Input::WarmStart(net.snapshots[0].clone()));
+    restarted.wait(Duration::from_secs(20));
+    let replacement = &restarted.snapshots[0][..restarted.completed_pieces[0]];
+    assert_eq!(stored_deletions(replacement), 5_000);
+}

@@ -144,7 +144,8 @@ impl SnapshotWriter {
             };
             let has_room = progress.bytes + piece.size() < WARM_START_BYTES_MAX;
             let Some(key) = next.filter(|_| has_room) else {
-                completes = true;
+                // The old snapshot has the deletions that this one still lacks.
+                completes = !self.are_silences_outdated;
                 break;
             };
             let rest = progress.rest.take();

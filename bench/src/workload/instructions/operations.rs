@@ -22,9 +22,10 @@ use crate::{
 };
 
 /// Timers add instructions when the machine is slow. The cheapest round has the fewest of them.
-const ROUNDS: u64 = 3;
-/// Number of requests in a round.
-const REQUESTS: u64 = 500;
+const ROUNDS: u64 = 10;
+/// Number of requests in a round. A round must be much shorter than the 5 s between two writes of
+/// the warm-start snapshot, because one of those adds a tenth to a count.
+const REQUESTS: u64 = 150;
 const CONTENT_BYTES: usize = 512;
 /// Number of cache commands in a request.
 const PIPELINE_DEPTH: u64 = 16;

@@ -95,7 +95,9 @@ impl Default for SnapshotWriter {
 impl SnapshotWriter {
     /// Chooses between a full list and the changes.
     fn begin(&mut self, now: Instant) -> WriteProgress {
-        (self.due, self.is_urgent, self.pause_until) = (None, false, now.after(PAUSE_MIN));
+        self.due = None;
+        self.is_urgent = false;
+        self.pause_until = now.after(PAUSE_MIN);
         let is_outgrown = |full: usize| self.changes_bytes > full.max(CHANGES_BYTES_MIN);
         if self.full_bytes.is_none_or(is_outgrown) {
             // The full list includes all changes.

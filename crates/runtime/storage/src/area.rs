@@ -106,6 +106,8 @@ pub(crate) enum Area {
 #[derive(Debug)]
 pub(crate) struct Directory {
     path: PathBuf,
+    /// Stays open, so that a lack of file descriptors cannot look like a failed fsync.
+    handle: File,
     reserve: ReserveFile,
     /// Holds the lock on the directory. The lock ends with the process, even after a crash.
     _lock: File,
@@ -153,9 +155,7 @@ impl Area {
 
     pub(crate) fn file(&self, name: &'static str) -> Result<Box<dyn RawFile>, Error> {
         match self {
-            Self::Directory(directory) => {
-                directory.file(name).map_err(|error| io_error(name, &error))
-            }
+            Self::Directory(directory) => directory.file(name),
             Self::Memory(area) => Ok(Box::new(area.0.files().entry(name).or_default().clone())),
             Self::Simulated(area) => Ok(Box::new(area.disk.file(name, area.generation))),
         }
@@ -187,9 +187,8 @@ impl Area {
         match self {
             Self::Directory(directory) => {
                 let path = &directory.path;
-                fs::rename(path.join(from), path.join(to))
-                    .and_then(|()| files::sync_directory(path))
-                    .map_err(|error| io_error(to, &error))
+                fs::rename(path.join(from), path.join(to)).map_err(|error| io_error(to, &error))?;
+                directory.sync_entry(to)
             }
             Self::Memory(area) => {
                 let mut files = area.0.files();
@@ -278,15 +277,20 @@ impl Directory {
         }
         // A mounted volume may belong to another user. The node can still use it.
         let _ = files::restrict_directory(&path);
-        Ok(Self { reserve: ReserveFile::new(path.join(RESERVE_FILE)), path, _lock: lock })
+        let handle = File::open(&path).map_err(fail)?;
+        Ok(Self { reserve: ReserveFile::new(path.join(RESERVE_FILE)), path, handle, _lock: lock })
     }
 
-    fn file(&self, name: &str) -> io::Result<Box<dyn RawFile>> {
-        let path = self.path.join(name);
-        let file = open_private(&path)?;
-        // The file may be new, so sync the directory to make its entry durable.
-        files::sync_directory(&self.path)?;
+    fn file(&self, name: &'static str) -> Result<Box<dyn RawFile>, Error> {
+        let file = open_private(&self.path.join(name)).map_err(|error| io_error(name, &error))?;
+        // The file may be new.
+        self.sync_entry(name)?;
         Ok(Box::new(RealFile(file)))
+    }
+
+    /// Makes the name of a file durable.
+    fn sync_entry(&self, file: &'static str) -> Result<(), Error> {
+        self.handle.sync_all().map_err(|error| Error::SyncFailed { file, why: error.to_string() })
     }
 }
 

@@ -138,7 +138,7 @@ impl TableStore {
     /// [`Self::finish_warm_start`]. The snapshot is not durable; all or parts of it may be lost.
     ///
     /// # Errors
-    /// [`Error::Full`] or [`Error::Io`], which do not affect other data.
+    /// [`Error::SyncFailed`]; or [`Error::Full`] and [`Error::Io`], which do not affect other data.
     pub fn begin_warm_start(&mut self) -> Result<(), Error> {
         self.warm_start.begin()
     }
@@ -156,7 +156,7 @@ impl TableStore {
     /// Replaces the previous warm-start snapshot with the new one.
     ///
     /// # Errors
-    /// As [`Self::begin_warm_start`].
+    /// As [`Self::begin_warm_start`]. One of the two snapshots remains.
     pub fn finish_warm_start(&mut self) -> Result<(), Error> {
         self.warm_start.complete()
     }

@@ -66,9 +66,9 @@ impl WarmStart {
     pub(crate) fn complete(&mut self) -> Result<(), Error> {
         let Some(Written { file, len }) = self.written.take() else { return Ok(()) };
         if self.area.exists(FILE) {
-            // Otherwise a power loss could leave neither snapshot. After an error, the new one is
-            // still the better choice: it gets the later pieces, and checksums reveal any damage.
-            let _ = file.sync();
+            // Otherwise a power loss could leave neither snapshot.
+            file.sync()
+                .map_err(|error| Error::SyncFailed { file: FRESH, why: error.to_string() })?;
         }
         drop(file);
         self.area.rename(FRESH, FILE)?;

@@ -90,7 +90,9 @@ impl TableWorker {
             let result = self.run_batch(reclaims, &mut done);
             done.extend(self.space.record(result));
         }
-        self.write_warm_start();
+        if let Err(error) = self.write_warm_start() {
+            done.push(DiskDone::Failed(error.to_string()));
+        }
         if self.space.is_stalled() {
             self.give_up_snapshots(&mut done);
         }
@@ -283,14 +285,19 @@ impl TableWorker {
 
     /// Writes the queued pieces of the warm-start snapshot. A piece that fails is dropped, because
     /// the snapshot is optional. If the disk is full, the pieces wait for free space, because
-    /// deletes and purges need the released reserve.
-    fn write_warm_start(&mut self) {
+    /// deletes and purges need the released reserve. A failed fsync stops the node, as for any
+    /// other file.
+    fn write_warm_start(&mut self) -> Result<(), Error> {
         while !self.space.is_full()
             && let Some(piece) = self.warm_start_pieces.pop_front()
         {
-            if let Err(Error::Full { .. }) = self.write_piece(&piece) {
-                self.warm_start_pieces.push_front(piece);
-                break;
+            match self.write_piece(&piece) {
+                Err(Error::Full { .. }) => {
+                    self.warm_start_pieces.push_front(piece);
+                    break;
+                }
+                Err(error @ Error::SyncFailed { .. }) => return Err(error),
+                Ok(()) | Err(_) => {}
             }
         }
         let mut bytes: usize = self.warm_start_pieces.iter().map(|piece| piece.bytes.len()).sum();
@@ -299,6 +306,7 @@ impl TableWorker {
         {
             bytes -= piece.bytes.len();
         }
+        Ok(())
     }
 
     fn write_piece(&mut self, piece: &WarmStartPiece) -> Result<(), Error> {

@@ -103,6 +103,26 @@ fn failed_fsync_acknowledges_nothing() {
     assert!(matches!(&done[..], [DiskDone::Failed(_)]), "{done:?}");
 }
 
+#[test]
+fn failed_fsync_keeps_the_old_warm_start_snapshot() {
+    let snapshot = |bytes: &[u8]| {
+        let piece = naming::WarmStartPiece { begins: true, bytes: bytes.into(), completes: true };
+        vec![QueuedJob::Node(DiskJob::WarmStart(piece))]
+    };
+    let disk = SimDisk::new(Rng::from_seed([2; 32]));
+    let OpenedDisk { mut workers, .. } =
+        DiskWorkers::open(Location::Simulated(disk.clone())).expect("empty");
+    workers.run_all(snapshot(b"first"));
+    workers.run_all(snapshot(b"old"));
+    disk.fail_syncs(1);
+    let done = workers.run_all(snapshot(b"new"));
+    drop(workers);
+    disk.crash(Survivors::All);
+    let opened = DiskWorkers::open(Location::Simulated(disk)).expect("readable");
+    assert_eq!(opened.workers.tables.store.read_warm_start(), [b"old"]);
+    assert!(matches!(&done[..], [DiskDone::Failed(_)]), "{done:?}");
+}
+
 /// A table that does not fit into one piece continues in the next piece, and small tables share a
 /// piece. Tables that only a newer build knows are read too, so that the node can detect them and
 /// halt.

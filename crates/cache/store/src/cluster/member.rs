@@ -246,7 +246,12 @@ impl Member {
     /// Content of `CLUSTER INFO`.
     pub fn info(&self) -> ClusterInfo {
         match &self.authority {
-            Authority::Bus(manual) => manual.bus().read(Bus::info),
+            Authority::Bus(manual) => {
+                let mut info = manual.bus().read(Bus::info);
+                // The bus is ahead of the store while it saves the nodes file.
+                info.cluster_ok &= self.view.map.cluster_ok;
+                info
+            }
             Authority::Node(shard) => {
                 let mut info = shard.topology.info();
                 info.cluster_ok &= !self.has_lost_lease() && !shard.topology.is_isolated();

@@ -60,26 +60,32 @@ struct Cluster {
 
 impl Cluster {
     fn start() -> Self {
-        let mut cluster = Self {
-            stores: [TestStore::start(0), TestStore::start(1)],
-            links: BTreeMap::new(),
-            now: Now::START,
-        };
-        // A store that has just started refuses commands for a while. Lets that time pass.
+        let mut cluster = Self::restarting();
         cluster.advance(Duration::from_secs(20));
         cluster
+    }
+
+    /// Stores that have just started, and therefore refuse commands for a while.
+    fn restarting() -> Self {
+        let stores = [TestStore::start(0), TestStore::start(1)];
+        Self { stores, links: BTreeMap::new(), now: Now::START }
     }
 
     fn advance(&mut self, time: Duration) {
         let end = self.now.after(time);
         while self.now.instant < end.instant {
-            self.now = self.now.after(Duration::from_millis(100));
-            for number in 0..2 {
-                self.stores[number].clients.begin_turn(self.now);
-                self.stores[number].clients.obey_bus(BusOrder::Report);
-                self.stores[number].bus.step(self.now, BusInput::Wake);
-            }
+            self.tick();
             self.exchange();
+        }
+    }
+
+    /// Wakes both buses 100 ms later, and leaves their outputs waiting.
+    fn tick(&mut self) {
+        self.now = self.now.after(Duration::from_millis(100));
+        for TestStore { bus, clients, .. } in &mut self.stores {
+            clients.begin_turn(self.now);
+            clients.obey_bus(BusOrder::Report);
+            bus.step(self.now, BusInput::Wake);
         }
     }
 
@@ -184,6 +190,19 @@ fn commands_are_redirected_as_by_redis() {
     ] {
         assert_eq!(cluster.ask(0, &command), reply, "{command}");
     }
+}
+
+/// The store gets a new slot map only after the nodes file is saved. A client that waits for
+/// `cluster_state:ok` must not be refused meanwhile.
+#[test]
+fn state_is_ok_only_once_the_store_serves() {
+    let mut cluster = Cluster::restarting();
+    let is_ok = |cluster: &mut Cluster| cluster.ask(0, "cluster info").contains("cluster_state:ok");
+    while !is_ok(&mut cluster) {
+        cluster.exchange();
+        cluster.tick();
+    }
+    assert_eq!(cluster.ask(0, &format!("set {MINE} 1")), "+OK");
 }
 
 #[test]

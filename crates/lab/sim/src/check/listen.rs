@@ -64,15 +64,22 @@ struct UnchangedRead {
 
 impl UnchangedRead {
     /// Whether the client may have fetched the newest write while the notification of that write
-    /// was still queued.
+    /// was still queued. The previous notification then came before the acknowledgement of that
+    /// write, or it belonged to another recent write.
     fn was_fetched_early(&self, epochs: &[Epoch<'_>]) -> bool {
         let requests = epochs.iter().flat_map(|epoch| &epoch.requests);
         let writes = requests.filter(|it| it.effect().is_some() && it.requested <= self.notified);
-        let newest = writes.max_by_key(|write| write.requested);
-        newest.zip(self.notified_before).is_some_and(|(write, before)| {
-            write.effect().flatten().is_some_and(|content| md5_of(content) == self.md5)
-                && write.acknowledged().is_none_or(|done| done > before)
-        })
+        let writes: Vec<&Request<'_>> = writes.collect();
+        let Some(((newest, earlier), before)) = writes.split_last().zip(self.notified_before)
+        else {
+            return false;
+        };
+        let is_recent = |write: &&Request<'_>| {
+            write.acknowledged().is_some_and(|done| done.after(NOTIFY_TIME) > before)
+        };
+        newest.effect().flatten().is_some_and(|content| md5_of(content) == self.md5)
+            && (newest.acknowledged().is_none_or(|done| done > before)
+                || earlier.iter().any(is_recent))
     }
 
     fn violation(&self) -> String {
@@ -484,6 +491,16 @@ mod tests {
         let script = "1-2 set a; 9-10 set b; 10-12 set c; 13-14 get c; 17-18 get c";
         assert_eq!(found(script, &twice), 0);
         assert_eq!(found(&format!("{script}; 15-19 set d"), &twice), 1);
+    }
+
+    #[test]
+    fn notification_can_wait_behind_that_of_an_earlier_write() {
+        let twice = [listens(5, "a"), notified(12), listens(15, "c"), notified(16)];
+        let script = |b, read| format!("1-2 set a; {b} set b; 10-11 set c; 13-14 get c; {read}");
+        assert_eq!(found(&script("9-11", "17-18 get c"), &twice), 0);
+        assert_eq!(found(&script("9-11", "15-16 set d; 17-18 get c"), &twice), 1);
+        let long_ago = [listens(5, "b"), notified(12), listens(15, "c"), notified(16)];
+        assert_eq!(found(&script("3-4", "17-18 get c"), &long_ago), 1);
     }
 
     #[test]

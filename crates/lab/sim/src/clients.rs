@@ -86,9 +86,9 @@ impl Client {
         match self {
             Client::Beat(client) => client.disk_restored(now),
             Client::Naming(client) => client.disk_restored(),
-            // A config client updates its copies of the configs when it listens again. A lock
-            // client caches nothing.
-            Client::Config(_) | Client::Lock(_) | Client::Reader(_) => {}
+            Client::Config(client) => client.disk_restored(),
+            // These cache nothing.
+            Client::Lock(_) | Client::Reader(_) => {}
         }
     }
 

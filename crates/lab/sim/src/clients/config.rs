@@ -58,6 +58,8 @@ pub(crate) struct ConfigClient {
     outdated: BTreeSet<String>,
     next_action: Option<Instant>,
     faults_ended: bool,
+    /// Whether the disk has returned to an earlier state, which may lack configs.
+    is_disk_restored: bool,
     events: VecDeque<ClientEvent>,
 }
 
@@ -82,6 +84,7 @@ impl ConfigClient {
             outdated: BTreeSet::new(),
             next_action: None,
             faults_ended: false,
+            is_disk_restored: false,
             events: VecDeque::new(),
         }
     }
@@ -119,6 +122,12 @@ impl ConfigClient {
     pub(crate) fn faults_ended(&mut self, now: Instant) {
         self.faults_ended = true;
         self.next_action = Some(now);
+    }
+
+    /// From now on the client takes "never seen" (M9) for "absent", which the checkers verify like
+    /// any other read. The node would otherwise refuse the read until somebody writes the config.
+    pub(crate) fn disk_restored(&mut self) {
+        self.is_disk_restored = true;
     }
 
     pub(crate) fn die(&mut self, silent: bool) {
@@ -294,7 +303,7 @@ impl ConfigClient {
                 self.events.push_back(ClientEvent::ListenReplied { number, changed, stale });
             }
             Op::Config { number, key, op } => {
-                let outcome = outcome(&op, &body, is_stale(payload));
+                let outcome = outcome(&op, &body, is_stale(payload), self.is_disk_restored);
                 if let Outcome::Found(content) | Outcome::FoundStale(content) = &outcome {
                     let md5 = content.as_deref().map(md5_of).unwrap_or_default();
                     if md5 != text(&body, "md5") {
@@ -324,7 +333,7 @@ fn is_stale(payload: &Payload) -> bool {
 
 /// Derives the outcome of a request from its reply. An error counts as a rejection only if its
 /// message guarantees that nothing changed.
-fn outcome(op: &ConfigOp, body: &Value, stale: bool) -> Outcome {
+fn outcome(op: &ConfigOp, body: &Value, stale: bool, is_disk_restored: bool) -> Outcome {
     let found =
         |content| if stale { Outcome::FoundStale(content) } else { Outcome::Found(content) };
     let message = text(body, "message");
@@ -336,7 +345,7 @@ fn outcome(op: &ConfigOp, body: &Value, stale: bool) -> Outcome {
     }
     let absent =
         *op == ConfigOp::Query && body["errorCode"] == 300 && message.contains("not exist");
-    if absent {
+    if absent || (is_disk_restored && message.contains("never seen")) {
         found(None)
     } else if message.starts_with("Cas publish fail") {
         Outcome::Conflict

@@ -78,6 +78,7 @@ impl Naming {
                 self.health_checks.complete(&mut self.context, state, id, healthy);
             }
             Input::WarmStart(pieces) => self.restore_warm_start(pieces),
+            Input::WarmStartBroken => self.warm_start.rewrite(&self.context),
             Input::Restore(piece) => self.replicated.restore(&mut self.context, &piece),
             Input::Reset => self.replicated.begin_restore(),
             Input::Restored => self.end_restore(),

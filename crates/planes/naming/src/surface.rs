@@ -50,6 +50,8 @@ pub enum Input {
     /// [`WarmStartPiece`] on disk, oldest first. Its registrations are orphans until their clients
     /// are back. Unreadable pieces are ignored.
     WarmStart(Vec<Vec<u8>>),
+    /// A [`WarmStartPiece`] has not reached the disk, so a new snapshot must begin.
+    WarmStartBroken,
     /// A part of the state tables, in any order. Sent only at start or while a snapshot is
     /// installed.
     Restore(Vec<Row>),

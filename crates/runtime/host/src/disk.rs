@@ -147,6 +147,8 @@ pub enum DiskDone {
         /// Table and key after which the next piece starts; `None` after the last piece.
         next: Option<(u8, Option<Vec<u8>>)>,
     },
+    /// A piece of the warm-start snapshot was not written, and the disk has room for a new one.
+    WarmStartBroken,
     /// Whether this worker finds the disk full; sent when this changes.
     Full(bool),
     /// The disk is not reliable any more, so the node must stop.

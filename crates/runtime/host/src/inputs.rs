@@ -348,6 +348,7 @@ impl Host {
                 DiskDone::Appended(bytes) => self.disk.count_appended(bytes),
                 DiskDone::Next(job) => self.disk.push(job),
                 DiskDone::Expired(through) => self.lanes.push(Input::CompactLog(through)),
+                DiskDone::WarmStartBroken => self.lanes.push(Input::WarmStartBroken),
                 DiskDone::Full(is_full) => self.disk.set_full(now, lane, is_full),
                 DiskDone::Failed(reason) => self.driver.fail(now, &reason),
             }

@@ -239,6 +239,7 @@ fn lane(input: &Input) -> Lane {
         | Input::Acknowledged { .. }
         | Input::Restore(_)
         | Input::WarmStart(_)
+        | Input::WarmStartBroken
         | Input::Restored
         | Input::Checked { .. }
         | Input::Delivered { .. }

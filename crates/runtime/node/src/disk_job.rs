@@ -51,6 +51,7 @@ pub enum DiskJob {
     },
     /// Persist the node's encoded `membership::Identity`. `Input::IdentityKept` follows.
     Identity(Vec<u8>),
-    /// Write a piece of the warm-start snapshot. The node is not notified when it is written.
+    /// Write a piece of the warm-start snapshot. The node is notified only of a failure, by
+    /// `Input::WarmStartBroken`.
     WarmStart(WarmStartPiece),
 }

@@ -235,6 +235,7 @@ impl Node {
             Input::Audit(record) => self.planes.audit.step(self.now, audit::Input::Submit(record)),
             Input::Restore(piece) => self.restore(*piece),
             Input::WarmStart(pieces) => self.warm_start(pieces),
+            Input::WarmStartBroken => self.step_naming(naming::Input::WarmStartBroken),
             Input::Restored => self.restored(),
             Input::PeerUp { address, peer } => self.peer_up(address, peer),
             Input::PeerDown(peer) => self.peer_down(peer),

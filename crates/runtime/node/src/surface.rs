@@ -72,6 +72,8 @@ pub enum Input {
     Restore(Box<RestoredPiece>),
     /// The warm-start snapshot: its pieces, oldest first.
     WarmStart(Vec<Vec<u8>>),
+    /// A `DiskJob::WarmStart` has failed. The disk ignores more until a new snapshot begins.
+    WarmStartBroken,
     /// All rows of the state tables were passed in by `Restore`. The node now joins its cluster, or
     /// continues after `DiskJob::Restore`.
     Restored,

@@ -447,6 +447,7 @@ fn describe_results(done: &[DiskDone]) -> String {
             DiskDone::Piece { rows, next } => {
                 format!("{} rows of the tables, last {}", rows.len(), next.is_none())
             }
+            DiskDone::WarmStartBroken => "warm-start snapshot broken".to_owned(),
             DiskDone::Full(full) => format!("full {full}"),
             DiskDone::Failed(why) => format!("failed: {why}"),
         })

@@ -32,6 +32,20 @@ fn crash_between_two_pieces_keeps_the_former_list() {
 }
 
 #[test]
+fn broken_snapshot_is_written_anew() {
+    let settings = Settings { work_per_wake: 2, ..Settings::default() };
+    let mut net = Net::new(1, &settings);
+    for number in 1..=7 {
+        net.request(0, register(&client(number)));
+    }
+    net.wait(settings.warm_start_interval);
+    net.snapshots[0].clear();
+    net.step(0, Input::WarmStartBroken);
+    net.wait(settings.warm_start_interval);
+    assert_eq!(shown_after_restart(&net.snapshots[0]), "1 2 3 4 5 6 7");
+}
+
+#[test]
 fn crash_at_any_write_keeps_the_fallbacks() {
     for work_per_wake in [2, 100] {
         let settings = Settings { work_per_wake, ..Settings::default() };

@@ -257,6 +257,16 @@ impl WarmStart {
         self.writer.schedule(context);
     }
 
+    /// Abandons the running write, and plans a new snapshot. Even a stopping node waits for the
+    /// interval, because the disk may fail again.
+    pub(crate) fn rewrite(&mut self, context: &Context) {
+        self.writer.progress = None;
+        self.writer.full_bytes = None;
+        self.writer.are_silences_outdated = true;
+        let due = context.time.instant().after(context.settings.warm_start_interval);
+        self.writer.due.get_or_insert(due);
+    }
+
     /// Makes a planned write due now.
     pub(crate) fn write_soon(&mut self, now: Instant) {
         self.writer.due = self.writer.due.map(|_| now);

@@ -24,15 +24,22 @@ const WAITING_ROWS_MAX: usize = 4096;
 /// Number of `Reclaim` jobs for which the log keeps entries after their checkpoint, so that a
 /// follower that was away briefly needs no snapshot.
 const KEPT_ROUNDS: usize = 5;
-/// Maximum size of the pieces of the warm-start snapshot that wait while the disk is full. Above
-/// it, the oldest pieces are dropped.
-pub(super) const WARM_START_PIECES_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// Amount of buffered rows, which have not been written to the state tables yet.
 #[derive(Clone, Copy, Default)]
 struct Waiting {
     jobs: usize,
     rows: usize,
+}
+
+/// Whether the warm-start snapshot that is being written has all its pieces so far. One with a gap
+/// gets no further pieces, or it could replace a complete one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum WarmStart {
+    Intact,
+    Broken,
+    /// It is broken, and the node was asked for a new one.
+    Requested,
 }
 
 /// Executes the jobs of [`super::DiskLane::Tables`].
@@ -50,8 +57,7 @@ pub struct TableWorker {
     /// worker writes them before any read of the tables. After a crash, they are restored from the
     /// Raft log.
     waiting: Waiting,
-    /// Pieces of the warm-start snapshot that wait to be written, oldest first.
-    warm_start_pieces: VecDeque<WarmStartPiece>,
+    warm_start: WarmStart,
     pub(super) snapshots: Snapshots,
     /// Applied index of the durable tables.
     checkpoint: LogIndex,
@@ -68,7 +74,7 @@ impl TableWorker {
             unsettled: Vec::new(),
             unsettled_bytes: 0,
             waiting: Waiting::default(),
-            warm_start_pieces: VecDeque::new(),
+            warm_start: WarmStart::Intact,
             snapshots: Snapshots::default(),
             checkpoint,
             rounds: VecDeque::new(),
@@ -78,9 +84,10 @@ impl TableWorker {
     /// Executes jobs in order.
     pub fn run(&mut self, mut jobs: Vec<QueuedJob>) -> Vec<DiskDone> {
         let reclaims = take_reclaim(&mut jobs);
+        let mut pieces = Vec::new();
         for job in jobs {
             if let QueuedJob::Node(DiskJob::WarmStart(piece)) = job {
-                self.warm_start_pieces.push_back(piece);
+                pieces.push(piece);
             } else {
                 self.jobs.push_back(job);
             }
@@ -90,9 +97,7 @@ impl TableWorker {
             let result = self.run_batch(reclaims, &mut done);
             done.extend(self.space.record(result));
         }
-        if let Err(error) = self.write_warm_start() {
-            done.push(DiskDone::Failed(error.to_string()));
-        }
+        done.extend(self.write_warm_start(&pieces));
         if self.space.is_stalled() {
             self.give_up_snapshots(&mut done);
         }
@@ -172,7 +177,7 @@ impl TableWorker {
                 Ok(())
             }
             DiskJob::Restore { table, after } => self.piece(table, after, done),
-            DiskJob::WarmStart(_) => unreachable!("pieces have their own queue"),
+            DiskJob::WarmStart(_) => unreachable!("pieces are not queued"),
             DiskJob::Persist { .. } | DiskJob::Identity(_) => unreachable!("a job of the log"),
             DiskJob::OpenSnapshot { .. } | DiskJob::OpenBackup { .. } => {
                 unreachable!("the host queues `Snapshot` and `Backup` in their place")
@@ -283,30 +288,31 @@ impl TableWorker {
         self.waiting = Waiting::default();
     }
 
-    /// Writes the queued pieces of the warm-start snapshot. A piece that fails is dropped, because
-    /// the snapshot is optional. If the disk is full, the pieces wait for free space, because
-    /// deletes and purges need the released reserve. A failed fsync stops the node, as for any
-    /// other file.
-    fn write_warm_start(&mut self) -> Result<(), Error> {
-        while !self.space.is_full()
-            && let Some(piece) = self.warm_start_pieces.pop_front()
-        {
-            match self.write_piece(&piece) {
-                Err(Error::Full { .. }) => {
-                    self.warm_start_pieces.push_front(piece);
-                    break;
-                }
-                Err(error @ Error::SyncFailed { .. }) => return Err(error),
-                Ok(()) | Err(_) => {}
+    /// Writes pieces of the warm-start snapshot, and returns the news for the host. Only a failed
+    /// fsync stops the node, which can do without the snapshot. A full disk gets no pieces, because
+    /// deletes and purges need the released reserve.
+    fn write_warm_start(&mut self, pieces: &[WarmStartPiece]) -> Option<DiskDone> {
+        for piece in pieces {
+            if self.warm_start != WarmStart::Intact && !piece.begins {
+                continue;
             }
+            if self.space.is_full() {
+                self.warm_start = WarmStart::Broken;
+                continue;
+            }
+            self.warm_start = match self.write_piece(piece) {
+                Ok(()) => WarmStart::Intact,
+                Err(error @ Error::SyncFailed { .. }) => {
+                    return Some(DiskDone::Failed(error.to_string()));
+                }
+                Err(_) => WarmStart::Broken,
+            };
         }
-        let mut bytes: usize = self.warm_start_pieces.iter().map(|piece| piece.bytes.len()).sum();
-        while bytes > WARM_START_PIECES_BYTES_MAX
-            && let Some(piece) = self.warm_start_pieces.pop_front()
-        {
-            bytes -= piece.bytes.len();
+        if self.warm_start != WarmStart::Broken || self.space.is_full() {
+            return None;
         }
-        Ok(())
+        self.warm_start = WarmStart::Requested;
+        Some(DiskDone::WarmStartBroken)
     }
 
     fn write_piece(&mut self, piece: &WarmStartPiece) -> Result<(), Error> {

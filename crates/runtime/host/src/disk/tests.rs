@@ -1,5 +1,5 @@
 use super::{
-    table_worker::{RESTORE_BYTES_MAX, RESTORE_ROWS_MAX, WARM_START_PIECES_BYTES_MAX},
+    table_worker::{RESTORE_BYTES_MAX, RESTORE_ROWS_MAX},
     *,
 };
 use base::Rng;
@@ -176,25 +176,32 @@ fn large_rows_are_restored_in_several_pieces() {
 }
 
 #[test]
-fn warm_start_waits_in_a_limited_queue_on_a_full_disk() {
-    const PIECE_BYTES: usize = WARM_START_PIECES_BYTES_MAX / 4;
-    let piece = |is_first: bool| {
-        let bytes = vec![7; PIECE_BYTES];
-        let piece = naming::WarmStartPiece { begins: is_first, bytes, completes: is_first };
-        QueuedJob::Node(DiskJob::WarmStart(piece))
+fn warm_start_with_a_gap_replaces_no_complete_one() {
+    let piece = |begins, bytes: &[u8], completes| {
+        let piece = naming::WarmStartPiece { begins, bytes: bytes.into(), completes };
+        vec![QueuedJob::Node(DiskJob::WarmStart(piece))]
+    };
+    let requests = |done: Vec<DiskDone>| {
+        done.iter().filter(|done| matches!(done, DiskDone::WarmStartBroken)).count()
     };
     for fill in [SimDisk::fill, SimDisk::fill_with_reserve] {
         let disk = SimDisk::new(Rng::from_seed([4; 32]));
-        let stored_pieces = || disk.len("hint") / PIECE_BYTES as u64;
         let OpenedDisk { mut workers, .. } =
             DiskWorkers::open(Location::Simulated(disk.clone())).expect("empty");
-        workers.run_all(vec![piece(true)]);
+        workers.run_all(piece(true, b"old", true));
+        workers.run_all(piece(true, b"first", false));
         fill(&disk);
         workers.run_all(vec![write(1, 1), tables(1), DiskJob::Checkpoint.into()]);
-        workers.run_all((0..6).map(|_| piece(false)).collect());
-        assert_eq!(stored_pieces(), 1, "the reserve is left to deletes and purges");
+        let before = disk.len("hint.new");
+        assert_eq!(requests(workers.run_all(piece(false, &[7; 5 << 20], false))), 0);
+        assert_eq!(disk.len("hint.new"), before, "the reserve is left to deletes and purges");
+
         disk.free();
-        workers.reclaim();
-        assert_eq!(stored_pieces(), 1 + 4);
+        let freed = workers.reclaim();
+        assert_eq!(requests(workers.run_all(piece(false, b"last", true))), 0);
+        assert_eq!(workers.tables.store.read_warm_start(), [b"old"]);
+        assert_eq!(requests(freed), 1);
+        workers.run_all(piece(true, b"new", true));
+        assert_eq!(workers.tables.store.read_warm_start(), [b"new"]);
     }
 }

@@ -185,7 +185,7 @@ impl DiskWorkers {
     /// operating system failed.
     pub fn open(place: Location) -> Result<OpenedDisk, Error> {
         let (disk, recovered) = Disk::open_checked(place, outdated::refuse)?;
-        let warm_start = disk.tables.read_warm_start();
+        let warm_start = disk.tables.read_warm_start()?;
         let clock = disk
             .log
             .value(CLOCK_VALUE)?

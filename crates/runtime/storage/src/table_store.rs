@@ -162,9 +162,15 @@ impl TableStore {
     }
 
     /// Pieces of the last complete warm-start snapshot, oldest first, up to the first damaged one.
-    #[must_use]
-    pub fn read_warm_start(&self) -> Vec<Vec<u8>> {
-        self.warm_start.read().unwrap_or_default()
+    /// An unreadable snapshot has none.
+    ///
+    /// # Errors
+    /// [`Error::SyncFailed`].
+    pub fn read_warm_start(&self) -> Result<Vec<Vec<u8>>, Error> {
+        match self.warm_start.read() {
+            Err(error @ Error::SyncFailed { .. }) => Err(error),
+            result => Ok(result.unwrap_or_default()),
+        }
     }
 
     /// Opens a consistent view of the state tables, to send it to a peer.

@@ -45,7 +45,7 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
 fn read(disk: SimDisk) -> Result<Contents, Error> {
     let (disk, recovered) = Disk::open(Location::Simulated(disk))?;
     let rows = disk.tables.range(&Range::all(16, usize::MAX))?;
-    let hint = disk.tables.read_warm_start();
+    let hint = disk.tables.read_warm_start().expect("no fsync fails");
     Ok((recovered, rows, hint))
 }
 

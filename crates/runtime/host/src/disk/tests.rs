@@ -119,7 +119,7 @@ fn failed_fsync_keeps_the_old_warm_start_snapshot() {
     drop(workers);
     disk.crash(Survivors::All);
     let opened = DiskWorkers::open(Location::Simulated(disk)).expect("readable");
-    assert_eq!(opened.workers.tables.store.read_warm_start(), [b"old"]);
+    assert_eq!(opened.workers.tables.store.read_warm_start().expect("readable"), [b"old"]);
     assert!(matches!(&done[..], [DiskDone::Failed(_)]), "{done:?}");
 }
 
@@ -199,9 +199,9 @@ fn warm_start_with_a_gap_replaces_no_complete_one() {
         disk.free();
         let freed = workers.reclaim();
         assert_eq!(requests(workers.run_all(piece(false, b"last", true))), 0);
-        assert_eq!(workers.tables.store.read_warm_start(), [b"old"]);
+        assert_eq!(workers.tables.store.read_warm_start().expect("readable"), [b"old"]);
         assert_eq!(requests(freed), 1);
         workers.run_all(piece(true, b"new", true));
-        assert_eq!(workers.tables.store.read_warm_start(), [b"new"]);
+        assert_eq!(workers.tables.store.read_warm_start().expect("readable"), [b"new"]);
     }
 }

@@ -42,7 +42,7 @@ fn data_directory_is_exclusive_and_keeps_its_data() {
     let (disk, recovered) = Disk::open(Location::Directory(path.clone())).unwrap();
     assert_eq!(recovered.log.entries, [entry(1, "a")]);
     assert_eq!(recovered.log.applied, LogIndex(1));
-    assert_eq!(disk.tables.read_warm_start(), [&b"clients"[..], b"and more"]);
+    assert_eq!(disk.tables.read_warm_start().unwrap(), [&b"clients"[..], b"and more"]);
     assert!(std::fs::metadata(path.join("reserve")).unwrap().len() > RESERVE_BYTES);
     drop(disk);
     std::fs::remove_dir_all(path).unwrap();

@@ -101,29 +101,29 @@ fn warm_start_snapshot_is_read_up_to_first_damage() {
     let sim = SimDisk::new(rng(1));
     let (mut disk, _) = Disk::open(Location::Simulated(sim.clone())).unwrap();
     assert!(disk.tables.append_warm_start(b"to nothing").is_err());
-    assert!(disk.tables.read_warm_start().is_empty());
+    assert!(disk.tables.read_warm_start().unwrap().is_empty());
     disk.tables.begin_warm_start().unwrap();
     disk.tables.append_warm_start(&[7; 5000]).unwrap();
-    assert!(disk.tables.read_warm_start().is_empty(), "an incomplete snapshot was served");
+    assert!(disk.tables.read_warm_start().unwrap().is_empty(), "an incomplete snapshot was served");
     disk.tables.finish_warm_start().unwrap();
     disk.tables.append_warm_start(b"short").unwrap();
-    assert_eq!(disk.tables.read_warm_start(), [vec![7; 5000], b"short".to_vec()]);
+    assert_eq!(disk.tables.read_warm_start().unwrap(), [vec![7; 5000], b"short".to_vec()]);
     disk.tables.begin_warm_start().unwrap();
     disk.tables.append_warm_start(b"new").unwrap();
     assert_eq!(
-        disk.tables.read_warm_start().len(),
+        disk.tables.read_warm_start().unwrap().len(),
         2,
         "the previous snapshot remains until the new one is complete"
     );
     disk.tables.finish_warm_start().unwrap();
-    assert_eq!(disk.tables.read_warm_start(), [b"new"]);
+    assert_eq!(disk.tables.read_warm_start().unwrap(), [b"new"]);
     for _ in 0..2 {
         disk.tables.append_warm_start(&[8; 5000]).unwrap();
     }
     sim.flip_bit("hint", 5100, 1);
-    assert_eq!(disk.tables.read_warm_start(), [b"new".to_vec(), vec![8; 5000]]);
+    assert_eq!(disk.tables.read_warm_start().unwrap(), [b"new".to_vec(), vec![8; 5000]]);
     sim.flip_bit("hint", 5, 1);
-    assert!(disk.tables.read_warm_start().is_empty());
+    assert!(disk.tables.read_warm_start().unwrap().is_empty());
     sim.flip_bit("hint", 5, 1);
     sim.flip_bit("hint", 5100, 1);
     drop(disk);
@@ -135,7 +135,10 @@ fn warm_start_snapshot_is_read_up_to_first_damage() {
         torn.crash(Survivors::TornLast);
         let (disk, _) = Disk::open(Location::Simulated(torn)).unwrap();
         let all = [b"new".to_vec(), vec![8; 5000], vec![8; 5000]];
-        assert!(all.starts_with(&disk.tables.read_warm_start()), "an incomplete piece was served");
+        assert!(
+            all.starts_with(&disk.tables.read_warm_start().unwrap()),
+            "an incomplete piece was served"
+        );
     }
 }
 
@@ -158,7 +161,7 @@ fn power_loss_leaves_the_old_or_new_warm_start_snapshot() {
         assert!(is_written || operations < 9, "the test must reach the last operation");
         sim.crash(Survivors::None);
         drop(disk);
-        let pieces = open().tables.read_warm_start();
+        let pieces = open().tables.read_warm_start().unwrap();
         assert!(pieces == [b"old"; 2] || pieces == [b"new"; 2], "{operations}: {pieces:?}");
     }
 }

@@ -223,8 +223,7 @@ impl Node {
             Input::SlowClient(it) => self.step_naming(naming::Input::SlowClient(it)),
             Input::Closed { connection, reason } => self.closed(connection, reason),
             Input::Acknowledged { connection, service, version } => {
-                self.recorder.set_cause(Cause::Connection(connection));
-                self.step_naming(naming::Input::Acknowledged { connection, service, version });
+                self.acknowledged(connection, service, version);
             }
             Input::RegistrationDenied { client, service, address, why } => {
                 self.registration_denied(client, &service, address, why);
@@ -289,6 +288,16 @@ impl Node {
 
     fn step_naming(&mut self, input: naming::Input) {
         self.planes.naming.step(self.now, input);
+    }
+
+    fn acknowledged(
+        &mut self,
+        connection: ConnectionId,
+        service: naming::ServiceKey,
+        version: u64,
+    ) {
+        self.recorder.set_cause(Cause::Connection(connection));
+        self.step_naming(naming::Input::Acknowledged { connection, service, version });
     }
 
     fn checked(&mut self, id: u64, healthy: bool) {

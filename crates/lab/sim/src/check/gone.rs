@@ -87,6 +87,34 @@ mod tests {
         assert_eq!(found(&[vec![listed(1, &["b:2"])]]), 1, "never registered");
     }
 
+    /// Machine 1 pauses from 5 s to 25 s. The client gives up there, and deregisters at machine 0.
+    #[test]
+    fn delayed_registration_may_leave_a_fallback() {
+        let shown = |sent: Option<u64>, deregistered, second| {
+            let event = ClientEvent::RegisterSent(instance());
+            let mut history = vec![
+                (at(0), Event::Up { machine: 1 }),
+                (at(0), Event::Ready { machine: 0 }),
+                (at(0), Event::Ready { machine: 1 }),
+                (at(5), Event::Paused { machine: 1, duration: Duration::from_secs(20) }),
+                client_event(
+                    deregistered,
+                    ClientEvent::Ended(instance(), InstanceEnd::Deregistered),
+                ),
+                listed(second, &["a:1"]),
+            ];
+            history.extend(sent.map(|s| (at(s), Event::Client { client: 0, machine: 1, event })));
+            history.extend(registered(10));
+            history.sort_by_key(|(at, _)| *at);
+            found(&[history])
+        };
+        assert_eq!(shown(Some(6), 12, 100), 0);
+        assert_eq!(shown(Some(6), 12, 240), 1, "too long");
+        assert_eq!(shown(Some(6), 30, 100), 1, "it has run before the deregistration");
+        assert_eq!(shown(Some(1), 12, 100), 1, "it was not delayed");
+        assert_eq!(shown(None, 12, 100), 1, "there was none");
+    }
+
     #[test]
     fn restart_of_another_machine_keeps_only_an_http_instance() {
         let shown = |end, down, second| {

@@ -49,7 +49,9 @@ impl InstanceHistory {
         });
         let was_mass_loss = self.clients_lost_around(end.at) >= CLIENTS_MIN
             && observed.from < end.at.after(NO_BEATS_TIME + self.lifetimes.silence_limit);
-        let is_deregistered = end.change == Change::Ended(InstanceEnd::Deregistered);
+        // A registration that runs after the deregistration is lost with its connection.
+        let is_deregistered = end.change == Change::Ended(InstanceEnd::Deregistered)
+            && self.late_registration(events, observed.to).is_none_or(|late| late < end.at);
         (was_silence || was_mass_loss)
             && !(is_deregistered && self.was_end_seen(events, end, observed))
     }

@@ -367,6 +367,8 @@ fn cluster_survives_random_faults() {
         let mut adversary = Adversary::new(&mut world);
         let faults: u64 = (0..8).map(|_| adversary.play_round()).sum();
         let epochs = world.bus(0).info().current_epoch - before;
-        assert!(epochs <= 4 * faults, "{epochs} epochs for {faults} faults");
+        // A candidate tries again whenever it sees one of another shard.
+        let competitors = primaries as u64 - 1;
+        assert!(epochs <= 2 * competitors * faults, "{epochs} epochs for {faults} faults");
     }
 }

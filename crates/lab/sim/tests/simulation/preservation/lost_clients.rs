@@ -2,6 +2,7 @@
 
 use super::{Apps, POWER_LOSS, TWO_PLUS_ONE, all_list, text_of};
 use crate::three_nodes::{call, secs};
+use base::Duration;
 use http::Method;
 use sim::{Fault, NetworkFault, PlantedBug, seeded};
 
@@ -46,7 +47,10 @@ fn balancer_that_resets_changes_no_list() {
     assert_needs_preservation(|apps| {
         start_providers(apps);
         apps.world.inject_network(NetworkFault::ResetClients);
-        apps.holds_for(30, |apps| all_list(3)(apps) && no_service_is_empty(apps))
+        let is_complete = |apps: &mut Apps| all_list(3)(apps) && no_service_is_empty(apps);
+        // All providers may be back before the first regular look.
+        apps.world.run(Duration::from_millis(10));
+        is_complete(apps) && apps.holds_for(30, is_complete)
     });
 }
 
@@ -346,7 +350,7 @@ fn no_service_becomes_empty_under_combined_faults() {
         };
         if seed % 3 != 0 {
             apps.world.inject_network(NetworkFault::ResetClients);
-            apps.world.run(base::Duration::from_millis(100));
+            apps.world.run(Duration::from_millis(100));
         }
         if seed % 3 != 1 {
             apps.world.cut_clients(&providers);

@@ -142,7 +142,8 @@ fn orphan_waits_for_a_heartbeat_after_healing() {
 /// the fallbacks.
 #[test]
 fn fallbacks_stay_listed_until_the_sides_have_synchronized() {
-    for seed in testkit::seeds(0..3) {
+    // With the last seed, a peer passes on newer records of an owner that is still silent.
+    for seed in testkit::seeds((0..3).chain([1_799_168_857_000])) {
         let mut apps = Apps::new(seed, 3, None);
         apps.start_beating(12, &[0, 1]);
         apps.world.split(TWO_PLUS_ONE);

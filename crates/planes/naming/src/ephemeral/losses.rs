@@ -125,6 +125,9 @@ impl Ephemeral {
         }
         entry.state = RecordState::Hidden;
         let is_witnessed = was_living && !context.silences.was_any_silent(at, LATE_NEWS_TIME);
+        // A peer can send a newer version of a fallback. As a new loss, it would not stay listed
+        // beside the instances that have just returned.
+        let at = self.lost.get(key).map_or(at, |(_, former)| former.loss.at);
         let loss = Loss { cause, at, is_witnessed, mass_loss_until: None, is_replaced: false };
         self.reuse.note_lost(context, (key, &entry));
         self.lost.insert(context, key, entry, loss);

@@ -39,8 +39,9 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     copy.begin_turn(now);
     assert_eq!(content(&mut copy), content(&mut keyspace));
     run_line(&mut keyspace, b"flushall", Protocol::V2);
-    // The store may still wake up for the expiry of a key that was deleted.
-    while let Some(deadline) = keyspace.deadline() {
+    // The store may still wake up for the expiry of a key that was deleted. That can be later than
+    // the end of the monotonic clock.
+    while let Some(deadline) = keyspace.deadline().filter(|at| at.as_nanos() < u64::MAX) {
         now = now.after(deadline.since(now.instant));
         keyspace.begin_turn(now);
     }

@@ -115,6 +115,25 @@ mod tests {
         assert_eq!(shown(None, 12, 100), 1, "there was none");
     }
 
+    /// Machine 1 is without power from 5 s to 60 s, so the request to it never runs.
+    #[test]
+    fn registration_at_a_dead_machine_leaves_no_fallback() {
+        let event = ClientEvent::RegisterSent(instance());
+        let mut history = vec![
+            (at(0), Event::Up { machine: 1 }),
+            (at(0), Event::Ready { machine: 0 }),
+            (at(0), Event::Ready { machine: 1 }),
+            (at(5), Event::Down { machine: 1, data_kept: false }),
+            (at(6), Event::Client { client: 0, machine: 1, event }),
+            client_event(12, ClientEvent::Ended(instance(), InstanceEnd::Deregistered)),
+            (at(60), Event::Ready { machine: 1 }),
+            listed(200, &["a:1"]),
+        ];
+        history.extend(registered(10));
+        history.sort_by_key(|(at, _)| *at);
+        assert_eq!(found(&[history]), 1);
+    }
+
     #[test]
     fn restart_of_another_machine_keeps_only_an_http_instance() {
         let shown = |end, down, second| {

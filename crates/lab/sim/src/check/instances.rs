@@ -538,20 +538,7 @@ impl InstanceHistory {
     /// Latest time at which an unacknowledged registration may have taken effect. A pause or a cut
     /// delays the request until the fault ends.
     fn late_registration(&self, events: &[InstanceEvent], until: Instant) -> Option<Instant> {
-        let entries = events.iter().filter(|event| event.at <= until);
-        let mut pending: BTreeMap<usize, Instant> = BTreeMap::new();
-        for InstanceEvent { at, machine, change } in entries {
-            match change {
-                Change::RegisterSent => {
-                    pending.entry(*machine).or_insert(*at);
-                }
-                Change::Registered => {
-                    pending.remove(machine);
-                }
-                Change::Leaving | Change::Ended(_) => {}
-            }
-        }
-        let spans = pending.into_iter().flat_map(|(machine, requested)| {
+        let spans = unacknowledged(events, until).into_iter().flat_map(|(machine, requested)| {
             let cuts = self.faults.client_cuts();
             let spans: Vec<Span> = self.faults.of(machine).chain(cuts).collect();
             spans
@@ -607,4 +594,21 @@ impl InstanceHistory {
         let from = instant_before(from, WARM_START_TIME);
         self.faults.unwritable_disk(machine).any(|span| span.overlaps(from, to))
     }
+}
+
+/// For each machine, when the first registration was sent that it has not acknowledged by `until`.
+fn unacknowledged(events: &[InstanceEvent], until: Instant) -> BTreeMap<usize, Instant> {
+    let mut pending = BTreeMap::new();
+    for InstanceEvent { at, machine, change } in events.iter().filter(|event| event.at <= until) {
+        match change {
+            Change::RegisterSent => {
+                pending.entry(*machine).or_insert(*at);
+            }
+            Change::Registered => {
+                pending.remove(machine);
+            }
+            Change::Leaving | Change::Ended(_) => {}
+        }
+    }
+    pending
 }

@@ -4,6 +4,7 @@
 use super::{
     CONVERGE_TIME, Change, InstanceEvent, InstanceHistory, NO_BEATS_TIME, ORPHAN_TIME,
     ObservedList, SPREAD_TIME, Span, instant_before, none_during, preserved::has_sent_beat,
+    unacknowledged,
 };
 use crate::history::{Instance, InstanceEnd};
 use base::{Duration, Instant};
@@ -47,13 +48,27 @@ impl InstanceHistory {
         let was_silence = silences.last().is_some_and(|oldest| {
             self.may_contain(events, &ObservedList { from: oldest.from, ..observed.clone() })
         });
-        let was_mass_loss = self.clients_lost_around(end.at) >= CLIENTS_MIN
-            && observed.from < end.at.after(NO_BEATS_TIME + self.lifetimes.silence_limit);
-        // A registration that runs after the deregistration is lost with its connection.
-        let is_deregistered = end.change == Change::Ended(InstanceEnd::Deregistered)
-            && self.late_registration(events, observed.to).is_none_or(|late| late < end.at);
-        (was_silence || was_mass_loss)
-            && !(is_deregistered && self.was_end_seen(events, end, observed))
+        let may_have_left = |lost_at: Instant| {
+            let was_mass_loss = self.clients_lost_around(lost_at) >= CLIENTS_MIN
+                && observed.from < lost_at.after(NO_BEATS_TIME + self.lifetimes.silence_limit);
+            was_silence || was_mass_loss
+        };
+        let is_deregistered = end.change == Change::Ended(InstanceEnd::Deregistered);
+        if is_deregistered && self.was_end_seen(events, end, observed) {
+            // A registration that runs after the deregistration is lost with its connection.
+            let resumed = self.paused_registration(events, observed.to);
+            return resumed.is_some_and(|at| at >= end.at && may_have_left(at));
+        }
+        may_have_left(end.at)
+    }
+
+    /// Latest time at which a machine resumes while a registration waits for it. A machine that is
+    /// down does not count: a request to it never runs.
+    fn paused_registration(&self, events: &[InstanceEvent], until: Instant) -> Option<Instant> {
+        let requests = unacknowledged(events, until).into_iter();
+        requests
+            .filter_map(|(machine, at)| self.faults.pause_end(machine, (at, at.after(SPREAD_TIME))))
+            .max()
     }
 
     /// Rule 5: the machine was down for longer than the hold time, but not than the silence limit.

@@ -81,7 +81,8 @@ impl Bus {
     /// recently.
     fn cause_of_claim(&self, claimer: StoreId) -> OwnerCause {
         let claimer = &self.members[claimer];
-        let is_failover = claimer.slots.is_empty() && self.was_just_promoted(claimer);
+        let is_recent = |time| self.now.instant.since(time) < self.settings.node_timeout * 2;
+        let is_failover = claimer.slots.is_empty() && claimer.promoted.is_some_and(is_recent);
         if is_failover { OwnerCause::Failover } else { OwnerCause::Claim }
     }
 

@@ -46,6 +46,8 @@ pub struct Member {
     pub failed: Option<Instant>,
     /// Time at which this member changed from replica to primary.
     pub promoted: Option<Instant>,
+    /// Time at which this store last gave slots to the member.
+    pub gained_slots: Option<Instant>,
     /// Time at which this store last voted for a replica of this member, and that replica.
     pub voted: Option<(Instant, StoreId)>,
     /// Time since which this primary has had no working replica.
@@ -88,6 +90,7 @@ impl Member {
             data_received: None,
             failed: None,
             promoted: None,
+            gained_slots: None,
             voted: None,
             orphaned: None,
             failure_reports: BTreeMap::new(),

@@ -58,6 +58,7 @@ impl Bus {
             self.owner_changes.set(&(slots & &previous.slots), change);
         }
         self.members.assign(slots, Some(owner));
+        self.members[owner].gained_slots = Some(self.now.instant);
     }
 }
 

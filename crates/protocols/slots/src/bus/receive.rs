@@ -1,11 +1,10 @@
 //! Handles received messages.
 
-use super::member::Member;
 use super::traffic::Traffic;
 use super::{Bus, LinkId, Output};
 use crate::message::{Body, Gossip, Header, Message, MessageFlags, SlotUpdate};
 use crate::{NodeFlags, StoreId};
-use base::Now;
+use base::{Instant, Now};
 
 impl Bus {
     /// Handles a message that has arrived on a connection.
@@ -77,9 +76,7 @@ impl Bus {
         if !self.verify_peer(link, sender, header) {
             return;
         }
-        if !asks {
-            self.receive_answer(link, header);
-        }
+        let ping = if asks { None } else { self.receive_answer(link, header) };
         if let Some(sender) = sender.filter(|sender| *sender != self.id()) {
             if matches!(body, Body::Ping(_)) {
                 self.update_address(link, sender, header);
@@ -87,7 +84,7 @@ impl Bus {
             }
             self.members[sender].checks_replicas =
                 header.message_flags.all(MessageFlags::CHECKS_REPLICAS);
-            if !self.precedes_promotion(sender, header) {
+            if !self.may_precede_claim(sender, header, ping) {
                 self.update_role(sender, header);
                 self.compare_slots(sender, header);
                 // The primary of this store may have followed a claimer whose claim this store has
@@ -109,10 +106,10 @@ impl Bus {
         }
     }
 
-    /// Handles the answer to a ping of this store.
-    fn receive_answer(&mut self, id: LinkId, header: &Header) {
-        let Some(link) = self.links.get_mut(&id).filter(|link| !link.inbound) else { return };
-        let (ping, Some(member)) = (link.pings.pop_front(), link.member) else { return };
+    /// Handles a `PONG`. If it answers a ping of this store, returns when that was sent.
+    fn receive_answer(&mut self, id: LinkId, header: &Header) -> Option<Instant> {
+        let link = self.links.get_mut(&id).filter(|link| !link.inbound)?;
+        let (ping, member) = (link.pings.pop_front(), link.member?);
         if let Some(ping) = ping {
             self.extend_lease(member, ping, header);
             self.receive_paused_offset(id, ping, header);
@@ -129,23 +126,24 @@ impl Bus {
             let id = member.id;
             self.clear_failure(id);
         }
+        ping
     }
 
-    /// Whether the header is outdated, because the sender sent it as a replica and has become a
-    /// primary since. The answer to a ping and the announcement of a won election use different
-    /// connections, so they can arrive in the wrong order. If the old header were applied last, the
-    /// slots would lose their owner.
-    fn precedes_promotion(&self, sender: StoreId, header: &Header) -> bool {
+    /// Whether the header may be older than the sender's latest claim. Answers and claims use
+    /// different connections, so they can arrive in the wrong order. If an old header were applied
+    /// last, the slots would lose their owner, and a replaced primary could claim them again.
+    ///
+    /// A store can also give up its slots without a new epoch, as with `CLUSTER RESET`. Only the
+    /// answer to a later ping proves that. `ping` is the time of the ping that the header answers.
+    fn may_precede_claim(&self, sender: StoreId, header: &Header, ping: Option<Instant>) -> bool {
         let member = &self.members[sender];
-        self.was_just_promoted(member)
-            && member.is_voter()
-            && header.primary.is_some()
-            && header.current_epoch <= member.config_epoch
-    }
-
-    pub(super) fn was_just_promoted(&self, member: &Member) -> bool {
-        let limit = self.settings.node_timeout * 2;
-        member.promoted.is_some_and(|time| self.now.instant.since(time) < limit)
+        // A replica's header has the epoch of its primary, which a successor must exceed.
+        let has_old_epoch = match header.primary {
+            Some(_) => header.config_epoch <= member.config_epoch,
+            None => header.config_epoch < member.config_epoch,
+        };
+        let is_later = |claimed| ping.is_some_and(|ping| ping > claimed);
+        member.is_voter() && has_old_epoch && !member.gained_slots.is_none_or(is_later)
     }
 
     fn update_role(&mut self, sender: StoreId, header: &Header) {

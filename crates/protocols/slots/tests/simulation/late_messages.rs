@@ -35,6 +35,17 @@ impl World {
         self.hosts[host].writable_slots(self.now).is_some()
     }
 
+    /// Host 3 has replaced host 0. Host 2 now receives one old answer of host 3, and from then on
+    /// reaches only host 0, which knows nothing of the election.
+    fn assert_old_answer_revives_no_lease(&mut self) {
+        self.pass(Duration::from_millis(100));
+        self.cuts.split(6, |host| host == 0 || host == 2);
+        self.release(3, 2, 1);
+        self.pass(LONG_NODE_TIMEOUT);
+        assert!(!self.can_write(0));
+        self.heal_and_settle();
+    }
+
     fn heal_and_settle(&mut self) {
         self.heal();
         self.pass_until(seconds(60), World::is_settled);
@@ -481,4 +492,52 @@ fn contested_voters_recover_when_their_candidates_are_forgotten() {
         }
     }
     world.pass_until(seconds(5), |world| (0..3).all(|host| world.can_write(host)));
+}
+
+/// The old answer describes host 3 as a replica. Its current epoch is higher than that of the
+/// election, so it looks new.
+#[test]
+fn answer_from_before_the_promotion_frees_no_slots() {
+    let mut world = cluster();
+    world.cuts.cut(0, 1..6);
+    world.await_candidacy(3);
+    world.cuts.hold(1, 3);
+    world.pass(Duration::from_millis(100));
+    world.run(2, Command::BumpEpoch).unwrap();
+    world.held_answers.insert((3, 2));
+    world.pass(LONG_NODE_TIMEOUT * 2 / 3);
+    world.cuts.mend(1, 3);
+    world.await_promotion(3);
+    world.assert_old_answer_revives_no_lease();
+}
+
+/// The old answer describes host 3 as the primary without slots that it was when it joined.
+#[test]
+fn answer_of_a_still_empty_primary_frees_no_slots() {
+    let mut world = cluster();
+    world.run(3, Command::Reset { hard: false }).unwrap();
+    world.meet(3, 0);
+    world.pass(LONG_NODE_TIMEOUT);
+    world.cuts.cut(0, [1, 2]);
+    world.pass(seconds(6));
+    world.held_answers.insert((3, 2));
+    world.pass(seconds(8));
+    world.run(3, Command::Replicate(world.id(0))).unwrap();
+    world.pass(seconds(1));
+    world.cuts.cut(0, 3..6);
+    world.await_promotion(3);
+    world.assert_old_answer_revives_no_lease();
+}
+
+/// A header with an old epoch can also be new. It counts once it answers a ping.
+#[test]
+fn winner_can_become_a_replica_of_an_older_primary() {
+    let mut world = cluster();
+    world.plan_failover(3);
+    world.await_promotion(3);
+    world.heal_and_settle();
+    let slots = world.bus(3).shard_slots().clone();
+    world.run(3, Command::DelSlots(slots)).unwrap();
+    world.run(3, Command::Replicate(world.id(1))).unwrap();
+    world.pass_until(LONG_NODE_TIMEOUT, |world| world.bus(2).slot_map().owner(0).is_none());
 }

@@ -9,7 +9,7 @@ use slots::{
     Body, Bus, Command, CommandError, FailoverMode, Keys, LinkId, Message, Output, Publication,
     ReplicaLogin, SlotSet, StoreId,
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash};
 use std::net::SocketAddr;
 use testkit::{Cuts, EventQueue, RETRANSMISSION};
@@ -31,6 +31,8 @@ pub struct World {
     pub cuts: Cuts,
     /// Additional latency from one host to another.
     pub delays: BTreeMap<(usize, usize), Duration>,
+    /// Directions in which the answers to pings are held, while the sender's own connection works.
+    pub held_answers: BTreeSet<(usize, usize)>,
     pub laws: Laws,
     pub rng: Rng,
     connections: Vec<Connection>,
@@ -62,6 +64,7 @@ impl World {
             node_timeout,
             cuts: Cuts::default(),
             delays: BTreeMap::new(),
+            held_answers: BTreeSet::new(),
             laws: Laws::default(),
             rng,
             connections: Vec::new(),
@@ -179,6 +182,7 @@ impl World {
     pub fn heal(&mut self) {
         self.cuts.heal();
         self.delays.clear();
+        self.held_answers.clear();
     }
 
     fn handle(&mut self, event: Event) {
@@ -378,7 +382,8 @@ impl World {
         if !self.has_frames(index, end) {
             return;
         }
-        if self.cuts.holds(sender.host, receiver.host) {
+        let is_held_answer = end == 0 && self.held_answers.contains(&(sender.host, receiver.host));
+        if is_held_answer || self.cuts.holds(sender.host, receiver.host) {
             return self.schedule(RETRANSMISSION, Event::Deliver { connection: index, end });
         }
         self.deliver_frame(index, end);

@@ -84,10 +84,15 @@ fn updates_spread_in_logarithmic_time() {
     // with 30 % loss.
     for (count, seeds, loss, rounds_max) in [(10, 20, 0, 5.0), (100, 3, 0, 8.0), (100, 3, 300, 9.0)]
     {
+        // With 30 % loss, 8.4 of a node's 12 copies arrive on average. So one run in fifty
+        // (100·e^−8.4) misses a node, which then waits for a full exchange.
+        let misses_max = usize::from(loss > 0);
+        let mut misses = 0;
         for seed in testkit::seeds(0..seeds) {
             let rounds = seconds(spread(count, seed, lossy(loss))) / 0.2;
             println!("{count} nodes, {loss} ‰ lost: {rounds:.1} rounds");
-            assert!(rounds < rounds_max, "{count} nodes, seed {seed}: {rounds} rounds");
+            misses += usize::from(rounds >= rounds_max);
+            assert!(misses <= misses_max, "{count} nodes, seed {seed}: {rounds} rounds");
         }
     }
 }

@@ -66,6 +66,8 @@ enum Fault {
     HangStore,
     /// Holds one direction until the network is healed.
     Hold,
+    /// Like `Hold`, for one of the two connections. The other one overtakes it.
+    HoldConnection,
     /// Adds latency to one direction.
     Delay,
     /// Delivers some of the frames that are held or delayed.
@@ -79,12 +81,13 @@ enum Fault {
     PlannedFailover,
 }
 
-const FAULTS: [Fault; 12] = [
+const FAULTS: [Fault; 13] = [
     Fault::Kill,
     Fault::Restart,
     Fault::Stop,
     Fault::HangStore,
     Fault::Hold,
+    Fault::HoldConnection,
     Fault::Delay,
     Fault::Release,
     Fault::Isolate,
@@ -193,6 +196,11 @@ impl<'a> Adversary<'a> {
             Fault::Stop => world.hosts[host].stopped_until = Some(world.now.after(time)),
             Fault::HangStore => world.hosts[host].store_hangs ^= true,
             Fault::Hold => world.cuts.hold(host, other),
+            Fault::HoldConnection => {
+                let World { held_answers, held_requests, .. } = world;
+                let held = if bits.is_multiple_of(2) { held_answers } else { held_requests };
+                held.insert((host, other));
+            }
             Fault::Delay => drop(world.delays.insert((host, other), time)),
             Fault::Release => world.release(host, other, 1 + bits as usize % 8),
             Fault::Isolate => world.cuts.cut(host, 0..hosts),

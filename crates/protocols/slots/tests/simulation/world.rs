@@ -33,6 +33,8 @@ pub struct World {
     pub delays: BTreeMap<(usize, usize), Duration>,
     /// Directions in which the answers to pings are held, while the sender's own connection works.
     pub held_answers: BTreeSet<(usize, usize)>,
+    /// Directions in which the sender's own connection is held, while its answers arrive.
+    pub held_requests: BTreeSet<(usize, usize)>,
     pub laws: Laws,
     pub rng: Rng,
     connections: Vec<Connection>,
@@ -65,6 +67,7 @@ impl World {
             cuts: Cuts::default(),
             delays: BTreeMap::new(),
             held_answers: BTreeSet::new(),
+            held_requests: BTreeSet::new(),
             laws: Laws::default(),
             rng,
             connections: Vec::new(),
@@ -183,6 +186,7 @@ impl World {
         self.cuts.heal();
         self.delays.clear();
         self.held_answers.clear();
+        self.held_requests.clear();
     }
 
     fn handle(&mut self, event: Event) {
@@ -382,8 +386,10 @@ impl World {
         if !self.has_frames(index, end) {
             return;
         }
-        let is_held_answer = end == 0 && self.held_answers.contains(&(sender.host, receiver.host));
-        if is_held_answer || self.cuts.holds(sender.host, receiver.host) {
+        let held = if end == 0 { &self.held_answers } else { &self.held_requests };
+        if held.contains(&(sender.host, receiver.host))
+            || self.cuts.holds(sender.host, receiver.host)
+        {
             return self.schedule(RETRANSMISSION, Event::Deliver { connection: index, end });
         }
         self.deliver_frame(index, end);

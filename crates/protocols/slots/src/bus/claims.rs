@@ -45,7 +45,11 @@ impl Bus {
         if wanted.is_empty() {
             return self.leave_sub_replica();
         }
-        let free = &(&wanted - &self.members.owned_slots()) | &(&wanted & &self.unclaimed);
+        let mut free = &wanted - &self.members.owned_slots();
+        // Unclaimed slots may have a new owner that this store has not heard of.
+        if !self.members[claimer].may_have_stale_claim() {
+            free = &free | &(&wanted & &self.unclaimed);
+        }
         let older = self.members.iter().filter(|owner| owner.config_epoch < epoch);
         let taken = older.fold(free, |taken, owner| &taken | &(&wanted & &owner.slots));
         if !taken.is_empty() {

@@ -48,6 +48,8 @@ pub struct Member {
     pub promoted: Option<Instant>,
     /// Time at which this store last gave slots to the member.
     pub gained_slots: Option<Instant>,
+    /// Epoch of the claim that took the member's last slot, until the member shows that it knows.
+    pub replaced_epoch: Option<u64>,
     /// Time at which this store last voted for a replica of this member, and that replica.
     pub voted: Option<(Instant, StoreId)>,
     /// Time since which this primary has had no working replica.
@@ -91,6 +93,7 @@ impl Member {
             failed: None,
             promoted: None,
             gained_slots: None,
+            replaced_epoch: None,
             voted: None,
             orphaned: None,
             failure_reports: BTreeMap::new(),
@@ -123,5 +126,11 @@ impl Member {
     /// Whether the member votes in elections: only primaries with slots do.
     pub fn is_voter(&self) -> bool {
         self.is_primary() && !self.slots.is_empty()
+    }
+
+    /// Whether the member has been replaced, and may still claim its former slots.
+    pub fn may_have_stale_claim(&self) -> bool {
+        let is_replaced = self.replaced_epoch.is_some_and(|epoch| self.config_epoch <= epoch);
+        is_replaced && self.is_primary() && self.slots.is_empty()
     }
 }

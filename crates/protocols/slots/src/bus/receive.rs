@@ -1,5 +1,6 @@
 //! Handles received messages.
 
+use super::member::Member;
 use super::traffic::Traffic;
 use super::{Bus, LinkId, Output};
 use crate::message::{Body, Gossip, Header, Message, MessageFlags, SlotUpdate};
@@ -85,14 +86,7 @@ impl Bus {
             self.members[sender].checks_replicas =
                 header.message_flags.all(MessageFlags::CHECKS_REPLICAS);
             if !self.may_precede_claim(sender, header, ping) {
-                self.update_role(sender, header);
-                self.compare_slots(sender, header);
-                // The primary of this store may have followed a claimer whose claim this store has
-                // already applied or refused.
-                let next = header.primary.and_then(|next| self.members.get(next));
-                if next.is_some_and(|next| next.is_voter() || next.refused_claim.is_some()) {
-                    self.leave_sub_replica();
-                }
+                self.update_role_and_slots(sender, header, ping.is_some());
             }
             self.resolve_epoch_collision(sender);
             self.receive_gossip(sender, gossip);
@@ -146,17 +140,32 @@ impl Bus {
         member.is_voter() && has_old_epoch && !member.gained_slots.is_none_or(is_later)
     }
 
+    fn update_role_and_slots(&mut self, sender: StoreId, header: &Header, is_answer: bool) {
+        if is_answer && (header.primary.is_some() || header.slots.is_empty()) {
+            self.members[sender].replaced_epoch = None;
+        }
+        if let Some(successor) = header.primary.filter(|_| self.members[sender].is_voter()) {
+            self.pass_on_slots(sender, successor, header);
+            if !self.release_slots(sender) {
+                return;
+            }
+        }
+        self.update_role(sender, header);
+        self.compare_slots(sender, header);
+        // The primary of this store may have followed a claimer whose claim this store has already
+        // applied or refused.
+        let next = header.primary.and_then(|next| self.members.get(next));
+        if next.is_some_and(|next| next.is_voter() || next.refused_claim.is_some()) {
+            self.leave_sub_replica();
+        }
+    }
+
     fn update_role(&mut self, sender: StoreId, header: &Header) {
         let member = &mut self.members[sender];
         member.flags.set(NodeFlags::NO_FAILOVER, header.flags.any(NodeFlags::NO_FAILOVER));
         let changed = match header.primary {
             None => self.promote(sender),
-            Some(primary) => {
-                if !member.slots.is_empty() {
-                    self.release_slots(sender, primary, header);
-                }
-                self.members.demote(sender, Some(primary))
-            }
+            Some(primary) => self.members.demote(sender, Some(primary)),
         };
         if changed {
             self.changed();
@@ -166,10 +175,9 @@ impl Bus {
     /// Takes the slots from a primary that has become a replica of `successor`. The successor's own
     /// claim may not have arrived yet. But a replica's header repeats the slots and the epoch of
     /// its primary, so the header is treated like an `UPDATE` for these slots.
-    fn release_slots(&mut self, sender: StoreId, successor: StoreId, header: &Header) {
+    fn pass_on_slots(&mut self, sender: StoreId, successor: StoreId, header: &Header) {
         let (former, epoch) = (&self.members[sender], header.config_epoch);
-        let slots = former.slots.clone();
-        let moved = &slots & &header.slots;
+        let moved = &former.slots & &header.slots;
         let known = self.members.get(successor).filter(|it| it.id != self.id() && it.id != sender);
         let is_newest =
             epoch > former.config_epoch && known.is_some_and(|it| it.config_epoch <= epoch);
@@ -181,8 +189,20 @@ impl Bus {
             self.unclaimed = &self.unclaimed | &(&self.members[successor].slots - &header.slots);
             self.transfer_slots(&moved, successor, header.slots.len());
         }
+    }
+
+    /// Frees the remaining slots of a primary that has become a replica, and returns `true`. While
+    /// a replaced primary might claim them, they only become unclaimed. Their entry is then this
+    /// store's last evidence against that claim, which must get no write lease.
+    fn release_slots(&mut self, sender: StoreId) -> bool {
         let rest = self.members[sender].slots.clone();
+        let is_rival = |other: &Member| other.id != self.id() && other.may_have_stale_claim();
+        if !rest.is_empty() && self.members.iter().any(is_rival) {
+            self.unclaimed = &self.unclaimed | &rest;
+            return false;
+        }
         self.members.assign(&rest, None);
+        true
     }
 
     /// Makes another store a primary. Returns `false` if it already was a primary.

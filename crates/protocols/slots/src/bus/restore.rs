@@ -41,6 +41,8 @@ fn member(node: &NodeDescription, now: Instant) -> Member {
     member.slots = node.slots.clone();
     // The line of a replica contains the epoch of its primary, not its own epoch.
     member.config_epoch = if node.primary.is_some() { 0 } else { node.config_epoch };
+    // The file does not say whether a primary without slots was replaced.
+    member.replaced_epoch = node.slots.is_empty().then_some(member.config_epoch);
     member.ping_sent = (node.ping_sent > 0).then_some(now);
     member.pong_received = (node.pong_received > 0).then_some(now);
     member.failed = node.flags.any(NodeFlags::FAIL).then_some(now);

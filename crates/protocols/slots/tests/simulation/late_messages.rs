@@ -541,3 +541,52 @@ fn winner_can_become_a_replica_of_an_older_primary() {
     world.run(3, Command::Replicate(world.id(1))).unwrap();
     world.pass_until(LONG_NODE_TIMEOUT, |world| world.bus(2).slot_map().owner(0).is_none());
 }
+
+/// Host 3 has replaced host 0, which is cut off. Host 6 is its replica, and host 2 knows all this.
+fn cluster_with_unaware_primary() -> World {
+    let mut world = World::with_node_timeout(1, 7, LONG_NODE_TIMEOUT);
+    world.form_cluster(3);
+    world.kill(6, false);
+    world.cuts.cut(0, 1..7);
+    world.await_promotion(3);
+    world.start(6);
+    world.pass(LONG_NODE_TIMEOUT);
+    world
+}
+
+/// Host 2 hears only from host 3, and then only from host 0.
+fn assert_word_of_winner_revives_no_lease(mut world: World) {
+    world.cuts.mend(2, 3);
+    world.cuts.mend(3, 2);
+    world.pass(LONG_NODE_TIMEOUT);
+    world.cuts.split(7, |host| host == 0 || host == 2);
+    world.pass(LONG_NODE_TIMEOUT);
+    assert!(!world.can_write(0));
+}
+
+/// Host 3 hands over to host 6, and joins another shard. Host 2 learns only the latter.
+#[test]
+fn winner_that_leaves_its_shard_revives_no_older_claim() {
+    for restarts in [false, true] {
+        let mut world = cluster_with_unaware_primary();
+        world.cuts.cut(2, 0..7);
+        world.plan_failover(6);
+        world.await_promotion(6);
+        world.pass(seconds(1));
+        world.run(3, Command::Replicate(world.id(1))).unwrap();
+        if restarts {
+            world.kill(2, true);
+            world.start(2);
+        }
+        assert_word_of_winner_revives_no_lease(world);
+    }
+}
+
+/// Host 2 cannot know whether the slots have moved to a store that it does not reach.
+#[test]
+fn winner_that_gives_up_its_slots_revives_no_older_claim() {
+    let mut world = cluster_with_unaware_primary();
+    world.cuts.cut(2, 0..7);
+    world.run(3, Command::DelSlots(world.bus(3).shard_slots().clone())).unwrap();
+    assert_word_of_winner_revives_no_lease(world);
+}

@@ -29,14 +29,17 @@ struct OpenVote {
 
 impl OpenVote {
     /// Whether an answer shows that the candidate has not won and cannot win: the candidate is
-    /// still a replica, or a majority still confirms the owner of the slots.
+    /// still a replica for these slots, or a majority still confirms their owner. A candidate that
+    /// has moved to another shard may have won and handed over before.
     fn is_lost(&self, ping: Instant, answer: &Header) -> bool {
-        if answer.primary.is_some() {
-            return answer.sender == self.saved.candidate && ping > self.deadline;
+        if answer.slots.is_disjoint(&self.slots) {
+            return false;
         }
-        let is_rival =
-            answer.sender != self.saved.candidate && !answer.slots.is_disjoint(&self.slots);
-        is_rival && answer.is_of_confirmed_primary() && ping >= self.lease_deadline
+        let is_candidate = answer.sender == self.saved.candidate;
+        if answer.primary.is_some() {
+            return is_candidate && ping > self.deadline;
+        }
+        !is_candidate && answer.is_of_confirmed_primary() && ping >= self.lease_deadline
     }
 }
 

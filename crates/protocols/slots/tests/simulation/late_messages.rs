@@ -31,6 +31,16 @@ impl World {
         self.pass_until(seconds(60), |world| world.hosts[replica].following.is_none());
     }
 
+    /// The former primary ends as a replica of host 1. It first waits until broken connections are
+    /// closed, so that they do not carry the news later.
+    fn hand_over_and_leave(&mut self, primary: usize, replica: usize) {
+        self.pass(LONG_NODE_TIMEOUT);
+        self.plan_failover(replica);
+        self.await_promotion(replica);
+        self.pass(seconds(1));
+        self.run(primary, Command::Replicate(self.id(1))).unwrap();
+    }
+
     fn can_write(&self, host: usize) -> bool {
         self.hosts[host].writable_slots(self.now).is_some()
     }
@@ -233,8 +243,7 @@ fn offset_of_earlier_stream_starts_no_election() {
 /// first election, and then hears only that its candidate is a replica.
 #[test]
 fn vote_stays_open_if_its_winner_was_replaced_since() {
-    let mut world = World::with_node_timeout(1, 7, LONG_NODE_TIMEOUT);
-    world.form_cluster(3);
+    let mut world = cluster_with_spare_replica();
     world.cuts.cut(0, 1..7);
     world.pass_until(seconds(60), |world| {
         [3, 6].iter().any(|it| world.hosts[*it].following.is_none())
@@ -418,8 +427,7 @@ fn replaced_voters_do_not_confirm_each_other() {
 /// must not complete a majority for its other replica.
 #[test]
 fn primary_does_not_hand_over_twice() {
-    let mut world = World::with_node_timeout(1, 7, LONG_NODE_TIMEOUT);
-    world.form_cluster(3);
+    let mut world = cluster_with_spare_replica();
     world.cuts.cut(6, [1, 3, 4, 5]);
     world.cuts.cut(2, [0, 3]);
     world.plan_failover(6);
@@ -449,8 +457,7 @@ fn repeated_failover_succeeds_while_votes_are_open() {
 
 #[test]
 fn other_replica_takes_over_after_a_lost_candidate() {
-    let mut world = World::with_node_timeout(1, 7, LONG_NODE_TIMEOUT);
-    world.form_cluster(3);
+    let mut world = cluster_with_spare_replica();
     world.plan_failover(3);
     world.await_candidacy(3);
     world.kill(3, true);
@@ -542,10 +549,18 @@ fn winner_can_become_a_replica_of_an_older_primary() {
     world.pass_until(LONG_NODE_TIMEOUT, |world| world.bus(2).slot_map().owner(0).is_none());
 }
 
-/// Host 3 has replaced host 0, which is cut off. Host 6 is its replica, and host 2 knows all this.
-fn cluster_with_unaware_primary() -> World {
+/// Hosts 3 and 6 replicate host 0. The replica of host 2 has no data, so host 2 stays a voter.
+fn cluster_with_spare_replica() -> World {
     let mut world = World::with_node_timeout(1, 7, LONG_NODE_TIMEOUT);
     world.form_cluster(3);
+    world.hosts[5].is_stream_down = true;
+    world.hosts[5].primary_contact = None;
+    world
+}
+
+/// Host 3 has replaced host 0, which is cut off. Host 6 is its replica, and host 2 knows all this.
+fn cluster_with_unaware_primary() -> World {
+    let mut world = cluster_with_spare_replica();
     world.kill(6, false);
     world.cuts.cut(0, 1..7);
     world.await_promotion(3);
@@ -558,7 +573,7 @@ fn cluster_with_unaware_primary() -> World {
 fn assert_word_of_winner_revives_no_lease(mut world: World) {
     world.cuts.mend(2, 3);
     world.cuts.mend(3, 2);
-    world.pass(LONG_NODE_TIMEOUT);
+    world.pass(LONG_NODE_TIMEOUT * 3);
     world.cuts.split(7, |host| host == 0 || host == 2);
     world.pass(LONG_NODE_TIMEOUT);
     assert!(!world.can_write(0));
@@ -570,10 +585,7 @@ fn winner_that_leaves_its_shard_revives_no_older_claim() {
     for restarts in [false, true] {
         let mut world = cluster_with_unaware_primary();
         world.cuts.cut(2, 0..7);
-        world.plan_failover(6);
-        world.await_promotion(6);
-        world.pass(seconds(1));
-        world.run(3, Command::Replicate(world.id(1))).unwrap();
+        world.hand_over_and_leave(3, 6);
         if restarts {
             world.kill(2, true);
             world.start(2);
@@ -588,5 +600,26 @@ fn winner_that_gives_up_its_slots_revives_no_older_claim() {
     let mut world = cluster_with_unaware_primary();
     world.cuts.cut(2, 0..7);
     world.run(3, Command::DelSlots(world.bus(3).shard_slots().clone())).unwrap();
+    assert_word_of_winner_revives_no_lease(world);
+}
+
+/// Host 2 votes for host 3, and hears of it again only as a replica of another shard.
+#[test]
+fn vote_stays_open_if_its_candidate_has_left_the_shard() {
+    let mut world = cluster_with_spare_replica();
+    world.kill(6, false);
+    world.cuts.cut(0, 1..7);
+    world.await_candidacy(3);
+    world.cuts.hold(1, 3);
+    world.pass(Duration::from_millis(100));
+    world.cuts.cut(2, 0..7);
+    world.cuts.mend(1, 3);
+    world.await_promotion(3);
+    world.start(6);
+    world.pass(LONG_NODE_TIMEOUT * 2);
+    world.hand_over_and_leave(3, 6);
+    // The restart drops the claims that are still on their way.
+    world.kill(2, true);
+    world.start(2);
     assert_word_of_winner_revives_no_lease(world);
 }

@@ -48,7 +48,8 @@ pub struct Member {
     pub promoted: Option<Instant>,
     /// Time at which this store last gave slots to the member.
     pub gained_slots: Option<Instant>,
-    /// Epoch of the claim that took the member's last slot, until the member shows that it knows.
+    /// Epoch of the claim that took the last slot of the member or of its primary. It is kept until
+    /// an answer shows that the member claims no slots.
     pub replaced_epoch: Option<u64>,
     /// Time at which this store last voted for a replica of this member, and that replica.
     pub voted: Option<(Instant, StoreId)>,
@@ -128,9 +129,10 @@ impl Member {
         self.is_primary() && !self.slots.is_empty()
     }
 
-    /// Whether the member has been replaced, and may still claim its former slots.
+    /// Whether the member may still claim slots that it has lost. That includes a replica, because
+    /// this store may have missed its promotion.
     pub fn may_have_stale_claim(&self) -> bool {
         let is_replaced = self.replaced_epoch.is_some_and(|epoch| self.config_epoch <= epoch);
-        is_replaced && self.is_primary() && self.slots.is_empty()
+        is_replaced && self.slots.is_empty()
     }
 }

@@ -41,8 +41,6 @@ fn member(node: &NodeDescription, now: Instant) -> Member {
     member.slots = node.slots.clone();
     // The line of a replica contains the epoch of its primary, not its own epoch.
     member.config_epoch = if node.primary.is_some() { 0 } else { node.config_epoch };
-    // The file does not say whether a primary without slots was replaced.
-    member.replaced_epoch = node.slots.is_empty().then_some(member.config_epoch);
     member.ping_sent = (node.ping_sent > 0).then_some(now);
     member.pong_received = (node.pong_received > 0).then_some(now);
     member.failed = node.flags.any(NodeFlags::FAIL).then_some(now);
@@ -61,6 +59,8 @@ impl Bus {
         // A file without this list was written by another server, which trusts its whole shard.
         let shard = self.members.shard_primary(self.members.me()).id;
         for member in self.members.iter_mut() {
+            // The file does not say which stores have been replaced.
+            member.replaced_epoch = Some(self.current_epoch);
             let is_in_shard = member.primary == Some(shard) && file.trusted.is_empty();
             member.is_trusted =
                 member.id == shard || is_in_shard || file.trusted.contains(&member.id);

@@ -623,3 +623,26 @@ fn vote_stays_open_if_its_candidate_has_left_the_shard() {
     world.start(2);
     assert_word_of_winner_revives_no_lease(world);
 }
+
+/// Host 0 replaces host 6, and is replaced by host 3. Host 2 learns only of the second election, so
+/// it still lists host 0 as a replica.
+#[test]
+fn claim_of_an_unnoticed_winner_is_not_revived() {
+    let mut world = cluster_with_spare_replica();
+    world.plan_failover(6);
+    world.await_promotion(6);
+    world.pass(LONG_NODE_TIMEOUT * 2);
+    world.kill(2, true);
+    world.plan_failover(0);
+    world.await_promotion(0);
+    world.pass(seconds(1));
+    world.cuts.cut(0, 1..7);
+    world.pass(LONG_NODE_TIMEOUT);
+    world.run(3, Command::Failover(FailoverMode::Takeover)).unwrap();
+    world.pass(seconds(1));
+    world.start(2);
+    world.pass(LONG_NODE_TIMEOUT * 2);
+    world.cuts.cut(2, 0..7);
+    world.hand_over_and_leave(3, 6);
+    assert_word_of_winner_revives_no_lease(world);
+}

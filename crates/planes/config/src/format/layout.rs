@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 /// The serializable form of a [`Command`](crate::Command).
 ///
-/// A write is wrapped once, in [`Layout::WithFields`]. The type ends there, so no input can
+/// A write is wrapped once, in `Layout::WithFields`. The type ends there, so no input can
 /// overflow the decoder's stack.
 pub type LoggedCommand = Layout<Layout<TooDeep>>;
 

@@ -45,13 +45,17 @@ impl Bus {
         if wanted.is_empty() {
             return self.leave_sub_replica();
         }
-        let mut free = &wanted - &self.members.owned_slots();
-        // Unclaimed slots may have a new owner that this store has not heard of.
-        if !self.members[claimer].may_have_stale_claim() {
-            free = &free | &(&wanted & &self.unclaimed);
+        let mut taken = &wanted - &self.members.owned_slots();
+        for owner in self.members.iter() {
+            let contested = &wanted & &owner.slots;
+            if owner.config_epoch < epoch {
+                taken = &taken | &contested;
+            } else if !self.members[claimer].may_precede(owner) {
+                // A predecessor gets no unclaimed slots: they may have a new owner that this store
+                // has not heard of.
+                taken = &taken | &(&contested & &self.unclaimed);
+            }
         }
-        let older = self.members.iter().filter(|owner| owner.config_epoch < epoch);
-        let taken = older.fold(free, |taken, owner| &taken | &(&wanted & &owner.slots));
         if !taken.is_empty() {
             self.transfer_slots(&taken, claimer, claimed.len());
         }

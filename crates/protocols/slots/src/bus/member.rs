@@ -48,9 +48,9 @@ pub struct Member {
     pub promoted: Option<Instant>,
     /// Time at which this store last gave slots to the member.
     pub gained_slots: Option<Instant>,
-    /// Epoch of the claim that took the last slot of the member or of its primary. It is kept until
-    /// an answer shows that the member claims no slots.
-    pub replaced_epoch: Option<u64>,
+    /// Send time of the latest `PING` whose answer showed that the member has no outdated claim: it
+    /// claimed no slots, or a majority confirmed its claim.
+    pub clearing_ping: Option<Instant>,
     /// Time at which this store last voted for a replica of this member, and that replica.
     pub voted: Option<(Instant, StoreId)>,
     /// Time since which this primary has had no working replica.
@@ -94,7 +94,7 @@ impl Member {
             failed: None,
             promoted: None,
             gained_slots: None,
-            replaced_epoch: None,
+            clearing_ping: None,
             voted: None,
             orphaned: None,
             failure_reports: BTreeMap::new(),
@@ -129,10 +129,11 @@ impl Member {
         self.is_primary() && !self.slots.is_empty()
     }
 
-    /// Whether the member may still claim slots that it has lost. That includes a replica, because
-    /// this store may have missed its promotion.
-    pub fn may_have_stale_claim(&self) -> bool {
-        let is_replaced = self.replaced_epoch.is_some_and(|epoch| self.config_epoch <= epoch);
-        is_replaced && self.slots.is_empty()
+    /// Whether the member may have owned slots before `owner`, and still claim them. Its role does
+    /// not matter, because this store may have missed a promotion.
+    pub fn may_precede(&self, owner: &Self) -> bool {
+        self.slots.is_empty()
+            && self.config_epoch <= owner.config_epoch
+            && self.clearing_ping <= owner.gained_slots
     }
 }

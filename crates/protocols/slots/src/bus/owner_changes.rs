@@ -53,19 +53,9 @@ impl Bus {
     pub(super) fn give_slots(&mut self, slots: &SlotSet, owner: StoreId, cause: OwnerCause) {
         let change = OwnerChange { unix_ms: self.now.unix_ms, previous: None, cause };
         self.owner_changes.set(&(slots - &self.members.owned_slots()), change);
-        let mut replaced = Vec::new();
         for previous in self.members.iter().filter(|member| member.id != owner) {
             let change = OwnerChange { previous: Some(previous.id), ..change };
             self.owner_changes.set(&(slots & &previous.slots), change);
-            if previous.is_voter() && (&previous.slots - slots).is_empty() {
-                replaced.push(previous.id);
-            }
-        }
-        let epoch = self.members[owner].config_epoch;
-        for member in self.members.iter_mut() {
-            if replaced.contains(&member.primary.unwrap_or(member.id)) {
-                member.replaced_epoch = Some(epoch);
-            }
         }
         self.members.assign(slots, Some(owner));
         self.members[owner].gained_slots = Some(self.now.instant);

@@ -86,7 +86,7 @@ impl Bus {
             self.members[sender].checks_replicas =
                 header.message_flags.all(MessageFlags::CHECKS_REPLICAS);
             if !self.may_precede_claim(sender, header, ping) {
-                self.update_role_and_slots(sender, header, ping.is_some());
+                self.update_role_and_slots(sender, header);
             }
             self.resolve_epoch_collision(sender);
             self.receive_gossip(sender, gossip);
@@ -111,6 +111,10 @@ impl Bus {
             self.renew_vote(member, ping, header);
         }
         let member = &mut self.members[member];
+        let claims_nothing = header.primary.is_some() || header.slots.is_empty();
+        if claims_nothing || header.is_of_confirmed_primary() {
+            member.clearing_ping = member.clearing_ping.max(ping);
+        }
         member.pong_received = Some(self.now.instant);
         member.ping_sent = None;
         if member.flags.any(NodeFlags::PFAIL) {
@@ -140,10 +144,7 @@ impl Bus {
         member.is_voter() && has_old_epoch && !member.gained_slots.is_none_or(is_later)
     }
 
-    fn update_role_and_slots(&mut self, sender: StoreId, header: &Header, is_answer: bool) {
-        if is_answer && (header.primary.is_some() || header.slots.is_empty()) {
-            self.members[sender].replaced_epoch = None;
-        }
+    fn update_role_and_slots(&mut self, sender: StoreId, header: &Header) {
         if let Some(successor) = header.primary.filter(|_| self.members[sender].is_voter()) {
             self.pass_on_slots(sender, successor, header);
             if !self.release_slots(sender) {
@@ -195,8 +196,9 @@ impl Bus {
     /// a replaced primary might claim them, they only become unclaimed. Their entry is then this
     /// store's last evidence against that claim, which must get no write lease.
     fn release_slots(&mut self, sender: StoreId) -> bool {
-        let rest = self.members[sender].slots.clone();
-        let is_rival = |other: &Member| other.id != self.id() && other.may_have_stale_claim();
+        let owner = &self.members[sender];
+        let rest = owner.slots.clone();
+        let is_rival = |other: &Member| other.id != self.id() && other.may_precede(owner);
         if !rest.is_empty() && self.members.iter().any(is_rival) {
             self.unclaimed = &self.unclaimed | &rest;
             return false;

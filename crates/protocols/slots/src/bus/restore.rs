@@ -59,8 +59,6 @@ impl Bus {
         // A file without this list was written by another server, which trusts its whole shard.
         let shard = self.members.shard_primary(self.members.me()).id;
         for member in self.members.iter_mut() {
-            // The file does not say which stores have been replaced.
-            member.replaced_epoch = Some(self.current_epoch);
             let is_in_shard = member.primary == Some(shard) && file.trusted.is_empty();
             member.is_trusted =
                 member.id == shard || is_in_shard || file.trusted.contains(&member.id);

@@ -6,7 +6,7 @@ use super::faults::Milestone;
 use super::host::LONG_NODE_TIMEOUT;
 use super::world::World;
 use base::Duration;
-use slots::{Command, FailoverMode};
+use slots::{Command, FailoverMode, SlotChange};
 
 fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
@@ -39,6 +39,20 @@ impl World {
         self.await_promotion(replica);
         self.pass(seconds(1));
         self.run(primary, Command::Replicate(self.id(1))).unwrap();
+    }
+
+    fn move_slot(&mut self, slot: u16, from: usize, to: usize) {
+        let (source, target) = (self.id(from), self.id(to));
+        self.run(to, Command::SetSlot(slot, SlotChange::Importing(source))).unwrap();
+        self.run(from, Command::SetSlot(slot, SlotChange::Migrating(target))).unwrap();
+        for host in [to, from] {
+            self.run(host, Command::SetSlot(slot, SlotChange::Node(target))).unwrap();
+            self.pass(seconds(1));
+        }
+    }
+
+    fn lists_owner(&self, host: usize, slot: u16, owner: usize) -> bool {
+        self.bus(host).nodes().iter().any(|it| it.id == self.id(owner) && it.slots.contains(slot))
     }
 
     fn can_write(&self, host: usize) -> bool {
@@ -625,24 +639,53 @@ fn vote_stays_open_if_its_candidate_has_left_the_shard() {
 }
 
 /// Host 0 replaces host 6, and is replaced by host 3. Host 2 learns only of the second election, so
-/// it still lists host 0 as a replica.
+/// it still lists host 0 as a replica, or as a primary without slots.
 #[test]
 fn claim_of_an_unnoticed_winner_is_not_revived() {
+    for sees_demotion in [true, false] {
+        let mut world = cluster_with_spare_replica();
+        if !sees_demotion {
+            world.cuts.cut(2, [0]);
+        }
+        world.plan_failover(6);
+        world.await_promotion(6);
+        world.pass(LONG_NODE_TIMEOUT * 2);
+        world.kill(2, true);
+        world.plan_failover(0);
+        world.await_promotion(0);
+        world.pass(seconds(1));
+        world.cuts.cut(0, 1..7);
+        world.pass(LONG_NODE_TIMEOUT);
+        world.run(3, Command::Failover(FailoverMode::Takeover)).unwrap();
+        world.pass(seconds(1));
+        world.start(2);
+        world.pass(LONG_NODE_TIMEOUT * 2);
+        world.cuts.cut(2, 0..7);
+        world.hand_over_and_leave(3, 6);
+        assert_word_of_winner_revives_no_lease(world);
+    }
+}
+
+/// While host 4 is down, host 6 becomes a shard of its own, with a slot of host 1 and a lower
+/// epoch. Host 4 must accept that claim, or its failover would take the slot without the keys.
+#[test]
+fn confirmed_claim_with_a_lower_epoch_is_accepted() {
     let mut world = cluster_with_spare_replica();
-    world.plan_failover(6);
-    world.await_promotion(6);
+    world.kill(4, false);
+    world.run(6, Command::Reset { hard: false }).unwrap();
+    world.meet(6, 1);
     world.pass(LONG_NODE_TIMEOUT * 2);
-    world.kill(2, true);
-    world.plan_failover(0);
-    world.await_promotion(0);
-    world.pass(seconds(1));
-    world.cuts.cut(0, 1..7);
+    world.move_slot(6000, 1, 6);
+    world.move_slot(12000, 2, 1);
+    world.plan_failover(3);
+    world.await_promotion(3);
     world.pass(LONG_NODE_TIMEOUT);
-    world.run(3, Command::Failover(FailoverMode::Takeover)).unwrap();
+    world.cuts.cut(4, [6]);
+    world.start(4);
     world.pass(seconds(1));
-    world.start(2);
-    world.pass(LONG_NODE_TIMEOUT * 2);
-    world.cuts.cut(2, 0..7);
-    world.hand_over_and_leave(3, 6);
-    assert_word_of_winner_revives_no_lease(world);
+    world.heal_and_settle();
+    world.plan_failover(4);
+    world.await_promotion(4);
+    world.heal_and_settle();
+    assert!(world.lists_owner(4, 6000, 6));
 }

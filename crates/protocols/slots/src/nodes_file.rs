@@ -32,7 +32,7 @@ pub struct NodesFile {
 /// A vote in the nodes file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SavedVote {
-    /// Primary that the candidate wants to replace.
+    /// Primary that the candidate may have replaced.
     pub primary: StoreId,
     /// Store that received the vote.
     pub candidate: StoreId,

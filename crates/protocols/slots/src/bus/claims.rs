@@ -78,7 +78,7 @@ impl Bus {
         for (_, source) in self.importing.iter_mut().filter(|(slot, _)| taken.contains(**slot)) {
             *source = claimer;
         }
-        self.open_votes.settle_won(&self.members);
+        self.open_votes.follow_owners(&self.members);
         self.changed_durably();
         let replaced = !lost_by_shard.is_empty() && self.members[shard].slots.is_empty();
         let follows = self.settings.allow_replica_migration || claimed_len == lost_by_shard.len();

@@ -1,6 +1,5 @@
 //! Votes for replicas that want to replace their primary.
 
-use super::member::Member;
 use super::{Bus, manual_failover};
 use crate::message::{Body, Header, MessageFlags};
 use crate::{SavedVote, StoreId};
@@ -62,10 +61,9 @@ impl Bus {
 
     /// Closes the votes that the answer to a ping shows to be lost.
     pub(super) fn close_lost_votes(&mut self, ping: Instant, answer: &Header) {
-        // A candidate that follows an unexpected primary may have won, and been replaced since.
-        let is_known_primary = |id| self.members.get(id).is_some_and(Member::is_primary);
-        if answer.primary.is_none_or(is_known_primary) && self.open_votes.settle_lost(ping, answer)
-        {
+        // A vote can also lose its opponent without a transfer of slots, as by a new epoch.
+        let has_changed = self.open_votes.follow_owners(&self.members);
+        if self.open_votes.settle_lost(ping, answer) || has_changed {
             self.changed();
         }
     }
@@ -85,10 +83,11 @@ impl Bus {
 
     /// Whether a ping would now show that a candidate has lost. Its primary waits for that.
     pub(super) fn needs_result_of(&self, candidate: StoreId) -> bool {
-        let Some(deadline) = self.open_votes.deadline(candidate) else { return false };
-        let link = self.members[candidate].link.map(|link| &self.links[&link]);
-        let last_ping = link.and_then(|link| link.last_ping);
-        deadline < self.now.instant && last_ping.is_some_and(|ping| ping <= deadline)
+        self.open_votes.deadlines(candidate).any(|deadline| {
+            let link = self.members[candidate].link.map(|link| &self.links[&link]);
+            let last_ping = link.and_then(|link| link.last_ping);
+            deadline < self.now.instant && last_ping.is_some_and(|ping| ping <= deadline)
+        })
     }
 
     /// Time in which a candidate can still win with a vote for this request.

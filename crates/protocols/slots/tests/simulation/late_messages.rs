@@ -41,6 +41,37 @@ impl World {
         self.run(primary, Command::Replicate(self.id(1))).unwrap();
     }
 
+    /// Host 3 replaces `primary`, which is cut off. `spare` is the other replica.
+    fn elect_unnoticed(&mut self, primary: usize, spare: usize) {
+        self.kill(spare, false);
+        self.cuts.cut(primary, 0..7);
+        self.await_candidacy(3);
+        self.win_unnoticed();
+        self.start(spare);
+        self.pass(LONG_NODE_TIMEOUT * 2);
+    }
+
+    /// Host 3 has just requested votes. Host 2 grants one, and is cut off before the result.
+    fn win_unnoticed(&mut self) {
+        self.cuts.hold(1, 3);
+        self.pass(Duration::from_millis(100));
+        self.cuts.cut(2, 0..7);
+        self.cuts.mend(1, 3);
+        self.await_promotion(3);
+    }
+
+    /// Restarts a host, which drops the messages that are still on their way to it. It then reaches
+    /// `others`.
+    fn restart_and_reach(&mut self, host: usize, others: &[usize]) {
+        self.kill(host, true);
+        self.start(host);
+        for other in others {
+            self.cuts.mend(host, *other);
+            self.cuts.mend(*other, host);
+        }
+        self.pass(LONG_NODE_TIMEOUT * 4);
+    }
+
     fn move_slot(&mut self, slot: u16, from: usize, to: usize) {
         let (source, target) = (self.id(from), self.id(to));
         self.run(to, Command::SetSlot(slot, SlotChange::Importing(source))).unwrap();
@@ -617,25 +648,195 @@ fn winner_that_gives_up_its_slots_revives_no_older_claim() {
     assert_word_of_winner_revives_no_lease(world);
 }
 
-/// Host 2 votes for host 3, and hears of it again only as a replica of another shard.
+/// Host 2 votes for host 3, and hears of it again only as a replica of another shard. That shard
+/// may even have received one of the contested slots.
 #[test]
 fn vote_stays_open_if_its_candidate_has_left_the_shard() {
+    for moves_slot in [false, true] {
+        let mut world = cluster_with_spare_replica();
+        world.elect_unnoticed(0, 6);
+        if moves_slot {
+            world.move_slot(0, 3, 1);
+        }
+        world.hand_over_and_leave(3, 6);
+        world.restart_and_reach(2, &[]);
+        assert_word_of_winner_revives_no_lease(world);
+    }
+}
+
+/// The primary cannot tell this from the case above, so it waits, as the runbook says.
+#[test]
+fn primary_waits_until_a_lost_candidate_is_moved_back() {
     let mut world = cluster_with_spare_replica();
-    world.kill(6, false);
-    world.cuts.cut(0, 1..7);
+    world.plan_failover(3);
     world.await_candidacy(3);
-    world.cuts.hold(1, 3);
-    world.pass(Duration::from_millis(100));
-    world.cuts.cut(2, 0..7);
-    world.cuts.mend(1, 3);
-    world.await_promotion(3);
-    world.start(6);
-    world.pass(LONG_NODE_TIMEOUT * 2);
+    world.run(3, Command::Replicate(world.id(1))).unwrap();
+    world.pass(LONG_NODE_TIMEOUT * 3);
+    assert!(!world.can_write(0));
+    world.run(3, Command::Replicate(world.id(0))).unwrap();
+    world.pass_until(LONG_NODE_TIMEOUT * 2, |world| world.can_write(0));
+}
+
+#[test]
+fn vote_stays_open_if_its_candidate_runs_in_another_shard() {
+    let mut world = cluster_with_spare_replica();
+    world.elect_unnoticed(0, 6);
     world.hand_over_and_leave(3, 6);
-    // The restart drops the claims that are still on their way.
-    world.kill(2, true);
-    world.start(2);
+    world.restart_and_reach(2, &[1, 3]);
+    world.plan_failover(3);
+    world.await_promotion(3);
     assert_word_of_winner_revives_no_lease(world);
+}
+
+/// A majority confirms host 1, which has received one of the contested slots from the winner.
+#[test]
+fn vote_stays_open_if_its_winner_has_moved_a_slot() {
+    let mut world = cluster_with_spare_replica();
+    world.elect_unnoticed(0, 6);
+    world.move_slot(0, 3, 1);
+    world.restart_and_reach(2, &[1]);
+    world.cuts.split(7, |host| host == 0 || host == 2);
+    world.pass(LONG_NODE_TIMEOUT * 2);
+    assert!(!world.can_write(0));
+}
+
+/// The winner hands over to host 0, which host 2 still lists as a primary without slots.
+#[test]
+fn vote_stays_open_if_its_winner_follows_a_former_primary() {
+    let mut world = cluster_with_spare_replica();
+    world.cuts.cut(2, [0]);
+    world.plan_failover(6);
+    world.await_promotion(6);
+    world.pass(LONG_NODE_TIMEOUT * 3);
+    world.elect_unnoticed(6, 0);
+    world.pass(LONG_NODE_TIMEOUT);
+    world.plan_failover(0);
+    world.await_promotion(0);
+    world.pass(seconds(1));
+    world.restart_and_reach(2, &[3]);
+    world.cuts.split(7, |host| host == 6 || host == 2);
+    world.pass(LONG_NODE_TIMEOUT);
+    assert!(!world.can_write(6));
+}
+
+/// Five shards. Host 5 replaces host 0, and moves a slot to host 1. Hosts 4 and 7 miss both. Host 7
+/// then replaces host 2, so the vote that it inherits has a higher epoch than host 1.
+#[test]
+fn inherited_vote_stays_open_if_its_winner_moved_a_slot() {
+    let mut world = World::with_node_timeout(1, 10, LONG_NODE_TIMEOUT);
+    world.form_cluster(5);
+    world.cuts.cut(0, 0..10);
+    for host in [4, 7] {
+        world.cuts.cut(host, [1, 5]);
+    }
+    world.await_promotion(5);
+    world.pass(LONG_NODE_TIMEOUT);
+    world.move_slot(0, 5, 1);
+    world.plan_failover(7);
+    world.await_promotion(7);
+    world.cuts.mend(7, 1);
+    world.cuts.mend(1, 7);
+    world.pass(LONG_NODE_TIMEOUT * 2);
+    world.cuts.split(10, |host| [0, 4, 7].contains(&host));
+    world.pass(LONG_NODE_TIMEOUT * 2);
+    assert!(!world.can_write(0));
+}
+
+/// Hosts 6 and 3 both win against host 0, one after the other. Host 2 learns only of the first.
+fn cluster_with_two_winners() -> World {
+    let mut world = cluster_with_spare_replica();
+    world.cuts.cut(0, 0..7);
+    world.cuts.cut(3, 0..7);
+    world.await_candidacy(6);
+    world.heal();
+    world.cuts.cut(0, 0..7);
+    world.cuts.cut(6, [3, 4, 5]);
+    for voter in [1, 2] {
+        world.cuts.hold(6, voter);
+        world.release(6, voter, 1);
+    }
+    world.await_promotion(6);
+    world.pass(LONG_NODE_TIMEOUT * 3);
+    world.await_candidacy(3);
+    world.win_unnoticed();
+    world.pass(LONG_NODE_TIMEOUT);
+    world.restart_and_reach(2, &[6]);
+    assert!(world.lists_owner(2, 0, 6));
+    world
+}
+
+/// The nodes file does not have the slots of a vote.
+#[test]
+fn restored_vote_contests_an_earlier_winner() {
+    let mut world = cluster_with_two_winners();
+    world.restart_and_reach(2, &[6]);
+    assert!(!world.can_write(6));
+}
+
+#[test]
+fn vote_stays_open_if_its_opponent_is_forgotten() {
+    for restarts in [false, true] {
+        let mut world = cluster_with_two_winners();
+        let dead = world.id(6);
+        world.kill(6, true);
+        for host in 0..6 {
+            world.run(host, Command::Forget(dead)).unwrap();
+        }
+        if restarts {
+            world.run(2, Command::SaveConfig).unwrap();
+            world.restart_and_reach(2, &[]);
+        }
+        world.cuts.split(7, |host| host == 0 || host == 2);
+        world.pass(LONG_NODE_TIMEOUT * 3);
+        assert!(!world.can_write(0));
+    }
+}
+
+/// The operator follows the runbook, but the candidate had won.
+#[test]
+fn vote_stays_open_if_its_winner_is_moved_back() {
+    let mut world = cluster_with_spare_replica();
+    world.elect_unnoticed(0, 6);
+    world.hand_over_and_leave(3, 6);
+    world.restart_and_reach(2, &[]);
+    world.run(3, Command::Replicate(world.id(0))).unwrap();
+    assert_word_of_winner_revives_no_lease(world);
+}
+
+/// The primary and its candidate are lost, and another primary takes their slots.
+#[test]
+fn slots_of_a_forgotten_shard_can_be_assigned() {
+    let mut world = cluster_with_spare_replica();
+    let (lost, slots) = ([0, 3, 6].map(|host| world.id(host)), world.bus(0).shard_slots().clone());
+    world.plan_failover(3);
+    world.await_candidacy(3);
+    [0, 3, 6].into_iter().for_each(|host| world.kill(host, true));
+    world.pass(LONG_NODE_TIMEOUT * 2);
+    for host in [1, 2, 4, 5] {
+        for id in lost {
+            world.run(host, Command::Forget(id)).unwrap();
+        }
+    }
+    world.run(1, Command::AddSlots(slots)).unwrap();
+    world.pass_until(LONG_NODE_TIMEOUT * 3, |world| world.is_settled() && world.can_write(1));
+}
+
+/// Host 2 votes for host 3 although host 6 has won before. It learns of that, and restarts.
+#[test]
+fn restored_vote_against_a_replaced_primary_closes() {
+    let mut world = cluster_with_spare_replica();
+    let has_logged = |world: &World, text| world.hosts[2].log.iter().any(|it| it.contains(text));
+    world.cuts.cut(3, [0, 1, 4, 5, 6]);
+    world.cuts.cut(2, [0, 6]);
+    world.plan_failover(6);
+    world.await_promotion(6);
+    world.pass(seconds(10));
+    world.run(3, Command::Failover(FailoverMode::Force)).unwrap();
+    world.pass_until(seconds(1), |world| has_logged(world, "vote granted"));
+    world.heal();
+    world.pass_until(seconds(3), |world| world.lists_owner(2, 0, 6));
+    world.restart_and_reach(2, &[]);
+    assert!(!has_logged(&world, "lease withheld"));
 }
 
 /// Host 0 replaces host 6, and is replaced by host 3. Host 2 learns only of the second election, so

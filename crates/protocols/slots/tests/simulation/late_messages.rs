@@ -6,7 +6,7 @@ use super::faults::Milestone;
 use super::host::LONG_NODE_TIMEOUT;
 use super::world::World;
 use base::Duration;
-use slots::{Command, FailoverMode, SlotChange};
+use slots::{Command, FailoverMode, SlotChange, SlotSet};
 
 fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
@@ -889,4 +889,24 @@ fn confirmed_claim_with_a_lower_epoch_is_accepted() {
     world.await_promotion(4);
     world.heal_and_settle();
     assert!(world.lists_owner(4, 6000, 6));
+}
+
+/// Most stores cannot tell the newcomer from a replaced primary, until it has a higher epoch.
+#[test]
+fn newcomer_gets_dropped_slots_with_a_new_epoch() {
+    let mut world = World::with_node_timeout(1, 8, LONG_NODE_TIMEOUT);
+    world.form_cluster(7);
+    let former = world.id(7);
+    world.run(7, Command::Reset { hard: true }).unwrap();
+    for host in 0..7 {
+        world.run(host, Command::Forget(former)).unwrap();
+    }
+    let slots: SlotSet = (16000..16384).collect();
+    world.run(6, Command::DelSlots(slots.clone())).unwrap();
+    world.pass(LONG_NODE_TIMEOUT);
+    world.run(7, Command::AddSlots(slots)).unwrap();
+    world.meet(7, 0);
+    world.pass(LONG_NODE_TIMEOUT);
+    world.run(7, Command::BumpEpoch).unwrap();
+    world.pass_until(LONG_NODE_TIMEOUT, |world| world.is_settled() && world.can_write(7));
 }

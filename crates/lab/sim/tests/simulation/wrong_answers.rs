@@ -34,6 +34,8 @@ fn restarted_node_lists_checked_health() {
         let follower = (0..3).find(|machine| !world.is_leader(*machine)).expect("a follower");
         restart(&mut world, &[follower], secs(20));
         world.run(secs(4));
+        // Digests are 2 s apart, and rarely only the third one matches.
+        assert!(world.run_until(secs(1), World::is_ready), "seed {seed}");
         for machine in 0..3 {
             let service = call(&mut world, machine, Method::GET, "/v1/services/db", "");
             let instances = service["instances"].as_array().expect("a list").iter();

@@ -93,6 +93,8 @@ pub struct Bus {
     knows_own_ip: bool,
     availability: Availability,
     election: Election,
+    /// Time of the latest request for votes. Unlike `election`, it outlasts the attempt.
+    last_candidacy: Option<Instant>,
     manual_failover: ManualFailover,
     open_votes: OpenVotes,
     /// Number of voters that `strict_quorum` uses, and the latest time at which the cluster had at
@@ -165,6 +167,7 @@ impl Bus {
             knows_own_ip: false,
             availability: Availability::default(),
             election: Election::default(),
+            last_candidacy: None,
             manual_failover: ManualFailover::default(),
             open_votes: OpenVotes::default(),
             voters_len: (0, now.instant),

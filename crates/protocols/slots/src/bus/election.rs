@@ -269,6 +269,7 @@ impl Bus {
         self.current_epoch += 1;
         self.election.epoch = Some(self.current_epoch);
         self.election.requested = self.now.instant;
+        self.last_candidacy = Some(self.now.instant);
         self.election.quorum = self.strict_quorum();
         self.log(format!("election started epoch={}", self.current_epoch));
         let mut flags = MessageFlags::default();

@@ -358,7 +358,7 @@ fn forged_messages_leave_consistent_views() {
 #[test]
 fn cluster_survives_random_faults() {
     // With seed 388, a store follows a primary that has already become a replica.
-    for seed in testkit::seeds((0..30).chain([388])) {
+    for seed in testkit::seeds((0..30).chain([388, 1_799_222_526_008])) {
         let (primaries, hosts) = [(3, 6), (3, 6), (3, 6), (3, 7), (5, 10)][seed as usize % 5];
         let node_timeout = [NODE_TIMEOUT, LONG_NODE_TIMEOUT][seed as usize % 2];
         let mut world = World::with_node_timeout(seed, hosts, node_timeout);

@@ -5,7 +5,7 @@ use super::Bus;
 use crate::{NodeFlags, StoreId};
 use alloc::collections::BTreeMap;
 use alloc::format;
-use base::{Duration, Instant};
+use base::Duration;
 
 /// A primary must have been without replicas for this long.
 const DELAY: Duration = Duration::from_secs(5);
@@ -30,22 +30,21 @@ impl Bus {
             member.primary.is_some_and(|primary| replicas.get(&primary) == Some(&most))
         });
         let is_first = candidates.map(|member| member.id).min() == Some(self.id());
-        if let Some(target) = target.filter(|_| is_first && !self.may_have_open_votes()) {
+        if let Some(target) = target.filter(|_| is_first && !self.may_have_open_votes(primary)) {
             self.log(format!("replica migrates to a primary without replicas primary={target}"));
             self.follow(target);
         }
     }
 
-    /// Whether the primary may need this store to close votes for it, which it cannot do from
-    /// another shard. A primary that a majority confirms closes them itself. Confirmations from
-    /// before the candidacy last for less than a node timeout.
-    fn may_have_open_votes(&self) -> bool {
+    /// Whether `primary` may need this store to close votes for it, which it cannot do from another
+    /// shard. A primary that a majority confirms closes them itself. That counts once every voter
+    /// has had the latest request, and earlier confirmations have expired.
+    fn may_have_open_votes(&self, primary: StoreId) -> bool {
         let timeout = self.settings.node_timeout;
-        let is_current = |ping: Instant| {
-            self.now.instant.since(ping) < timeout
-                && self.last_candidacy.is_none_or(|request| ping > request.after(timeout))
-        };
-        !self.members.voters().all(|voter| voter.clearing_ping.is_some_and(is_current))
+        let settled = self.last_candidacy.map(|request| request.after(timeout));
+        let is_recent = |ping| self.now.instant.since(ping) < timeout;
+        !self.members[primary].clearing_ping.is_some_and(is_recent)
+            || self.members.voters().any(|voter| voter.clearing_ping < settled)
     }
 
     fn count_working_replicas(&self) -> BTreeMap<StoreId, usize> {

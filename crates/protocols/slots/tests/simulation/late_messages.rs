@@ -910,3 +910,34 @@ fn newcomer_gets_dropped_slots_with_a_new_epoch() {
     world.run(7, Command::BumpEpoch).unwrap();
     world.pass_until(LONG_NODE_TIMEOUT, |world| world.is_settled() && world.can_write(7));
 }
+
+/// Kills the only replica of host 1, and waits until one of the `spares` of host 0 replaces it.
+fn assert_spare_replica_migrates(mut world: World, spares: [usize; 2], lost: usize) {
+    spares.into_iter().for_each(|host| world.meet(host, 1));
+    world.pass(LONG_NODE_TIMEOUT * 2);
+    world.kill(lost, false);
+    let orphan = Some(world.id(1));
+    let has_moved = |world: &World| spares.iter().any(|it| world.hosts[*it].following == orphan);
+    world.pass_until(LONG_NODE_TIMEOUT * 4, has_moved);
+}
+
+/// A replica pings few of the primaries itself, because it adopts the times of pongs from gossip.
+#[test]
+fn spare_replica_migrates_in_a_large_cluster() {
+    let mut world = World::with_node_timeout(1, 23, LONG_NODE_TIMEOUT);
+    world.form_cluster(20);
+    world.run(22, Command::Replicate(world.id(0))).unwrap();
+    assert_spare_replica_migrates(world, [20, 22], 21);
+}
+
+#[test]
+fn spare_replica_migrates_while_another_shard_waits() {
+    let mut world = World::with_node_timeout(1, 7, LONG_NODE_TIMEOUT);
+    world.form_cluster(3);
+    world.plan_failover(5);
+    world.await_candidacy(5);
+    world.kill(5, true);
+    world.pass(LONG_NODE_TIMEOUT * 3);
+    assert!(!world.can_write(2));
+    assert_spare_replica_migrates(world, [3, 6], 4);
+}

@@ -805,20 +805,24 @@ fn vote_stays_open_if_its_winner_is_moved_back() {
 
 /// The primary and its candidate are lost, and another primary takes their slots.
 #[test]
-fn slots_of_a_forgotten_shard_can_be_assigned() {
-    let mut world = cluster_with_spare_replica();
-    let (lost, slots) = ([0, 3, 6].map(|host| world.id(host)), world.bus(0).shard_slots().clone());
-    world.plan_failover(3);
-    world.await_candidacy(3);
-    [0, 3, 6].into_iter().for_each(|host| world.kill(host, true));
-    world.pass(LONG_NODE_TIMEOUT * 2);
-    for host in [1, 2, 4, 5] {
-        for id in lost {
-            world.run(host, Command::Forget(id)).unwrap();
+fn slots_of_a_forgotten_primary_can_be_assigned() {
+    for forgotten in [&[0, 3][..], &[0]] {
+        let mut world = cluster();
+        let lost: Vec<_> = forgotten.iter().map(|host| world.id(*host)).collect();
+        let slots = world.bus(0).shard_slots().clone();
+        world.kill(0, true);
+        world.await_candidacy(3);
+        world.kill(3, true);
+        world.pass(LONG_NODE_TIMEOUT * 4);
+        for host in [1, 2, 4, 5] {
+            for id in &lost {
+                world.run(host, Command::Forget(*id)).unwrap();
+            }
         }
+        world.run(1, Command::AddSlots(slots)).unwrap();
+        world.pass(LONG_NODE_TIMEOUT * 3);
+        assert!(world.lists_owner(2, 0, 1) && world.can_write(1) && world.can_write(2));
     }
-    world.run(1, Command::AddSlots(slots)).unwrap();
-    world.pass_until(LONG_NODE_TIMEOUT * 3, |world| world.is_settled() && world.can_write(1));
 }
 
 /// Host 2 votes for host 3 although host 6 has won before. It learns of that, and restarts.

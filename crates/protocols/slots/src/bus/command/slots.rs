@@ -15,6 +15,11 @@ impl Bus {
             return Err(CommandError::SlotBusy(slot));
         }
         let me = self.id();
+        // The operator overrules an open election for these slots. With the old epoch, its votes
+        // would withhold the lease for all slots of this store.
+        if self.open_votes.may_replace(me, self.members.me().config_epoch, slots) {
+            self.bump_epoch();
+        }
         self.assign(slots, Some(me));
         Ok(())
     }

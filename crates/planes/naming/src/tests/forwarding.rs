@@ -614,7 +614,7 @@ impl RandomRun {
     }
 
     /// Checks that all nodes list exactly the running clients, and that each registration is owned
-    /// by the responsible node.
+    /// by the responsible node. If none runs after a mass loss, a node lists only fallbacks (R6).
     fn check(&self, seed: u64) {
         let number =
             |client: &TestClient| client.instance.ip.trim_start_matches("10.0.0.").to_owned();
@@ -625,7 +625,12 @@ impl RandomRun {
             .map(number)
             .collect();
         for index in 0..3 {
-            assert_eq!(self.net.shown(index), expected, "seed {seed}, n{}", index + 1);
+            let (node, shown) = (&self.net.nodes[index], self.net.shown(index));
+            if expected.is_empty() && node.ephemeral.lost().lists_mass_loss() {
+                assert_eq!(shown.len(), node.lost_instances().count, "seed {seed}, n{}", index + 1);
+                continue;
+            }
+            assert_eq!(shown, expected, "seed {seed}, n{}", index + 1);
             for client in self.clients.iter().filter(|client| client.registered == Some(true)) {
                 let responsible = id(self.net.responsible(&client.instance));
                 let owner = self.net.owner(index, &client.instance);
@@ -637,7 +642,8 @@ impl RandomRun {
 
 #[test]
 fn after_random_faults_only_live_clients_are_listed() {
-    for seed in testkit::seeds(0..testkit::cases(2, 20)) {
+    // With the last seed, all clients stop soon after a mass loss.
+    for seed in testkit::seeds((0..testkit::cases(2, 20)).chain([1_799_406_728_019])) {
         let mut run = RandomRun::new(seed, true);
         for _ in 0..120 {
             run.step();

@@ -108,10 +108,7 @@ impl FaultPeriods {
                         None => spans.push(Span { from: Instant::START, to: Some(*at) }),
                     }
                 }
-                Event::Paused { machine, duration } => {
-                    let span = Span { from: *at, to: Some(at.after(*duration)) };
-                    faults.pauses.entry(*machine).or_default().push(span);
-                }
+                Event::Paused { machine, duration } => faults.pause(*at, *machine, *duration),
                 Event::DiskFull { machine, full } => faults.set_disk_full(*at, *machine, *full),
                 Event::StatusChanged { machine, status } => {
                     faults.leader_known(*at, *machine, status.leader.is_some());
@@ -415,6 +412,15 @@ impl FaultPeriods {
         informed <= until
             && none_during(&self.outages[&machine], change.0, until)
             && self.outages.iter().any(could_inform)
+    }
+
+    /// A pause that begins during another one prolongs it: the machine runs nothing between them.
+    fn pause(&mut self, at: Instant, machine: usize, duration: Duration) {
+        let (spans, to) = (self.pauses.entry(machine).or_default(), Some(at.after(duration)));
+        match spans.last_mut().filter(|last| last.to > Some(at)) {
+            Some(last) => last.to = last.to.max(to),
+            None => spans.push(Span { from: at, to }),
+        }
     }
 
     /// End of this machine's last pause that overlaps the span from `from` to `to`.

@@ -236,6 +236,20 @@ mod tests {
     }
 
     #[test]
+    fn only_an_overlapping_pause_delays_a_request_further() {
+        use PersistentStep::{DeregisterSent, Deregistered, RegisterSent};
+        let pause =
+            |s| vec![(at(s), Event::Paused { machine: 0, duration: Duration::from_secs(9) })];
+        let found_with = |second_pause| {
+            let left = [step(12, DeregisterSent), step(13, Deregistered)].concat();
+            let shown = vec![listed(21, &["a:1"])];
+            found(&[pause(1), step(2, RegisterSent), pause(second_pause), left, shown])
+        };
+        assert_eq!(found_with(9), 0);
+        assert_eq!(found_with(11), 1, "the request has run between the pauses");
+    }
+
+    #[test]
     fn only_an_unanswered_opposite_request_leaves_doubt() {
         use PersistentStep::{DeregisterSent, Deregistered, RegisterSent, Registered};
         // Machine 0 is paused from 5 s to 10 s. Each step has its time and its machine.

@@ -1,8 +1,9 @@
 //! A node and its copy vote under one id, so two leaders can commit different entries, and some
 //! acknowledged writes must be lost. The tests require that all nodes end in the same state, and
-//! that a node reports the loss of acknowledged writes.
+//! that a node reports the loss of acknowledged writes. A node may stop instead.
 
 use super::*;
+use crate::HaltReason;
 use std::collections::BTreeSet;
 
 const COPY: u64 = 13;
@@ -58,7 +59,13 @@ fn copied_node_reports_lost_acknowledged_writes() {
         let world = with_a_copy(seed);
         let alive = remaining(seed).into_iter().filter(|id| world.nodes[id].halted.is_none());
         let alive: Vec<u64> = alive.collect();
-        assert!(alive.len() >= 2, "seed {seed}");
+        if alive.len() < 2 {
+            // Rarely, both other nodes find that the leader has counted entries that they lack.
+            let has_noticed =
+                |id| matches!(world.nodes[&id].halted, Some(HaltReason::LogLost { .. }));
+            assert!(has_noticed(1) && has_noticed(2), "seed {seed}");
+            continue;
+        }
         let leader = world.leader().expect("there is a leader");
         let texts = world.texts(leader);
         for id in &alive {

@@ -18,13 +18,31 @@ def connections(api):
         return set(json.load(response))
 
 
+async def reconnect_twice(rpc):
+    """As when a health check fails during the search that a broken stream has begun.
+
+    Both searches close the old connection together. If one ended first, the other would properly close its result.
+    """
+    close, both = rpc._close_connection, asyncio.Barrier(2)
+
+    async def close_together():
+        await close()
+        await both.wait()
+
+    rpc._close_connection = close_together
+    await asyncio.gather(*(rpc.reconnect(ReconnectContext(None, False)) for _ in range(2)))
+    rpc._close_connection = close
+
+
 async def check(api, scratch):
     settings = ClientConfigBuilder().server_address(api).log_dir(scratch).cache_dir(scratch).build()
     rpc = (await NacosNamingService.create_naming_service(settings)).grpc_client_proxy.rpc_client
-    # As when a health check fails during the search that a broken stream has begun.
-    await asyncio.gather(*(rpc.reconnect(ReconnectContext(None, False)) for _ in range(2)))
+    first = rpc.current_connection.get_connection_id()
+    await reconnect_twice(rpc)
     used = rpc.current_connection.get_connection_id()
-    assert connections(api) > {used}, "the SDK has abandoned no connection"
+    # The node lists a connection once it has read its setup request, which the SDK does not wait for.
+    while not connections(api) - {first} > {used}:
+        await asyncio.sleep(0.2)
 
     while (found := connections(api)) != {used}:
         assert used in found, "the SDK has left its connection"

@@ -6,9 +6,11 @@ Registry, config center and metadata report are all the server. The contract (en
 import pathlib
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
+TESTS = pathlib.Path(__file__).resolve().parents[2]
+sys.path[:0] = [str(TESTS / "conformance"), str(TESTS / "launcher")]
 import apps
 from apps import START_S, App, await_count, publish
+from launcher import reserve_port
 
 PROVIDER = f"greeter-{apps.RUN}"
 GREETER = "dev.trine.greeter.Greeter"
@@ -19,7 +21,9 @@ started: dict[str, App] = {}
 
 
 def start(role: str, main: str, application: str, *properties: str) -> App:
-    app = App(role, f"dev.trine.greeter.{main}", f"-Ddubbo.application.name={application}", *properties)
+    # Dubbo would take the first free port from 20880 on, and so would a suite that starts at the same time.
+    port = f"-Ddubbo.protocol.port={reserve_port()}"
+    app = App(role, f"dev.trine.greeter.{main}", f"-Ddubbo.application.name={application}", port, *properties)
     started[role] = app
     return app
 

@@ -131,6 +131,23 @@ pub const MUTATIONS: &[Mutation] = &[
         finding: "restart:",
     },
     Mutation {
+        name: "everysec-writes-late",
+        edits: &[
+            Edit {
+                file: "crates/cache/store/src/host/files.rs",
+                text: "appender.filter(|_| handover == self.handover)",
+                replacement: "None",
+            },
+            Edit {
+                file: "crates/cache/store/src/host/files.rs",
+                text: "is_behind || log.awaits_write()",
+                replacement: "is_behind",
+            },
+        ],
+        test: Test::Sim("cache_cluster", "kills_lose_nothing_with_everysec"),
+        finding: "restart:",
+    },
+    Mutation {
         name: "everysec-never-waits",
         edits: &[Edit {
             file: "crates/cache/store/src/host/files.rs",

@@ -15,7 +15,7 @@
 //! describes the keys after this block. It shares the checksum with the commands, so a recovery
 //! finds both or neither.
 
-use std::fmt::Write as _;
+use std::io::Write as _;
 
 /// Maximum length of a comment line. Redis reads at most 1024 bytes.
 pub(crate) const LINE_BYTES_MAX: usize = 1000;
@@ -70,9 +70,7 @@ impl BlockLine {
 
     pub fn write(&self, output: &mut Vec<u8>) {
         let Self { length, synced, crc } = self;
-        let mut line = String::new();
-        let _ = writeln!(line, "#block length={length} synced={synced} crc={crc:08x}");
-        output.extend_from_slice(line.as_bytes());
+        let _ = writeln!(output, "#block length={length} synced={synced} crc={crc:08x}");
     }
 
     /// Whether `data` has the length and the checksum of this line.

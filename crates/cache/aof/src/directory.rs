@@ -67,25 +67,25 @@ pub trait Directory: Send + Sync {
 }
 
 /// A file that is being written.
-pub trait LogFile: Send {
+pub trait LogFile: Send + Sync {
     /// Appends bytes.
     ///
     /// # Errors
     /// If the disk is full or fails. A part of the bytes may be written.
-    fn append(&mut self, bytes: &[u8]) -> io::Result<()>;
+    fn append(&self, bytes: &[u8]) -> io::Result<()>;
 
     /// Replaces the content by `bytes`, which must not be shorter. Not for files that are appended
     /// to.
     ///
     /// # Errors
     /// If the disk is full or fails.
-    fn overwrite(&mut self, bytes: &[u8]) -> io::Result<()>;
+    fn overwrite(&self, bytes: &[u8]) -> io::Result<()>;
 
     /// Waits until all bytes are durable.
     ///
     /// # Errors
     /// If the disk fails. The bytes may be lost, even if a later call succeeds.
-    fn sync(&mut self) -> io::Result<()>;
+    fn sync(&self) -> io::Result<()>;
 }
 
 /// A directory of the file system. Only its owner may access it, because cached values can contain
@@ -177,15 +177,16 @@ impl Directory for RealDirectory {
 }
 
 impl LogFile for File {
-    fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.write_all(bytes)
+    fn append(&self, bytes: &[u8]) -> io::Result<()> {
+        let mut file = self;
+        file.write_all(bytes)
     }
 
-    fn overwrite(&mut self, bytes: &[u8]) -> io::Result<()> {
+    fn overwrite(&self, bytes: &[u8]) -> io::Result<()> {
         files::write_all_at(self, bytes, 0)
     }
 
-    fn sync(&mut self) -> io::Result<()> {
+    fn sync(&self) -> io::Result<()> {
         self.sync_data()
     }
 }

@@ -21,6 +21,7 @@
 //! Source: `aof.c` of Redis 7.0.15, and the documentation "Redis persistence".
 #![forbid(unsafe_code)]
 
+mod appender;
 mod base;
 mod block;
 mod directory;
@@ -32,6 +33,7 @@ mod recovery;
 mod watermark;
 mod writer;
 
+pub use appender::Appender;
 pub use base::{BaseWriter, remove_incomplete_base, remove_incomplete_dump};
 pub use directory::{Directory, LogFile, RealDirectory};
 pub use error::Error;

@@ -171,7 +171,7 @@ impl Manifest {
     pub fn store(&self, directory: &dyn Directory) -> Result<(), Error> {
         let new = format!("{MANIFEST}.new");
         let text = format!("{}\n{self}", checksum_line(&self.to_string()));
-        let written = directory.create(&new).and_then(|mut file| {
+        let written = directory.create(&new).and_then(|file| {
             file.append(text.as_bytes())?;
             file.sync()
         });

@@ -186,7 +186,7 @@ impl Recovery {
         self.cut
     }
 
-    /// The text that describes the restored keys, see [`LogWriter::append_marked`].
+    /// The text that describes the restored keys, see [`crate::Appender::append`].
     #[must_use]
     pub fn mark(&self) -> Option<&str> {
         self.marks.last.as_deref()
@@ -241,7 +241,7 @@ fn check_unlisted(directory: &dyn Directory, has_import: bool) -> Result<(), Err
 /// need it.
 fn copy(directory: &dyn Directory, from: &str, to: &str, length: u64) -> Result<(), Error> {
     let mut source = directory.open(from).map_err(Error::io(from))?.0.take(length);
-    let mut target = directory.create(to).map_err(Error::io(to))?;
+    let target = directory.create(to).map_err(Error::io(to))?;
     let mut buffer = vec![0; 1 << 20];
     loop {
         let length = source.read(&mut buffer).map_err(Error::io(from))?;

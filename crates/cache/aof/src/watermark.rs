@@ -23,7 +23,7 @@ impl Watermark {
     }
 
     /// Records that `synced` bytes of the log with this path and salt are durable.
-    pub fn record(&mut self, log: &str, salt: u32, synced: u64) -> Result<(), Error> {
+    pub fn record(&self, log: &str, salt: u32, synced: u64) -> Result<(), Error> {
         self.0.overwrite(line(log, salt, synced).as_bytes()).map_err(Error::io(PATH))
     }
 

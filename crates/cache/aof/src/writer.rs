@@ -1,9 +1,9 @@
 //! Writes the log.
 
 use crate::{
-    BaseWriter, Directory, Error, LogFile,
+    Appender, BaseWriter, Directory, Error,
     base::remove_incomplete_dump,
-    block::{BlockLine, MARK_LINE, header},
+    block::header,
     manifest::{Entry, Manifest},
     watermark::Watermark,
 };
@@ -15,8 +15,6 @@ const REWRITE_BYTES_MIN: u64 = 64 << 20;
 /// Number of logs above which a rewrite is due, whatever their size. Logs accumulate because each
 /// start of the store begins a new one.
 const LOGS_MAX: usize = 16;
-/// Up to this many bytes of a block are copied behind its first line, which saves a system call.
-const COPIED_BYTES_MAX: usize = 1 << 20;
 
 /// Appends the commands that changed keys to the current log.
 ///
@@ -32,17 +30,12 @@ pub struct LogWriter {
     /// Bytes of the logs before the current one.
     earlier: u64,
     base_length: u64,
-    buffer: Vec<u8>,
 }
 
 /// The current log.
 struct Log {
-    file: Box<dyn LogFile>,
-    path: String,
-    salt: u32,
+    end: Appender,
     length: u64,
-    /// Bytes that are durable.
-    synced: u64,
 }
 
 impl Log {
@@ -54,7 +47,7 @@ impl Log {
     ) -> Result<Self, Error> {
         let entry = Entry::log(manifest.next_log());
         let (path, header) = (entry.path(), header(salt));
-        let created = directory.create(&path).and_then(|mut file| {
+        let created = directory.create(&path).and_then(|file| {
             file.append(header.as_bytes())?;
             file.sync()?;
             Ok(file)
@@ -62,7 +55,8 @@ impl Log {
         let file = created.map_err(Error::io(&path))?;
         let length = header.len() as u64;
         manifest.logs.push(Entry { synced: Some(length), ..entry });
-        Ok(Self { file, path, salt, length, synced: length })
+        let end = Appender { file: file.into(), path: path.into(), salt, synced: length };
+        Ok(Self { end, length })
     }
 }
 
@@ -84,17 +78,7 @@ impl LogWriter {
         manifest.remove_others(&*directory)?;
         remove_incomplete_dump(&*directory);
         let watermark = Watermark::create(&*directory)?;
-        let buffer = Vec::new();
-        Ok(Self {
-            directory,
-            manifest,
-            log,
-            watermark,
-            is_listed: true,
-            earlier,
-            base_length,
-            buffer,
-        })
+        Ok(Self { directory, manifest, log, watermark, is_listed: true, earlier, base_length })
     }
 
     /// Begins a new log and a new base after the previous writer has failed. The manifest on disk
@@ -120,37 +104,29 @@ impl LogWriter {
             is_listed: false,
             earlier: 0,
             base_length: 0,
-            buffer: Vec::new(),
         };
         Ok((writer, base))
     }
 
-    /// Appends whole commands and transactions.
+    /// See [`Appender::append`].
     ///
     /// # Errors
     /// If the disk is full or fails.
-    pub fn append(&mut self, commands: &[u8]) -> Result<(), Error> {
-        self.buffer.clear();
-        let Log { file, path, salt, length, synced } = &mut self.log;
-        BlockLine::new(*salt, *synced, commands).write(&mut self.buffer);
-        let (copied, rest) = commands.split_at(commands.len().min(COPIED_BYTES_MAX));
-        self.buffer.extend_from_slice(copied);
-        file.append(&self.buffer).map_err(Error::io(path))?;
-        if !rest.is_empty() {
-            file.append(rest).map_err(Error::io(path))?;
-        }
-        *length += (self.buffer.len() + rest.len()) as u64;
+    pub fn append(&mut self, commands: Vec<u8>, mark: Option<&str>) -> Result<(), Error> {
+        self.log.length += self.log.end.append(commands, mark)?;
         Ok(())
     }
 
-    /// Like [`Self::append`], with a line of text that describes the keys after these commands.
-    /// [`crate::Recovery::mark`] returns it, unless commands without a mark follow.
-    ///
-    /// # Errors
-    /// If the disk is full or fails.
-    pub fn append_marked(&mut self, mut commands: Vec<u8>, mark: &str) -> Result<(), Error> {
-        commands.extend([MARK_LINE, mark, "\n"].iter().flat_map(|part| part.bytes()));
-        self.append(&commands)
+    /// Lets another thread append to the current log. That thread must have stopped before this
+    /// writer appends or begins another log.
+    #[must_use]
+    pub fn appender(&self) -> Appender {
+        self.log.end.clone()
+    }
+
+    /// Takes note of a block that [`Self::appender`] has written, so that the next sync covers it.
+    pub fn count_appended(&mut self, length: u64) {
+        self.log.length += length;
     }
 
     /// Keeps a line of text in the manifest. [`crate::Recovery::note`] returns it, unless an
@@ -168,7 +144,7 @@ impl LogWriter {
     /// # Errors
     /// If the disk fails.
     pub fn sync(&mut self) -> Result<(), Error> {
-        let Log { file, path, salt, length, synced } = &mut self.log;
+        let Log { end: Appender { file, path, salt, synced }, length } = &mut self.log;
         if synced < length {
             file.sync().map_err(Error::io(path))?;
             *synced = *length;
@@ -184,7 +160,7 @@ impl LogWriter {
     /// If the disk fails.
     pub fn close(mut self) -> Result<(), Error> {
         self.sync()?;
-        self.append(&[])?;
+        self.append(Vec::new(), None)?;
         self.sync()
     }
 
@@ -234,7 +210,7 @@ impl LogWriter {
         // Sync the current log before starting another, because recovery accepts an incomplete end
         // only in the last log.
         self.sync()?;
-        self.manifest.set_synced(&self.log.path, self.log.synced);
+        self.manifest.set_synced(&self.log.end.path, self.log.end.synced);
         let log = Log::create(&*self.directory, &mut self.manifest, salt)?;
         if self.is_listed {
             self.manifest.store(&*self.directory)?;
@@ -256,7 +232,7 @@ impl LogWriter {
         // Sync the current log, because it must be durable before the manifest on disk lists it.
         // After `Self::replace`, the manifest below is the first to list it.
         self.sync()?;
-        self.manifest.set_synced(&self.log.path, self.log.synced);
+        self.manifest.set_synced(&self.log.end.path, self.log.end.synced);
         self.manifest.store(&*self.directory)?;
         (self.is_listed, self.earlier, self.base_length) = (true, 0, length);
         self.manifest.remove_others(&*self.directory)

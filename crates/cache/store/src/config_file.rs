@@ -124,7 +124,7 @@ fn read(directory: &dyn Directory) -> io::Result<String> {
 }
 
 fn write(directory: &dyn Directory, text: &str) -> io::Result<()> {
-    let mut file = directory.create(TEMPORARY_FILE)?;
+    let file = directory.create(TEMPORARY_FILE)?;
     file.append(text.as_bytes())?;
     file.sync()?;
     directory.rename(TEMPORARY_FILE, CONFIG_FILE)

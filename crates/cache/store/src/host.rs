@@ -9,7 +9,7 @@
 //! ```text
 //!  step … step    run commands        a write needs a valid lease
 //!  poll           write               the log goes to the disk and the replicas; snapshots begin
-//!                 (stall)             while the disk is too far behind, nothing else happens
+//!                 (stall)             while the log is unwritten or far from durable, nothing happens
 //!                 confirm             the lease is checked again; replies leave, or wait for the disk
 //! ```
 //!
@@ -21,13 +21,13 @@
 //!   still be suspended between this decision and the send, so the promise is that at most one
 //!   store *decides* to acknowledge writes of a slot.
 //! * With [`Persist::Always`], no reply leaves before all changes that it can show are durable.
-//!   With [`Persist::Everysec`], no write is acknowledged while a change is older than a second and
-//!   not durable.
+//! * With [`Persist::Everysec`], nothing leaves before the kernel has all changes that it can show,
+//!   so the end of the process loses none of them. No write is acknowledged while a change is older
+//!   than a second and not durable.
 //! * With `shards::Acks::Replica`, a write is acknowledged only after every awaited replica has
 //!   confirmed it.
 //! * With `shards::Acks::Durable`, no reply shows a change before it is durable here and on every
 //!   awaited replica.
-//! * While the files take changes, `WAIT` counts no replica for a write that is not in the own log.
 //! * The reply to a `CLUSTER` command leaves after the nodes file has its change.
 //! * The replies of one client keep their order. If one cannot be sent, the connection closes.
 //! * Only `poll` touches files or releases replies. So a store whose caller never polls again is as
@@ -46,12 +46,7 @@ pub use surface::{
 };
 pub use worker::{DiskJob, DiskOutput, DiskReport, DiskWorker, Save};
 
-use crate::{
-    Facts, Store,
-    replication::{LogStage, new_id},
-    session::Waits,
-    state::StoreState,
-};
+use crate::{Facts, Store, replication::new_id, session::Waits, state::StoreState};
 use base::{Instant, Now, Rng};
 use files::Files;
 use full_sync::FullSyncs;
@@ -398,17 +393,15 @@ impl StoreHost {
             self.phase = Phase::Failed;
             return self.outputs.push_back(Output::Failed(error));
         }
-        let mut sync = || self.files.flush(LogStage::Durable, &mut self.outputs);
+        let mut sync = || self.files.sync(&mut self.outputs);
         if let Some(mut open) = self.store.state.open_move() {
             open.sync_import(&mut sync);
         }
         self.store.answer_switch(holds_replies, sync);
         let StoreState { replication, role, cluster, now, .. } = &mut self.store.state;
         let log = self.files.progress();
-        if let Some(stage) =
-            replication.note_log_progress(log, role, cluster.is_linearizable(), now.instant)
-        {
-            self.files.flush(stage, &mut self.outputs);
+        if replication.note_log_progress(log, role, cluster.is_linearizable(), now.instant) {
+            self.files.sync(&mut self.outputs);
         }
         self.full_syncs.begin(&mut self.store, &mut self.outputs);
         if let Some(mut open) = self.store.state.open_move() {

@@ -29,7 +29,7 @@ mod replicas;
 mod stream_ids;
 mod transfer;
 
-pub(crate) use durable::{LogProgress, LogStage};
+pub(crate) use durable::LogProgress;
 pub(crate) use failover_command::{Failover, FailoverStep};
 pub(crate) use key_events::KEY_EVENTS;
 pub use link::LinkRequest;

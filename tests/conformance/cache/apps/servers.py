@@ -40,7 +40,6 @@ class Server(Node):
             self.wait_for("PING", client.ping, redis.RedisError)
 
     def shut_down(self):
-        """Stops in order, because Trine's `everysec` can lose the last writes at `kill -9`."""
         # Redis ignores the signal while it writes its first append-only file.
         until(lambda: not self.client.info("persistence")["aof_rewrite_in_progress"])
         self.kill(signal.SIGTERM)

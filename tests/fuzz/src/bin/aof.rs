@@ -28,7 +28,8 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
         1 => add("appendonly.aof"),
         _ => {
             let (_, mut writer) = recover(&files).expect("an empty directory");
-            let written = writer.append(b"*3\r\n$3\r\nset\r\n$1\r\na\r\n$1\r\n1\r\n");
+            let written =
+                writer.append(b"*3\r\n$3\r\nset\r\n$1\r\na\r\n$1\r\n1\r\n".to_vec(), None);
             written.and_then(|()| writer.sync()).expect("memory");
             add(LOG);
         }
@@ -106,18 +107,18 @@ impl Directory for Memory {
 }
 
 impl LogFile for File {
-    fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
+    fn append(&self, bytes: &[u8]) -> io::Result<()> {
         let mut files = self.files.lock().expect("one thread");
         files.entry(self.name.clone()).or_default().extend(bytes);
         Ok(())
     }
 
-    fn overwrite(&mut self, bytes: &[u8]) -> io::Result<()> {
+    fn overwrite(&self, bytes: &[u8]) -> io::Result<()> {
         self.files.lock().expect("one thread").insert(self.name.clone(), bytes.to_vec());
         Ok(())
     }
 
-    fn sync(&mut self) -> io::Result<()> {
+    fn sync(&self) -> io::Result<()> {
         Ok(())
     }
 }

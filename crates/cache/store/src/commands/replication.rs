@@ -3,7 +3,7 @@
 
 use super::{Context, Handler};
 use crate::{
-    replication::{LogStage, Replica, ReplicaWait},
+    replication::{Replica, ReplicaWait},
     role::Assignment,
     session::Waits,
     state::StoreState,
@@ -215,32 +215,32 @@ fn follow(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// `WAIT REPLICAS TIMEOUT` returns the number of replicas that have applied all changes made before
 /// this command.
 fn wait(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    begin_wait(context, LogStage::Written, false)
+    begin_wait(context, false, false)
 }
 
 /// `WAITAOF LOCAL REPLICAS TIMEOUT` returns whether these changes are on the own disk, and on how
 /// many disks of replicas.
 fn wait_for_disks(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let stage = match context.integer(1)? {
-        0 => LogStage::Written,
-        1 => LogStage::Durable,
+    let needs_own_disk = match context.integer(1)? {
+        0 => false,
+        1 => true,
         _ => return Err("ERR value is out of range, value must between 0 and 1".into()),
     };
     if context.integer(2)? < 0 {
         return Err("ERR value is out of range, must be positive".into());
     }
-    if stage == LogStage::Durable && !context.state.persistence.has_files() {
+    if needs_own_disk && !context.state.persistence.has_files() {
         return Err(
             "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.".into()
         );
     }
-    begin_wait(context, stage, true)
+    begin_wait(context, needs_own_disk, true)
 }
 
 /// The last two arguments are the number of replicas and the timeout.
 fn begin_wait(
     context: &mut Context<'_, '_>,
-    stage: LogStage,
+    needs_own_disk: bool,
     counts_disks: bool,
 ) -> Result<(), CommandError> {
     let last = context.args.len() - 1;
@@ -259,7 +259,15 @@ fn begin_wait(
     let offset = context.state.replication.offset();
     let until =
         (timeout > 0).then(|| context.state.now.instant.after(Duration::from_millis(timeout)));
-    let wait = ReplicaWait { client, replicas, offset, until, log_end: None, stage, counts_disks };
+    let wait = ReplicaWait {
+        client,
+        replicas,
+        offset,
+        until,
+        log_end: None,
+        needs_own_disk,
+        counts_disks,
+    };
     let StoreState { replication, keyspace, .. } = &mut *context.state;
     if wait.is_met(replication, keyspace) || !context.session.caller.may_wait {
         wait.reply(replication, keyspace, &mut context.reply);

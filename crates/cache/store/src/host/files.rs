@@ -14,17 +14,17 @@ use crate::{
     cluster::loaded::LoadedKeys,
     disk_space::DiskUse,
     persistence::SaveRequest,
-    replication::{LogProgress, LogStage, Mark},
+    replication::{LogProgress, Mark},
     state::StoreState,
 };
-use aof::{Directory, Error, Recovery};
+use aof::{Appender, Directory, Error, Recovery};
 use base::{Duration, Instant, Rng};
 use shards::{DiskState, Position};
 use std::{collections::VecDeque, mem, sync::Arc};
 
 /// After a disk error, the store tries to write again at this interval.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-/// Maximum size of the log that the worker has not written yet.
+/// Maximum size of the log that the worker has not taken yet.
 const PENDING_BYTES_MAX: u64 = 64 << 20;
 /// With [`Persist::Everysec`], the maximum age of a change that is not durable.
 const UNSYNCED_MAX: Duration = Duration::from_secs(1);
@@ -48,7 +48,7 @@ pub(super) enum Files {
     None,
     /// The keys are being read, and this many parts are done. The first turn begins the recovery.
     Loading(Box<(WorkerSetup, Option<Recovery>)>, usize),
-    Open(Log),
+    Open(Box<Log>),
 }
 
 /// State of the log, as far as it decides about replies.
@@ -69,7 +69,7 @@ impl Files {
         Self::Loading(Box::new((WorkerSetup { directory, persist, rng }, None)), 0)
     }
 
-    /// Passes the changes of a turn to the replicas and the worker, or reads the next part of the
+    /// Passes the changes of a turn to the replicas and the log, or reads the next part of the
     /// files.
     ///
     /// # Errors
@@ -130,30 +130,25 @@ impl Files {
         let worker = DiskWorker::new(setup, writer, position);
         log.take_report(store, worker.report(store.state.now.instant));
         outputs.push_back(Output::StartDisk(Box::new(worker)));
-        *self = Self::Open(log);
+        *self = Self::Open(Box::new(log));
         Ok(())
     }
 
-    /// Brings the log to `stage` without delay, and returns its end.
-    pub fn flush(&self, stage: LogStage, outputs: &mut Outputs) -> u64 {
+    /// Has the log synced without delay, and returns its end.
+    pub fn sync(&mut self, outputs: &mut Outputs) -> u64 {
         let Self::Open(log) = self else { return 0 };
-        // The worker would report changes as durable that it never got. The replacement ends with a
-        // sync anyway.
+        // The replacement ends with a sync anyway.
         if !log.awaits_replacement {
-            log.push(Job::Flush(stage), outputs);
+            log.push(Job::Sync, outputs);
         }
         log.end
     }
 
     /// `None` without files that take changes.
     pub fn progress(&self) -> Option<LogProgress> {
-        let Self::Open(Log {
-            end, written, durable, has_failed: false, is_replacing: false, ..
-        }) = *self
-        else {
-            return None;
-        };
-        Some(LogProgress { end, written, durable })
+        let Self::Open(log) = self else { return None };
+        let progress = LogProgress { end: log.end, durable: log.durable };
+        (!log.has_failed && !log.is_replacing).then_some(progress)
     }
 
     pub fn take_report(&mut self, store: &mut Store, report: DiskReport) {
@@ -165,8 +160,9 @@ impl Files {
     /// Decides whether the turn must wait for the disk before it is confirmed.
     pub fn must_wait(&mut self, store: &mut Store, now: Instant) -> bool {
         let Self::Open(log) = self else { return false };
-        let must_wait = log.has_appended && log.is_behind(now);
-        log.delays += u64::from(must_wait && !log.is_stalled);
+        let is_behind = log.has_appended && log.is_behind(now);
+        let must_wait = is_behind || log.awaits_write();
+        log.delays += u64::from(is_behind && !log.is_stalled);
         store.state.persistence.note_delays(log.delays);
         log.is_stalled = must_wait;
         log.has_appended = must_wait;
@@ -266,6 +262,12 @@ pub(super) struct Log {
     /// Position up to which the worker has taken the log.
     written: u64,
     durable: u64,
+    /// The end of the log, while the store may append to it.
+    appender: Option<Appender>,
+    /// Number of the last handover of the log to the worker.
+    handover: u64,
+    /// End of the last changes that the store has not written itself.
+    delegated: u64,
     /// Ends of the groups of changes that are not durable, each with the time of its first change.
     /// Oldest first.
     unsynced: VecDeque<(u64, Instant)>,
@@ -300,7 +302,9 @@ pub(super) struct Log {
 
 impl Log {
     fn take_report(&mut self, store: &mut Store, report: DiskReport) {
-        let DiskReport { mut status, written, durable, wants_base, last_copy } = report;
+        let DiskReport { mut status, written, durable, wants_base, last_copy, handover, appender } =
+            report;
+        self.appender = appender.filter(|_| handover == self.handover);
         store.state.cluster.note_kept_copy(last_copy.as_deref());
         self.written = self.written.max(written);
         self.durable = durable;
@@ -308,7 +312,7 @@ impl Log {
         self.wants_base |= wants_base;
         self.awaited_bases.take_if(|count| !self.has_failed || status.base.ended >= *count);
         self.unsynced.retain(|(end, _)| *end > durable && !self.has_failed);
-        status.pending_bytes = self.end - self.written;
+        status.pending_bytes = self.delegated.saturating_sub(self.written);
         status.delays = self.delays;
         store.set_files_status(status);
         self.is_replacing &= store.state.persistence.is_saving(SaveRequest::Base);
@@ -366,7 +370,19 @@ impl Log {
         self.has_appended = true;
         self.waits_since.get_or_insert(now);
         self.note_stored(store);
-        self.push(Job::Log(bytes), outputs);
+        let job = match &self.appender {
+            Some(log) => Job::Appended(log.append(bytes, mark.map(|it| it.to_string()).as_deref())),
+            None => Job::Log(bytes),
+        };
+        if job.needs_log() {
+            self.delegated = self.end;
+        }
+        self.push(job, outputs);
+    }
+
+    /// Whether the end of the process would lose changes whose replies wait for no fsync.
+    fn awaits_write(&self) -> bool {
+        !self.is_always && self.written < self.delegated
     }
 
     /// Whether the disk is too slow. After an error, the store must not wait, because only its
@@ -387,12 +403,12 @@ impl Log {
     }
 
     /// Sets the files of a spare aside, if they have writes that their shard has lost.
-    fn copy_lost_writes(&self, store: &mut Store, outputs: &mut Outputs) {
+    fn copy_lost_writes(&mut self, store: &mut Store, outputs: &mut Outputs) {
         if let Some(files) = self.stored
             && !store.state.persistence.is_saving(SaveRequest::Base)
             && let Some(copy) = store.state.cluster.take_spare_copy(files)
         {
-            outputs.push_back(Output::Disk(DiskJob::beside_log(Job::SetAside(copy))));
+            self.push(Job::SetAside(copy), outputs);
         }
     }
 
@@ -472,8 +488,16 @@ impl Log {
         self.push(Job::Replace(Box::new(store.snapshot(SaveRequest::Base)), aside), outputs);
     }
 
-    fn push(&self, job: Job, outputs: &mut Outputs) {
+    fn push(&mut self, job: Job, outputs: &mut Outputs) {
+        let mut handover = None;
+        if !self.is_always && job.needs_log() {
+            self.appender = None;
+            self.handover += 1;
+            handover = Some(self.handover);
+        }
+        // The worker would report changes as durable that it never got.
+        let end = if self.awaits_replacement { 0 } else { self.end };
         let must_sync = self.is_linearizable && !self.is_always;
-        outputs.push_back(Output::Disk(DiskJob { job, end: self.end, mark: self.mark, must_sync }));
+        outputs.push_back(Output::Disk(DiskJob { job, end, mark: self.mark, must_sync, handover }));
     }
 }

@@ -85,7 +85,7 @@ pub struct Settings {
 /// When changes become durable; Redis's `appendfsync`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Persist {
-    /// Within a second.
+    /// Within a second. The kernel has them before the reply is sent.
     Everysec,
     /// Before the reply is sent.
     Always,

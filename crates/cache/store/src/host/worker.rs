@@ -1,13 +1,18 @@
 //! Writes the files of a running store. Its steps wait for the disk, so `server` gives it a thread
 //! of its own.
+//!
+//! With [`Persist::Everysec`], the store appends to the log itself, because its replies wait for
+//! that write, and must not wait behind an fsync. It borrows an [`Appender`] for this. The store
+//! *hands over* the log with each job that writes or replaces it, and takes the next appender only
+//! from a report that covers all its handovers. So only one thread appends at a time.
 
 use super::{Notice, Persist};
 use crate::{
     cluster::loaded::durable_note,
     persistence::{FilesStatus, SaveRequest, SaveStatus},
-    replication::{LogStage, Mark},
+    replication::Mark,
 };
-use aof::{BaseWriter, Directory, Error, LogWriter, SetAside};
+use aof::{Appender, BaseWriter, Directory, Error, LogWriter, SetAside};
 use base::{Duration, Instant, Now, Rng};
 use keyspace::SnapshotWriter;
 use shards::Position;
@@ -33,26 +38,30 @@ pub struct DiskJob {
     pub(super) mark: Option<Mark>,
     /// Whether the worker must sync after this batch of jobs, even with [`Persist::Everysec`].
     pub(super) must_sync: bool,
+    /// The number of this handover, if the job is one.
+    pub(super) handover: Option<u64>,
 }
 
 impl DiskJob {
     /// A job that does not advance the log.
-    pub(super) fn beside_log(job: Job) -> Self {
-        Self { job, end: 0, mark: None, must_sync: false }
+    fn beside_log(job: Job) -> Self {
+        Self { job, end: 0, mark: None, must_sync: false, handover: None }
     }
 
     /// Whether the caller should pass it on at once, without collecting further jobs.
     #[must_use]
     pub fn is_urgent(&self) -> bool {
-        self.must_sync || matches!(self.job, Job::Flush(_))
+        self.must_sync || self.handover.is_some() || matches!(self.job, Job::Sync)
     }
 }
 
 pub(super) enum Job {
-    /// Bring the log to this stage now.
-    Flush(LogStage),
+    /// Sync the log now.
+    Sync,
     /// Append these bytes to the log.
     Log(Vec<u8>),
+    /// The store has appended a block of this length, or has failed to.
+    Appended(Result<u64, Error>),
     /// Write all keys to a file.
     Save(SaveRequest, Box<SnapshotWriter>),
     /// Start over with a base of these keys and a new log. Needed after a disk error or a full
@@ -61,6 +70,23 @@ pub(super) enum Job {
     /// Keep a copy of the files, and go on using them.
     SetAside(SetAside),
     Saved(Box<Save>),
+}
+
+impl Job {
+    /// Whether the store must not append to the log until this job is done.
+    pub(super) fn needs_log(&self) -> bool {
+        match self {
+            Self::Log(_)
+            | Self::Appended(Err(_))
+            | Self::Save(SaveRequest::Base, _)
+            | Self::Replace(..)
+            | Self::SetAside(_) => true,
+            Self::Sync
+            | Self::Appended(Ok(_))
+            | Self::Save(SaveRequest::Dump, _)
+            | Self::Saved(_) => false,
+        }
+    }
 }
 
 /// Progress of the worker, for [`Input::Disk`](super::Input::Disk).
@@ -73,6 +99,10 @@ pub struct DiskReport {
     pub(super) wants_base: bool,
     /// Name in the last [`SetAside`] that is done.
     pub(super) last_copy: Option<Box<str>>,
+    /// Number of the last handover that is done.
+    pub(super) handover: u64,
+    /// `None` after an error, and with [`Persist::Always`].
+    pub(super) appender: Option<Appender>,
 }
 
 /// Output of a [`DiskWorker`].
@@ -146,6 +176,7 @@ pub struct DiskWorker {
     /// The last position in the files.
     position: Option<Position>,
     last_copy: Option<Box<str>>,
+    handover: u64,
     outputs: VecDeque<DiskOutput>,
 }
 
@@ -168,6 +199,7 @@ impl DiskWorker {
             last_base: 0,
             position,
             last_copy: None,
+            handover: 0,
             outputs: VecDeque::new(),
         };
         match writer {
@@ -187,7 +219,12 @@ impl DiskWorker {
     /// if that is due.
     pub fn step(&mut self, now: Now, jobs: impl IntoIterator<Item = DiskJob>) {
         let mut must_sync = self.setup.persist == Persist::Always;
-        let mut jobs = jobs.into_iter().inspect(|job| must_sync |= job.must_sync).peekable();
+        let mut handover = self.handover;
+        let note = |job: &DiskJob| {
+            must_sync |= job.must_sync;
+            handover = job.handover.unwrap_or(handover);
+        };
+        let mut jobs = jobs.into_iter().inspect(note).peekable();
         while let Some(DiskJob { mut job, mut end, mut mark, .. }) = jobs.next() {
             while let Job::Log(log) = &mut job
                 && let Some(DiskJob { job: Job::Log(more), end: later, mark: newer, .. }) = jobs
@@ -203,6 +240,7 @@ impl DiskWorker {
             self.handle(now, job, mark).unwrap_or_else(|error| self.fail(now, error));
         }
         drop(jobs);
+        self.handover = handover;
         let is_due = self.deadline().is_some_and(|deadline| deadline <= now.instant);
         if must_sync || is_due {
             self.sync().unwrap_or_else(|error| self.fail(now, error));
@@ -238,16 +276,23 @@ impl DiskWorker {
         let wants_base = self.writer.as_ref().is_some_and(LogWriter::needs_base)
             && self.base_started.is_none()
             && now >= self.next_base;
-        let last_copy = self.last_copy.clone();
-        DiskReport { status, written: self.end, durable: self.durable, wants_base, last_copy }
+        let lender = self.writer.as_ref().filter(|_| self.setup.persist == Persist::Everysec);
+        DiskReport {
+            status,
+            written: self.end,
+            durable: self.durable,
+            wants_base,
+            last_copy: self.last_copy.clone(),
+            handover: self.handover,
+            appender: lender.map(LogWriter::appender),
+        }
     }
 
     fn handle(&mut self, now: Now, job: Job, mark: Option<Mark>) -> Result<(), Error> {
         match job {
-            // The earlier jobs have written it.
-            Job::Flush(LogStage::Written) => {}
-            Job::Flush(LogStage::Durable) => self.sync()?,
+            Job::Sync => self.sync()?,
             Job::Log(log) => self.append(now, log, mark)?,
+            Job::Appended(length) => self.count_appended(now, length?),
             Job::Save(SaveRequest::Dump, snapshot) => {
                 self.dump_started = now.instant;
                 let file = BaseWriter::dump(&*self.setup.directory, *snapshot);
@@ -315,10 +360,7 @@ impl DiskWorker {
 
     fn append(&mut self, now: Now, log: Vec<u8>, mark: Option<Mark>) -> Result<(), Error> {
         let Some(writer) = &mut self.writer else { return Ok(()) };
-        match mark {
-            Some(mark) => writer.append_marked(log, &mark.to_string())?,
-            None => writer.append(&log)?,
-        }
+        writer.append(log, mark.map(|mark| mark.to_string()).as_deref())?;
         self.written_at.get_or_insert(now.instant);
         if let Some(Mark(Some(position), _)) = mark {
             let former = self.position.replace(position);
@@ -329,6 +371,12 @@ impl DiskWorker {
             }
         }
         Ok(())
+    }
+
+    fn count_appended(&mut self, now: Now, length: u64) {
+        let Some(writer) = &mut self.writer else { return };
+        writer.count_appended(length);
+        self.written_at.get_or_insert(now.instant);
     }
 
     /// A base has no mark, and the logs before it will be deleted.

@@ -14,7 +14,6 @@ const UNSYNCED_TURNS_MAX: usize = 1024;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LogProgress {
     pub end: u64,
-    pub written: u64,
     pub durable: u64,
 }
 
@@ -46,24 +45,6 @@ impl DurableOffset {
     }
 }
 
-/// How far a change has come on its way to the own disk.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum LogStage {
-    /// It survives the end of the process.
-    Written,
-    /// It survives a power failure.
-    Durable,
-}
-
-impl LogProgress {
-    fn at(self, stage: LogStage) -> u64 {
-        match stage {
-            LogStage::Written => self.written,
-            LogStage::Durable => self.durable,
-        }
-    }
-}
-
 impl Replication {
     /// Number of replicas that have the stream on disk up to an offset.
     pub(crate) fn durable_replicas(&self, offset: u64) -> usize {
@@ -71,46 +52,41 @@ impl Replication {
         online.filter(|it| it.durable_offset >= Some(offset)).count()
     }
 
-    /// Whether the log has reached `stage` up to `end`, or else with all writes so far.
-    pub(crate) fn has_logged(
-        &self,
-        stage: LogStage,
-        end: Option<u64>,
-        keyspace: &Keyspace,
-    ) -> bool {
+    /// Whether the log is durable up to `end`, or else with all writes so far.
+    pub(crate) fn is_durable(&self, end: Option<u64>, keyspace: &Keyspace) -> bool {
         let has_news = keyspace.log_len() > 0 || !self.taken.is_empty();
         let is_enough = |log: LogProgress| {
-            end.or((!has_news).then_some(log.end)).is_some_and(|end| end <= log.at(stage))
+            end.or((!has_news).then_some(log.end)).is_some_and(|end| end <= log.durable)
         };
         self.log.is_some_and(is_enough)
     }
 
     /// Called after the log of a turn is written. `log` is `None` while nothing can become durable.
-    /// Returns the stage for which a client has begun to wait.
+    /// Returns whether a client has begun to wait for a sync.
     pub(crate) fn note_log_progress(
         &mut self,
         log: Option<LogProgress>,
         role: &mut RoleState,
         is_linearizable: bool,
         now: Instant,
-    ) -> Option<LogStage> {
+    ) -> bool {
         let log = log.filter(|_| !self.replaces_files);
         let before = std::mem::replace(&mut self.log, log);
-        let reached = |log: Option<LogProgress>| log.map(|it| (it.written, it.durable));
+        let reached = |log: Option<LogProgress>| log.map(|it| it.durable);
         self.has_offsets |= reached(before) != reached(log) && !self.waits.is_empty();
-        let log = log?;
+        let Some(log) = log else { return false };
         if let Some(link) = role.link_mut().filter(|link| link.is_online()) {
             let has_advanced = link.durable.advance(log, self.backlog.end);
             if has_advanced && is_linearizable {
                 link.send_offset(self.backlog.end, now);
             }
         }
-        let mut wanted = None;
+        let mut wants_sync = false;
         for wait in self.waits.iter_mut().filter(|wait| wait.log_end.is_none()) {
             wait.log_end = Some(log.end);
             self.has_offsets = true;
-            wanted = wanted.max(Some(wait.stage));
+            wants_sync |= wait.needs_own_disk;
         }
-        wanted
+        wants_sync
     }
 }

@@ -1,7 +1,7 @@
 //! The replicas of this store. Here, "the file" is the RDB file with all keys that a replica
 //! receives in a full synchronisation.
 
-use super::{LogStage, Replication, ReplicationEvent, new_id, transfer::STREAM_DATABASE};
+use super::{Replication, ReplicationEvent, new_id, transfer::STREAM_DATABASE};
 use crate::{
     Store,
     clients::Clients,
@@ -105,20 +105,15 @@ pub(crate) struct ReplicaWait {
     pub until: Option<Instant>,
     /// Position of the log after its writes. `None` until the end of the turn.
     pub log_end: Option<u64>,
-    /// What it needs of the own log.
-    pub stage: LogStage,
+    /// Whether its writes must be durable in the own log.
+    pub needs_own_disk: bool,
     /// True for `WAITAOF`, which counts only the replicas that have the offset on disk.
     pub counts_disks: bool,
 }
 
 impl ReplicaWait {
-    fn count(&self, replication: &Replication, keyspace: &Keyspace) -> usize {
-        // A primary that restarts without a write takes it from its replicas too, by the full sync.
-        if replication.log.is_some()
-            && !replication.has_logged(LogStage::Written, self.log_end, keyspace)
-        {
-            0
-        } else if self.counts_disks {
+    fn count(&self, replication: &Replication) -> usize {
+        if self.counts_disks {
             replication.durable_replicas(self.offset)
         } else {
             replication.replicas_at(self.offset)
@@ -126,9 +121,8 @@ impl ReplicaWait {
     }
 
     pub fn is_met(&self, replication: &Replication, keyspace: &Keyspace) -> bool {
-        self.count(replication, keyspace) >= self.replicas
-            && (self.stage != LogStage::Durable
-                || replication.has_logged(self.stage, self.log_end, keyspace))
+        self.count(replication) >= self.replicas
+            && (!self.needs_own_disk || replication.is_durable(self.log_end, keyspace))
     }
 
     pub fn reply(
@@ -139,9 +133,9 @@ impl ReplicaWait {
     ) {
         if self.counts_disks {
             reply.array(2);
-            reply.integer(replication.has_logged(LogStage::Durable, self.log_end, keyspace).into());
+            reply.integer(replication.is_durable(self.log_end, keyspace).into());
         }
-        reply.integer(self.count(replication, keyspace) as i64);
+        reply.integer(self.count(replication) as i64);
     }
 }
 

@@ -184,6 +184,38 @@ fn everysec_stalls_when_a_change_is_a_second_old() {
     assert!(machine.ask(client, "info persistence").contains("aof_delayed_fsync:1"));
 }
 
+/// The worker never runs, as if the process were killed right after the reply.
+#[test]
+fn everysec_writes_before_the_reply() {
+    let directory = directory();
+    for reply in ["+OK", "$-1"] {
+        let mut machine = Machine::on(&directory, Persist::Everysec);
+        let client = machine.connect();
+        assert_eq!(machine.ask(client, "set lock 1 nx"), reply);
+    }
+}
+
+#[test]
+fn everysec_waits_while_the_worker_has_the_log() {
+    let directory = directory();
+    let mut machine = Machine::on(&directory, Persist::Everysec);
+    let client = machine.connect();
+    machine.ask(client, "incr n");
+    let worker = machine.worker.as_mut().expect("the keys are loaded");
+    worker.step(machine.now, mem::take(&mut machine.jobs));
+    let Some(DiskOutput::Report(outdated)) = worker.poll() else { panic!("a step reports") };
+    machine.ask(client, "bgrewriteaof");
+    machine.step(Input::Disk(outdated));
+    assert_eq!(machine.ask(client, "incr n"), "");
+    machine.run_disk();
+    assert_eq!(machine.take(client), ":2");
+    assert_eq!(machine.ask(client, "incr n"), ":3");
+    machine.run_disk();
+    let mut machine = Machine::on(&directory, Persist::Everysec);
+    let client = machine.connect();
+    assert_eq!(machine.ask(client, "get n"), "$1 3");
+}
+
 /// The primary's keys arrive while an older base is being written. The files then still contain the
 /// old keys.
 #[test]

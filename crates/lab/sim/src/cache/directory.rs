@@ -289,7 +289,7 @@ struct SimFile {
 }
 
 impl LogFile for SimFile {
-    fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
+    fn append(&self, bytes: &[u8]) -> io::Result<()> {
         let mut state = self.directory.lock();
         if state.is_full || state.capacity.is_some_and(|max| state.size() + bytes.len() > max) {
             return Err(ErrorKind::StorageFull.into());
@@ -303,14 +303,14 @@ impl LogFile for SimFile {
         result
     }
 
-    fn overwrite(&mut self, bytes: &[u8]) -> io::Result<()> {
+    fn overwrite(&self, bytes: &[u8]) -> io::Result<()> {
         let mut state = self.directory.lock();
         state.change(self.generation)?;
         state.files[self.file] = FileState { bytes: bytes.to_vec(), durable: 0 };
         Ok(())
     }
 
-    fn sync(&mut self) -> io::Result<()> {
+    fn sync(&self) -> io::Result<()> {
         let mut state = self.directory.lock();
         state.change(self.generation)?;
         state.syncs += 1;

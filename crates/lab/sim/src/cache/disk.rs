@@ -2,14 +2,16 @@
 
 use super::process::{StoreEvent, Thread};
 use crate::world::World;
+use base::Duration;
 use std::mem;
 use store::{DiskJob, DiskOutput, Save};
 
 impl World {
     pub(super) fn queue_store_job(&mut self, store: usize, job: DiskJob) {
         let process = self.process(store);
+        let worker = process.worker.as_ref().expect("the worker has started");
+        let collect_time = if job.is_urgent() { Duration::ZERO } else { worker.collect_time() };
         process.jobs.push(job);
-        let collect_time = process.worker.as_ref().expect("the worker has started").collect_time();
         let delay = collect_time + self.disk_time(self.cache.stores[store].machine);
         self.run_in(store, Thread::Disk, delay);
     }

@@ -8,8 +8,8 @@
 //! vote         a vote is durable before it is sent
 //! position     every copy of a list has each acknowledged number at its acknowledged position, or not at all
 //! promotion    a promoted store has all writes that it had received as a replica
-//! restart      a restarted store has the writes that it acknowledged: with `always` all of them, with `everysec` all
-//!              except those of the second before the last one
+//! restart      a restarted store has the writes that it acknowledged: all of them, except that a power loss with
+//!              `everysec` may take those of the second before the last one
 //! ```
 //!
 //! The mode `auto` has two more:
@@ -103,6 +103,8 @@ pub(super) struct Laws {
     writers: BTreeMap<usize, (usize, Instant)>,
     /// For each primary, the writes that its files must keep, in order.
     promised: BTreeMap<usize, Vec<u64>>,
+    /// Stores that have lost their power since they last read their files.
+    unpowered: BTreeSet<usize>,
     /// For each running replica, the last position at which it had all keys of its primary.
     pub received: BTreeMap<usize, (String, u64)>,
     /// The epochs of the mode `auto` whose primaries have begun.
@@ -297,6 +299,10 @@ impl Laws {
         self.received.remove(&store);
     }
 
+    pub fn lose_power(&mut self, store: usize) {
+        self.unpowered.insert(store);
+    }
+
     pub fn check_positions(&self, store: usize, content: &Content) -> Result<(), String> {
         for (length, number) in content.0.iter().flat_map(|list| (1..).zip(list)) {
             if let Some(it) = self.acknowledged.get(number).filter(|it| it.length != length) {
@@ -314,9 +320,9 @@ impl Laws {
     ) -> Result<(), String> {
         let promised = self.promised.entry(store).or_default();
         let last = promised.last().map(|number| self.acknowledged[number].time).unwrap_or_default();
-        let may_be_lost = |it: &Acknowledgement| {
-            persist == Persist::Everysec && last.since(it.time) <= Duration::from_secs(1)
-        };
+        let lacks_a_second = self.unpowered.remove(&store) && persist == Persist::Everysec;
+        let may_be_lost =
+            |it: &Acknowledgement| lacks_a_second && last.since(it.time) <= Duration::from_secs(1);
         let mut all = promised.iter().map(|number| &self.acknowledged[number]);
         let lost = all.find(|it| !content.has(it) && !may_be_lost(it));
         promised.retain(|number| content.has(&self.acknowledged[number]));

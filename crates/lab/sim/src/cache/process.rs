@@ -227,6 +227,7 @@ impl World {
             if has_power {
                 self.reset_links_of_store(store);
             } else {
+                self.cache.laws.lose_power(store);
                 state.directory.restart();
                 state.nodes_cached.clone_from(&state.nodes);
             }

@@ -119,6 +119,17 @@ fn power_loss_costs_at_most_what_the_policy_allows() {
     assert!(lose_power_with_slow_disk(Persist::Everysec) > 0, "the law allows one second");
 }
 
+#[test]
+fn kills_lose_nothing_with_everysec() {
+    let mut world = start(3, with(Persist::Everysec));
+    for _ in 0..3 {
+        world.run(seconds(2));
+        (0..6).for_each(|machine| world.stop_machine(machine, Fault::Kill));
+        world.heal_cache();
+    }
+    assert_eq!(finish(world).lost, 0);
+}
+
 /// A replica misses writes, copies all keys, and restarts from its files.
 #[test]
 fn replica_restarts_with_the_keys_of_its_full_sync() {

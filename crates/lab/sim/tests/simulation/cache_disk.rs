@@ -432,7 +432,7 @@ fn block_of_several_writes_is_restored() {
     keyspace::write_command(&mut set, ["set", "a", &value].map(str::as_bytes).into_iter());
     let writer = aof::Recovery::begin(Arc::new(directory.clone())).and_then(|it| it.finish(1));
     let mut writer = writer.expect("an empty disk");
-    writer.append(&set).expect("room");
+    writer.append(set, None).expect("room");
     assert_eq!(writer.length(), directory.read(LOG).len() as u64);
     assert!(value_of_a(&directory).expect("an intact log").contains(&value));
 }
@@ -474,7 +474,7 @@ fn power_loss_after_a_kill_leaves_no_hole() {
         let mut writer =
             aof::Recovery::begin(Arc::new(directory.clone())).and_then(|it| it.finish(1));
         let set = b"*3\r\n$3\r\nset\r\n$4\r\nkey0\r\n$1\r\n1\r\n";
-        writer.as_mut().expect("an empty disk").append(set).expect("room");
+        writer.as_mut().expect("an empty disk").append(set.to_vec(), None).expect("room");
         let mut machine = Machine::start(&directory, Now::START, rng.fork()).expect("a whole log");
         directory.restart();
         machine.restart().expect("no damage");

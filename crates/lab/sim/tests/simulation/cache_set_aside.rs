@@ -165,7 +165,7 @@ fn rescue(directory: &SimDirectory, copy: &str) -> Machine {
     let rescue = SimDirectory::new(seeded(0));
     for name in directory.names(&format!("lost+found/{copy}")).expect("a copy") {
         let bytes = directory.read(&format!("lost+found/{copy}/{name}"));
-        let mut file = rescue.create(&format!("appendonlydir/{name}")).expect("no fault");
+        let file = rescue.create(&format!("appendonlydir/{name}")).expect("no fault");
         file.append(&bytes).expect("no fault");
     }
     Machine::start(&rescue, None)

@@ -30,25 +30,20 @@ fn counter(client: &mut Connection) -> u64 {
     reply.strip_prefix(':').and_then(|value| value.parse().ok()).expect(&reply)
 }
 
-/// Times at which increments were acknowledged, with their results.
-type History = Vec<(Instant, u64)>;
-
-/// Increments a counter until the connection breaks.
-fn increment(address: SocketAddr, replies: &Sender<()>) -> History {
+/// Increments a counter until the connection breaks. Returns the last acknowledged value.
+fn increment(address: SocketAddr, replies: &Sender<()>) -> u64 {
     let mut client = Connection::open(address);
-    let mut history = Vec::new();
+    let mut value = 0;
     while let Some(reply) = client.ask("incr counter") {
-        let value = reply.strip_prefix(':').expect("an integer").parse().expect("a number");
-        history.push((Instant::now(), value));
+        value = reply.strip_prefix(':').expect("an integer").parse().expect("a number");
         // A send error is ignored, because the test no longer waits for replies after the kill.
         let _ = replies.send(());
     }
-    history
+    value
 }
 
-/// Repeatedly kills the process during writes, and checks which increments survive. `may_be_lost`
-/// says whether an increment that was acknowledged this long before the kill may be lost.
-fn kill_repeatedly(persist: &str, may_be_lost: impl Fn(Duration) -> bool) {
+/// Repeatedly kills the process during writes, and checks that acknowledged increments survive.
+fn kill_repeatedly(persist: &str) {
     let home = Home::new();
     let mut expected = 0;
     for round in 0..KILLS {
@@ -62,13 +57,9 @@ fn kill_repeatedly(persist: &str, may_be_lost: impl Fn(Duration) -> bool) {
         while Instant::now() < until {
             replies.recv_timeout(PATIENCE).expect("the process serves");
         }
-        let killed_at = Instant::now();
         server.process.kill();
-        let histories = writers.map(|writer| writer.join().expect("a client"));
-        let kept = |(time, value): &(Instant, u64)| {
-            (!may_be_lost(killed_at.saturating_duration_since(*time))).then_some(*value)
-        };
-        expected = histories.iter().flatten().filter_map(kept).max().unwrap_or(found);
+        let [one, other] = writers.map(|writer| writer.join().expect("a client"));
+        expected = one.max(other);
     }
     let (_server, mut client) = start(&home, persist);
     assert!(counter(&mut client) >= expected);
@@ -76,12 +67,12 @@ fn kill_repeatedly(persist: &str, may_be_lost: impl Fn(Duration) -> bool) {
 
 #[test]
 fn acknowledged_changes_survive_kills_with_always() {
-    kill_repeatedly("always", |_| false);
+    kill_repeatedly("always");
 }
 
 #[test]
-fn kills_lose_at_most_one_second_with_everysec() {
-    kill_repeatedly("everysec", |age| age <= Duration::from_secs(1));
+fn acknowledged_changes_survive_kills_with_everysec() {
+    kill_repeatedly("everysec");
 }
 
 /// Repeats a command until its reply begins with `expected`.

@@ -144,9 +144,14 @@ impl Keyspace {
     }
 
     /// Memory of keys and values beyond the limit.
-    #[must_use]
-    pub fn excess_bytes(&self) -> usize {
+    pub(crate) fn excess_bytes(&self) -> usize {
         self.heap_size().saturating_sub(self.max_memory)
+    }
+
+    /// Memory that keys and values can still take.
+    #[must_use]
+    pub fn free_bytes(&self) -> usize {
+        self.max_memory.saturating_sub(self.heap_size())
     }
 
     /// Whether the memory is full and the policy can evict no key.

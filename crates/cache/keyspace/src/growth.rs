@@ -15,13 +15,10 @@ use crate::{
 /// Default of [`Keyspace::key_bytes_max`](crate::Keyspace::key_bytes_max).
 pub const KEY_BYTES_DEFAULT: usize = 64 << 10;
 /// Size by which all transactions and scripts together may exceed the memory limit, so that it does
-/// not interrupt them. One script can produce half as much.
+/// not interrupt them.
 pub(crate) const OVERDRAFT_BYTES: usize = 128 << 20;
 /// Size by which changes of encoding may exceed the memory limit.
 const CONVERSION_OVERDRAFT_BYTES: usize = OVERDRAFT_BYTES / 2;
-/// A larger result of a script's command gets no overdraft, because it would use up most of what
-/// the script may produce.
-const SCRIPT_RESULT_BYTES_MAX: usize = OVERDRAFT_BYTES / 4;
 
 impl Keyspace {
     /// Checks a key that a command creates or adds to.
@@ -102,7 +99,7 @@ impl Call<'_, '_> {
     /// Like [`Self::ensure_growth`], for a result that can be far larger than the command. This
     /// also applies to a log that a primary imports, such as a backup.
     pub fn ensure_result(&mut self, bytes: usize) -> Result<(), CommandError> {
-        if self.is_replayed() || self.caller.is_script && bytes > SCRIPT_RESULT_BYTES_MAX {
+        if self.is_replayed() {
             return self.keyspace.ensure_memory(bytes);
         }
         self.ensure_growth(bytes)

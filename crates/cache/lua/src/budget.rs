@@ -26,9 +26,10 @@ pub fn is_limit_error(reply: &[u8]) -> bool {
         && texts.iter().any(|it| memchr::memmem::find(reply, it.as_bytes()).is_some())
 }
 
-/// Maximum size of all that a script has produced and that is still in memory: its reply, strings
-/// and encodings under construction, arguments and replies of commands, log lines, and effects.
-const OUTPUT_BYTES_MAX: usize = 64 << 20;
+/// The memory that a run or a compilation may use, unless the caller allows more. The Lua state may
+/// grow by this much. So may the *output* outside of it: the reply, strings and encodings under
+/// construction, arguments and replies of commands, and log lines.
+pub const MEMORY_BYTES_MIN: usize = 64 << 20;
 /// Number of steps between two readings of the clock. It is small, because one instruction can
 /// compare or copy many megabytes.
 pub(crate) const CHECK_STEPS: usize = 64;
@@ -52,6 +53,10 @@ pub(crate) struct Budget {
     pub live_bytes: Cell<usize>,
     /// Whether the last run has ended with an uncaught error of a memory limit.
     pub is_exceeded: Cell<bool>,
+    /// See [`MEMORY_BYTES_MIN`].
+    pub allowance: Cell<usize>,
+    /// Memory of the Lua state at the start of the run.
+    start_bytes: Cell<usize>,
     /// Steps since the last pause.
     steps: Cell<usize>,
     /// Value of `steps` at which the clock is read next.
@@ -72,6 +77,8 @@ impl Budget {
             created,
             live_bytes: Cell::default(),
             is_exceeded: Cell::default(),
+            allowance: Cell::new(MEMORY_BYTES_MIN),
+            start_bytes: Cell::default(),
             slice_start: Cell::new(created),
             clock,
             steps: Cell::default(),
@@ -94,12 +101,19 @@ impl Budget {
     }
 
     /// Begins a run.
-    pub fn reset(&self) {
+    pub fn reset(&self, lua: &Lua) -> mlua::Result<()> {
         self.begin_slice();
         self.failed_pauses.set(0);
         self.output_bytes.set(0);
         self.is_exceeded.set(false);
         self.abort.take();
+        self.start_bytes.set(lua.used_memory());
+        self.limit_heap(lua)
+    }
+
+    /// Applies the present allowance to the Lua state.
+    pub fn limit_heap(&self, lua: &Lua) -> mlua::Result<()> {
+        lua.set_memory_limit(self.start_bytes.get() + self.allowance.get()).map(drop)
     }
 
     fn begin_slice(&self) {
@@ -172,10 +186,10 @@ impl Budget {
     /// If `len` more bytes would exceed the budget.
     #[inline]
     pub fn check_room(&self, len: usize) -> mlua::Result<()> {
-        if len <= OUTPUT_BYTES_MAX.saturating_sub(self.output_bytes.get()) {
+        if len <= self.allowance.get().saturating_sub(self.output_bytes.get()) {
             return Ok(());
         }
-        Err(output_limit_error())
+        Err(output_limit_error(self.allowance.get()))
     }
 
     /// Counts bytes that stay in memory until the run ends.
@@ -194,10 +208,10 @@ impl Budget {
 }
 
 #[cold]
-fn output_limit_error() -> mlua::Error {
-    let mebibytes = OUTPUT_BYTES_MAX >> 20;
+fn output_limit_error(allowance: usize) -> mlua::Error {
+    let mebibytes = allowance >> 20;
     ScriptError::Reply(format!(
-        "ERR the script has produced more than {mebibytes} MiB of replies, strings, arguments, log lines and writes: \
+        "ERR the script has produced more than {mebibytes} MiB of replies, strings, arguments and log lines: \
          split its work into several scripts"
         ))
         .into()

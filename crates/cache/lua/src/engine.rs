@@ -1,7 +1,7 @@
 //! Runs scripts in a Lua state, inside the coroutine of the interpreter.
 
 use crate::{
-    budget::{Budget, Buffer, CHECK_STEPS, is_limit_error},
+    budget::{Budget, Buffer, CHECK_STEPS, MEMORY_BYTES_MIN, is_limit_error},
     error::{ScriptError, message},
     functions::{self, Host},
     libraries,
@@ -19,8 +19,6 @@ use mlua::{
 };
 use std::{cell::Cell, collections::BTreeMap, fmt::Display, rc::Rc};
 
-/// Maximum memory by which one run, or one compilation, may grow the Lua state.
-const MEMORY_BYTES_MAX: usize = 64 << 20;
 /// Growth of the Lua state that is tolerated between runs, besides a quarter of its size. Beyond
 /// it, garbage is collected.
 const GARBAGE_BYTES_MAX: usize = 4 << 20;
@@ -74,8 +72,7 @@ impl Engine<'_> {
     }
 
     fn handle(&mut self, input: Input) -> mlua::Result<Output> {
-        self.host.budget.reset();
-        self.lua.set_memory_limit(self.lua.used_memory() + MEMORY_BYTES_MAX)?;
+        self.host.budget.reset(self.lua)?;
         let output = match input {
             Input::Define(id, code) => {
                 self.define(id, &code).unwrap_or_else(|error| Output::Invalid(message(&error)))
@@ -93,6 +90,7 @@ impl Engine<'_> {
             }
             Input::Reply(_) | Input::Continue | Input::Kill | Input::TimeOut(_) => Output::Done,
         };
+        self.host.budget.allowance.set(MEMORY_BYTES_MIN);
         self.clean()?;
         Ok(output)
     }
@@ -101,7 +99,7 @@ impl Engine<'_> {
     fn clean(&mut self) -> mlua::Result<()> {
         let live_bytes = &self.host.budget.live_bytes;
         if self.lua.used_memory() > live_bytes.get() / 4 * 5 + GARBAGE_BYTES_MAX {
-            self.lua.set_memory_limit(self.lua.used_memory() + MEMORY_BYTES_MAX)?;
+            self.lua.set_memory_limit(self.lua.used_memory() + MEMORY_BYTES_MIN)?;
             // Every run replaces these first, so only the collector needs them cleared.
             self.sandbox.globals.raw_set("KEYS", false)?;
             self.sandbox.globals.raw_set("ARGV", false)?;

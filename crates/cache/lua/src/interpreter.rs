@@ -41,10 +41,10 @@ impl Interpreter {
         Self { routine, budget, is_running: false }
     }
 
-    /// Counts memory that a command of the running script has left behind, such as its effects in
-    /// the log.
-    pub fn count_effects(&self, bytes: usize) {
-        self.budget.keep(bytes);
+    /// Lets the next run use this much memory instead of [`crate::MEMORY_BYTES_MIN`]. Between an
+    /// [`Output::Call`] and its reply, raises the allowance of the running script.
+    pub fn allow_memory(&self, bytes: usize) {
+        self.budget.allowance.set(self.budget.allowance.get().max(bytes));
     }
 
     /// Memory that has survived the last garbage collection between runs. Functions can keep data

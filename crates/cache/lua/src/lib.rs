@@ -27,6 +27,6 @@ mod surface;
 mod tables;
 mod value_to_reply;
 
-pub use budget::is_limit_error;
+pub use budget::{MEMORY_BYTES_MIN, is_limit_error};
 pub use interpreter::Interpreter;
 pub use surface::{Clock, Declaration, Globals, Input, Invocation, LogLevel, Output, ScriptId};

@@ -29,6 +29,7 @@ mod replicas;
 mod stream_ids;
 mod transfer;
 
+pub(crate) use delivery::EFFECT_BYTES_MAX;
 pub(crate) use durable::LogProgress;
 pub(crate) use failover_command::{Failover, FailoverStep};
 pub(crate) use key_events::KEY_EVENTS;

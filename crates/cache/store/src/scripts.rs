@@ -4,6 +4,7 @@ mod calls;
 mod flags;
 mod functions;
 mod log;
+mod memory;
 mod replay;
 mod runtime;
 mod shares;
@@ -13,10 +14,12 @@ use base::{Duration, Instant};
 pub(crate) use calls::continue_script;
 pub(crate) use flags::{ScriptFlags, split_shebang};
 use keyspace::{
-    Arguments, ClientId, CommandError, Libraries, OwnedArguments, Owner, Rights, command::Command,
+    Arguments, ClientId, CommandError, Keyspace, Libraries, OwnedArguments, Owner, Rights,
+    command::Command,
 };
 use log::ScriptLog;
 use lua::{Clock, Input, Interpreter, Output, ScriptId};
+use memory::ScriptMemory;
 pub(crate) use runtime::Function;
 use runtime::Runtime;
 use shares::{Compiled, Shares};
@@ -70,6 +73,7 @@ pub(crate) struct Running {
     is_killed: bool,
     is_read_only: bool,
     ignores_memory_limit: bool,
+    memory: ScriptMemory,
     /// Slot of the first key that the script has used. Only set in a cluster.
     slot: Option<u16>,
     /// The database of its last command. A `SELECT` in a script does not affect its client.
@@ -194,9 +198,17 @@ impl Scripts {
     }
 
     /// Counts memory that a command of the running script has left behind.
-    pub fn count_effects(&self, bytes: usize) {
-        if let Some(interpreter) = self.running_interpreter() {
-            interpreter.count_effects(bytes);
+    pub fn count_effects(&mut self, bytes: usize) {
+        if let Some(running) = &mut self.running {
+            running.memory.count_effects(bytes);
+        }
+    }
+
+    /// Tells the interpreter how much memory the running script may use.
+    pub fn allow_memory(&self, keyspace: &Keyspace) {
+        if let Some((running, interpreter)) = self.running.as_ref().zip(self.running_interpreter())
+        {
+            interpreter.allow_memory(running.memory.allowance(keyspace));
         }
     }
 
@@ -308,6 +320,7 @@ impl Scripts {
         now: Instant,
         flags: ScriptFlags,
         function: Option<Rc<Function>>,
+        keyspace: &Keyspace,
     ) {
         let started = self.transaction_start.unwrap_or(now);
         self.running = Some(Running {
@@ -320,12 +333,14 @@ impl Scripts {
             is_killed: false,
             is_read_only: flags.is_read_only,
             ignores_memory_limit: flags.ignores_memory_limit,
+            memory: ScriptMemory::new(keyspace),
             slot: None,
             database: None,
             allows_slots: flags.allows_slots || !flags.are_declared,
             next: None,
             command: None,
         });
+        self.allow_memory(keyspace);
     }
 
     /// Ends the running script or function.

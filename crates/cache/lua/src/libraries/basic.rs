@@ -18,6 +18,9 @@ const BINARY_MARK: u8 = 27;
 /// The parser reads code in parts of this length, and can be stopped between them. Some code needs
 /// quadratic time.
 const CODE_PART_BYTES: usize = 512;
+/// Maximum length of code, whatever memory a script has. A gigabyte of it overflows a counter of
+/// the lexer (CVE-2025-46819).
+const CODE_BYTES_MAX: usize = 64 << 20;
 
 pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
     let library = lua.create_table()?;
@@ -91,6 +94,11 @@ pub(crate) fn compile(
 ) -> mlua::Result<Result<Function, Value>> {
     if code.first() == Some(&BINARY_MARK) {
         return "binary code cannot be loaded".into_lua(lua).map(Err);
+    }
+    if code.len() > CODE_BYTES_MAX {
+        return format!("the code is longer than {} MiB", CODE_BYTES_MAX >> 20)
+            .into_lua(lua)
+            .map(Err);
     }
     // The parser does not protect the name from the garbage collector (CVE-2025-49844). This
     // reference does, because Lua has only one copy of each string. The collector is stopped as

@@ -112,7 +112,8 @@ pub(super) fn run(
         Some(function) => Input::RunFunction(function.name.clone(), invocation),
         None => Input::Run(invocation),
     };
-    state.scripts.begin(session.caller.client, user(session), state.now.instant, flags, function);
+    let (client, now) = (session.caller.client, state.now.instant);
+    state.scripts.begin(client, user(session), now, flags, function, &state.keyspace);
     continue_script(session, state, input, reply.output());
     Ok(())
 }

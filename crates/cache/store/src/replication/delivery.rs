@@ -19,6 +19,9 @@ const FULL_SYNCS_MAX: usize = 4;
 const LAG_BYTES_MAX: u64 = 256 << 20;
 /// Size of the stream from which a replica receives no more in one turn.
 const TURN_BYTES_MAX: u64 = 16 << 20;
+/// Maximum effects of one script. They enter the stream at once, and must leave room for the writes
+/// that follow, or the replicas would be dropped.
+pub(crate) const EFFECT_BYTES_MAX: usize = (LAG_BYTES_MAX - TURN_BYTES_MAX) as usize;
 
 impl Replication {
     fn external_replicas(&self, is_replication_user: bool) -> impl Iterator<Item = &Replica> {

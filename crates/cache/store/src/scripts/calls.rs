@@ -85,9 +85,10 @@ fn call(
     match admit(session, state, args) {
         Ok(command) => {
             let at = state.keyspace.locate_first(command, args);
-            let before = (state.keyspace.log_len(), state.keyspace.excess_bytes());
+            let log_len = state.keyspace.log_len();
             session.execute(command, args, at, state, &mut output);
-            count_effects(state, command, args, before);
+            count_effects(state, command, args, log_len);
+            state.scripts.allow_memory(&state.keyspace);
             if let Some(running) = &mut state.scripts.running {
                 // A script that catches this error must not get the overdraft for its next write.
                 running.has_written |= command.is_write && !output.starts_with(b"-OOM");
@@ -109,18 +110,12 @@ fn call(
     output
 }
 
-/// Counts what a command has left in memory: its effects in the log, a published message, and keys
-/// beyond the memory limit, which does not stop a script that has written.
-fn count_effects(
-    state: &StoreState,
-    command: &Command,
-    args: Arguments<'_>,
-    (log_len, excess_bytes): (usize, usize),
-) {
+/// Counts what a command has left in memory: its effects in the log, or a published message.
+/// `log_len` is the length of the log before the command.
+fn count_effects(state: &mut StoreState, command: &Command, args: Arguments<'_>, log_len: usize) {
     let logged = state.keyspace.log_len().saturating_sub(log_len);
     let published = if command.name.ends_with("publish") { args.size() } else { 0 };
-    let stored = state.keyspace.excess_bytes().saturating_sub(excess_bytes);
-    state.scripts.count_effects(logged.max(published) + stored);
+    state.scripts.count_effects(logged.max(published));
 }
 
 /// Checks whether the running script may call a command.
@@ -146,6 +141,7 @@ fn admit(
         return Err("ERR Can not execute the command on a stale replica".into());
     }
     let Some(running) = &state.scripts.running else { return Ok(command) };
+    running.memory.check_effects(args.size())?;
     if running.is_read_only && (command.is_write || REPLICATED.contains(&command.name)) {
         return Err("ERR Write commands are not allowed from read-only scripts.".into());
     }

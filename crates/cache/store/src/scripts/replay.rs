@@ -2,7 +2,7 @@
 //! `lua-replicate-commands no` also `EVAL` and `EVALSHA` instead of their effects. They make
 //! scripts deterministic for that, so a replica must do the same.
 
-use super::Scripts;
+use super::{Scripts, memory::ScriptMemory};
 use crate::commands;
 use keyspace::{
     Arguments, Caller, Database, Keyspace, Protocol, ReplyWriter, Subscription, read_command,
@@ -85,6 +85,9 @@ impl Scripts {
             arguments: args.iter_from(3 + keys).collect(),
             protocol: Protocol::V2,
         });
+        if let Some(interpreter) = &self.interpreter {
+            interpreter.allow_memory(ScriptMemory::new(keyspace).allowance(keyspace));
+        }
         let mut caller = Caller { is_script: true, ..caller.clone() };
         loop {
             let next = match self.resume(input) {

@@ -55,7 +55,7 @@ const EXCEPTIONS: &[Exception] = &[
         findings: &["sunion Value*Arguments", "sunionstore Value*Arguments"],
     },
     Exception {
-        reason: "a script can loop, and produces at most 64 MiB",
+        reason: "a script can loop, and has limits for its memory and its effects",
         findings: &["eval Name*Arguments", "eval Value*Arguments"],
     },
     Exception {

@@ -34,6 +34,16 @@ impl TestStore {
         self.output()
     }
 
+    /// Runs a script to its end, while the time stands still.
+    fn eval(&mut self, script: &str) -> String {
+        self.turn(0);
+        let mut reply = self.send(self.one, &[&format!("eval \"{script}\" 0")]);
+        while self.clients.is_running_script() {
+            reply += &self.turn(0);
+        }
+        reply
+    }
+
     fn rejections(&mut self) -> Vec<Limit> {
         std::iter::from_fn(|| self.clients.state.errors.take_rejection()).collect()
     }
@@ -80,18 +90,50 @@ fn series_of_scripts_gives_way_to_other_clients() {
 }
 
 #[test]
-fn effects_count_as_output() {
-    let value = "local v = ('x'):rep(2^20) for i = 1, 150 do";
-    for call in ["redis.call('set', i, v)", "redis.call('publish', 'c', v)"] {
+#[ignore = "slow without optimisation"]
+fn effects_stay_within_what_a_replica_takes() {
+    for call in ["redis.call('set', 'k', v)", "redis.call('publish', 'c', v)"] {
         let mut store = TestStore::new();
-        store.clients.limit_memory(4 << 20, EvictionPolicy::NoEviction);
-        let mut reply = store.send(store.one, &[&format!("eval \"{value} {call} end\" 0")]);
-        while store.clients.is_running_script() {
-            reply += &store.turn(0);
-        }
-        assert!(reply.starts_with("-ERR the script has produced more than 64 MiB"), "{reply}");
+        store.clients.state.keyspace.record_log(true);
+        let repeat = |times| format!("local v = ('x'):rep(2^20) for i = 1, {times} do {call} end");
+        assert_eq!(store.eval(&repeat(100)), "$-1 ");
+        let reply = store.eval(&repeat(250));
+        assert!(reply.starts_with("-ERR the script has produced more than 240 MiB"), "{reply}");
         assert_eq!(store.rejections(), [SCRIPT_MEMORY]);
     }
+}
+
+/// Keeps 80 different strings of 1 MiB in the table `held`, which `get` provides.
+fn hold(get: &str) -> String {
+    format!("local v, held = ('x'):rep(2^20), {{}} for i = 1, 80 do held[i] = {get} end")
+}
+
+#[test]
+fn heap_of_a_script_grows_by_the_free_memory() {
+    let mut store = TestStore::new();
+    let script = format!("{} return #held", hold("i .. v"));
+    store.clients.limit_memory(100 << 20, EvictionPolicy::NoEviction);
+    assert_eq!(store.eval(&script), ":80 ");
+    store.clients.limit_memory(70 << 20, EvictionPolicy::NoEviction);
+    assert!(store.eval(&script).contains("not enough memory"));
+    assert_eq!(store.rejections(), [SCRIPT_MEMORY]);
+}
+
+#[test]
+fn script_returns_all_that_it_pops_from_a_full_store() {
+    let mut store = TestStore::new();
+    store.eval(&hold("redis.call('rpush', 'jobs', i .. v)"));
+    let used = store.clients.state.keyspace.heap_size();
+    store.clients.limit_memory(used, EvictionPolicy::NoEviction);
+    let reply = store.eval(&format!("{} return held", hold("redis.call('lpop', 'jobs')")));
+    assert!(reply.starts_with("*80 ") && reply.len() > 80 << 20, "{reply:.200}");
+}
+
+#[test]
+fn code_is_limited_whatever_memory_is_free() {
+    let mut store = TestStore::new();
+    let script = "return select(2, loadstring(('x'):rep(2^20):rep(65), 'name'))";
+    assert_eq!(store.eval(script), "$30 the code is longer than 64 MiB ");
 }
 
 #[test]

@@ -113,6 +113,9 @@ impl StoreHost {
         store.limit_memory(memory_bytes_max, eviction);
         store.state.keyspace.key_bytes_max = setup.settings.key_bytes_max;
         store.configure_scripts(scripts);
+        // A predecessor may have panicked within its run.
+        setup.slow_writer.set(None);
+        store.state.scripts.slow_writer = setup.slow_writer.clone();
         store.state.clients.limit_output(setup.output_budget.clone());
         store.state.replication.login = setup.primary_login.clone();
         let stopwatch = setup.stopwatch.clone();

@@ -8,6 +8,7 @@ mod memory;
 mod replay;
 mod runtime;
 mod shares;
+mod time_limit;
 
 use crate::Notice;
 use base::{Duration, Instant};
@@ -24,6 +25,8 @@ pub(crate) use runtime::Function;
 use runtime::Runtime;
 use shares::{Compiled, Shares};
 use std::{collections::BTreeMap, mem, rc::Rc, sync::Arc};
+use time_limit::RunState;
+pub use time_limit::{ScriptSettings, SlowWriter};
 
 /// Default of `busy-reply-threshold`. If a script runs for this long, other clients receive `BUSY`
 /// errors.
@@ -31,27 +34,6 @@ const BUSY_AFTER: Duration = Duration::from_secs(5);
 
 /// Error after a crash of the interpreter.
 const FAILED: &str = "ERR the interpreter for scripts has failed, and all scripts are forgotten: send the script again with EVAL or SCRIPT LOAD";
-
-/// Settings for the scripts of a store. Clients cannot change them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ScriptSettings {
-    /// Whether clients may send scripts.
-    pub are_enabled: bool,
-    /// A script ends with an error after this time. Zero means never.
-    pub time_limit: Duration,
-}
-
-impl Default for ScriptSettings {
-    fn default() -> Self {
-        Self { are_enabled: true, time_limit: Duration::from_secs(10) }
-    }
-}
-
-impl ScriptSettings {
-    pub(crate) fn is_over(&self, started: Instant, now: Instant) -> bool {
-        !self.time_limit.is_zero() && now.since(started) >= self.time_limit
-    }
-}
 
 /// A command such as `EVAL`, with its arguments and start time.
 type StartingCommand = (&'static Command, OwnedArguments, Instant);
@@ -103,6 +85,8 @@ pub(crate) struct Scripts {
     transaction_start: Option<Instant>,
     /// Whether the time limit has stopped the present script, or a part of the present transaction.
     has_timed_out: bool,
+    run_state: RunState,
+    pub slow_writer: SlowWriter,
     /// Client of the last script that has taken several turns.
     last_slow_client: ClientId,
     /// Whether such a script has ended in this turn. New scripts then wait for the next turn, so
@@ -129,6 +113,8 @@ impl Scripts {
             of_primary: replay::PrimaryScripts::default(),
             transaction_start: None,
             has_timed_out: false,
+            run_state: RunState::Reading,
+            slow_writer: SlowWriter::default(),
             last_slow_client: ClientId::default(),
             gives_way: false,
             is_busy: false,
@@ -218,7 +204,8 @@ impl Scripts {
         if !self.settings.are_enabled {
             return Err("ERR scripts are turned off by the setting cache.scripts".into());
         }
-        let is_late = |start| self.settings.is_over(start, now.max((self.clock)()));
+        let is_late =
+            |start| self.settings.is_over(self.has_written(), start, now.max((self.clock)()));
         if self.transaction_start.is_some_and(is_late) {
             self.has_timed_out = true;
             return Err("ERR the transaction has reached the time limit for scripts (cache.script_time_limit)".into());
@@ -257,8 +244,8 @@ impl Scripts {
         loop {
             input = match self.resume(input) {
                 Output::Defined(bytes) => return Ok(Compiled { flags, bytes }),
-                Output::Pause if self.settings.is_over(started, (self.clock)()) => {
-                    Input::TimeOut(self.settings.time_limit)
+                Output::Pause if self.settings.is_over(false, started, (self.clock)()) => {
+                    Input::TimeOut(self.settings.limit(false))
                 }
                 Output::Pause => Input::Continue,
                 Output::Invalid(reason) => {
@@ -303,14 +290,45 @@ impl Scripts {
     /// Input with which the running script continues in a new turn.
     pub fn next_input(&mut self, now: Instant) -> Option<Input> {
         let running = self.running.as_mut()?;
-        Some(if running.is_killed {
-            Input::Kill
-        } else if self.settings.is_over(running.started, now) {
-            self.has_timed_out = true;
-            Input::TimeOut(self.settings.time_limit)
-        } else {
-            running.next.take().unwrap_or(Input::Continue)
-        })
+        if running.is_killed {
+            return Some(Input::Kill);
+        }
+        let next = running.next.take().unwrap_or(Input::Continue);
+        let (user, started) = (running.user.clone(), running.started);
+        if self.runs_out_of_time(&user, started, now) {
+            return Some(Input::TimeOut(self.settings.limit(self.has_written())));
+        }
+        Some(next)
+    }
+
+    /// Decides whether the time limit stops the present script or transaction.
+    pub fn runs_out_of_time(&mut self, user: &str, started: Instant, now: Instant) -> bool {
+        if self.run_state == RunState::Writing && now.since(started) >= SlowWriter::AFTER {
+            self.run_state = RunState::WritingSlowly;
+            self.slow_writer.set(Some(user.into()));
+        }
+        let is_over = self.settings.is_over(self.has_written(), started, now);
+        self.has_timed_out |= is_over;
+        is_over
+    }
+
+    /// Must be called for each write command that a script or transaction runs.
+    pub fn note_write(&mut self) {
+        if self.run_state == RunState::Reading && self.is_in_atomic_run() {
+            self.run_state = RunState::Writing;
+        }
+    }
+
+    /// Whether the present script, or the transaction around it, has run a write command.
+    pub fn has_written(&self) -> bool {
+        self.run_state != RunState::Reading
+    }
+
+    /// Called at the end of each script and transaction.
+    fn end_run(&mut self) {
+        if !self.is_in_atomic_run() && mem::take(&mut self.run_state) == RunState::WritingSlowly {
+            self.slow_writer.set(None);
+        }
     }
 
     pub fn begin(
@@ -345,8 +363,7 @@ impl Scripts {
 
     /// Ends the running script or function.
     fn end(&mut self) {
-        let function = self.running.take().and_then(|running| running.function);
-        if let Some(function) = function
+        if let Some(function) = self.take_running()
             && self.runtimes[&function.owner].is_full()
         {
             self.runtimes.remove(&function.owner);
@@ -356,12 +373,19 @@ impl Scripts {
     /// Ends the running script or function, and drops its interpreter. Returns the error for the
     /// client.
     fn end_after_crash(&mut self) -> &'static str {
-        if let Some(function) = self.running.take().and_then(|running| running.function) {
+        if let Some(function) = self.take_running() {
             self.runtimes.remove(&function.owner);
             return runtime::FAILED;
         }
         self.clear();
         FAILED
+    }
+
+    /// Forgets the running script, and returns its function.
+    fn take_running(&mut self) -> Option<Rc<Function>> {
+        let running = self.running.take()?;
+        self.end_run();
+        running.function
     }
 
     pub fn running_function(&self) -> Option<&Function> {
@@ -438,11 +462,6 @@ impl Scripts {
         self.transaction_start.get_or_insert(now);
     }
 
-    /// Notes that a command of the running transaction is skipped at the time limit.
-    pub fn note_timeout(&mut self) {
-        self.has_timed_out = true;
-    }
-
     /// Returns whether the time limit has stopped the script or transaction that has just ended.
     pub fn take_timeout(&mut self) -> bool {
         mem::take(&mut self.has_timed_out)
@@ -450,6 +469,7 @@ impl Scripts {
 
     pub fn end_transaction(&mut self) {
         self.transaction_start = None;
+        self.end_run();
     }
 
     /// Notes the end of a script that has taken several turns. No other one starts in this turn.

@@ -74,6 +74,7 @@ impl WarningKind {
         use Severity::{Critical, Info, Warning};
 
         let (severity, trigger, runbook) = match self {
+            Self::CacheBlocked => (Critical, Unscraped, "operate/cache/monitor.md"),
             Self::CacheDiskFailing => {
                 (Critical, Gauge(AtOnce, Node), "operate/runbooks/disk-full.md")
             }

@@ -105,6 +105,9 @@ pub struct StoreNumbers {
     /// Why the replica's last connection to its primary has failed. Absent while the link is up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub link_failure: Option<String>,
+    /// The user whose script has written, and has blocked the store for over 10 seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slow_writer: Option<String>,
     /// For a primary in the mode `auto`: the bytes of its stream that each connected replica has
     /// not confirmed, by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

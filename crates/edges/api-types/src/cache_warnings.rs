@@ -25,6 +25,7 @@ impl Warning {
         }
         found.extend(stores.iter().filter_map(Self::of_silent_store));
         found.extend(Self::of_store_numbers(stores));
+        found.extend(stores.iter().filter_map(Self::of_blocked_store));
         found
     }
 
@@ -60,6 +61,17 @@ impl Warning {
         found.extend(Self::of_limit(&edge::CacheStatus::limit_usage(percents)));
         found.extend(Self::of_disks(stores));
         found
+    }
+
+    fn of_blocked_store(store: &CacheStore) -> Option<Self> {
+        let user = store.numbers.as_ref()?.slow_writer.as_ref()?;
+        let text = format!(
+            "a script of the user {user:?} has written, and blocks store {}: wait, or drop all its \
+             effects by restarting the store at its node",
+            store.name
+        );
+        let command = format!("trine cache restart {}", store.name);
+        Some(Self::of_stores(Kind::CacheBlocked, &[store], text, &command).with("user", user))
     }
 
     fn of_unlinked_replica(store: &CacheStore) -> Self {

@@ -14,6 +14,8 @@ pub enum WarningKind {
     BackupBehind,
     /// `cache.anonymous_from` admits cache clients without a login.
     CacheAnonymous,
+    /// A script that has written has blocked its store for over 10 seconds.
+    CacheBlocked,
     /// A store rejects writes, because its disk fails or is full.
     CacheDiskFailing,
     /// Stores reply with `CLUSTERDOWN`.

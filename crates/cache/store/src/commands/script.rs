@@ -90,7 +90,7 @@ pub(super) fn run(
     if flags.refuses_cluster && state.cluster.is_sharded() {
         return Err("ERR Can not run script on cluster, 'no-cluster' flag is set.".into());
     }
-    if flags.are_declared && !flags.is_read_only {
+    if flags.are_declared && !flags.is_read_only && !state.scripts.has_written() {
         state.check_write()?;
     }
     if !flags.allows_stale {

@@ -140,8 +140,8 @@ fn check_limits(
                 .into(),
         );
     }
-    if state.scripts.settings.is_over(started, state.timing.time()) {
-        state.scripts.note_timeout();
+    let user = session.user.as_deref().unwrap_or_default();
+    if state.scripts.runs_out_of_time(user, started, state.timing.time()) {
         return Err(
             "ERR not run: the transaction has reached cache.script_time_limit: split it".into()
         );

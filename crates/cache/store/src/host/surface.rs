@@ -4,7 +4,7 @@ use super::{DiskJob, DiskReport, DiskWorker, Encoding, ReplyBytes};
 use crate::{
     AccountReply, AccountRequest, BusOrder, Facts, LinkRequest, LogLevel, Membership,
     MigrationRequest, MigrationResult, PreferredEndpoint, ReplicationEvent, ReplicationStatus,
-    ResourceUsage, ScriptSettings,
+    ResourceUsage, ScriptSettings, SlowWriter,
 };
 use aof::Directory;
 use base::{Budget, Duration, Instant, Limit, Network, RequestId, Reservation};
@@ -37,6 +37,8 @@ pub struct Setup {
     pub stopwatch: Rc<dyn Fn() -> Instant>,
     /// Reads CPU time and memory, for `INFO`.
     pub read_usage: Rc<dyn Fn() -> ResourceUsage>,
+    /// Shows the caller who blocks the store, also within a step.
+    pub slow_writer: SlowWriter,
 }
 
 impl Default for Setup {
@@ -60,6 +62,7 @@ impl Default for Setup {
             cluster: None,
             stopwatch: Rc::new(Instant::default),
             read_usage: Rc::new(ResourceUsage::default),
+            slow_writer: SlowWriter::default(),
         }
     }
 }

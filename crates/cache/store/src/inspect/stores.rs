@@ -15,26 +15,21 @@ impl Store {
         let progress = self.state.cluster.progress(&self.state.replication, &self.state.keyspace);
         let link = self.state.role.link_status();
         let link_failure = link.and_then(|link| link.last_failure).map(str::to_owned);
+        let slow_writer = self.state.scripts.slow_writer.user().map(|user| user.to_string());
+        let (myself, others) = self.describe_stores();
+        StoreOverview { status, link_failure, slow_writer, myself, others, progress }
+    }
+
+    /// This store, and the others that it knows.
+    fn describe_stores(&self) -> (StoreDescription, Vec<StoreDescription>) {
         let Some(member) = self.state.cluster.member() else {
-            return StoreOverview {
-                status,
-                link_failure,
-                myself: describe_single(&self.state.facts),
-                others: Vec::new(),
-                progress,
-            };
+            return (describe_single(&self.state.facts), Vec::new());
         };
         let me = member.map().me;
         let nodes = member.nodes();
         let others =
             nodes.iter().filter(|node| node.id != me && !node.flags.any(NodeFlags::HANDSHAKE));
-        StoreOverview {
-            status,
-            link_failure,
-            myself: find(&nodes, me),
-            others: others.map(describe).collect(),
-            progress,
-        }
+        (find(&nodes, me), others.map(describe).collect())
     }
 
     pub(super) fn slot_state(&self, subject: &KeyOrSlot) -> SlotState {

@@ -250,7 +250,7 @@ impl Scripts {
         let limits = self.load_limits(NEW_SLICES_MAX);
         let started = (limits.clock)();
         for library in new {
-            if limits.settings.is_over(started, (limits.clock)()) {
+            if limits.settings.is_over(false, started, (limits.clock)()) {
                 return Err(
                     "ERR the libraries exceed cache.script_time_limit: load them one by one".into(),
                 );

@@ -96,7 +96,7 @@ impl Scripts {
                 }
                 // After any other error, the primary has kept the same writes.
                 Output::Result(_) => return Ok(()),
-                _ if self.settings.is_over(started, (self.clock)()) => {
+                _ if self.settings.is_over(true, started, (self.clock)()) => {
                     Err("it exceeds cache.script_time_limit".to_owned())
                 }
                 Output::Call { command, protocol } => {

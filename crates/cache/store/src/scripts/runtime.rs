@@ -152,8 +152,8 @@ impl Runtime {
         let mut slices = 0;
         let mut input = Input::Load(id, library.body().to_vec(), globals);
         loop {
-            let is_late =
-                slices >= limits.slices || limits.settings.is_over(started, (limits.clock)());
+            let is_late = slices >= limits.slices
+                || limits.settings.is_over(false, started, (limits.clock)());
             input = match self.resume(input) {
                 Output::Loaded(declarations, bytes) => {
                     let functions = functions(declarations, id, library.owner())?;

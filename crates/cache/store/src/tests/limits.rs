@@ -300,14 +300,14 @@ fn transaction_ends_at_the_time_limit() {
     let mut keyspace = Keyspace::new(false);
     let client = keyspace.connect();
     keyspace.ask(client, "multi");
-    (0..20).for_each(|_| keyspace.expect(client, "incr n", "+QUEUED"));
+    (0..400).for_each(|_| keyspace.expect(client, "incr n", "+QUEUED"));
     let seconds = Cell::new(0);
     keyspace.clients.measure_time(move || {
         seconds.set(seconds.get() + 1);
         Instant::default().after(Duration::from_secs(seconds.get()))
     });
     let replies = keyspace.ask(client, "exec");
-    assert!(replies.starts_with("*20\r\n:1\r\n"), "{replies}");
+    assert!(replies.starts_with("*400\r\n:1\r\n") && replies.contains(":50\r\n"), "{replies}");
     assert!(replies.ends_with("reached cache.script_time_limit: split it\r\n"), "{replies}");
     assert_eq!(keyspace.clients.state.errors.take_rejection(), Some(crate::limits::SCRIPT_TIME));
     assert_eq!(keyspace.clients.state.errors.take_rejection(), None);

@@ -148,7 +148,7 @@ fn new_connection_can_log_in_during_long_script() {
     let mut store = TestStore::new();
     store
         .clients
-        .configure_scripts(ScriptSettings { are_enabled: true, time_limit: Duration::ZERO });
+        .configure_scripts(ScriptSettings { are_enabled: true, time_limit: Some(Duration::ZERO) });
     let bob = store.log_in("bob");
     let script =
         "local t = redis.call('time')[1] while redis.call('time')[1] - t < 60 do end return 1";

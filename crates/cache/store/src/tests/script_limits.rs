@@ -9,6 +9,7 @@ use base::{Duration, Limit, Now, Rng};
 use keyspace::{ClientId, EvictionPolicy};
 
 const LOOP: &str = r#"eval "redis.call('incr', 'n') while true do end" 0"#;
+const READ_LOOP: &str = r#"eval "redis.call('get', 'n') while true do end" 0"#;
 
 struct TestStore {
     clients: Store,
@@ -58,24 +59,72 @@ impl TestStore {
 }
 
 #[test]
-fn script_ends_at_time_limit_and_its_writes_stay() {
+fn script_that_only_reads_ends_after_ten_seconds() {
     let mut store = TestStore::new();
-    store.send(store.one, &[LOOP]);
+    store.send(store.one, &["set n 1", READ_LOOP]);
     assert_eq!(store.turn(9), "");
     assert!(store.turn(10).starts_with("-ERR Script stopped at the time limit of 10s"));
     assert_eq!(store.rejections(), [SCRIPT_TIME]);
+}
+
+#[test]
+fn script_ends_at_time_limit_and_its_writes_stay() {
+    let mut store = TestStore::new();
+    let slow_writer = store.clients.state.scripts.slow_writer.clone();
+    store.send(store.one, &[LOOP]);
+    assert_eq!((store.turn(9), slow_writer.user()), (String::new(), None));
+    assert_eq!(store.turn(10), "");
+    assert_eq!(slow_writer.user().as_deref(), Some("default"));
+    assert_eq!(store.turn(299), "");
+    assert!(store.turn(300).starts_with("-ERR Script stopped at the time limit of 300s"));
+    assert_eq!((store.rejections(), slow_writer.user()), (vec![SCRIPT_TIME], None));
     assert_eq!(store.send(store.other, &["get n"]), "$1 1 ");
+}
+
+#[test]
+fn chosen_time_limit_also_applies_after_a_write() {
+    let mut store = TestStore::new();
+    let time_limit = Some(Duration::from_secs(2));
+    store.clients.configure_scripts(ScriptSettings { are_enabled: true, time_limit });
+    store.send(store.one, &[LOOP]);
+    assert!(store.turn(2).starts_with("-ERR Script stopped at the time limit of 2s"));
+}
+
+#[test]
+fn reading_script_gets_the_time_of_its_writing_transaction() {
+    let mut store = TestStore::new();
+    store.send(store.one, &["multi", "set n 1", READ_LOOP, "exec"]);
+    assert_eq!(store.turn(299), "");
+    assert!(store.turn(300).contains("time limit of 300s"));
+    store.turn(301);
+    store.send(store.one, &[READ_LOOP]);
+    assert!(store.turn(311).contains("time limit of 10s"));
+}
+
+#[test]
+fn transaction_that_has_written_ignores_min_replicas() {
+    let mut store = TestStore::new();
+    let slow = r#"eval "for i = 1, 1000 do redis.call('incr', 'n') end" 0"#;
+    let plain = r#"eval "return redis.call('incr', 'n')" 0"#;
+    let declared = r##"eval "#!lua\nreturn redis.call('incr', 'n')" 0"##;
+    let mut replies = store.send(store.one, &["multi", slow, plain, declared, "exec"]);
+    store.clients.state.replication.guards.replicas_min = 1;
+    while store.clients.is_running_script() {
+        replies += &store.turn(0);
+    }
+    assert!(replies.ends_with(":1001 :1002 "), "{replies}");
+    assert!(store.eval("return redis.call('incr', 'n')").starts_with("-NOREPLICAS"));
 }
 
 #[test]
 fn scripts_of_a_transaction_share_the_time_limit() {
     let mut store = TestStore::new();
     store.send(store.one, &["multi", LOOP, LOOP, "get n", "exec"]);
-    let replies = store.turn(10);
+    let replies = store.turn(300);
     assert!(replies.contains("-ERR the transaction has reached the time limit"), "{replies}");
     assert!(replies.ends_with("$1 1 "), "{replies}");
     assert_eq!(store.rejections(), [SCRIPT_TIME]);
-    store.turn(11);
+    store.turn(301);
     assert_eq!(store.send(store.one, &[r#"eval "return 1" 0"#]), ":1 ");
 }
 
@@ -83,9 +132,9 @@ fn scripts_of_a_transaction_share_the_time_limit() {
 fn series_of_scripts_gives_way_to_other_clients() {
     let mut store = TestStore::new();
     store.send(store.one, &[LOOP, LOOP, LOOP]);
-    store.turn(10);
+    store.turn(300);
     assert_eq!(store.send(store.other, &["get n", r#"eval "return 7" 0"#]), "$1 1 ");
-    assert_eq!(store.turn(10), ":7 ");
+    assert_eq!(store.turn(300), ":7 ");
     assert!(store.clients.is_running_script());
 }
 

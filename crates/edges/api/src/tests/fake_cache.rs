@@ -154,6 +154,7 @@ fn single() -> Box<StoreOverview> {
     Box::new(StoreOverview {
         status,
         link_failure: None,
+        slow_writer: None,
         myself,
         others: Vec::new(),
         progress: edge::ShardProgress::default(),

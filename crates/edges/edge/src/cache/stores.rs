@@ -11,6 +11,8 @@ pub struct StoreOverview {
     pub status: CacheStatus,
     /// Why a replica does not receive the stream of its primary, if an attempt has failed.
     pub link_failure: Option<String>,
+    /// The user whose script has written, and has blocked the store for long.
+    pub slow_writer: Option<String>,
     /// The store itself.
     pub myself: StoreDescription,
     /// The other stores that it knows.

@@ -5,11 +5,12 @@ use edge::CacheStatus;
 use host::{Histogram, HistogramCounts};
 use std::{
     sync::{
-        Mutex, PoisonError,
+        Arc, Mutex, PoisonError,
         atomic::{AtomicU64, Ordering},
     },
     time::Duration,
 };
+use store::SlowWriter;
 
 #[derive(Default)]
 pub(crate) struct CacheMetrics {
@@ -20,6 +21,8 @@ pub(crate) struct CacheMetrics {
     /// Start of the present turn, or of the turn since which clients wait for a script or the disk,
     /// in nanoseconds. 0 if the store waits.
     busy_since: AtomicU64,
+    /// That of the newest store. One that was left behind still writes to its own.
+    slow_writer: Mutex<SlowWriter>,
 }
 
 impl CacheMetrics {
@@ -32,6 +35,18 @@ impl CacheMetrics {
     /// Time since which the store has not served its clients.
     pub(crate) fn busy_since(&self) -> Option<Instant> {
         Some(self.busy_since.load(Ordering::Relaxed)).filter(|it| *it > 0).map(Instant::from_nanos)
+    }
+
+    /// Creates the [`SlowWriter`] of a new store.
+    pub(super) fn new_slow_writer(&self) -> SlowWriter {
+        let new = SlowWriter::default();
+        *self.slow_writer.lock().unwrap_or_else(PoisonError::into_inner) = new.clone();
+        new
+    }
+
+    /// See [`SlowWriter::user`].
+    pub(super) fn slow_writer(&self) -> Option<Arc<str>> {
+        self.slow_writer.lock().unwrap_or_else(PoisonError::into_inner).user()
     }
 
     pub(super) fn set_idle(&self) {

@@ -394,6 +394,7 @@ fn create_store(context: &mut StoreContext) -> Option<StoreHost> {
         config: context.config.clone(),
         config_directory,
         cluster: bus.or(node).map(|membership| (membership, context.endpoint)),
+        slow_writer: context.metrics.new_slow_writer(),
         stopwatch: Rc::new(move || clock.instant()),
         read_usage: Rc::new(move || {
             let (user_time, system_time) = process::thread_cpu_times().unwrap_or_default();

@@ -308,8 +308,16 @@ impl CacheTask {
     fn report_stuck(&self) {
         let Some(since) = self.context.metrics.busy_since() else { return };
         let busy = self.context.clock.instant().since(since);
-        if busy > self.settings.borrow().store.scripts.time_limit + STUCK_AFTER {
-            let store = self.number;
+        let store = self.number;
+        if let Some(user) = self.context.metrics.slow_writer() {
+            tracing::warn!(
+                %store,
+                address = %self.address,
+                busy_s = busy.as_secs(),
+                user = &*user,
+                "store is stuck in a script or transaction that has written: wait, or drop all its effects by sending `trine cache restart {store}` to this node"
+            );
+        } else if busy > self.settings.borrow().store.scripts.limit(false) + STUCK_AFTER {
             tracing::warn!(
                 %store,
                 address = %self.address,

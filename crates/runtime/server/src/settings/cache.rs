@@ -100,7 +100,8 @@ impl CacheMemory {
 /// # Errors
 /// If the time limit is not a time.
 pub(super) fn resolve_scripts(flags: &Flags) -> Result<store::ScriptSettings, SettingsError> {
-    let time_limit = time("cache-script-time-limit", &flags.cache_script_time_limit())?;
+    let limit = flags.cache_script_time_limit.as_deref();
+    let time_limit = limit.map(|it| time("cache-script-time-limit", it)).transpose()?;
     Ok(store::ScriptSettings { are_enabled: flags.cache_scripts(), time_limit })
 }
 

@@ -158,7 +158,7 @@ mod tests {
         other.cache_memory.eviction = EvictionPolicy::AllKeysLru;
         other.cache_memory.key_bytes_max += 1;
         other.cache_scripts.are_enabled = false;
-        other.cache_scripts.time_limit += Duration::from_secs(1);
+        other.cache_scripts.time_limit = Some(Duration::from_secs(1));
         other.cache_anonymous_from = vec!["10.0.0.0/8".parse().expect("a network")];
         other.cache_proxy_protocol_from = vec!["10.0.0.1".parse().expect("a network")];
         other.cluster.advertise = Some(Advertise { host: "a".to_owned(), port: None });
@@ -221,7 +221,7 @@ mod tests {
     fn reload_names_only_the_changed_settings() {
         let mut settings = Settings::in_memory("a", Limits::default());
         let mut new = settings.clone();
-        new.cache_scripts.time_limit += Duration::from_secs(1);
+        new.cache_scripts.time_limit = Some(Duration::from_secs(1));
         assert_eq!(apply(&new, &mut settings).applied, ["cache.script_time_limit"]);
         new.limits.session_lifetime += Duration::from_secs(1);
         assert_eq!(apply(&new, &mut settings).need_restart, ["session_lifetime"]);

@@ -104,8 +104,8 @@ settings! {
     cache_answer_as_cluster: bool = false, flag "BOOL", needs Standalone;
     /// Let clients of the cache run Lua scripts
     cache_scripts: bool = true, flag "BOOL", needs Cache;
-    /// End a script of the cache with an error after this time; 0 means never
-    cache_script_time_limit: String = "10s", flag "TIME", needs Cache;
+    /// End a script or transaction of the cache after this time, without a rollback; 0 means never
+    cache_script_time_limit: String, flag "TIME", shown "10s; after a write: 5m", needs Cache;
     /// Let clients of this network use all cache keys, channels and scripts without a login; can be repeated
     #[arg(value_delimiter = ',')]
     cache_anonymous_from: Vec<String>, flag "CIDR", needs Cache;

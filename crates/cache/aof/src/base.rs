@@ -2,6 +2,7 @@
 
 use crate::{
     DUMP, Directory, Error, LogFile,
+    ignored::write_receipt,
     manifest::{Entry, Manifest},
 };
 use keyspace::SnapshotWriter;
@@ -112,7 +113,9 @@ impl BaseWriter {
     /// If the disk fails.
     pub fn finish_dump(mut self, directory: &dyn Directory) -> Result<(), Error> {
         self.complete()?;
-        directory.rename(&self.path, DUMP).map_err(Error::io(DUMP))
+        directory.rename(&self.path, DUMP).map_err(Error::io(DUMP))?;
+        write_receipt(directory, DUMP);
+        Ok(())
     }
 
     /// Writes the remaining parts. Returns the number of the first log that is newer than the

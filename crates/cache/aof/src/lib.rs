@@ -6,6 +6,7 @@
 //!  appendonlydir/appendonly.aof.7.incr.aof     the log since that moment
 //!  aof-watermark                               durable length of the last log
 //!  dump.rdb                                    all keys when BGSAVE was last called
+//!  dump.rdb.receipt                            tells that file from one that was copied in
 //! ```
 //!
 //! Redis 7 and Valkey can load these files, and [`Recovery`] can load the files of Redis and
@@ -26,6 +27,7 @@ mod base;
 mod block;
 mod directory;
 mod error;
+mod ignored;
 mod log_file;
 mod lost_and_found;
 mod manifest;
@@ -37,6 +39,7 @@ pub use appender::Appender;
 pub use base::{BaseWriter, remove_incomplete_base, remove_incomplete_dump};
 pub use directory::{Directory, LogFile, RealDirectory};
 pub use error::Error;
+pub use ignored::ignored_files;
 pub use lost_and_found::SetAside;
 pub use recovery::{Progress, Recovery};
 pub use writer::LogWriter;

@@ -182,7 +182,7 @@ impl Manifest {
     /// were not completed.
     pub fn remove_others(&self, directory: &dyn Directory) -> Result<(), Error> {
         let names = directory.names("appendonlydir").map_err(Error::io("appendonlydir"))?;
-        for name in names.iter().filter(|name| parse_name(name).is_some()) {
+        for name in names.iter().filter(|name| is_managed(name)) {
             if !self.lists(name) {
                 directory.remove(&listed(name)).map_err(Error::io(name))?;
             }
@@ -209,6 +209,11 @@ impl Manifest {
 
 fn checksum_line(lines: &str) -> String {
     format!("{CHECKSUM_LINE}{:08x}", crc32fast::hash(lines.as_bytes()))
+}
+
+/// Whether a file of the append-only directory is either listed or removed.
+pub(crate) fn is_managed(name: &str) -> bool {
+    parse_name(name).is_some()
 }
 
 /// Number and suffix of a name like `appendonly.aof.3.incr.aof`.

@@ -1,7 +1,9 @@
 //! Restores the keys of a store from its files.
 
 use crate::{
-    DUMP, Directory, Error, LogWriter, OLD_LOG, listed,
+    DUMP, Directory, Error, LogWriter, OLD_LOG,
+    ignored::write_receipt,
+    listed,
     log_file::{FileReader, Marks, Step},
     manifest::{Entry, Manifest, files_with_content},
     watermark::Watermark,
@@ -220,6 +222,9 @@ impl Recovery {
             let base = Entry::base(1);
             copy(&*self.directory, path, &base.path(), self.base_length)?;
             self.manifest.base = Some(base);
+        }
+        if let Some(path) = self.imported {
+            write_receipt(&*self.directory, path);
         }
         LogWriter::after(self.directory, self.manifest, self.base_length, self.log_length, salt)
     }

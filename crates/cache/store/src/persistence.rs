@@ -2,7 +2,7 @@
 //! writes the files. Here, "the log" is the store's append-only file (AOF), not the Raft log.
 
 use crate::{DiskSpace, disk_space::DiskUse, state::StoreState};
-use aof::{Progress, Recovery};
+use aof::{Directory, Progress, Recovery};
 use base::Instant;
 use edge::CacheDisk;
 use keyspace::{
@@ -86,8 +86,10 @@ pub(crate) struct Loading {
     pub bytes_total: u64,
 }
 
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(crate) struct Persistence {
+    /// Set once the keys are loaded from it.
+    pub directory: Option<Arc<dyn Directory>>,
     /// Policy for syncing changes to disk, as a value of Redis's setting `appendfsync`. `None` if
     /// the keys are only in memory.
     sync: Option<&'static str>,
@@ -112,6 +114,11 @@ pub(crate) struct Persistence {
 impl Persistence {
     pub fn has_files(&self) -> bool {
         self.sync.is_some()
+    }
+
+    /// See [`aof::ignored_files`].
+    pub fn ignored_files(&self) -> Vec<String> {
+        self.directory.as_deref().map(aof::ignored_files).unwrap_or_default()
     }
 
     /// The value of Redis's setting `appendfsync`.

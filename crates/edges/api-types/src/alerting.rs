@@ -113,6 +113,7 @@ impl WarningKind {
             Self::BackupBehind => {
                 (Warning, Gauge(OneMinute, Cluster), "operate/runbooks/backup-behind.md")
             }
+            Self::CacheFileIgnored => (Warning, Unscraped, "operate/cache/migrate.md"),
             Self::CertificateExpiring => (
                 Warning,
                 Rule("TrineCertificateExpiring"),

@@ -108,6 +108,9 @@ pub struct StoreNumbers {
     /// The user whose script has written, and has blocked the store for over 10 seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slow_writer: Option<String>,
+    /// Data files whose keys the store has never read, relative to its directory.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ignored_files: Vec<String>,
     /// For a primary in the mode `auto`: the bytes of its stream that each connected replica has
     /// not confirmed, by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

@@ -26,6 +26,7 @@ impl Warning {
         found.extend(stores.iter().filter_map(Self::of_silent_store));
         found.extend(Self::of_store_numbers(stores));
         found.extend(stores.iter().filter_map(Self::of_blocked_store));
+        found.extend(stores.iter().filter_map(Self::of_ignored_files));
         found
     }
 
@@ -72,6 +73,19 @@ impl Warning {
         );
         let command = format!("trine cache restart {}", store.name);
         Some(Self::of_stores(Kind::CacheBlocked, &[store], text, &command).with("user", user))
+    }
+
+    fn of_ignored_files(store: &CacheStore) -> Option<Self> {
+        let files = &store.numbers.as_ref()?.ignored_files;
+        let files = (!files.is_empty()).then(|| files.join(", "))?;
+        let text = format!(
+            "store {} has not loaded {files}, seen from its directory. To replace its keys by these, \
+             stop the node, move the store's appendonlydir away, and put the data into the store's \
+             directory as dump.rdb, appendonly.aof or appendonlydir; this needs the mode single \
+             without replicas. Otherwise, move the data away",
+            store.name
+        );
+        Some(Self::of_stores(Kind::CacheFileIgnored, &[store], text, INFO).with("files", files))
     }
 
     fn of_unlinked_replica(store: &CacheStore) -> Self {

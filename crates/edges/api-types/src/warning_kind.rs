@@ -20,6 +20,8 @@ pub enum WarningKind {
     CacheDiskFailing,
     /// Stores reply with `CLUSTERDOWN`.
     CacheDown,
+    /// A data file, such as `dump.rdb`, lies beside a store's own files, and was not loaded.
+    CacheFileIgnored,
     /// A store rejects writes, because its memory is full.
     CacheFull,
     /// A store is loading its keys, and rejects commands.

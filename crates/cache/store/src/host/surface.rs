@@ -238,6 +238,8 @@ pub enum Notice {
         /// Size of an incomplete command that was removed from the end of the log.
         cut_bytes: u64,
     },
+    /// The keys of the file at this path, from the store's directory, were not read.
+    FileIgnored(String),
     /// The log cannot be written, so writes are refused.
     DiskFailed(aof::Error),
     /// The log can be written again.

@@ -16,8 +16,9 @@ impl Store {
         let link = self.state.role.link_status();
         let link_failure = link.and_then(|link| link.last_failure).map(str::to_owned);
         let slow_writer = self.state.scripts.slow_writer.user().map(|user| user.to_string());
+        let ignored_files = self.state.persistence.ignored_files();
         let (myself, others) = self.describe_stores();
-        StoreOverview { status, link_failure, slow_writer, myself, others, progress }
+        StoreOverview { status, link_failure, slow_writer, ignored_files, myself, others, progress }
     }
 
     /// This store, and the others that it knows.

@@ -361,6 +361,45 @@ fn replayed_commands_make_no_key_hot() {
 }
 
 #[test]
+fn data_files_that_were_never_read_are_named() {
+    let [node, other] = [directory(), directory()];
+    let start = |node: &TempDir| {
+        let directory = RealDirectory::new(&node.path().join("cache")).expect("a directory");
+        let files = Some((Arc::new(directory) as _, Persist::Everysec));
+        Machine::new(Setup { files, ..Setup::default() })
+    };
+    let save = |machine: &mut Machine| {
+        let client = machine.connect();
+        machine.ask(client, "incr n\r\nbgsave");
+        machine.run_disk();
+        machine.run_disk();
+    };
+    let ignored = |machine: &Machine| machine.host.store.state.persistence.ignored_files();
+    save(&mut start(&other));
+    assert_eq!(ignored(&start(&other)), [""; 0], "its own dump");
+    let copy = |to| std::fs::copy(other.path().join("cache/dump.rdb"), node.path().join(to));
+
+    let machine = start(&node);
+    for to in ["cache/dump.rdb", "cache/appendonlydir/old.rdb", "dump.rdb"] {
+        copy(to).expect("a dump");
+    }
+    let misplaced = ["appendonlydir/old.rdb", "../dump.rdb"];
+    assert_eq!(ignored(&machine), [&["dump.rdb"], &misplaced[..]].concat());
+
+    // As the warning advises.
+    std::fs::remove_dir_all(node.path().join("cache/appendonlydir")).expect("it exists");
+    std::fs::remove_file(node.path().join("dump.rdb")).expect("it exists");
+    for _ in 0..2 {
+        let machine = start(&node);
+        assert_eq!((machine.host.status().cache.keys, ignored(&machine)), (1, Vec::new()));
+    }
+
+    save(&mut start(&other));
+    copy("cache/dump.rdb").expect("a newer dump");
+    assert_eq!(ignored(&start(&node)), ["dump.rdb"]);
+}
+
+#[test]
 fn small_store_reads_its_files_before_its_clients() {
     let directory = directory();
     let mut machine = Machine::on(&directory, Persist::Always);

@@ -155,6 +155,7 @@ fn single() -> Box<StoreOverview> {
         status,
         link_failure: None,
         slow_writer: None,
+        ignored_files: Vec::new(),
         myself,
         others: Vec::new(),
         progress: edge::ShardProgress::default(),

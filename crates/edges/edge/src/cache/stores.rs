@@ -13,6 +13,8 @@ pub struct StoreOverview {
     pub link_failure: Option<String>,
     /// The user whose script has written, and has blocked the store for long.
     pub slow_writer: Option<String>,
+    /// Data files whose keys the store has never read, relative to its directory.
+    pub ignored_files: Vec<String>,
     /// The store itself.
     pub myself: StoreDescription,
     /// The other stores that it knows.

@@ -52,6 +52,10 @@ pub(super) fn write(notice: Notice, names: &Names) {
             }
             tracing::info!(keys, read_bytes, "keys of the cache read from disk");
         }
+        Notice::FileIgnored(path) => tracing::warn!(
+            path,
+            "data file not loaded into the cache: `trine cluster warnings` says how to load it"
+        ),
         Notice::DiskFailed(error) => {
             tracing::error!(%error, "cache cannot write to disk: commands that change keys are refused until it can");
         }

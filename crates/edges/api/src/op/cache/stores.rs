@@ -13,13 +13,22 @@ pub(super) const SLOTS: u16 = 16384;
 
 /// Describes a store of this node, followed by the other stores that it knows from the cluster bus.
 pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreOverview) -> Vec<CacheStore> {
-    let StoreOverview { status, link_failure, slow_writer, mut myself, others, progress } = state;
+    let StoreOverview {
+        status,
+        link_failure,
+        slow_writer,
+        ignored_files,
+        mut myself,
+        others,
+        progress,
+    } = state;
     let names = cx.names();
     add_host(cx, &mut myself);
     let numbers =
         StoreNumbers {
             link_failure,
             slow_writer,
+            ignored_files,
             lag_bytes: progress
                 .lags
                 .into_iter()

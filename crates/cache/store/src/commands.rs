@@ -24,6 +24,8 @@ mod tracking;
 pub(crate) mod transaction;
 
 pub(crate) use acl::{Denials, Origin};
+#[cfg(test)]
+pub(crate) use config::values as config_values;
 pub(crate) use config::{Overrides, configure};
 
 use crate::{session::Session, state::StoreState};

@@ -34,6 +34,18 @@ const HEADER: &str = "# Start of CONFIG REWRITE. These values override the setti
 /// edit the values.
 const FOOTER: &str = "# End of CONFIG REWRITE.";
 
+/// The Redis settings that `CONFIG SET` cannot change, each with what to do instead.
+const READ_ONLY: [(&str, &str); 8] = [
+    ("appendfsync", "remove it, and set cache.persist"),
+    ("appendonly", "remove it, and set cache.persist"),
+    ("cluster-enabled", "remove it, and set cache.cluster"),
+    ("databases", "remove it"),
+    ("maxclients", "remove it, and set limits.connections"),
+    ("port", "remove it, and set --listen-redis"),
+    ("proto-max-bulk-len", "remove it"),
+    ("save", "remove it; only cache.persist decides what is saved"),
+];
+
 #[derive(Default)]
 pub(crate) struct Config {
     directory: Option<Arc<dyn Directory>>,
@@ -84,8 +96,15 @@ impl Config {
 /// Checks a line for [`crate::Setup::config`].
 ///
 /// # Errors
-/// Why a store would refuse it.
+/// Why a store would refuse it, or it would have no effect.
 pub fn check_config(line: &str) -> Result<(), String> {
+    // A store accepts the present value of a read-only setting, and the one below has no files, no
+    // port and no cluster yet.
+    let words = inline::split(line.as_bytes()).map_err(|error| error.to_string())?;
+    let name = words.borrow().get(0).unwrap_or_default();
+    if let Some((_, advice)) = READ_ONLY.iter().find(|(it, _)| it.as_bytes() == name) {
+        return Err(format!("this line would have no effect: {advice}"));
+    }
     Store::new(Now::START, Rng::from_seed([0; 32]), Facts::default()).state.apply_line(line)
 }
 
@@ -209,5 +228,26 @@ impl Store {
             }
         }
         result.err().map(|error| Notice::RewriteFailed(error.to_string()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Tries each setting with its present value, which a store always accepts.
+    #[test]
+    fn accepted_lines_are_those_that_change_something() {
+        let mut store = Store::new(Now::START, Rng::from_seed([0; 32]), Facts::default());
+        for (name, value) in commands::config_values(&store.state) {
+            let line = format!("{name} \"{value}\"");
+            let changed = commands::configure(&mut store.state, vec![(name.to_owned(), value)]);
+            assert_eq!(
+                check_config(&line).is_ok(),
+                changed.is_ok_and(|it| !it.is_empty()),
+                "{line}"
+            );
+        }
+        assert!(check_config("appendonly no").is_err_and(|it| it.ends_with("cache.persist")));
     }
 }

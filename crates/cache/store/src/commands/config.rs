@@ -166,7 +166,7 @@ const NUMBERS: [Number; 13] = [
 ];
 
 /// All settings with their present values.
-fn values(state: &StoreState) -> BTreeMap<&'static str, String> {
+pub(crate) fn values(state: &StoreState) -> BTreeMap<&'static str, String> {
     let mut values: BTreeMap<&'static str, String> =
         WITHOUT_EFFECT.iter().map(|(name, value)| (*name, (*value).to_owned())).collect();
     values.extend(state.config.overrides.clone());

@@ -131,6 +131,7 @@ impl WarningKind {
             Self::DiskFilling => {
                 (Warning, Gauge(FiveMinutes, Node), "operate/runbooks/disk-full.md")
             }
+            Self::EvictionDiffers => (Warning, Unscraped, "operate/cache/monitor.md"),
             Self::InstancesUnreachable => {
                 (Warning, Gauge(FiveMinutes, Node), "operate/runbooks/instances-unreachable.md")
             }

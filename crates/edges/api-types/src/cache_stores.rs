@@ -84,6 +84,9 @@ pub struct StoreNumbers {
     /// with `noeviction`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub full_percent: Option<u64>,
+    /// Eviction policy, named as in Redis. Absent if its node runs 0.4.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub eviction: Option<String>,
     /// Whether a primary rejects writes for lack of memory.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub out_of_memory: bool,

@@ -27,6 +27,7 @@ impl Warning {
         found.extend(Self::of_store_numbers(stores));
         found.extend(stores.iter().filter_map(Self::of_blocked_store));
         found.extend(stores.iter().filter_map(Self::of_ignored_files));
+        found.extend(stores.iter().filter_map(|store| Self::of_other_eviction(store, stores)));
         found
     }
 
@@ -86,6 +87,19 @@ impl Warning {
             store.name
         );
         Some(Self::of_stores(Kind::CacheFileIgnored, &[store], text, INFO).with("files", files))
+    }
+
+    fn of_other_eviction(replica: &CacheStore, stores: &[CacheStore]) -> Option<Self> {
+        let id = replica.primary.as_ref()?;
+        let primary = stores.iter().find(|store| store.id.as_ref() == Some(id))?;
+        let own = replica.numbers.as_ref()?.eviction.as_ref()?;
+        let other = primary.numbers.as_ref()?.eviction.as_ref().filter(|other| *other != own)?;
+        let text = format!(
+            "replica {} has the eviction policy {own}, but its primary {} has {other}, so a failover \
+             would change it: give all nodes the same `cache.eviction`, and undo any CONFIG SET",
+            replica.name, primary.name
+        );
+        Some(Self::of_stores(Kind::EvictionDiffers, &[replica, primary], text, INFO))
     }
 
     fn of_unlinked_replica(store: &CacheStore) -> Self {

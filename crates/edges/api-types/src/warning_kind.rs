@@ -50,6 +50,8 @@ pub enum WarningKind {
     DiskFilling,
     /// A node's disk is too full to publish configs.
     DiskFull,
+    /// A replica has another eviction policy than its primary, so a failover would change it.
+    EvictionDiffers,
     /// One slot takes more CPU time than an average shard.
     HotSlot,
     /// A node still has `import`, so losing all disks would bring back outdated data.

@@ -55,6 +55,7 @@ pub(crate) fn numbers(status: &CacheStatus, now: Instant) -> StoreNumbers {
         keys: status.keys,
         memory_bytes: status.memory_bytes,
         full_percent: status.full_percent(),
+        eviction: Some(status.eviction.to_owned()),
         out_of_memory: status.is_full(now),
         disk_problem: (!matches!(status.disk, CacheDisk::Ok | CacheDisk::Off))
             .then(|| status.disk.name().to_owned()),

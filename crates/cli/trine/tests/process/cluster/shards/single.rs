@@ -176,3 +176,20 @@ fn full_restart_without_replicas_keeps_keys_on_the_primary() {
         run(&cluster, holder, "cache get a").1.contains("value\t1")
     });
 }
+
+fn warnings(cluster: &Cluster) -> String {
+    run(cluster, 0, "cluster warnings -o json").1
+}
+
+#[test]
+fn replica_with_another_eviction_policy_raises_a_warning() {
+    let cluster = started("--cache-cluster single --cache-replicas 2");
+    let (_, mut client) = primary(cluster.stores()[0]);
+    for (policy, count) in [("allkeys-lru", 2), ("noeviction", 0)] {
+        let reply = client.ask(&format!("config set maxmemory-policy {policy}"));
+        assert_eq!(reply.as_deref(), Some("+OK"));
+        wait_until("each replica that differs has a warning", || {
+            warnings(&cluster).matches("eviction-differs").count() == count
+        });
+    }
+}

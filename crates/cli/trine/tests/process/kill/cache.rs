@@ -145,3 +145,17 @@ fn restart_gives_up_keys_only_with_consent() {
     server.run("cache restart 1 --accept-loss");
     assert_eq!(Connection::open(server.address("redis")).ask("dbsize").as_deref(), Some(":0"));
 }
+
+#[test]
+fn slow_writer_is_named_and_sigterm_drops_its_effects() {
+    let home = Home::new();
+    let (server, mut client) = start(&home, "everysec");
+    assert_eq!(counter(&mut client), 0);
+    client.send("eval \"redis.call('incr', 'counter') while true do end\" 0").expect("it is open");
+    server.wait_logged("drop all its effects by sending `trine cache restart 1`");
+    let (_, warnings, _) = server.run_with("cluster warnings", "");
+    assert!(warnings.contains("\"default\""), "{warnings}");
+    server.stop();
+    let (_server, mut client) = start(&home, "everysec");
+    assert_eq!(counter(&mut client), 0);
+}

@@ -193,3 +193,38 @@ fn replica_with_another_eviction_policy_raises_a_warning() {
         });
     }
 }
+
+/// Starts a transaction that increments `n` twice and never ends. Returns its node and connection.
+fn block_primary(cluster: &Cluster) -> (usize, Connection) {
+    let (address, mut client) = primary(cluster.stores()[0]);
+    assert_eq!(client.ask("set n 1").as_deref(), Some("+OK"));
+    assert_eq!(client.ask("config set busy-reply-threshold 1").as_deref(), Some("+OK"));
+    let script = "eval \"redis.call('incr', 'n') while true do end\" 0";
+    client.send(&format!("multi\r\nincr n\r\n{script}\r\nexec")).expect("it is open");
+    let mut other = Connection::open(address);
+    wait_until("the script runs", || other.ask("ping").is_some_and(|it| it.starts_with("-BUSY")));
+    (node_at(cluster, address), client)
+}
+
+#[test]
+fn restart_and_sigterm_drop_all_effects_of_a_running_script() {
+    for flags in [
+        "--cache-cluster single --cache-replicas 2",
+        "--cache-cluster single --cache-consistency linearizable",
+    ] {
+        let mut cluster = started(flags);
+        for is_sigterm in [false, true] {
+            let (node, _client) = block_primary(&cluster);
+            if is_sigterm {
+                cluster.terminate(node);
+                cluster.start(node);
+            } else {
+                let (code, _, errors) = run(&cluster, node, "cache restart 1");
+                assert_eq!(code, 0, "{errors}");
+            }
+            await_sync(&mut cluster);
+            let (_, mut client) = primary(cluster.stores()[0]);
+            assert_eq!(client.ask("incrby n 0").as_deref(), Some(":1"), "{flags}");
+        }
+    }
+}

@@ -45,6 +45,16 @@ pub enum Error {
         /// Reason, as far as known.
         why: String,
     },
+    /// The pages of a list have fewer distinct items than the server reports, at every attempt.
+    #[error("{location}: the server reports {total} items, but returns only {found} distinct ones")]
+    Incomplete {
+        /// Method, path and server.
+        location: String,
+        /// Number of distinct items at the last attempt.
+        found: usize,
+        /// Number that the server reports.
+        total: usize,
+    },
     /// The reply is an error, or cannot be parsed.
     #[error("{location}: {why}")]
     Unexpected {

@@ -1,7 +1,10 @@
 //! JSON answers of Nacos. Each type covers both generations of the API: a field that one generation
 //! lacks is optional, and a field with different names has aliases.
 
-use super::connection::{Error, Response};
+use super::{
+    connection::{Error, Response},
+    pages::Listed,
+};
 use serde::{
     Deserialize,
     de::{DeserializeOwned, IgnoredAny},
@@ -65,7 +68,7 @@ pub(super) struct Page<T> {
 }
 
 /// Config, as an item of a list or as a single answer.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ConfigJson {
     /// Empty or missing for the default namespace.
@@ -89,6 +92,14 @@ pub(super) struct ConfigJson {
     pub(super) encrypted_data_key: Option<Arc<str>>,
 }
 
+impl Listed for ConfigJson {
+    type Key = (Option<Arc<str>>, Arc<str>, Arc<str>);
+
+    fn key(&self) -> Self::Key {
+        (self.namespace.clone(), Arc::clone(&self.group), Arc::clone(&self.data_id))
+    }
+}
+
 /// Clients that listen to a config, by address.
 #[derive(Debug, Deserialize)]
 pub(super) struct ListenersJson {
@@ -104,7 +115,7 @@ pub(super) struct MetricsJson {
 }
 
 /// Past version of a config, as an item of a list or as a single answer.
-#[derive(Debug, PartialEq, Deserialize)]
+#[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct HistoryJson {
     pub(super) id: Arc<str>,
@@ -128,8 +139,16 @@ pub(super) struct HistoryJson {
     pub(super) encrypted_data_key: Option<Arc<str>>,
 }
 
+impl Listed for HistoryJson {
+    type Key = Arc<str>;
+
+    fn key(&self) -> Self::Key {
+        Arc::clone(&self.id)
+    }
+}
+
 /// Time in milliseconds, or as text with an offset.
-#[derive(Debug, PartialEq, Deserialize)]
+#[derive(Debug, Deserialize)]
 #[serde(untagged)]
 pub(super) enum PastTime {
     Milliseconds(u64),
@@ -185,7 +204,7 @@ pub(super) struct GrayRuleJson {
 }
 
 /// Service in a list.
-#[derive(Debug, PartialEq, Deserialize)]
+#[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ServiceJson {
     #[serde(alias = "serviceName")]
@@ -198,8 +217,16 @@ pub(super) struct ServiceJson {
     pub(super) cluster_map: Option<BTreeMap<Arc<str>, ClusterJson>>,
 }
 
+impl Listed for ServiceJson {
+    type Key = (Arc<str>, Arc<str>);
+
+    fn key(&self) -> Self::Key {
+        (Arc::clone(&self.group_name), Arc::clone(&self.name))
+    }
+}
+
 /// One cluster of a service, in the Nacos sense. In version 3, it includes its instances.
-#[derive(Debug, PartialEq, Deserialize)]
+#[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ClusterJson {
     /// Missing in version 3, where the name is the key in `cluster_map`.
@@ -229,7 +256,7 @@ pub(super) struct SettingsJson {
 }
 
 /// Metadata of a service: a map, a text that contains the map as JSON, or `null`.
-#[derive(Debug, Default, PartialEq, Deserialize)]
+#[derive(Debug, Default, Deserialize)]
 #[serde(try_from = "Option<Value>")]
 pub(super) struct Metadata(pub(super) BTreeMap<Arc<str>, Arc<str>>);
 
@@ -246,7 +273,7 @@ impl TryFrom<Option<Value>> for Metadata {
     }
 }
 
-#[derive(Debug, PartialEq, Deserialize)]
+#[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct InstanceJson {
     pub(super) ip: Arc<str>,
@@ -259,8 +286,20 @@ pub(super) struct InstanceJson {
     pub(super) metadata: Option<BTreeMap<Arc<str>, Arc<str>>>,
 }
 
+impl Listed for InstanceJson {
+    /// The instances of a service must fit into one page. If one instance replaces another between
+    /// two pages, a third can be left out although the total is reached.
+    const PAGE_ITEMS: usize = 10_000;
+
+    type Key = (Arc<str>, u16, Option<Arc<str>>);
+
+    fn key(&self) -> Self::Key {
+        (Arc::clone(&self.ip), self.port, self.cluster_name.clone())
+    }
+}
+
 /// Client that subscribes to a service.
-#[derive(Debug, PartialEq, Deserialize)]
+#[derive(Debug, Deserialize)]
 pub(super) struct SubscriberJson {
     pub(super) ip: Option<Arc<str>>,
     /// Address with its port.
@@ -270,24 +309,56 @@ pub(super) struct SubscriberJson {
     pub(super) application: Option<Arc<str>>,
 }
 
-#[derive(PartialEq, Deserialize)]
+impl Listed for SubscriberJson {
+    type Key = (Option<Arc<str>>, Option<Arc<str>>, Option<Arc<str>>);
+
+    fn key(&self) -> Self::Key {
+        (self.ip.clone(), self.address.clone(), self.application.clone())
+    }
+}
+
+#[derive(Deserialize)]
 pub(super) struct UserJson {
     pub(super) username: Arc<str>,
     /// bcrypt hash. Some servers leave it out.
     pub(super) password: Option<Arc<str>>,
 }
 
-#[derive(Debug, PartialEq, Deserialize)]
+impl Listed for UserJson {
+    type Key = Arc<str>;
+
+    fn key(&self) -> Self::Key {
+        Arc::clone(&self.username)
+    }
+}
+
+#[derive(Debug, Deserialize)]
 pub(super) struct RoleJson {
     pub(super) role: Arc<str>,
     pub(super) username: Arc<str>,
 }
 
-#[derive(Debug, PartialEq, Deserialize)]
+impl Listed for RoleJson {
+    type Key = (Arc<str>, Arc<str>);
+
+    fn key(&self) -> Self::Key {
+        (Arc::clone(&self.role), Arc::clone(&self.username))
+    }
+}
+
+#[derive(Debug, Deserialize)]
 pub(super) struct PermissionJson {
     pub(super) role: Arc<str>,
     pub(super) resource: Arc<str>,
     pub(super) action: Arc<str>,
+}
+
+impl Listed for PermissionJson {
+    type Key = (Arc<str>, Arc<str>, Arc<str>);
+
+    fn key(&self) -> Self::Key {
+        (Arc::clone(&self.role), Arc::clone(&self.resource), Arc::clone(&self.action))
+    }
 }
 
 #[cfg(test)]

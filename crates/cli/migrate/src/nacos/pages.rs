@@ -1,10 +1,15 @@
 //! Reads lists, which the server returns in pages.
+//!
+//! Pages can overlap and leave out items: Nacos pages its tables without `ORDER BY`, and an item
+//! that is removed between two pages moves all later ones forward. So the distinct items are
+//! counted. If they fall short of the reported total, the list is read again in a single page.
 
 use super::{Error, Source, api::Call, connection::Response, json::Page};
 use serde::de::DeserializeOwned;
+use std::collections::BTreeSet;
 
-/// Requested number of items in a page. Servers may return fewer.
-const PAGE_ITEMS: usize = 100;
+/// Number of times that a list is read before it counts as incomplete.
+const ATTEMPTS: usize = 4;
 /// Normally, reading a list ends at the first empty page. A list with fewer items than this ends as
 /// soon as its reported total is reached, because every known server returns such a short list in
 /// one page.
@@ -14,53 +19,87 @@ const SHORT_LIST_ITEMS: usize = 10;
 const LIST_ITEMS_MAX: usize = 200_000;
 const LIST_BYTES_MAX: usize = 1 << 30;
 
-/// Pages that were read so far.
-struct List<T> {
+/// Item of a list.
+pub(super) trait Listed: DeserializeOwned {
+    /// Requested number of items in a page, at the first attempt. Servers may return fewer.
+    const PAGE_ITEMS: usize = 100;
+
+    type Key: Ord;
+
+    /// Identifies the item. Its other fields can change between two pages.
+    fn key(&self) -> Self::Key;
+}
+
+/// Pages that were read so far in one attempt.
+struct List<T: Listed> {
+    /// Items that no earlier page had. Equal keys within a page are separate rows of the server,
+    /// such as two clients that have registered the same address, and its total counts both.
     items: Vec<T>,
-    /// Index in `items` at which the most recent page begins.
-    newest_at: usize,
+    keys: BTreeSet<T::Key>,
+    /// Keys of the most recent page.
+    newest: Vec<T::Key>,
+    /// Number of items in all pages, including the repeated ones.
+    received: usize,
     pages: usize,
     bytes: usize,
-    /// Total number of items that the server reports. `None` if the pages have reported different
-    /// totals.
-    total: Option<usize>,
+    /// Highest total that a page has reported.
+    total: usize,
 }
 
 impl Source {
-    /// Reads all pages of a list. Calls `progress` with the number of read items and the total.
-    pub(super) async fn pages<T: DeserializeOwned + PartialEq>(
+    /// Reads all items of a list. Calls `progress` with the number of read items and the total.
+    pub(super) async fn pages<T: Listed>(
         &self,
         call: &Call,
         query: &[(&str, &str)],
         mut progress: impl FnMut(usize, usize),
     ) -> Result<Vec<T>, Error> {
-        let (mut list, page_size) = (List::new(), PAGE_ITEMS.to_string());
+        let mut list = List::new();
+        let mut page_items = T::PAGE_ITEMS;
+        let mut attempt = 1;
         loop {
-            let number = (list.pages + 1).to_string();
-            let mut query = query.to_vec();
-            query.extend([("pageNo", &*number), ("pageSize", &*page_size)]);
-            if list.add(&self.response(call, &query).await?)? {
+            let (number, size) = ((list.pages + 1).to_string(), page_items.to_string());
+            let query = [query, &[("pageNo", &*number), ("pageSize", &*size)]].concat();
+            let response = self.response(call, &query).await?;
+            let has_ended = list.add(&response)?;
+            let (found, total) = (list.items.len(), list.total);
+            if !has_ended {
+                progress(found, total.max(found + 1));
+            } else if found >= total {
                 return Ok(list.items);
+            } else if attempt == ATTEMPTS {
+                return Err(Error::Incomplete { location: response.location, found, total });
+            } else {
+                // Leaves room for items that are added meanwhile.
+                page_items = total.saturating_mul(2).clamp(T::PAGE_ITEMS, LIST_ITEMS_MAX);
+                attempt += 1;
+                list = List::new();
             }
-            let done = list.items.len();
-            progress(done, list.total.unwrap_or(0).max(done + 1));
         }
     }
 }
 
-impl<T: DeserializeOwned + PartialEq> List<T> {
+impl<T: Listed> List<T> {
     fn new() -> Self {
-        Self { items: Vec::new(), newest_at: 0, pages: 0, bytes: 0, total: None }
+        Self {
+            items: Vec::new(),
+            keys: BTreeSet::new(),
+            newest: Vec::new(),
+            received: 0,
+            pages: 0,
+            bytes: 0,
+            total: 0,
+        }
     }
 
-    /// Adds the next page, and returns whether the list is complete. Usually, only an empty page
+    /// Adds the next page, and returns whether the pages have ended. Usually, only an empty page
     /// shows that. A page with fewer items than requested need not be the last one, because servers
     /// limit the page size.
     fn add(&mut self, response: &Response) -> Result<bool, Error> {
-        let is_confirmed = self.total == Some(self.items.len());
         // Some versions answer a request for the page after the last one with an error or an empty
         // body.
-        if self.pages > 0 && is_confirmed && (response.status >= 500 || response.body.is_empty()) {
+        let is_behind_end = self.pages > 0 && self.received == self.total;
+        if is_behind_end && (response.status >= 500 || response.body.is_empty()) {
             return Ok(true);
         }
         if self.pages > 0 && response.status != 200 {
@@ -70,29 +109,25 @@ impl<T: DeserializeOwned + PartialEq> List<T> {
         }
         response.require_success()?;
         let Page { total, items } = response.data::<Page<T>>()?;
+        self.total = self.total.max(total);
         let page = items.unwrap_or_default();
-        if page.is_empty() {
-            let is_strange = self.pages == 0 && total > 0;
-            let why = format!("the list has {total} items, but its first page has none");
-            return if is_strange { Err(response.unexpected(&why)) } else { Ok(true) };
+        let keys: Vec<T::Key> = page.iter().map(T::key).collect();
+        // For short lists, Nacos 1.x ignores the page number and returns the whole list each time.
+        if keys.is_empty() || keys == self.newest {
+            return Ok(true);
         }
-        if page == self.items[self.newest_at..] {
-            // The page repeats the previous one. For short lists, Nacos 1.x ignores the page number
-            // and returns the whole list each time.
-            let why = "the server returns the same page again, so the list is incomplete";
-            return if is_confirmed { Ok(true) } else { Err(response.unexpected(why)) };
-        }
-        self.newest_at = self.items.len();
-        self.items.extend(page);
-        self.total = Some(total).filter(|_| self.pages == 0 || self.total == Some(total));
+        self.received += page.len();
         self.pages += 1;
         self.bytes += response.body.len();
-        if self.items.len() > LIST_ITEMS_MAX || self.bytes > LIST_BYTES_MAX {
+        if self.received > LIST_ITEMS_MAX || self.bytes > LIST_BYTES_MAX {
             let limits = format!("{LIST_ITEMS_MAX} items and {} MiB", LIST_BYTES_MAX >> 20);
             return Err(response.unexpected(&format!("the list exceeds the limit of {limits}")));
         }
-        let is_short = self.items.len() < SHORT_LIST_ITEMS;
-        Ok(is_short && self.total == Some(self.items.len()))
+        let known = self.items.len();
+        self.items.extend(page.into_iter().filter(|item| !self.keys.contains(&item.key())));
+        self.keys.extend(self.items[known..].iter().map(T::key));
+        self.newest = keys;
+        Ok(self.received < SHORT_LIST_ITEMS && self.received == self.total)
     }
 }
 
@@ -101,58 +136,67 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    /// Reads 120 items from a server that returns at most `cap` items per page. `total` computes
-    /// the reported `totalCount` from the page number and the page's length. Returns the numbers of
-    /// items and of pages read.
-    fn read(cap: usize, total: impl Fn(usize, usize) -> usize) -> Result<(usize, usize), Error> {
-        let mut list = List::<usize>::new();
-        for page in 0.. {
-            let items: Vec<usize> = (0..120).skip(page * cap).take(cap).collect();
-            let body = json!({"totalCount": total(page, items.len()), "pageItems": items});
-            if list.add(&Response::of(200, body.to_string()))? {
-                return Ok((list.items.len(), page + 1));
-            }
+    impl Listed for usize {
+        type Key = Self;
+
+        fn key(&self) -> Self {
+            *self
         }
-        unreachable!("the list ends")
+    }
+
+    fn page(total: usize, items: impl IntoIterator<Item = usize>) -> Response {
+        let items: Vec<usize> = items.into_iter().collect();
+        Response::of(200, json!({"totalCount": total, "pageItems": items}).to_string())
+    }
+
+    /// Returns the number of found items, and the total that they must reach.
+    fn read(pages: &[Response]) -> (usize, usize) {
+        let mut list = List::<usize>::new();
+        let end = pages.iter().position(|page| list.add(page).expect("a page"));
+        assert_eq!(end, Some(pages.len() - 1), "the last page ends the list");
+        (list.items.len(), list.total)
     }
 
     #[test]
-    fn small_pages_and_wrong_totals_lose_no_item() {
-        assert_eq!(read(100, |_, _| 120), Ok((120, 3)));
-        assert_eq!(read(50, |_, _| 120), Ok((120, 4)));
-        assert_eq!(read(50, |_, _| 1_000), Ok((120, 4)));
-        assert_eq!(read(50, |_, _| 100), Ok((120, 4)), "the total is wrong");
-        assert_eq!(read(100, |_, found| found), Ok((120, 3)), "the total is that of the page");
-        assert_eq!(read(60, |page, _| 121 - page), Ok((120, 3)), "an item was removed meanwhile");
+    fn small_pages_and_low_totals_lose_no_item() {
+        let pages = |total| [0..50, 50..100, 100..120, 0..0].map(|items| page(total, items));
+        assert_eq!(read(&pages(120)), (120, 120));
+        assert_eq!(read(&pages(100)), (120, 100));
+        assert_eq!(read(&[page(100, 0..100), page(20, 100..120), page(0, [])]), (120, 100));
+    }
+
+    #[test]
+    fn item_in_two_pages_counts_once() {
+        assert_eq!(read(&[page(150, 0..100), page(150, 0..50), page(150, [])]), (100, 150));
+        assert_eq!(read(&[page(200, 0..100), page(200, 0..100)]), (100, 200));
+    }
+
+    #[test]
+    fn equal_items_in_one_page_count_twice() {
+        assert_eq!(read(&[page(3, [1, 2, 2])]), (3, 3));
+    }
+
+    #[test]
+    fn removal_between_pages_leaves_the_total_unreached() {
+        assert_eq!(read(&[page(150, 0..100), page(149, 101..150), page(149, [])]), (149, 150));
+        assert_eq!(read(&[page(101, 0..100), page(100, [])]), (100, 101));
+        assert_eq!(read(&[page(3, [])]), (0, 3));
     }
 
     #[test]
     fn list_without_end_is_an_error() {
-        let page = |first: usize| {
-            let items: Vec<usize> = (first..first + 1_000).collect();
-            Response::of(200, json!({"count": 1_000_000_000, "list": items}).to_string())
-        };
         let mut list = List::<usize>::new();
-        let error = (0..).find_map(|number| list.add(&page(number * 1_000)).err());
+        let mut pages = (0..).step_by(1_000).map(|at| page(1_000_000_000, at..at + 1_000));
+        let error = pages.find_map(|page| list.add(&page).err());
         assert!(error.expect("a limit").to_string().contains("exceeds the limit"));
-        let mut list = List::<usize>::new();
-        assert_eq!(list.add(&page(0)), Ok(false));
-        assert!(list.add(&page(0)).is_err(), "the same page again");
     }
 
     #[test]
     fn failure_behind_a_confirmed_end_is_no_error() {
-        let page = |total: usize| {
-            let items: Vec<usize> = (0..10).collect();
-            Response::of(200, json!({"totalCount": total, "pageItems": items}).to_string())
-        };
         for (total, is_complete) in [(10, true), (11, false)] {
             let mut list = List::<usize>::new();
-            assert_eq!(list.add(&page(total)), Ok(false));
+            assert_eq!(list.add(&page(total, 0..10)), Ok(false));
             assert_eq!(list.add(&Response::of(500, "")).is_ok(), is_complete);
         }
-        let mut list = List::<usize>::new();
-        let empty = Response::of(200, r#"{"totalCount": 3, "pageItems": []}"#);
-        assert!(list.add(&empty).is_err(), "a list of three items is not empty");
     }
 }

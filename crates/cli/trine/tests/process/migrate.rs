@@ -75,12 +75,39 @@ fn refused_list_of_permissions_is_reported() {
 #[test]
 fn small_pages_with_wrong_totals_lose_no_data() {
     let old = OldServer::start(Version::V2, Size { configs: 121, services: 60 });
-    old.set(Faults { page_items_max: Some(50), ..Faults::default() });
+    old.set(Faults { page_items_max: Some(50), counts_only_the_page: true, ..Faults::default() });
     let server = Server::logged_in();
     let (code, report) = migrate(&server, &old, "--yes --overwrite");
     assert_eq!(code, 0, "{report}");
     assert_eq!(server.json("config list -n public")["count"], 120);
     assert_eq!(server.json("service list")["count"], 60);
+}
+
+#[test]
+fn overlapping_pages_lose_no_data() {
+    for version in [Version::V2, Version::V3] {
+        let old = OldServer::start(version, Size { configs: 151, services: 150 });
+        old.set(Faults { has_unstable_order: true, more_permissions: 149, ..Faults::default() });
+        let server = Server::logged_in();
+        let (code, report) = migrate(&server, &old, "--yes --overwrite");
+        assert_eq!(code, 0, "{report}");
+        assert_eq!(server.json("config list -n public")["count"], 150);
+        assert_eq!(server.json("service list")["count"], 150);
+        let plan = report["plan"].as_array().expect("a list").iter();
+        let items = plan.filter_map(|one| one["item"].as_str());
+        assert_eq!(items.filter(|item| item.starts_with("permission ")).count(), 150);
+    }
+}
+
+#[test]
+fn list_that_stays_incomplete_fails_the_migration() {
+    let old = OldServer::start(Version::V2, Size { configs: 151, services: 1 });
+    old.set(Faults { has_unstable_order: true, page_items_max: Some(100), ..Faults::default() });
+    let server = Server::logged_in();
+    let line = format!("migrate nacos://nacos@{} --yes --overwrite", old.address);
+    let (code, _, errors) = server.run_with(&line, PASSWORD);
+    assert!(code == 1 && errors.contains("150 items, but only 100 distinct"), "{errors}");
+    assert_eq!(server.json("config list -n public")["count"], 0);
 }
 
 #[test]

@@ -226,6 +226,11 @@ pub(super) fn source_failure(error: Error) -> Failure {
             let next = "name an administrator of the source: nacos://USER@HOST:PORT";
             Failure::new(Exit::Denied, "source-denied", what, why, next).at(location)
         }
+        Error::Incomplete { location, found, total } => {
+            let why = format!("a list has {total} items, but only {found} distinct ones arrive");
+            let next = "run the command again, or migrate from a dump of the database";
+            Failure::new(Exit::Failed, "strange-answer", what, why, next).at(location)
+        }
         Error::Unexpected { location, status, why } => {
             let next = if status >= 500 {
                 "check the log of the source, and run the command again: it copies what is missing"

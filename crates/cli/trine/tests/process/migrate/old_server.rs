@@ -42,15 +42,20 @@ pub struct Faults {
     /// An encryption plugin returns this config decrypted, with the key and md5 of the stored
     /// content.
     pub decrypted: Option<&'static str>,
-    /// Maximum number of items in a page. If set, `totalCount` counts only the items in the page,
-    /// not the whole list.
+    /// Maximum number of items in a page.
     pub page_items_max: Option<usize>,
+    /// `totalCount` counts only the items in the page, not the whole list.
+    pub counts_only_the_page: bool,
+    /// Pages after the first are taken from the reversed list, as a query without `ORDER BY` may.
+    pub has_unstable_order: bool,
     /// The server has restarted, and no application has connected again.
     pub has_forgotten_services: bool,
     /// The administrator still has the password `nacos`, and a role has a permission for `public`.
     pub has_default_accounts: bool,
     /// Configs and services are also in the namespace `ghost`, which was never created.
     pub has_unlisted_namespace: bool,
+    /// Number of further permissions of the role `r2`.
+    pub more_permissions: usize,
     /// Text that is appended to the version.
     pub version_suffix: &'static str,
 }
@@ -323,12 +328,15 @@ impl Data<'_> {
     }
 
     /// Part of a list that the page parameters select.
-    fn page(&self, field: &str, all: Vec<Value>) -> Value {
+    fn page(&self, field: &str, mut all: Vec<Value>) -> Value {
         let number = |name: &str| self.param(name).parse::<usize>().expect("a required number");
         let (page, size, mut total) = (number("pageNo"), number("pageSize"), all.len());
         let size = self.faults.page_items_max.map_or(size, |max| size.min(max));
+        if self.faults.has_unstable_order && page > 1 {
+            all.reverse();
+        }
         let items: Vec<Value> = all.into_iter().skip((page - 1) * size).take(size).collect();
-        if self.faults.page_items_max.is_some() {
+        if self.faults.counts_only_the_page {
             total = items.len();
         }
         json!({"totalCount": total, "pageNumber": page, "pagesAvailable": total.div_ceil(size), field: items})
@@ -363,9 +371,11 @@ impl Data<'_> {
     }
 
     fn permissions(&self) -> Vec<Value> {
-        let permission = |resource| json!({"role": "r2", "resource": resource, "action": "r"});
+        let permission =
+            |resource: &str| json!({"role": "r2", "resource": resource, "action": "r"});
         let more = self.faults.has_default_accounts.then(|| permission("public:*:*"));
-        std::iter::once(permission(":*:*")).chain(more).collect()
+        let many = (0..self.faults.more_permissions).map(|at| permission(&format!("n{at}:*:*")));
+        std::iter::once(permission(":*:*")).chain(more).chain(many).collect()
     }
 
     /// Configs of the requested namespace. `app0.yaml` is in `ns1`, and all others are in the

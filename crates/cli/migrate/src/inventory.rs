@@ -63,6 +63,8 @@ pub struct Service {
     pub protect_threshold: f64,
     /// Metadata of the service itself.
     pub metadata: BTreeMap<Arc<str>, Arc<str>>,
+    /// Whether a selector restricts the instances that each caller gets. It is not copied.
+    pub has_selector: bool,
     /// Health checks of persistent instances by cluster name, unless they are the default ones.
     pub health_checks: BTreeMap<Arc<str>, HealthCheck>,
     /// Instances by address.
@@ -133,7 +135,7 @@ impl Gap {
 }
 
 impl Inventory {
-    /// Adds a gap if configs have details for which the API of the target has no field.
+    /// Adds a gap if configs or services have details for which the API of the target has no field.
     pub(crate) fn name_uncopied_details(&mut self) {
         // Some SQL scripts contain the text `null` in place of a missing value.
         let is_set = |text: &Arc<str>| !matches!(text.trim(), "" | "null");
@@ -143,6 +145,12 @@ impl Inventory {
                 let reason = "the command does not copy them: publish them with the API of Nacos";
                 self.gaps.push(Gap::failure(data, reason));
             }
+        }
+        for (key, _) in self.services.iter().filter(|(_, service)| service.has_selector) {
+            let data = format!("selector of service {key}");
+            let reason =
+                "Trine does not evaluate selectors, so callers get all instances".to_owned();
+            self.gaps.push(Gap { data, reason, is_normal: true });
         }
     }
 }

@@ -108,6 +108,9 @@ impl Source {
         let gaps = &mut inventory.gaps;
         inventory.configs = self.configs(&ids, gaps, progress).await?;
         inventory.services = self.all_services(&ids, gaps, progress).await?;
+        if self.api.lists_instances {
+            self.add_settings(&mut inventory.services, gaps, progress).await?;
+        }
         self.accounts(&mut inventory).await?;
         inventory.remove_ldap_placeholders();
         inventory.remove_default_passwords();

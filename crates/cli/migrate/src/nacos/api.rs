@@ -39,6 +39,9 @@ pub(super) struct Api {
     /// Whether the group of a service is always a separate parameter, and never part of the service
     /// name (`GROUP@@NAME`).
     pub(super) has_separate_groups: bool,
+    /// Whether the list of services contains their instances. It then lacks their settings: its
+    /// `protectThreshold` is always 0.
+    pub(super) lists_instances: bool,
 }
 
 /// Path with its constant parameters.
@@ -86,6 +89,7 @@ pub(super) static V1: Api = Api {
     namespace: "tenant",
     public: "",
     has_separate_groups: false,
+    lists_instances: false,
 };
 
 /// Version 3.
@@ -110,6 +114,7 @@ pub(super) static V3: Api = Api {
     namespace: "namespaceId",
     public: "public",
     has_separate_groups: true,
+    lists_instances: true,
 };
 
 /// Settings of a namespace, with its description. Only in versions 1 and 2.
@@ -120,5 +125,7 @@ pub(super) static DATUMS: Call = call("/v1/ns/distro/datums", &[]);
 pub(super) static SERVICE: Call = call("/v1/ns/catalog/service", &[]);
 /// Service with its settings and cluster names. Only in version 3.
 pub(super) static SERVICE_V3: Call = call("/v3/admin/ns/service", &[]);
+/// All instances of a service in one cluster. Only in version 3.
+pub(super) static INSTANCES_V3: Call = call("/v3/admin/ns/instance/list", &[]);
 /// Page of the instances of a service in one cluster. Only in versions 1 and 2.
 pub(super) static INSTANCES: Call = call("/v1/ns/catalog/instances", &[]);

@@ -29,6 +29,11 @@ impl Response {
         serde_json::from_value(value).map_err(|error| self.unknown_format(&error))
     }
 
+    /// The `code` of an answer that wraps its data.
+    pub(super) fn code(&self) -> Option<u64> {
+        serde_json::from_slice::<Value>(&self.body).ok()?.get("code")?.as_u64()
+    }
+
     pub(super) fn unknown_format(&self, error: &serde_json::Error) -> Error {
         self.unexpected(&format!("the answer has an unknown format ({error})"))
     }
@@ -203,7 +208,7 @@ pub(super) struct GrayRuleJson {
     pub(super) expr: Arc<str>,
 }
 
-/// Service in a list.
+/// Service in a list, or as a single answer of version 3.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ServiceJson {
@@ -213,6 +218,7 @@ pub(super) struct ServiceJson {
     pub(super) protect_threshold: Option<f64>,
     #[serde(default)]
     pub(super) metadata: Metadata,
+    pub(super) selector: Option<Value>,
     /// Clusters with their instances. Only in version 3.
     pub(super) cluster_map: Option<BTreeMap<Arc<str>, ClusterJson>>,
 }
@@ -253,6 +259,7 @@ pub(super) struct SettingsJson {
     pub(super) protect_threshold: Option<f64>,
     #[serde(default)]
     pub(super) metadata: Metadata,
+    pub(super) selector: Option<Value>,
 }
 
 /// Metadata of a service: a map, a text that contains the map as JSON, or `null`.

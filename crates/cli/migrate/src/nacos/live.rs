@@ -26,16 +26,28 @@ pub struct Caller {
 }
 
 impl Source {
-    /// Reads all services with their instances. Adds a [`Gap`] if the list may be incomplete.
+    /// Reads all services with their instances, but possibly without their settings. Adds a [`Gap`]
+    /// if the list may be incomplete.
+    ///
+    /// Absence from a paged list proves nothing, so each of the `expected` services that the list
+    /// lacks is requested by its name.
     ///
     /// # Errors
     /// Fails if a request fails.
     pub async fn live_services(
         self: &Arc<Self>,
+        expected: &BTreeSet<ServiceKey>,
         gaps: &mut Vec<Gap>,
     ) -> Result<BTreeMap<ServiceKey, Service>, Error> {
         let namespaces = self.namespace_ids().await?;
-        self.all_services(&namespaces, gaps, &mut |_, _, _| {}).await
+        let mut services = self.all_services(&namespaces, gaps, &mut |_, _, _| {}).await?;
+        let absent = expected.iter().filter(|key| !services.contains_key(key)).cloned();
+        let read = |key: ServiceKey| async move {
+            self.service_by_name(&key).await.map(|found| found.map(|service| (key, service)))
+        };
+        let found = in_parallel(absent, read, |_| {}).await?;
+        services.extend(found.into_iter().flatten());
+        Ok(services)
     }
 
     /// Reads the addresses of all clients that listen to any existing config. Adds a gap if the

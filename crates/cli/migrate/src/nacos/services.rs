@@ -2,12 +2,16 @@
 
 use super::{
     Error, Progress, Source,
-    api::{INSTANCES, SERVICE, SERVICE_V3},
+    api::{INSTANCES, INSTANCES_V3, SERVICE, SERVICE_V3},
     json::{ClusterJson, InstanceJson, ServiceDetailJson, ServiceJson},
 };
 use crate::{Gap, HealthCheck, Service, in_parallel};
 use naming::{Instance, InstanceAddress, ServiceKey};
+use serde_json::Value;
 use std::{collections::BTreeMap, sync::Arc};
+
+/// Error code with which version 3 reports an unknown service. Its HTTP status is 400.
+const SERVICE_NOT_EXIST: u64 = 21_008;
 
 /// Health checks by cluster name.
 type HealthChecks = BTreeMap<Arc<str>, HealthCheck>;
@@ -60,11 +64,6 @@ impl Source {
             Some(clusters) => {
                 let hosts = clusters.into_values().filter_map(|cluster| cluster.hosts);
                 service.instances = instances(hosts.flatten());
-                // The service list omits health checks, so they need another request. Only
-                // persistent instances use them.
-                if service.instances.values().any(|instance| !instance.ephemeral) {
-                    service.health_checks = self.health_checks(&key).await?;
-                }
             }
             None => {
                 let has_settings = listed.protect_threshold.is_some();
@@ -76,16 +75,52 @@ impl Source {
         Ok((key, Some(service)))
     }
 
-    /// Reads the health checks of a service from a Nacos 3.x server.
-    async fn health_checks(&self, key: &ServiceKey) -> Result<HealthChecks, Error> {
-        let query = [
-            ("namespaceId", &*key.namespace),
-            ("groupName", &*key.group),
-            ("serviceName", &*key.name),
-        ];
-        let detail: ServiceJson = self.get(&SERVICE_V3, &query).await?;
-        let clusters = detail.cluster_map.unwrap_or_default();
-        Ok(clusters.into_iter().filter_map(|(name, cluster)| health_check(name, cluster)).collect())
+    /// Reads the settings that the list of version 3 lacks, with one request for each service.
+    pub(super) async fn add_settings(
+        &self,
+        services: &mut BTreeMap<ServiceKey, Service>,
+        gaps: &mut Vec<Gap>,
+        progress: Progress<'_>,
+    ) -> Result<(), Error> {
+        let total = services.len();
+        let read = |(key, service)| async move {
+            self.details_v3(&key).await.map(|details| (key, service, details))
+        };
+        let show = |done| progress("settings of services", done, total);
+        for (key, service, details) in in_parallel(std::mem::take(services), read, show).await? {
+            match details {
+                Some(details) => drop(services.insert(key, with_settings(service, details))),
+                None => gaps.push(Gap::of_removed(format!("service {key}"))),
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads a service with its instances by its name. `None` if the server does not have it.
+    pub(super) async fn service_by_name(&self, key: &ServiceKey) -> Result<Option<Service>, Error> {
+        let mut service = Service::default();
+        if !self.api.lists_instances {
+            let exists = self.read_details(key, &mut service, false).await?;
+            return Ok(exists.then_some(service));
+        }
+        let Some(details) = self.details_v3(key).await? else { return Ok(None) };
+        for cluster in details.cluster_map.iter().flat_map(BTreeMap::keys) {
+            let query = [&query_v3(key)[..], &[("clusterName", &**cluster)]].concat();
+            let found: Vec<InstanceJson> = self.get(&INSTANCES_V3, &query).await?;
+            service.instances.extend(instances(found));
+        }
+        Ok(Some(with_settings(service, details)))
+    }
+
+    /// Reads the settings and cluster names of a service from a Nacos 3.x server. `None` if the
+    /// server does not have the service.
+    async fn details_v3(&self, key: &ServiceKey) -> Result<Option<ServiceJson>, Error> {
+        let response = self.response(&SERVICE_V3, &query_v3(key)).await?;
+        if response.code() == Some(SERVICE_NOT_EXIST) {
+            return Ok(None);
+        }
+        response.require_success()?;
+        response.data().map(Some)
     }
 
     /// Reads the settings and the instances of a service from a Nacos 1.x or 2.x server. Returns
@@ -105,6 +140,7 @@ impl Source {
             let detail: ServiceDetailJson = response.data()?;
             service.protect_threshold = detail.service.protect_threshold.unwrap_or(0.0);
             service.metadata = detail.service.metadata.0;
+            service.has_selector = selects(detail.service.selector.as_ref());
             let names = detail.clusters.iter().filter_map(|cluster| cluster.name.clone()).collect();
             service.health_checks = named_health_checks(detail.clusters);
             names
@@ -123,6 +159,30 @@ impl Source {
         service.instances = instances(found);
         Ok(true)
     }
+}
+
+/// Parameters that name a service in version 3.
+fn query_v3(key: &ServiceKey) -> [(&'static str, &str); 3] {
+    [("namespaceId", &*key.namespace), ("groupName", &*key.group), ("serviceName", &*key.name)]
+}
+
+/// Adds the settings from an answer of version 3 to a service that has its instances.
+fn with_settings(mut service: Service, details: ServiceJson) -> Service {
+    service.protect_threshold = details.protect_threshold.unwrap_or(0.0);
+    service.metadata = details.metadata.0;
+    service.has_selector = selects(details.selector.as_ref());
+    // Only persistent instances use health checks.
+    if service.instances.values().any(|instance| !instance.ephemeral) {
+        let clusters = details.cluster_map.into_iter().flatten();
+        service.health_checks =
+            clusters.filter_map(|(name, cluster)| health_check(name, cluster)).collect();
+    }
+    service
+}
+
+/// Whether a selector restricts the instances that callers get.
+fn selects(selector: Option<&Value>) -> bool {
+    selector.and_then(|selector| selector.get("type")).is_some_and(|kind| kind != "none")
 }
 
 /// Parses the health checks from an answer to `GET /nacos/v1/ns/catalog/service`. Trine serves this

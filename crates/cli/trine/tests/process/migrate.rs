@@ -45,6 +45,9 @@ fn copies_everything(version: Version, size: Size) {
     let [nacos, ann] = ["nacos", "ann"].map(Value::from);
     let [insert, update] = ["insert", "update"].map(Value::from);
     assert_eq!(changes, [(&insert, &nacos), (&update, &ann), (&insert, &ann)]);
+    for service in ["s1", "s2"] {
+        assert_eq!(server.json(&format!("service get {service}"))["protect_threshold"], 0.3);
+    }
     let instance = server.json("instance get s2 10.1.0.2:8080");
     assert_eq!((&instance["ephemeral"], &instance["enabled"]), (&false.into(), &false.into()));
     assert_eq!(server.run_with("login orders", PASSWORD).0, 0, "the password has moved, too");
@@ -108,6 +111,17 @@ fn list_that_stays_incomplete_fails_the_migration() {
     let (code, _, errors) = server.run_with(&line, PASSWORD);
     assert!(code == 1 && errors.contains("150 items, but only 100 distinct"), "{errors}");
     assert_eq!(server.json("config list -n public")["count"], 0);
+}
+
+#[test]
+fn selector_of_a_service_is_named() {
+    for version in [Version::V2, Version::V3] {
+        let old = OldServer::start(version, Size { configs: 1, services: 1 });
+        old.set(Faults { has_selectors: true, ..Faults::default() });
+        let (code, report) = migrate(&Server::logged_in(), &old, "--dry-run");
+        let gap = report["gaps"][0].as_str().expect("a text");
+        assert!(code == 0 && gap.starts_with("selector of service public/"), "{report}");
+    }
 }
 
 #[test]
@@ -358,6 +372,31 @@ fn restart_of_old_server_ends_no_copy() {
     assert!(lines.any(|line| line.contains("It may have restarted, so they are kept")));
     assert_eq!(server.run_with("instance get s1 10.1.0.1:8080", "").0, 0);
     assert_eq!(follow.exit_code(), None, "it goes on");
+}
+
+fn ends_only_the_copy_of_a_removed_service(version: Version) {
+    let old = OldServer::start(version, Size { configs: 1, services: 10 });
+    let server = Server::logged_in();
+    let line = format!("migrate nacos://nacos@{} --yes --overwrite --follow", old.address);
+    let mut follow = server.spawn_command(&line).with_input(PASSWORD);
+    let lines = std::iter::repeat_with(|| follow.error_line());
+    let mut counts = lines.filter(|line| line.ends_with(" instances are copied"));
+    assert!(counts.next().expect("endless").contains("Z 5 instances"));
+    old.set(Faults { skipped_service: Some(1), removed_service: Some(3), ..Faults::default() });
+    let count = counts.next().expect("endless");
+    assert!(count.contains("Z 4 instances"), "{count}");
+    assert_eq!(server.run_with("instance get s1 10.1.0.1:8080", "").0, 0);
+    assert_eq!(server.run_with("instance get s3 10.1.0.3:8080", "").0, 3);
+}
+
+#[test]
+fn service_that_version_2_does_not_list_keeps_its_copies() {
+    ends_only_the_copy_of_a_removed_service(Version::V2);
+}
+
+#[test]
+fn service_that_version_3_does_not_list_keeps_its_copies() {
+    ends_only_the_copy_of_a_removed_service(Version::V3);
 }
 
 /// Runs the commands of the manual against a replayed Nacos server that no application uses any

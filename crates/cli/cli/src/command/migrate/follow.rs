@@ -91,7 +91,7 @@ pub(super) async fn follow(global: &GlobalOptions, source: &ReadSource) -> Resul
         }
         tokio::time::sleep(INTERVAL).await;
         live.record_moved(&round.moved);
-        match server.live_services(&mut Vec::new()).await {
+        match server.live_services(&live.running_services(), &mut Vec::new()).await {
             Ok(services) => live.update(services),
             Err(error) => {
                 live.interrupt();

@@ -114,6 +114,11 @@ impl LiveInstances {
         services
     }
 
+    /// Services that have instances on the old server, as far as is known.
+    pub(super) fn running_services(&self) -> BTreeSet<ServiceKey> {
+        self.listed.keys().chain(self.missing.keys()).map(|(key, _)| key.clone()).collect()
+    }
+
     /// Whether the old server lists no instance, and none is missing.
     pub(super) fn is_empty(&self) -> bool {
         self.listed.is_empty() && self.missing.is_empty()

@@ -35,7 +35,8 @@ struct Group {
 pub(super) async fn run(global: &GlobalOptions, args: &SourceArgs) -> Result<(), Failure> {
     let source = connect_server(global, args).await?;
     let mut gaps = Vec::new();
-    let services = source.live_services(&mut gaps).await.map_err(source_failure)?;
+    let services =
+        source.live_services(&BTreeSet::new(), &mut gaps).await.map_err(source_failure)?;
     let calls = calls(&source, &services, &mut gaps).await?;
     let instances = |application: &String| {
         let named = services.iter().filter(|(key, _)| name(key) == *application);

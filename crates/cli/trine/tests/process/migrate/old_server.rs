@@ -1,5 +1,6 @@
 //! Old server that answers like an official Nacos. The formats, statuses and error texts are those
-//! of recorded answers of versions 2.5.1 and 3.0.3 with login.
+//! of recorded answers of versions 2.5.1 and 3.0.3 with login, and follow the source of these
+//! versions otherwise.
 
 use serde_json::{Value, json};
 use std::{
@@ -50,6 +51,13 @@ pub struct Faults {
     pub has_unstable_order: bool,
     /// The server has restarted, and no application has connected again.
     pub has_forgotten_services: bool,
+    /// The list of services and its total leave out this service, although it exists. Pages do that
+    /// if one service is removed and another one is added between them.
+    pub skipped_service: Option<usize>,
+    /// This service was removed.
+    pub removed_service: Option<usize>,
+    /// The services have a label selector.
+    pub has_selectors: bool,
     /// The administrator still has the password `nacos`, and a role has a permission for `public`.
     pub has_default_accounts: bool,
     /// Configs and services are also in the namespace `ghost`, which was never created.
@@ -214,23 +222,26 @@ impl Data<'_> {
                 }
                 "/v1/cs/history" => self.past_version()?,
                 "/v1/ns/catalog/services" => {
-                    let services = self.services().into_iter().map(|number| {
+                    let services = self.listed_services().map(|number| {
                     json!({"name": format!("s{number}"), "groupName": "DEFAULT_GROUP",
                         "clusterCount": 1, "ipCount": 1, "healthyInstanceCount": 1, "triggerFlag": "false"})
                 });
                     let page = self.page("serviceList", services.collect());
                     json!({"count": page["totalCount"], "serviceList": page["serviceList"]})
                 }
+                "/v1/ns/catalog/service" if !self.has_service() => {
+                    let why = format!("service {} is not found!", self.param("serviceName"));
+                    return Some((404, why.into()));
+                }
                 "/v1/ns/catalog/service" => {
                     let name = self.param("serviceName");
                     json!({"service": {"name": name, "groupName": "DEFAULT_GROUP", "protectThreshold": 0.3,
-                        "selector": {"type": "none", "contextType": "NONE"}, "metadata": {"m": "1"}},
+                        "selector": self.selector(), "metadata": {"m": "1"}},
                     "clusters": [{"serviceName": name, "name": "DEFAULT", "healthChecker": checker(name),
                         "defaultPort": 80, "defaultCheckPort": 80, "useIPPort4Check": true, "metadata": {}}]})
                 }
                 "/v1/ns/catalog/instances" => {
-                    let number = self.param("serviceName").rsplit('s').next()?.parse().ok()?;
-                    json!({"list": instances(number), "count": 1})
+                    json!({"list": instances(self.service_number()?), "count": 1})
                 }
                 "/v1/ns/service/subscribers" => {
                     let page = self.page("subscribers", self.subscribers());
@@ -273,23 +284,32 @@ impl Data<'_> {
             }
             "/v3/admin/cs/history/list" => self.page("pageItems", self.history()),
             "/v3/admin/cs/history" => self.past_version()?,
+            // `CatalogServiceV2Impl.pageListServiceDetail` never sets the threshold.
             "/v3/admin/ns/service/list" => {
-                let services = self.services().into_iter().map(|number| {
+                let services = self.listed_services().map(|number| {
                     let cluster = json!({"clusterName": null, "healthChecker": null, "healthyCheckPort": 80,
                         "useInstancePortForCheck": true, "metadata": null, "hosts": instances(number)});
                     json!({"namespaceId": null, "serviceName": format!("s{number}"),
                         "groupName": "DEFAULT_GROUP", "clusterMap": {"DEFAULT": cluster},
-                        "metadata": {"m": "1"}, "protectThreshold": 0.3, "selector": null, "ephemeral": null})
+                        "metadata": {"m": "1"}, "protectThreshold": 0.0, "selector": null, "ephemeral": null})
                 });
                 self.page("pageItems", services.collect())
             }
+            "/v3/admin/ns/service" if !self.has_service() => {
+                let why = "service not found";
+                return Some((
+                    400,
+                    json!({"code": 21008, "message": "service not exist", "data": why}),
+                ));
+            }
+            "/v3/admin/ns/instance/list" => instances(self.service_number()?),
             "/v3/admin/ns/service" => {
                 let name = self.param("serviceName");
                 let cluster = json!({"clusterName": "DEFAULT", "healthChecker": checker(name),
                     "healthyCheckPort": 80, "useInstancePortForCheck": true, "metadata": {}, "hosts": null});
                 json!({"namespaceId": "public", "serviceName": name, "groupName": "DEFAULT_GROUP",
                     "clusterMap": {"DEFAULT": cluster}, "metadata": {"m": "1"}, "protectThreshold": 0.3,
-                    "selector": {"type": "none", "contextType": "NONE"}, "ephemeral": false})
+                    "selector": self.selector(), "ephemeral": false})
             }
             "/v3/admin/ns/service/subscribers" => self.page("pageItems", self.subscribers()),
             "/v3/admin/cs/config/listener" => {
@@ -345,10 +365,34 @@ impl Data<'_> {
     /// Numbers of the services in the namespace: all are in `public`.
     fn services(&self) -> Vec<usize> {
         match self.param("namespaceId") {
-            "public" if !self.faults.has_forgotten_services => (0..self.size.services).collect(),
+            "public" if !self.faults.has_forgotten_services => {
+                let all = 0..self.size.services;
+                all.filter(|number| Some(*number) != self.faults.removed_service).collect()
+            }
             "ghost" if self.faults.has_unlisted_namespace => vec![1],
             _ => Vec::new(),
         }
+    }
+
+    fn listed_services(&self) -> impl Iterator<Item = usize> {
+        self.services().into_iter().filter(|number| Some(*number) != self.faults.skipped_service)
+    }
+
+    /// Number of the requested service.
+    fn service_number(&self) -> Option<usize> {
+        self.param("serviceName").rsplit('s').next()?.parse().ok()
+    }
+
+    fn has_service(&self) -> bool {
+        self.service_number().is_some_and(|number| self.services().contains(&number))
+    }
+
+    fn selector(&self) -> Value {
+        if self.faults.has_selectors {
+            let expression = "CONSUMER.label.site = PROVIDER.label.site";
+            return json!({"type": "label", "contextType": "CMDB", "expression": expression});
+        }
+        json!({"type": "none", "contextType": "NONE"})
     }
 
     fn metrics(&self) -> Value {

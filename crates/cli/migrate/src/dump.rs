@@ -176,6 +176,70 @@ mod tests {
     }
 
     #[test]
+    fn text_that_hides_a_statement_is_refused_with_its_line() {
+        let row =
+            |name: &str| format!("INSERT INTO `config_info` VALUES ('{name}','G','{name}');\n");
+        for stray in [
+            "// configs",
+            "configs",
+            "配置",
+            "create the configs",
+            "use this for prod",
+            "// Bob's configs",
+            "// Bob's and Ann's",
+            "mysql>",
+            "LOCK TABLES `config_info` WRITE",
+            "SET NAMES utf8",
+            "CREATE TABLE `other` (`a` int) ENGINE=InnoDB",
+        ] {
+            for text in [
+                format!("{TABLE}{stray}\n{}{}", row("a"), row("b")),
+                format!("{TABLE}{stray}\n{}{stray}\nCOMMIT;\n{}", row("a"), row("b")),
+                format!("\n{stray}\n{TABLE}{}", row("a")),
+                format!("{TABLE}{stray}\nUSE other;\n"),
+            ] {
+                let error = content(&text, None).expect_err(&text);
+                assert!(error.to_string().starts_with("line 2: "), "{text}: {error}");
+            }
+        }
+    }
+
+    #[test]
+    fn text_that_hides_no_statement_is_skipped() {
+        let row = "INSERT INTO `config_info` VALUES ('app','G','a');\n";
+        for beginning in [
+            "mysqldump: [Warning] Using a password on the command line interface can be insecure.\nSET NAMES utf8;",
+            "USE nacos",
+            "GRANT INSERT, UPDATE, DELETE ON nacos.config_info TO 'app';",
+        ] {
+            assert_eq!(content(&[beginning, "\n", TABLE, row].concat(), None), Ok("a".to_owned()));
+        }
+    }
+
+    #[test]
+    fn characters_that_the_dump_has_lost_are_an_error() {
+        let outcome = |charset: &str, dumped: &str, stored: &str, description: &str| {
+            let md5 = config::md5_hex(stored);
+            let text = format!(
+                "/*!40101 SET NAMES {charset} */;\nINSERT INTO config_info (data_id, group_id, content, md5, c_desc) \
+                 VALUES ('app','G','{dumped}','{md5}','{description}');"
+            );
+            content(&text, None).map_err(|error| error.to_string())
+        };
+        let lost = |column| {
+            Err(format!(
+                "line 2: config_info: the dump is in latin1, and has `?` for characters in the {column} of app"
+            ))
+        };
+        assert_eq!(outcome("latin1", "a: ?", "a: 是", ""), lost("content"));
+        assert_eq!(outcome("'LATIN1'", "a: 1", "a: 1", "??"), lost("c_desc"));
+        assert_eq!(outcome("latin1", "a: ??", "a: ??", "why?"), Ok("a: ??".to_owned()));
+        // These two were edited, and have a stale md5.
+        assert_eq!(outcome("latin1", "a: 2", "a: 1", ""), Ok("a: 2".to_owned()));
+        assert_eq!(outcome("utf8mb4", "url: b?ssl", "url: a?ssl", ""), Ok("url: b?ssl".to_owned()));
+    }
+
+    #[test]
     fn no_row_is_dropped_for_the_spelling_of_its_table() {
         let row = "INSERT INTO CONFIG_INFO VALUES ('app','G','a');\n";
         assert_eq!(content(&[TABLE, row].concat(), None), Ok("a".to_owned()));

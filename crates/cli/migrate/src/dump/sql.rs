@@ -16,6 +16,8 @@ pub(super) struct Row<'a> {
     pub(super) table: &'a str,
     columns: &'a [Cow<'a, str>],
     values: Vec<Option<Cow<'a, str>>>,
+    /// Character set of the last `SET NAMES`, in lower case.
+    pub(super) charset: Option<&'a str>,
     /// Line of the statement.
     pub(super) line: usize,
 }
@@ -25,6 +27,12 @@ impl Row<'_> {
     pub(super) fn get(&self, column: &str) -> Option<&str> {
         let at = self.columns.iter().position(|name| name.eq_ignore_ascii_case(column))?;
         self.values.get(at)?.as_deref()
+    }
+
+    /// Columns with their values, unless they are `NULL`.
+    pub(super) fn cells(&self) -> impl Iterator<Item = (&str, &str)> {
+        let cells = self.columns.iter().zip(&self.values);
+        cells.filter_map(|(column, value)| Some((&**column, value.as_deref()?)))
     }
 }
 
@@ -66,12 +74,26 @@ pub(super) fn read_rows(
     let mut columns: BTreeMap<TableName, Vec<Cow<'_, str>>> = BTreeMap::new();
     // Used tables that have rows by now.
     let mut filled = BTreeSet::new();
+    let mut charset = None;
     while let Some(first) = lexer.next()? {
-        if first == Token::Symbol(';') {
-            continue;
-        }
-        let is = |token: &Token<'_>, word: &str| matches!(token, Token::Word(w) if w.eq_ignore_ascii_case(word));
-        if is(&first, "CREATE") && lexer.next_is("TABLE")? {
+        let line = lexer.line();
+        let verb = match first {
+            Token::Symbol(';') => continue,
+            Token::Word(verb) => verb.to_ascii_uppercase(),
+            // Commands of the client `mysql`, such as `\.` for `SOURCE`.
+            Token::Symbol('\\') => "SOURCE".to_owned(),
+            _ => String::new(),
+        };
+        if verb == "USE" {
+            // The client `mysql` needs no `;` after this command.
+            lexer.database = lexer.name("a database")?;
+        } else if verb == "INSERT" || verb == "REPLACE" {
+            let _ = lexer.next_is("IGNORE")?;
+            lexer.expect_words(&["INTO"])?;
+            let table = lexer.table_name()?;
+            lexer.insert(&table, columns.get(&table), charset.as_deref(), each)?;
+            filled.extend(used.iter().copied().find(|name| *name == table.1));
+        } else if verb == "CREATE" && lexer.next_is("TABLE")? {
             if lexer.next_is("IF")? {
                 lexer.expect_words(&["NOT", "EXISTS"])?;
             }
@@ -82,37 +104,41 @@ pub(super) fn read_rows(
                     format!("the file defines the table {name} twice: use one with a single dump");
                 return Err(lexer.error(why));
             }
-        } else if is(&first, "USE") {
-            lexer.database = match lexer.next()? {
-                Some(Token::Name(name)) => name.into_owned(),
-                Some(Token::Word(name)) => name.to_owned(),
-                _ => return Err(lexer.error("the name of a database is missing")),
-            };
-        } else if is(&first, "INSERT") || is(&first, "REPLACE") {
-            let _ = lexer.next_is("IGNORE")?;
-            lexer.expect_words(&["INTO"])?;
-            let table = lexer.table_name()?;
-            lexer.insert(&table, columns.get(&table), each)?;
-            filled.extend(used.iter().copied().find(|name| *name == table.1));
+            lexer.skip_statement(line, used)?;
         } else {
-            let (line, words) = (lexer.line(), lexer.rest_of_statement()?);
-            let verb = match first {
-                Token::Word(verb) => verb,
-                // Commands of the client `mysql`, such as `\.` for `SOURCE`.
-                Token::Symbol('\\') => "SOURCE",
-                _ => "",
-            };
-            if changes_rows(&verb.to_ascii_uppercase(), &words, used, &filled) {
+            if verb == "SET" && lexer.next_is("NAMES")? {
+                charset = Some(lexer.name("a character set")?.to_ascii_lowercase());
+            }
+            let words = lexer.skip_statement(line, used)?;
+            if changes_rows(&verb, &words, used, &filled) {
                 let why = format!(
                     "this command cannot run the statement {verb}, which may change the data: load the file into MySQL, and dump it again"
                 );
                 return Err(DumpError { line, why });
             }
-            continue;
         }
-        lexer.rest_of_statement()?;
     }
     Ok(())
+}
+
+/// Whether the keywords and names of a skipped statement contain another statement, which must not
+/// be skipped. A stray line has no `;`, so it extends to the end of the next statement.
+fn hides_statement(words: &[String], used: &[&str]) -> bool {
+    const BEGINNINGS: [[&str; 2]; 5] = [
+        ["INSERT", "INTO"],
+        ["IGNORE", "INTO"],
+        ["REPLACE", "INTO"],
+        ["CREATE", "TABLE"],
+        ["DELETE", "FROM"],
+    ];
+    let is = |word: &String, wanted: &str| word.eq_ignore_ascii_case(wanted);
+    let is_used = |word: &String| used.iter().any(|table| is(word, table));
+    let is_beginning = |pair: &[String]| {
+        BEGINNINGS.iter().any(|[first, second]| is(&pair[0], first) && is(&pair[1], second))
+            || (is(&pair[0], "UPDATE") && is_used(&pair[1]))
+    };
+    let ends_with_use = matches!(words, [.., verb, _] if is(verb, "USE"));
+    ends_with_use || (words.iter().any(is_used) && words.windows(2).any(is_beginning))
 }
 
 /// Whether a statement may change the rows of the `used` tables. `words` are its keywords and names
@@ -250,6 +276,15 @@ impl<'a> Lexer<'a> {
         Ok(())
     }
 
+    /// Reads the name of `what`, with or without quotes.
+    fn name(&mut self, what: &str) -> Result<String, DumpError> {
+        match self.next()? {
+            Some(Token::Name(name) | Token::Text(name)) => Ok(name.into_owned()),
+            Some(Token::Word(name)) => Ok(name.to_owned()),
+            _ => Err(self.error(format!("the name of {what} is missing"))),
+        }
+    }
+
     /// Reads the name of a table: `table`, `database`.`table` or database.table.
     fn table_name(&mut self) -> Result<TableName, DumpError> {
         let name = match self.next()? {
@@ -299,6 +334,7 @@ impl<'a> Lexer<'a> {
         &mut self,
         (database, table): &TableName,
         defined: Option<&Vec<Cow<'a, str>>>,
+        charset: Option<&str>,
         each: &mut dyn FnMut(Row<'_>),
     ) -> Result<(), DumpError> {
         let line = self.line();
@@ -320,14 +356,10 @@ impl<'a> Lexer<'a> {
                     self.error(format!("a row of {table} has {found} values for {wanted} columns"))
                 );
             }
-            each(Row { database, table, columns, values, line });
-            let end = self.at;
+            each(Row { database, table, columns, values, charset, line });
             match self.next()? {
                 Some(Token::Symbol(',')) => {}
-                Some(Token::Symbol(';')) => {
-                    self.at = end;
-                    return Ok(());
-                }
+                Some(Token::Symbol(';')) => return Ok(()),
                 _ => return Err(self.error(format!("the rows of {table} have no end"))),
             }
         }
@@ -395,22 +427,38 @@ impl<'a> Lexer<'a> {
         text.map(Cow::Owned).ok_or_else(|| self.error("a hexadecimal value is not UTF-8"))
     }
 
-    /// Reads the rest of a statement, including its `;`, and returns its keywords and names. Fails
-    /// if the file ends first, because the dump is truncated.
-    fn rest_of_statement(&mut self) -> Result<Vec<String>, DumpError> {
+    /// Reads the rest of the statement that begins in `line`, including its `;`, and returns its
+    /// keywords and names. Fails if it contains a statement for one of the `used` tables, or if the
+    /// file ends first, because the dump is truncated.
+    fn skip_statement(&mut self, line: usize, used: &[&str]) -> Result<Vec<String>, DumpError> {
         let mut words = Vec::new();
         loop {
-            match self.next()? {
-                Some(Token::Symbol(';')) => return Ok(words),
+            match self.next().map_err(|error| DumpError { line, ..error })? {
+                Some(Token::Symbol(';')) => break,
                 Some(Token::Word(word)) => words.extend(word.split('.').map(str::to_owned)),
                 Some(Token::Name(name)) => words.push(name.into_owned()),
+                // An apostrophe in a stray line turns the next statement into such a text.
+                Some(Token::Text(text)) if text.contains('\n') => {
+                    let parts = text.split(|c: char| !c.is_alphanumeric() && c != '_');
+                    words.extend(parts.filter(|part| !part.is_empty()).map(str::to_owned));
+                }
                 Some(Token::Text(text)) if text.to_ascii_uppercase().contains(NO_ESCAPES) => {
                     words.push(NO_ESCAPES.to_owned());
                 }
                 Some(Token::Text(_) | Token::Symbol(_)) => {}
-                None => return Err(self.error("the last statement has no end")),
+                None => {
+                    return Err(DumpError {
+                        line,
+                        why: "the last statement has no end".to_owned(),
+                    });
+                }
             }
         }
+        if hides_statement(&words, used) {
+            let why = "this text runs into the next statement: end it with `;` if it is SQL, or else remove it";
+            return Err(DumpError { line, why: why.to_owned() });
+        }
+        Ok(words)
     }
 }
 

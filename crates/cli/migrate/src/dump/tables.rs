@@ -60,6 +60,25 @@ fn invalid(row: &Row<'_>, why: &str) -> DumpError {
     DumpError { line: row.line, why: format!("{}: {why}", row.table) }
 }
 
+/// Fails if MySQL has replaced characters by `?`, as it does for those that the character set of
+/// the dump lacks. The `md5` of a content shows that. Without one, `??` counts as a lost word.
+fn check_characters(row: &Row<'_>) -> Result<(), DumpError> {
+    let is_lossy = |charset: &&str| !charset.starts_with("utf8") && *charset != "binary";
+    let Some(charset) = row.charset.filter(is_lossy) else { return Ok(()) };
+    let md5 = row.get("md5").filter(|md5| !md5.is_empty());
+    let is_damaged = |(column, value): &(&str, &str)| match md5 {
+        Some(md5) if column.eq_ignore_ascii_case("content") => {
+            value.contains('?') && !md5.eq_ignore_ascii_case(&md5_hex(value))
+        }
+        _ => value.contains("??"),
+    };
+    let Some((column, _)) = row.cells().find(is_damaged) else { return Ok(()) };
+    let item = row.get("data_id").unwrap_or("a row");
+    let why =
+        format!("the dump is in {charset}, and has `?` for characters in the {column} of {item}");
+    Err(invalid(row, &why))
+}
+
 fn key(row: &Row<'_>) -> Result<ConfigKey, DumpError> {
     let namespace = text(row, "tenant_id");
     let namespace = if means_public(&namespace) { PUBLIC_NAMESPACE.into() } else { namespace };
@@ -87,6 +106,10 @@ impl Tables {
 
     /// Adds a row. Ignores rows of tables that a migration does not use.
     pub(super) fn add(&mut self, row: &Row<'_>) -> Result<(), DumpError> {
+        self.has_configs |= row.table == "config_info";
+        if USED.contains(&row.table) {
+            check_characters(row)?;
+        }
         match row.table {
             "tenant_info" => self.add_namespace(row)?,
             "config_info" => self.add_config(row)?,
@@ -126,7 +149,7 @@ impl Tables {
     fn add_user(&mut self, row: &Row<'_>) -> Result<(), DumpError> {
         let name = required(row, "username")?;
         if row.get("enabled") == Some("0") {
-            let reason = "it is disabled, so it cannot log in there either".to_owned();
+            let reason = "the dump marks it as disabled".to_owned();
             self.inventory.gaps.push(Gap { data: format!("user {name}"), reason, is_normal: true });
             return Ok(());
         }
@@ -155,7 +178,6 @@ impl Tables {
     }
 
     fn add_config(&mut self, row: &Row<'_>) -> Result<(), DumpError> {
-        self.has_configs = true;
         let key = key(row)?;
         let details = Details {
             content_type: content_type(&key.data_id, row.get("type")).into(),

@@ -1,6 +1,6 @@
 //! Removes data that would give somebody more rights at the target than at the source.
 
-use crate::{Gap, Inventory, RolePermission};
+use crate::{Gap, Inventory, Item, RolePermission};
 use access::{ADMINISTRATOR, ADMINISTRATOR_ROLE, PUBLIC_NAMESPACE};
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -10,6 +10,31 @@ const DEFAULT_PASSWORD: &str = "nacos";
 const LDAP_PREFIX: &str = "LDAP_";
 
 impl Inventory {
+    /// Removes the roles of users that the source does not have, and the permissions of roles that
+    /// nobody has then. Nacos keeps both when it deletes a user or a role. They permit nothing
+    /// there, but would apply to a user or role of the same name in the target.
+    pub(crate) fn remove_unused_rights(&mut self) {
+        let mut name = |item: Item, reason: &str| {
+            let (data, reason) = (item.to_string(), reason.to_owned());
+            self.gaps.push(Gap { data, reason, is_normal: true });
+        };
+        let (kept, unused): (BTreeSet<_>, BTreeSet<_>) = std::mem::take(&mut self.grants)
+            .into_iter()
+            .partition(|grant| self.users.contains_key(&grant.user));
+        self.grants = kept;
+        for grant in unused {
+            name(Item::Grant(grant), "the source has no such user, or has disabled it");
+        }
+        let held: BTreeSet<&Arc<str>> = self.grants.iter().map(|grant| &grant.role).collect();
+        let (kept, unused): (BTreeSet<_>, BTreeSet<_>) = std::mem::take(&mut self.permissions)
+            .into_iter()
+            .partition(|permission| held.contains(&permission.role));
+        self.permissions = kept;
+        for permission in unused {
+            name(Item::Permission(permission), "no user of the source has this role");
+        }
+    }
+
     /// Removes the accounts that stand for LDAP users, and their grants. They all have the same
     /// well-known password, with which anybody could log in to a copy.
     pub(crate) fn remove_ldap_placeholders(&mut self) {
@@ -109,6 +134,24 @@ mod tests {
         assert_eq!(inventory.users.keys().map(|name| &**name).collect::<Vec<_>>(), ["app"]);
         assert_eq!(inventory.grants.iter().map(|grant| &*grant.user).collect::<Vec<_>>(), ["app"]);
         assert_eq!(inventory.gaps[0].data, "user LDAP_ann");
+    }
+
+    #[test]
+    fn rights_of_deleted_user_are_named_and_removed() {
+        let mut inventory = Inventory::default();
+        inventory.users.insert("ann".into(), User::default());
+        for (user, role) in [("ann", "dev"), ("gone", "dev"), ("gone", "ops")] {
+            inventory.grants.insert(Grant { user: user.into(), role: role.into() });
+            let permission = Permission { resource: "*".into(), action: "r".into() };
+            inventory.permissions.insert(RolePermission { role: role.into(), permission });
+        }
+        inventory.remove_unused_rights();
+        assert_eq!((inventory.grants.len(), inventory.permissions.len()), (1, 1));
+        let named: Vec<&str> = inventory.gaps.iter().map(|gap| &*gap.data).collect();
+        let expected =
+            ["role dev of user gone", "role ops of user gone", "permission * r of role ops"];
+        assert_eq!(named, expected);
+        assert!(inventory.gaps.iter().all(|gap| gap.is_normal));
     }
 
     #[test]

@@ -261,6 +261,7 @@ impl Tables {
     pub(super) fn finish(self, version: Option<u8>) -> Inventory {
         let is_of_version_3 = version.map(|version| version >= 3).or(self.is_of_version_3());
         let Self { mut inventory, history, tags, unknown_grays, ambiguous, .. } = self;
+        inventory.remove_unused_rights();
         inventory.remove_ldap_placeholders();
         inventory.remove_default_passwords();
         match is_of_version_3 {
@@ -348,6 +349,7 @@ mod tests {
     fn read_configs(rows: &str, version: Option<u8>) -> Inventory {
         let text = format!(
             "INSERT INTO config_info (data_id, tenant_id, content, encrypted_data_key, group_id) VALUES {};\
+             INSERT INTO users (username) VALUES ('ann');INSERT INTO roles (username, role) VALUES ('ann', 'dev');\
              INSERT INTO permissions (role, resource, action) VALUES ('dev', 'public:*:*', 'r');",
             rows.replace(')', ",'G')")
         );

@@ -13,6 +13,7 @@ impl Source {
     /// source refuses.
     pub(super) async fn accounts(&self, inventory: &mut Inventory) -> Result<(), Error> {
         let users = self.pages::<UserJson>(&self.api.users, &[], |_, _| {}).await;
+        let has_users = users.is_ok();
         let users = or_gap(inventory, "users", users)?;
         inventory.users.extend(users.into_iter().map(user));
         if inventory.users.values().any(|user| user.password_hash.is_none()) {
@@ -22,6 +23,7 @@ impl Source {
             inventory.gaps.push(Gap { data, reason: reason.to_owned(), is_normal: true });
         }
         let roles = self.pages::<RoleJson>(&self.api.roles, &[], |_, _| {}).await;
+        let has_roles = roles.is_ok();
         let roles = or_gap(inventory, "roles", roles)?;
         let grant = |RoleJson { role, username: user }| Grant { user, role };
         inventory.grants.extend(roles.into_iter().map(grant));
@@ -31,6 +33,10 @@ impl Source {
             let PermissionJson { role, resource, action } = answer;
             RolePermission { role, permission: Permission { resource, action } }
         }));
+        // A refused list does not show which users and roles exist.
+        if has_users && has_roles {
+            inventory.remove_unused_rights();
+        }
         Ok(())
     }
 }

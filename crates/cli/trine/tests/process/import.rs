@@ -81,6 +81,21 @@ fn second_start_keeps_changes_and_warns() {
 }
 
 #[test]
+fn rights_of_a_deleted_user_are_named_and_left_out() {
+    let home = home();
+    let rights = "INSERT INTO roles VALUES ('gone','readers');\
+                  INSERT INTO permissions VALUES ('readers','dev:*:*','r');";
+    home.write("dump.sql", [DUMP, rights].concat());
+    let server = start(&home, "--import dump.sql");
+    assert_eq!(server.request("GET", APP, "").body, APP_CONTENT);
+    let (code, _, notes) = server.run_with("migrate dump.sql --yes", "");
+    assert_eq!(code, 0, "{notes}");
+    for item in ["role readers of user gone: ", "permission dev:*:* r of role readers: "] {
+        assert!(home.log("server").contains(item) && notes.contains(item), "{item}: {notes}");
+    }
+}
+
+#[test]
 fn bad_file_leaves_no_data() {
     let home = home();
     home.write("cut.sql", DUMP.split_once("INSERT INTO `users`").expect("it has users").0);

@@ -289,6 +289,18 @@ fn default_password_and_wider_permission_are_not_copied() {
 }
 
 #[test]
+fn role_of_a_deleted_user_is_not_given_to_a_namesake() {
+    let old = OldServer::start(Version::V2, Size { configs: 1, services: 1 });
+    old.set(Faults { has_deleted_user: true, ..Faults::default() });
+    let server = Server::logged_in();
+    assert_eq!(server.run_with("user put orders", "own secret\n").0, 0);
+    let (code, report) = migrate(&server, &old, "--yes --overwrite");
+    let gap = report["gaps"][0].as_str().expect("a text");
+    assert!(code == 0 && gap.starts_with("role r2 of user orders: "), "{report}");
+    assert_eq!(server.json("role list")["count"], 1, "only the role of administrators");
+}
+
+#[test]
 fn namespaces_that_were_never_created_are_found() {
     let old = OldServer::start(Version::V2, Size { configs: 2, services: 0 });
     old.set(Faults { has_unlisted_namespace: true, ..Faults::default() });

@@ -64,6 +64,8 @@ pub struct Faults {
     pub has_unlisted_namespace: bool,
     /// Number of further permissions of the role `r2`.
     pub more_permissions: usize,
+    /// The user `orders` was deleted. Its role remains, as in Nacos.
+    pub has_deleted_user: bool,
     /// Text that is appended to the version.
     pub version_suffix: &'static str,
 }
@@ -409,9 +411,9 @@ impl Data<'_> {
 
     fn users(&self) -> Vec<Value> {
         let own = if self.faults.has_default_accounts { DEFAULT_HASH } else { HASH };
-        [("nacos", own), ("orders", HASH)]
-            .map(|(name, hash)| json!({"username": name, "password": hash}))
-            .into()
+        let orders = (!self.faults.has_deleted_user).then_some(("orders", HASH));
+        let users = std::iter::once(("nacos", own)).chain(orders);
+        users.map(|(name, hash)| json!({"username": name, "password": hash})).collect()
     }
 
     fn permissions(&self) -> Vec<Value> {

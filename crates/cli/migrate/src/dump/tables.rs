@@ -396,6 +396,10 @@ mod tests {
     fn unknown_content_type_follows_from_name() {
         assert_eq!(content_type("a.yml", None), "yaml");
         assert_eq!(content_type("a.yml", Some("TEXT")), "text");
+        assert_eq!(content_type("a", Some("yml")), "yaml");
+        for name in config::CONTENT_TYPES {
+            assert_eq!(content_type("a", Some(name)), name);
+        }
         assert_eq!(content_type("a", Some("other")), "text");
     }
 }

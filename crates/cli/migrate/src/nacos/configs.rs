@@ -141,8 +141,12 @@ pub(super) fn key(namespace: &Arc<str>, listed: &ConfigJson) -> ConfigKey {
 /// Converts the content type of a Nacos config to Trine's. If Nacos has no type, the file extension
 /// of the data id decides.
 pub(crate) fn content_type(data_id: &str, given: Option<&str>) -> &'static str {
-    match given.map(str::to_ascii_lowercase) {
-        Some(given) => CONTENT_TYPES.into_iter().find(|name| given == *name),
+    match given {
+        Some(given) => {
+            let known = CONTENT_TYPES.into_iter().find(|name| name.eq_ignore_ascii_case(given));
+            // Scripts also write file extensions as types, such as `yml`.
+            known.or_else(|| config::type_by_ending(&format!(".{given}")))
+        }
         None => config::type_by_ending(data_id),
     }
     .unwrap_or("text")

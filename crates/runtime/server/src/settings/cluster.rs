@@ -266,7 +266,7 @@ fn advertise(text: &str) -> Result<Advertise, SettingsError> {
 }
 
 /// Parses `HOST`, `HOST:PORT`, `::1` or `[::1]:PORT`.
-fn host_and_port(text: &str) -> Result<(String, Option<u16>), String> {
+pub(super) fn host_and_port(text: &str) -> Result<(String, Option<u16>), String> {
     let problem = || format!("`{text}` is not an address: write HOST or HOST:PORT");
     if let Ok(address) = text.parse::<SocketAddr>() {
         let port = Some(address.port()).filter(|port| *port != 0).ok_or_else(problem)?;

@@ -1,17 +1,19 @@
-//! Nacos settings: the environment variables of the Nacos container image, and the keys of
-//! `application.properties`.
+//! Nacos settings: the environment variables of the Nacos container image, the keys of
+//! `application.properties`, and the members in `cluster.conf` beside it.
 //!
 //! The module `names` has a table of all setting names. The matching row parses a value and stores
 //! it in `NacosSettings`. `NacosSettings` then sets the fields of `Flags` that are still unset. So
 //! Trine's own flags and variables override Nacos settings, and Nacos settings override Trine's
 //! settings file.
 
+mod members;
 mod names;
 mod properties;
 #[cfg(test)]
 mod tests;
 
 use super::{Auth, Flags, SettingsError, dns::DNS_PORT, limit_table};
+use members::Member;
 use membership::Secret;
 use std::{
     collections::BTreeMap,
@@ -25,14 +27,18 @@ const API_PORT: u16 = 8848;
 /// Key of the limit on the length of metadata.
 const METADATA_LIMIT: &str = "instance_metadata";
 
+/// Advice for a node that is no member of a cluster, although its files say so.
+const STANDALONE: &str = "set nacos.standalone=true for a single node";
+
 /// Values that were read from Nacos settings.
 #[derive(Debug, Default)]
 struct NacosSettings {
     is_standalone: bool,
     /// Whether Nacos kept its data in an external database.
     has_database: bool,
-    /// Addresses of the cluster's nodes, each with its peer port.
-    members: Vec<String>,
+    members: Vec<Member>,
+    /// Whether Nacos requested the members from an address server.
+    has_address_server: bool,
     api_port: Option<u16>,
     address: Option<String>,
     auth: Option<Auth>,
@@ -93,7 +99,8 @@ pub(super) fn fill(
             unused.push(name.clone());
         }
     }
-    settings.fill(flags)?;
+    settings.fill_cluster(flags, properties)?;
+    settings.fill(flags);
     Ok(unused)
 }
 
@@ -108,6 +115,10 @@ fn invalid(name: &str, problem: String) -> SettingsError {
     SettingsError::Nacos { name: name.to_owned(), problem }
 }
 
+fn invalid_file(path: &Path, problem: String) -> SettingsError {
+    SettingsError::File { path: path.to_owned(), problem, suggestion: String::new() }
+}
+
 impl NacosSettings {
     /// Stores a value. Returns whether the name has an effect.
     fn apply(&mut self, name: &str, value: &str) -> Result<bool, SettingsError> {
@@ -119,7 +130,7 @@ impl NacosSettings {
         Ok(true)
     }
 
-    fn fill(self, flags: &mut Flags) -> Result<(), SettingsError> {
+    fn fill(self, flags: &mut Flags) {
         flags.auth = flags.auth.or(self.auth);
         flags.has_nacos_database = self.has_database;
         self.dns.fill(flags);
@@ -132,11 +143,52 @@ impl NacosSettings {
             flags.listen_peer.get_or_insert_with(|| format!("[::]:{peer_port}"));
         }
         flags.advertise = flags.advertise.take().or(self.address);
-        if self.is_standalone || self.members.len() < 2 || flags.join.is_some() {
+    }
+
+    /// Sets the nodes to join, and their secret. A node of a Nacos cluster must never start without
+    /// them, because it would found a cluster of its own and report ready.
+    fn fill_cluster(
+        &self,
+        flags: &mut Flags,
+        properties: Option<&Path>,
+    ) -> Result<(), SettingsError> {
+        if self.is_standalone || flags.join.is_some() {
             return Ok(());
         }
-        flags.expect = flags.expect.or(u32::try_from(self.members.len()).ok());
-        flags.join = Some(self.members);
+        if self.members.len() > 1 {
+            return self.join(&self.members, flags);
+        }
+        let Some(properties) = properties else { return Ok(()) };
+        let path = properties.with_file_name(members::FILE_NAME);
+        let members = members::read(&path)?;
+        if members.is_empty() && self.members.is_empty() && self.has_address_server {
+            let problem = format!(
+                "Trine does not use an address server: list the nodes in {}, or {STANDALONE}",
+                path.display()
+            );
+            return Err(invalid_file(properties, problem));
+        }
+        let refused = |why: &str| {
+            let problem = format!("its nodes cannot form a cluster: {why}; or {STANDALONE}");
+            invalid_file(&path, problem)
+        };
+        self.join(&members, flags).map_err(|error| refused(&error.to_string()))?;
+        let has_secret = flags.cluster_secret.is_some()
+            || flags.cluster_secret_file.is_some()
+            || flags.peer_tls_cert.is_some();
+        if flags.join.is_some() && !has_secret {
+            return Err(refused("give all of them the same --cluster-secret-file"));
+        }
+        Ok(())
+    }
+
+    fn join(&self, members: &[Member], flags: &mut Flags) -> Result<(), SettingsError> {
+        let addresses = members::peer_addresses(members, self.api_port.unwrap_or(API_PORT));
+        if addresses.len() < 2 {
+            return Ok(());
+        }
+        flags.expect = flags.expect.or(u32::try_from(addresses.len()).ok());
+        flags.join = Some(addresses);
         if flags.cluster_secret_file.is_none() {
             flags.cluster_secret = self.token_key.as_deref().map(cluster_secret).transpose()?;
         }

@@ -57,3 +57,22 @@ fn cluster_waits_for_data_imports_once_and_replaces_a_lost_disk() {
     }
     assert_eq!((0..3).map(|k| imports(&cluster, k)).sum::<usize>(), 1);
 }
+
+#[test]
+fn nodes_in_cluster_conf_form_one_cluster() {
+    let mut cluster = Cluster::on_loopback(3);
+    let members: Vec<String> = cluster.apis().iter().map(ToString::to_string).collect();
+    cluster.home.write("cluster.conf", members.join("\n"));
+    cluster.home.write("application.properties", "");
+    for k in 0..3 {
+        cluster.start_with(k, "--cluster-secret-file secret --file application.properties");
+    }
+    cluster.wait_all_ready();
+    let published = exchange(cluster.api(0), "POST", APP, "content=shared");
+    assert_eq!(published.expect("an answer").body, "true");
+    for k in 1..3 {
+        wait_until("the node has the config of the first one", || {
+            exchange(cluster.api(k), "GET", APP, "").is_some_and(|answer| answer.body == "shared")
+        });
+    }
+}

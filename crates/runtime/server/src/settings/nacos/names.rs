@@ -1,7 +1,7 @@
 //! Table of all Nacos setting names that Trine recognizes. `docs/reference/nacos-settings.md` shows
 //! it.
 
-use super::{API_PORT, Auth, METADATA_LIMIT, NacosSettings, PEER_PORT_OFFSET, limit_table};
+use super::{Auth, METADATA_LIMIT, NacosSettings, PEER_PORT_OFFSET, limit_table, members};
 
 /// Stores a value, or refuses it with a reason and a solution.
 type Apply = fn(&mut NacosSettings, &str) -> Result<(), String>;
@@ -44,16 +44,31 @@ pub(super) const NAMES: &[Name] = &[
             };
             Ok(())
         }),
-        effect: "`standalone`: a cluster of one, whatever `NACOS_SERVERS` says",
+        effect: "`standalone`: a cluster of one, whatever `NACOS_SERVERS` or `cluster.conf` says",
     },
     Name {
         names: &["NACOS_SERVERS", "MEMBER_LIST", "nacos.member.list"],
         apply: Some(|settings, value| {
-            let members = value.split([' ', ',']).filter(|member| !member.is_empty());
-            settings.members = members.map(peer_address).collect::<Result<_, _>>()?;
+            settings.members = members::parse(value)?;
             Ok(())
         }),
         effect: "`--join` and `--expect`. Nodes connect to the port − 1000, as in Nacos",
+    },
+    Name {
+        names: &["nacos.core.member.lookup.type"],
+        apply: Some(|settings, value| {
+            settings.has_address_server |= value == "address-server";
+            Ok(())
+        }),
+        effect: "`address-server` is refused, unless the members are listed, too",
+    },
+    Name {
+        names: &["address.server.domain"],
+        apply: Some(|settings, _| {
+            settings.has_address_server = true;
+            Ok(())
+        }),
+        effect: "Refused, unless the members are listed, too",
     },
     Name {
         names: &["NACOS_APPLICATION_PORT", "server.port", "nacos.server.main.port"],
@@ -258,18 +273,7 @@ fn is_true(value: &str) -> Result<bool, String> {
     }
 }
 
-fn port(text: &str) -> Result<u16, String> {
+pub(super) fn port(text: &str) -> Result<u16, String> {
     let port = text.parse().ok().filter(|port| *port > PEER_PORT_OFFSET);
     port.ok_or_else(|| format!("`{text}` is not a port over {PEER_PORT_OFFSET}"))
-}
-
-/// Converts a Nacos member such as `n1:8848` or `n1:8848?raft_port=7848` to its peer address, here
-/// `n1:7848`. The peer port is derived from the API port; `raft_port` is ignored.
-fn peer_address(member: &str) -> Result<String, String> {
-    let member = member.split('?').next().unwrap_or_default();
-    let (host, api_port) = match member.rsplit_once(':') {
-        Some((host, text)) => (host, port(text)?),
-        None => (member, API_PORT),
-    };
-    Ok(format!("{host}:{}", api_port - PEER_PORT_OFFSET))
 }

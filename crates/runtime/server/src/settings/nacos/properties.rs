@@ -1,5 +1,6 @@
 //! Reads `application.properties`.
 
+use super::invalid_file;
 use crate::SettingsError;
 use std::{collections::BTreeMap, path::Path};
 
@@ -9,11 +10,7 @@ pub(super) fn read(
     path: &Path,
     variables: &BTreeMap<String, String>,
 ) -> Result<BTreeMap<String, String>, SettingsError> {
-    let failed = |problem: String| SettingsError::File {
-        path: path.to_owned(),
-        problem,
-        suggestion: String::new(),
-    };
+    let failed = |problem| invalid_file(path, problem);
     let text = files::read_to_string(path).map_err(|error| failed(error.to_string()))?;
     let mut properties =
         api::read_properties(&text).ok_or_else(|| failed("the file is too large".to_owned()))?;

@@ -27,7 +27,7 @@ fn variables_of_nacos_cluster_form_same_cluster() {
     ])
     .expect("valid");
     let join: Vec<&str> = settings.cluster.join.iter().map(|address| address.as_str()).collect();
-    assert_eq!(join, ["n1:7849", "n2:7849", "n3:7848"]);
+    assert_eq!(join, ["n1:7849", "n2:7849", "n3:7849"]);
     assert_eq!((settings.cluster.expect, settings.auth), (Some(3), Auth::On));
     assert_eq!(settings.cluster.secret, Some(Secret::new(KEY.as_bytes()).expect("long enough")));
     assert_eq!(settings.cluster.advertise.map(|address| address.host).as_deref(), Some("10.0.0.1"));
@@ -150,6 +150,63 @@ fn properties_file_resolves_placeholders() {
     assert_eq!(settings.cluster.advertise.map(|address| address.host).as_deref(), Some("10.0.0.1"));
     assert_eq!(unused, ["nacos.naming.data.warmup"]);
     assert_eq!(settings.cluster.founding.data, InitialData::Missing);
+}
+
+/// Resolves the settings of a directory with `application.properties` and `cluster.conf`.
+fn resolve_files(properties: &str, members: &str) -> Result<Settings, String> {
+    let directory = tempfile::tempdir().expect("a directory");
+    let file = directory.path().join("application.properties");
+    fs::write(&file, properties).expect("written");
+    fs::write(directory.path().join("cluster.conf"), members).expect("written");
+    let flags = Flags { memory: Some(true), ..Flags::default() };
+    let resolved = Settings::resolve_with_nacos(flags, Some(&file), &BTreeMap::new());
+    resolved.map(|(settings, _)| settings).map_err(|error| error.to_string())
+}
+
+fn join_list(settings: &Settings) -> Vec<&str> {
+    settings.cluster.join.iter().map(|address| address.as_str()).collect()
+}
+
+#[test]
+fn members_beside_the_properties_form_one_cluster() {
+    let properties = format!("server.port=8850\nnacos.plugin.auth.nacos.token.secret.key={KEY}");
+    for members in [
+        "n1:8848\nn2\n[fd00::3]\n",
+        "#old\rn1:8848\rn2\r[fd00::3]\r",
+        "n1:8848 # first\r\n\r\n n2 \r\n#n4\r\n[fd00::3]:8850",
+        "#2026-01-01T00:00:00\nn1:8848,n2\nn2:8850\n[fd00::3]\n",
+    ] {
+        let settings = resolve_files(&properties, members).expect(members);
+        assert_eq!(join_list(&settings), ["n1:7848", "n2:7850", "[fd00::3]:7850"]);
+        assert_eq!(settings.cluster.expect, Some(3));
+        assert_eq!(settings.cluster.secret, Secret::new(KEY.as_bytes()).ok());
+    }
+}
+
+#[test]
+fn other_settings_override_the_file_of_members() {
+    let key = format!("nacos.plugin.auth.nacos.token.secret.key={KEY}\n");
+    let resolve = |line: &str| resolve_files(&(key.clone() + line), "n1\nn2\nn3").expect(line);
+    assert!(!resolve("nacos.standalone=true").cluster.is_configured());
+    assert_eq!(join_list(&resolve("nacos.member.list=a,b")), ["a:7848", "b:7848"]);
+    let alone = resolve_files("", "n1:8848\n").expect("valid");
+    assert!(!alone.cluster.is_configured());
+}
+
+#[test]
+fn cluster_that_cannot_be_formed_is_refused_with_its_file() {
+    let public_key = "nacos.core.auth.default.token.secret.key=SecretKey0123456789";
+    for (properties, members, expected) in [
+        ("", "n1\nn2\nn3", "--cluster-secret-file"),
+        (public_key, "n1\nn2\nn3", "this key is public"),
+        ("", "n1\nn2:88480", "line 2: `88480` is not a port"),
+        ("", "our nodes\nn1", "line 1: `our nodes` is not an address"),
+        ("nacos.core.member.lookup.type=address-server", "", "address server"),
+        ("address.server.domain=members.example", "", "address server"),
+    ] {
+        let error = resolve_files(properties, members).expect_err(expected);
+        assert!(error.contains("cluster.conf") && error.contains(expected), "{error}");
+    }
 }
 
 #[test]

@@ -58,7 +58,8 @@ pub fn read(
     version: Option<u8>,
 ) -> Result<Inventory, Error> {
     let count = |starts: &[&str]| {
-        text.lines().filter(|line| starts.iter().any(|start| line.starts_with(start))).count()
+        let lines = text.lines().map(|line| line.trim_start_matches('\u{feff}'));
+        lines.filter(|line| starts.iter().any(|start| line.starts_with(start))).count()
     };
     let (begun, ended) = (count(&BEGINNINGS), count(&[END]));
     if begun > ended {
@@ -261,6 +262,7 @@ mod tests {
         );
         let rows_end = whole.find("-- Dump").expect("it has an end");
         assert_eq!(content(&whole[..rows_end], None), Err(Error::CutOff));
+        assert_eq!(content(&format!("\u{feff}{}", &whole[..rows_end]), None), Err(Error::CutOff));
         // A dump without comments has no `END` line. Truncation is then detected only if it cuts a
         // statement.
         let compact = database("a");

@@ -9,6 +9,7 @@ import ssl
 import subprocess
 import tempfile
 import threading
+import time
 import unittest
 import urllib.request
 from http.server import BaseHTTPRequestHandler, HTTPServer
@@ -21,6 +22,8 @@ SECRET = "whsec_" + base64.b64encode(secrets.token_bytes(32)).decode()
 PATIENCE_SECONDS = 60
 # Less than the time for which the server waits for a receiver.
 COMMAND_SECONDS_MAX = 10
+# More than the server's own first pause.
+RETRY_AFTER_SECONDS = 3
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -32,6 +35,32 @@ class Handler(BaseHTTPRequestHandler):
 
     def log_message(self, *_):
         pass
+
+
+class ChatHandler(Handler):
+    """Like DingTalk and WeCom: a message beyond the quota is rejected with status 200."""
+
+    def do_POST(self) -> None:
+        body = self.rfile.read(int(self.headers["content-length"]))
+        has_quota = self.server.quota.acquire(blocking=False)
+        answer = {"errcode": 0, "errmsg": "ok"} if has_quota else {"errcode": 45009, "errmsg": "api freq out of limit"}
+        self.send_response(200)
+        self.send_header("content-type", "application/json")
+        self.end_headers()
+        self.wfile.write(json.dumps(answer).encode())
+        if has_quota:
+            self.server.received.put(json.loads(body)["text"]["content"])
+
+
+class BusyHandler(Handler):
+    """Like Slack above its rate limit. Records the time of each attempt."""
+
+    def do_POST(self) -> None:
+        self.rfile.read(int(self.headers["content-length"]))
+        self.server.received.put(time.monotonic())
+        self.send_response(429)
+        self.send_header("retry-after", str(RETRY_AFTER_SECONDS))
+        self.end_headers()
 
 
 class Webhooks(unittest.TestCase):
@@ -104,6 +133,25 @@ class Webhooks(unittest.TestCase):
         self.restart()
         self.assertEqual(self.receive()[1]["webhook-id"], first["webhook-id"])
         self.server.wait_for("an empty backlog", lambda: "chat\t0\t0\tok" in self.trine("cluster webhooks"))
+
+    def test_burst_beyond_the_quota_of_a_chat_tool_loses_nothing(self) -> None:
+        self.receiver.RequestHandlerClass = ChatHandler
+        self.receiver.quota = threading.Semaphore(20)
+        self.start("template = '%s'" % json.dumps({"msgtype": "text", "text": {"content": "{{resource}}"}}))
+        for number in range(30):
+            self.trine(f"config put app{number} --content 1")
+        failing = "chat\t10\t0\tfailing: the receiver returned errcode 45009"
+        self.server.wait_for("ten waiting events", lambda: failing in self.trine("cluster webhooks"))
+        # The next minute begins.
+        self.receiver.quota.release(20)
+        self.assertEqual([self.receive() for _ in range(30)], [f"public/DEFAULT_GROUP/app{it}" for it in range(30)])
+
+    def test_retry_waits_as_long_as_the_receiver_asks(self) -> None:
+        self.receiver.RequestHandlerClass = BusyHandler
+        self.start()
+        self.trine("config put app --content 1")
+        first, second = self.receive(), self.receive()
+        self.assertGreaterEqual(second - first, RETRY_AFTER_SECONDS)
 
     def test_dead_receiver_delays_nothing(self):
         port = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]

@@ -34,5 +34,5 @@ mod webhooks;
 
 pub use backlog::{BACKLOG_BYTES_MAX, BACKLOG_EVENTS_MAX};
 pub use model::{EVENT_TYPES, Event, Filter, Subscriptions, WEBHOOKS_MAX};
-pub use surface::{Command, Delivery, DeliveryState, Input, Output, Reply, Status};
+pub use surface::{Command, Delivery, DeliveryState, Failure, Input, Output, Reply, Status};
 pub use webhooks::Webhooks;

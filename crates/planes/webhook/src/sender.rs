@@ -1,12 +1,14 @@
 //! Sends the events of one webhook, one at a time.
 
-use crate::{Event, backlog::Backlog, model::Position};
+use crate::{Event, Failure, backlog::Backlog, model::Position};
 use base::{Duration, Instant, LogIndex};
 use std::sync::Arc;
 
 /// Pause after the first failure. It doubles with each further one.
 const BACKOFF_MIN: Duration = Duration::from_secs(1);
 const BACKOFF_MAX: Duration = Duration::from_secs(60);
+/// Longest pause that a receiver can request. A wrong date must not stop its webhook for good.
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(3_600);
 
 #[derive(Debug, Default)]
 pub(crate) struct Sender {
@@ -14,7 +16,7 @@ pub(crate) struct Sender {
     /// The last event that the receiver has accepted from this node. The log learns of it later.
     accepted: Position,
     /// Set if the last attempt has failed.
-    failure: Option<Failure>,
+    failure: Option<LastFailure>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -26,7 +28,7 @@ enum Phase {
 }
 
 #[derive(Debug)]
-struct Failure {
+struct LastFailure {
     reason: Arc<str>,
     backoff: Duration,
 }
@@ -66,7 +68,7 @@ impl Sender {
         Some(Arc::clone(event))
     }
 
-    pub(crate) fn finish(&mut self, now: Instant, result: Result<(), Arc<str>>) {
+    pub(crate) fn finish(&mut self, now: Instant, result: Result<(), Failure>) {
         let Phase::Sending(position) = self.phase else { panic!("each delivery has one result") };
         let previous = self.failure.take();
         match result {
@@ -74,10 +76,11 @@ impl Sender {
                 self.accepted = position;
                 self.phase = Phase::Idle;
             }
-            Err(reason) => {
+            Err(Failure { reason, retry_after }) => {
                 let backoff = previous.map_or(BACKOFF_MIN, |it| BACKOFF_MAX.min(it.backoff * 2));
-                self.failure = Some(Failure { reason, backoff });
-                self.phase = Phase::PausedUntil(now.after(backoff));
+                self.failure = Some(LastFailure { reason, backoff });
+                let pause = retry_after.clamp(backoff, RETRY_AFTER_MAX);
+                self.phase = Phase::PausedUntil(now.after(pause));
             }
         }
     }

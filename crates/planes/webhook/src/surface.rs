@@ -12,8 +12,8 @@ pub enum Input {
     Delivered {
         /// Name of the webhook.
         webhook: Arc<str>,
-        /// Why the receiver has not accepted the event.
-        result: Result<(), Arc<str>>,
+        /// Whether the receiver has accepted the event.
+        result: Result<(), Failure>,
     },
     /// Whether this node is the leader.
     Leads(bool),
@@ -45,6 +45,15 @@ pub struct Delivery {
     pub webhook: Arc<str>,
     /// The event.
     pub event: Arc<Event>,
+}
+
+/// A [`Delivery`] that the receiver has not accepted.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Failure {
+    /// The cause, for operators.
+    pub reason: Arc<str>,
+    /// The pause that the receiver has requested, or zero.
+    pub retry_after: Duration,
 }
 
 /// Command in the log. Repeating one does no harm.

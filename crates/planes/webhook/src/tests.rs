@@ -4,7 +4,7 @@ use crate::{
     rows::{self, Stored},
     *,
 };
-use base::{LogIndex, NodeId, Now, Row};
+use base::{Duration, LogIndex, NodeId, Now, Row};
 use std::collections::BTreeMap;
 use testkit::{Format, decode_row, encode_row, samples};
 
@@ -86,7 +86,8 @@ impl Leader {
     }
 
     fn answer(&mut self, webhook: &str, result: Result<(), &str>) -> Vec<String> {
-        self.step(Input::Delivered { webhook: webhook.into(), result: result.map_err(Into::into) })
+        let failure = |reason: &str| Failure { reason: reason.into(), retry_after: Duration::ZERO };
+        self.step(Input::Delivered { webhook: webhook.into(), result: result.map_err(failure) })
     }
 
     fn wait(&mut self) -> Vec<String> {
@@ -120,6 +121,20 @@ fn failed_event_is_repeated_with_backoff_before_the_next() {
     }
     assert_eq!(leader.answer("chat", Ok(())), ["chat 2"]);
     assert_eq!(leader.status().state, DeliveryState::Working);
+}
+
+#[test]
+fn requested_pause_extends_the_backoff_up_to_an_hour() {
+    let mut leader = Leader::new(&["chat"]);
+    leader.announce(event(1));
+    leader.wait();
+    for (requested, expected) in [(90, 90), (1, 2), (u64::MAX, 3_600), (0, 8)] {
+        let failed = leader.now.instant;
+        let failure = Failure { reason: "429".into(), retry_after: Duration::from_secs(requested) };
+        leader.step(Input::Delivered { webhook: "chat".into(), result: Err(failure) });
+        assert_eq!(leader.wait(), ["chat 1"]);
+        assert_eq!(leader.now.instant.since(failed).as_secs(), expected);
+    }
 }
 
 #[test]

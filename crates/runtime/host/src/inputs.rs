@@ -416,7 +416,7 @@ impl Host {
     }
 
     /// Reports whether the receiver of a webhook has accepted the event from `deliveries`.
-    pub fn delivered(&self, now: Now, webhook: Arc<str>, result: Result<(), Arc<str>>) {
+    pub fn delivered(&self, now: Now, webhook: Arc<str>, result: Result<(), webhook::Failure>) {
         self.driver.step(now, Input::Delivered { webhook, result });
     }
 

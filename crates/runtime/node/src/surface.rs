@@ -146,7 +146,7 @@ pub enum Input {
         healthy: bool,
     },
     /// Result of an `Output::Deliver`.
-    Delivered { webhook: Arc<str>, result: Result<(), Arc<str>> },
+    Delivered { webhook: Arc<str>, result: Result<(), webhook::Failure> },
     /// A `DiskJob::Persist` is durable.
     Persisted(consensus::WriteId),
     /// The state tables are durable up to this log index.

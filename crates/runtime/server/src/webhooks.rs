@@ -1,6 +1,7 @@
 //! Posts events to the receivers of webhooks. The `webhook` plane decides what is sent, and when.
 
 mod body;
+mod response;
 mod signature;
 
 pub(crate) use body::Template;
@@ -12,16 +13,20 @@ use crate::{
 };
 use bytes::Bytes;
 use host::Host;
-use http::{Request, header};
-use http_client::Connection;
+use http::{Request, Response, header};
+use http_client::{Connection, Incoming};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tls::TlsClient;
-use tokio::{sync::watch, task::JoinSet, time::timeout};
+use tokio::{
+    sync::watch,
+    task::JoinSet,
+    time::{Instant, timeout_at},
+};
 use tracing::Instrument;
 use url::Position;
-use webhook::{Delivery, Event};
+use webhook::{Delivery, Event, Failure};
 
-/// Maximum time of one attempt, from resolving the host name to the head of the response.
+/// Maximum time of one attempt, from resolving the host name to the end of the response.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The receivers of this node's webhooks, by name.
@@ -74,30 +79,40 @@ impl Receivers {
 
 impl Receiver {
     async fn deliver(self: Arc<Self>, host: Arc<Host>, clock: Clock, event: Arc<Event>) {
-        let post = Box::pin(self.post(&event, clock.now().unix_ms / 1000));
-        let late = |_| Err(format!("no response within {} s", ATTEMPT_TIMEOUT.as_secs()));
-        let result = timeout(ATTEMPT_TIMEOUT, post).await.unwrap_or_else(late);
+        let result = Box::pin(self.attempt(&event, clock)).await;
         let name = &self.settings.name;
-        if let Err(problem) = &result {
+        if let Err(failure) = &result {
             tracing::warn!(
                 webhook = &**name,
-                problem,
+                problem = &*failure.reason,
                 "webhook delivery failed, and will be retried"
             );
         }
-        host.delivered(clock.now(), Arc::clone(name), result.map_err(Into::into));
+        host.delivered(clock.now(), Arc::clone(name), result);
     }
 
-    /// Redirects count as failures, so events go only to the configured address.
-    async fn post(&self, event: &Event, unix_s: u64) -> Result<(), String> {
+    async fn attempt(&self, event: &Event, clock: Clock) -> Result<(), Failure> {
+        let deadline = Instant::now() + ATTEMPT_TIMEOUT;
+        let late = |_| Err(format!("no response within {} s", ATTEMPT_TIMEOUT.as_secs()));
+        let post = self.post(event, clock.now().unix_ms / 1000);
+        let posted = timeout_at(deadline, post).await.unwrap_or_else(late);
+        let (head, body) = posted
+            .map_err(|reason| Failure { reason: reason.into(), retry_after: Duration::ZERO })?
+            .into_parts();
+        response::check(&self.settings.url, &head, body, deadline).await.map_err(|reason| Failure {
+            reason: reason.into(),
+            retry_after: response::retry_after(&head.headers, clock.now().unix_ms),
+        })
+    }
+
+    async fn post(&self, event: &Event, unix_s: u64) -> Result<Response<Incoming>, String> {
         let request = self.request(event, unix_s).map_err(|error| error.to_string())?;
         let url = &self.settings.url;
         let host = url.host_str().expect("an HTTP URL has a host").trim_matches(['[', ']']);
         let port = url.port_or_known_default().expect("HTTP has a default port");
         let exchange =
             async { Connection::open(host, port, self.tls.as_ref()).await?.send(request).await };
-        let status = exchange.await.map_err(|error| error.to_string())?.status();
-        if status.is_success() { Ok(()) } else { Err(format!("the receiver returned {status}")) }
+        exchange.await.map_err(|error| error.to_string())
     }
 
     fn request(&self, event: &Event, unix_s: u64) -> http::Result<Request<Bytes>> {
@@ -106,6 +121,7 @@ impl Receiver {
         let id = event.id();
         Request::post(&url[Position::BeforePath..Position::AfterQuery])
             .header(header::HOST, url.authority())
+            .header(header::CONNECTION, "close")
             .header(header::USER_AGENT, "trine")
             .header(header::CONTENT_TYPE, "application/json")
             .header("webhook-signature", key.sign(&id, unix_s, &body))

@@ -5,7 +5,7 @@ use crate::{Node, Output};
 use base::{LogIndex, Now};
 use membership::Role;
 use std::sync::Arc;
-use webhook::{Command, Delivery, Input, Reply, Status, Webhooks};
+use webhook::{Command, Delivery, Failure, Input, Reply, Status, Webhooks};
 
 impl Plane for Webhooks {
     type Effect = Delivery;
@@ -58,7 +58,7 @@ impl Node {
         if is_current { self.planes.webhook.status(self.now) } else { Vec::new() }
     }
 
-    pub(crate) fn delivered(&mut self, webhook: Arc<str>, result: Result<(), Arc<str>>) {
+    pub(crate) fn delivered(&mut self, webhook: Arc<str>, result: Result<(), Failure>) {
         self.step_webhooks(Input::Delivered { webhook, result });
     }
 }

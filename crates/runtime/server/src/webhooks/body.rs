@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 use std::str::FromStr;
 use webhook::Event;
 
-/// Maximum length of a value in a template. Chat tools reject long messages, which would hold up
-/// all later events.
-const VALUE_CHARS_MAX: usize = 500;
+/// Maximum size of a value in a template. Chat tools reject long messages, which would hold up all
+/// later events. Three such values fit into the 2,048 bytes that WeCom allows.
+const VALUE_BYTES_MAX: usize = 600;
 
 const FIELDS: [(&str, Field); 7] = [
     ("type", Field::Type),
@@ -78,7 +78,8 @@ impl Template {
     pub(super) fn render(&self, event: &Event) -> String {
         let mut body = String::new();
         for (text, field) in &self.parts {
-            let quoted = Value::from(shortened(field.of(event))).to_string();
+            let value = shortened(without_mentions(&field.of(event)), VALUE_BYTES_MAX);
+            let quoted = Value::from(value).to_string();
             body.push_str(text);
             body.push_str(&quoted[1..quoted.len() - 1]);
         }
@@ -105,34 +106,89 @@ impl FromStr for Template {
     }
 }
 
-fn shortened(mut value: String) -> String {
-    if let Some((end, _)) = value.char_indices().nth(VALUE_CHARS_MAX) {
-        value.truncate(end);
-        value.push('…');
+/// Replaces the characters that begin a mention or a link with their full-width forms. Chat tools
+/// act on `<@boss>`, `<!channel>`, `<at user_id="all">` and `@all` even in plain text, and have no
+/// escape in common. `a < b` and `ann@example.com` stay as they are.
+fn without_mentions(value: &str) -> String {
+    let begins_no_tag = |next: char| next == ' ' || next == '=' || next.is_ascii_digit();
+    let ends_word = |previous: char| previous.is_ascii_alphanumeric();
+    let replace = |(at, character)| match character {
+        '<' if !value[at + 1..].starts_with(begins_no_tag) => '＜',
+        '@' if !value[..at].ends_with(ends_word) => '＠',
+        other => other,
+    };
+    value.char_indices().map(replace).collect()
+}
+
+/// Cuts a longer text to at most `bytes_max` bytes, including a final `…`.
+pub(super) fn shortened(mut text: String, bytes_max: usize) -> String {
+    if text.len() > bytes_max {
+        let end = (0..=bytes_max - '…'.len_utf8()).rfind(|end| text.is_char_boundary(*end));
+        text.truncate(end.expect("0 is a boundary"));
+        text.push('…');
     }
-    value
+    text
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    #[test]
-    fn hostile_values_stay_inside_their_strings() {
-        let hostile = "\",\"channel\":\"x\n{{type}}\\";
-        let event = Event {
-            detail: hostile.into(),
-            resource: "订".repeat(9000).into(),
+    fn event(text: &str) -> Event {
+        Event {
             index: base::LogIndex(1),
             part: 0,
             at_ms: 2,
-            kind: "config.publish".into(),
-            actor: "ann".into(),
-            namespaces: ["prod".into()].into(),
-        };
-        let template: Template =
-            r#"{"a":{"b":"{{ detail }}"},"c":"{{resource}}"}"#.parse().expect("valid");
-        let body: Value = serde_json::from_str(&template.render(&event)).expect("JSON");
-        assert_eq!(body, json!({ "a": { "b": hostile }, "c": "订".repeat(VALUE_CHARS_MAX) + "…" }));
+            kind: "config.request.withdraw".into(),
+            actor: text.into(),
+            namespaces: [text.into()].into(),
+            resource: text.into(),
+            detail: text.into(),
+        }
+    }
+
+    fn render(template: &str, event: &Event) -> Value {
+        let template: Template = template.parse().expect("valid");
+        serde_json::from_str(&template.render(event)).expect("JSON")
+    }
+
+    #[test]
+    fn hostile_values_stay_inside_their_strings() {
+        let hostile = "\",\"channel\":\"x\n{{type}}\\";
+        let event = Event { resource: "订".repeat(9000).into(), ..event(hostile) };
+        let body = render(r#"{"a":{"b":"{{ detail }}"},"c":"{{resource}}"}"#, &event);
+        assert_eq!(body, json!({ "a": { "b": hostile }, "c": "订".repeat(199) + "…" }));
+    }
+
+    #[test]
+    fn only_the_template_can_mention_people() {
+        for (value, expected) in [
+            ("<@boss>", "＜＠boss>"),
+            ("<!channel> <#C1> <https://a|b>", "＜!channel> ＜#C1> ＜https://a|b>"),
+            (r#"<at user_id="all"></at>"#, r#"＜at user_id="all">＜/at>"#),
+            ("@all 请看@13800001111 <", "＠all 请看＠13800001111 ＜"),
+            ("ann@example.com: a < b, c<=1, d<2", "ann@example.com: a < b, c<=1, d<2"),
+        ] {
+            let body = render(r#""<@oncall> {{detail}}""#, &event(value));
+            assert_eq!(body, format!("<@oncall> {expected}"));
+        }
+    }
+
+    /// WeCom has the lowest limit. Slack allows 3,000 characters.
+    #[test]
+    fn templates_of_the_manual_fit_into_a_chat_message() {
+        const WECOM_BYTES_MAX: usize = 2_048;
+        for (page, text_at) in [
+            (include_str!("../../../../../docs/operate/webhooks.md"), "/blocks/0/text/text"),
+            (include_str!("../../../../../docs/zh/operate/webhooks.md"), "/text/content"),
+        ] {
+            let line = page.lines().find_map(|line| line.strip_prefix("template = "));
+            let template = line.expect("an example").trim_matches('\'');
+            for character in ["x", "订", "😀", "<"] {
+                let body = render(template, &event(&character.repeat(9000)));
+                let text = body.pointer(text_at).and_then(Value::as_str).expect("a text");
+                assert!(text.len() <= WECOM_BYTES_MAX, "{} bytes of {character}", text.len());
+            }
+        }
     }
 }

@@ -37,7 +37,7 @@ pub(crate) async fn run(host: Arc<Host>, clock: Clock, mut phase: watch::Receive
 
 async fn is_healthy(check: &Check) -> bool {
     let response = async {
-        let stream = TcpStream::connect((&*check.ip, check.port)).await.ok()?;
+        let stream = TcpStream::connect((bare_host(check), check.port)).await.ok()?;
         match &check.checker {
             Checker::None => None,
             Checker::Tcp => Some(()),
@@ -50,10 +50,15 @@ async fn is_healthy(check: &Check) -> bool {
     tokio::time::timeout(check.timeout, response).await.is_ok_and(|response| response.is_some())
 }
 
+/// Clients such as Spring Cloud Alibaba register an IPv6 address in brackets.
+fn bare_host(check: &Check) -> &str {
+    check.ip.trim_matches(['[', ']'])
+}
+
 /// HTTP request of a check; `None` if an earlier release has accepted an invalid path or header.
 fn request(check: &Check, path: &str, headers: &str) -> Option<Request<Empty<Bytes>>> {
     let mut request = nacos::http_check_request(path, headers).ok()?;
-    let host = format_address(&check.ip, check.port).parse().ok()?;
+    let host = format_address(bare_host(check), check.port).parse().ok()?;
     request.headers_mut().entry(header::HOST).or_insert(host);
     Some(request.map(|()| Empty::new()))
 }
@@ -131,9 +136,20 @@ mod tests {
 
     #[test]
     fn http_check_puts_ipv6_address_in_brackets() {
-        let check = Check { ip: "fd00::1".into(), ..check(80, Checker::Tcp) };
-        let request = request(&check, "", "").expect("a request");
-        assert_eq!(request.headers()[header::HOST], "[fd00::1]:80");
+        for ip in ["fd00::1", "[fd00::1]"] {
+            let check = Check { ip: ip.into(), ..check(80, Checker::Tcp) };
+            let request = request(&check, "", "").expect("a request");
+            assert_eq!(request.headers()[header::HOST], "[fd00::1]:80");
+        }
+    }
+
+    /// The address is one of IPv4, so that the test needs no IPv6.
+    #[tokio::test]
+    async fn check_reaches_an_address_in_brackets() {
+        let (port, _) = serve("HTTP/1.1 200 OK\r\n\r\n").await;
+        assert!(
+            is_healthy(&Check { ip: "[127.0.0.1]".into(), ..check(port, http("/", 200)) }).await
+        );
     }
 
     #[tokio::test]

@@ -7,14 +7,16 @@
 //! This crate also has all file operations that differ between Unix and Windows.
 #![forbid(unsafe_code)]
 
+mod directory;
 mod new_file;
 mod platform;
 
+pub use directory::create_private_directory;
 pub use new_file::NewFile;
 pub use platform::{
-    CAN_RESTRICT_ACCESS, check_data_directory_support, check_writable, create_private_directory,
-    give_to_owner_of, occupied_bytes, private_options, public_options, read_exact_at,
-    restrict_directory, restrict_file, sync_directory, write_all_at,
+    CAN_RESTRICT_ACCESS, check_data_directory_support, check_writable, give_to_owner_of,
+    occupied_bytes, private_options, public_options, read_exact_at, restrict_directory,
+    restrict_file, sync_directory, write_all_at,
 };
 
 use std::{

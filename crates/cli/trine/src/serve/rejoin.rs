@@ -37,7 +37,7 @@ impl JoinEpoch {
     /// Prepares the directory before the node opens it. Returns whether the epoch is above the
     /// recorded one.
     pub(super) fn prepare(&self) -> io::Result<bool> {
-        fs::create_dir_all(&self.directory)?;
+        files::create_private_directory(&self.directory)?;
         if self.directory.join(INCOMPLETE).try_exists()? {
             self.move_files_aside()?;
         }

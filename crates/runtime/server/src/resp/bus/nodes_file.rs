@@ -104,7 +104,7 @@ impl NodesFileOnDisk {
 
 fn write(path: &Path, text: &str, sync: bool) -> io::Result<()> {
     if let Some(directory) = path.parent() {
-        std::fs::create_dir_all(directory)?;
+        files::create_private_directory(directory)?;
     }
     let mut file = NewFile::create(path)?;
     file.write_all(text.as_bytes())?;

@@ -5,6 +5,7 @@ pub(crate) mod body_budget;
 pub(crate) mod connection;
 mod driver;
 mod grpc;
+mod half_close;
 pub(crate) mod listener;
 mod long_query;
 pub(crate) mod origins;

@@ -2,7 +2,7 @@
 
 use std::{
     io::{BufRead, BufReader, Read, Write},
-    net::{SocketAddr, TcpStream},
+    net::{Shutdown, SocketAddr, TcpStream},
     time::Duration,
 };
 
@@ -62,6 +62,14 @@ impl Connection {
     ) -> Option<Response> {
         self.send(verb, target, headers, body)?;
         self.receive()
+    }
+
+    /// Closes the sending side, and returns all that the server sends until it closes its own.
+    pub fn half_close(mut self) -> Option<String> {
+        self.0.get_ref().shutdown(Shutdown::Write).ok()?;
+        let mut rest = Vec::new();
+        self.0.read_to_end(&mut rest).ok()?;
+        Some(String::from_utf8_lossy(&rest).into_owned())
     }
 
     /// Whether the server closes the connection in order, without further bytes.

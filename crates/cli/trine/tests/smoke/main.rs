@@ -4,6 +4,7 @@
 
 mod audit_log;
 mod environments;
+mod half_close;
 #[path = "../harness/mod.rs"]
 #[expect(dead_code, unused_imports, reason = "the tests in `../process` use the rest")]
 mod harness;

@@ -5,6 +5,7 @@ use super::{
     body_budget::BodyBudget,
     driver::{ConnectionError, Driver, LocalExecutor},
     grpc::{self, GrpcCall},
+    half_close::Patience,
     origins::OriginPolicy,
     plain,
     proxies::Proxies,
@@ -99,6 +100,8 @@ pub(crate) struct HttpConnection {
     pub(crate) grpc_streams: Arc<AtomicU64>,
     pub(crate) executor: LocalExecutor,
     pending_calls: Mutex<PendingCalls>,
+    /// Set while a complete HTTP/1 request waits for its response, or receives events.
+    patience: Mutex<Option<Patience>>,
     pub(crate) activity: Arc<Activity>,
     close: Notify,
     /// Whether the connection closes without sending the remaining data.
@@ -202,6 +205,10 @@ impl HttpConnection {
         }
     }
 
+    pub(super) fn patience(&self) -> MutexGuard<'_, Option<Patience>> {
+        self.patience.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn pending_calls(&self) -> MutexGuard<'_, PendingCalls> {
         self.pending_calls.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -260,6 +267,7 @@ pub(super) async fn serve_until(
         grpc_streams: Arc::default(),
         executor: LocalExecutor::default(),
         pending_calls: Mutex::default(),
+        patience: Mutex::default(),
         activity: Activity::new(),
         close: Notify::new(),
         is_aborted: AtomicBool::new(false),

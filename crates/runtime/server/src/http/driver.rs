@@ -8,6 +8,7 @@
 
 use super::{
     connection::HttpConnection,
+    half_close::HalfClose,
     long_query::{self, LongQuery},
     protocol::{Protocol, Version},
     socket::Socket,
@@ -131,6 +132,7 @@ pub(crate) struct Driver {
     socket: Socket,
     connection: Arc<HttpConnection>,
     state: ConnectionState,
+    half_close: HalfClose,
     tasks: Vec<LocalTask>,
     poll_state: Arc<PollState>,
     waker: Waker,
@@ -148,6 +150,7 @@ impl Driver {
             socket: Socket::new(socket),
             connection,
             state: ConnectionState::New,
+            half_close: HalfClose::default(),
             tasks: Vec::new(),
             waker: Waker::from(poll_state.clone()),
             poll_state,
@@ -211,9 +214,13 @@ impl Driver {
                         ConnectionState::Ended(Err(ConnectionError))
                     }
                 },
-                ConnectionState::Open(protocol) => match ready!(protocol.poll(context)) {
-                    Ok(()) => ConnectionState::Ended(Ok(())),
-                    Err(error) => self.recover(&error),
+                ConnectionState::Open(protocol) => match protocol.poll(context) {
+                    Poll::Ready(Ok(())) => ConnectionState::Ended(Ok(())),
+                    Poll::Ready(Err(error)) => self.recover(&error),
+                    Poll::Pending => {
+                        ready!(self.poll_abandoned(context));
+                        ConnectionState::Ended(Err(ConnectionError))
+                    }
                 },
                 ConnectionState::LongQuery(reading) => match ready!(reading.as_mut().poll(context))
                 {
@@ -226,6 +233,12 @@ impl Driver {
                 }
             }
         }
+    }
+
+    /// Returns `Ready` once the client of a waiting HTTP/1 request counts as gone.
+    fn poll_abandoned(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        let Some(patience) = *self.connection.patience() else { return Poll::Pending };
+        self.half_close.poll(context, &self.socket, patience)
     }
 
     /// Starts the TLS handshake if the client's first bytes begin one. Otherwise starts to serve

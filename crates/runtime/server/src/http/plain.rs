@@ -4,6 +4,7 @@
 use super::{
     body_budget::BodyShare,
     connection::HttpConnection,
+    half_close::Patience,
     long_query::{self, LongQuery},
     proxies,
     rejection::Rejection,
@@ -46,15 +47,25 @@ pub(super) async fn serve(
     let (method, path) = (request.method().clone(), request.uri().path().to_owned());
     let origin = request.headers().get(header::ORIGIN);
     let origin = origin.and_then(|origin| HeaderValue::from_bytes(origin.as_bytes()).ok());
+    let is_http1 = request.version() != Version::HTTP_2;
+    *connection.patience() = None;
     let mut response = respond(&connection, request, log).await.unwrap_or_else(|rejection| {
         rejection.response(&method, &path, connection.shared.host.id())
     });
     if method == Method::HEAD {
         response = without_body(response);
     }
+    *connection.patience() = (is_http1 && is_event_stream(&response)).then_some(Patience::None);
     connection.shared.origin_policy.add_cors_headers(origin.as_ref(), response.headers_mut());
     connection.shared.host.views.stamp(connection.shared.clock.now(), response.headers_mut());
     response
+}
+
+/// Other responses, even downloads, are sent in full to a client that has half-closed. They never
+/// pause for long, so a client that has left soon causes a write error.
+fn is_event_stream(response: &Response<ResponseBody>) -> bool {
+    matches!(response.body(), ResponseBody::Stream(_))
+        && response.headers().get(header::CONTENT_TYPE).is_some_and(|it| it == "text/event-stream")
 }
 
 /// Removes the body of a response to HEAD. Hyper does this over HTTP/1, but not over HTTP/2.
@@ -138,6 +149,9 @@ async fn respond(
     let (mut head, body) = request.into_parts();
     let query = head.extensions.remove::<LongQuery>().map(LongQuery::into_bytes);
     let (body, _room) = read_body(connection, forwarded, &head, query.as_ref(), body).await?;
+    if head.version != Version::HTTP_2 {
+        *connection.patience() = Some(Patience::of(&head, &body));
+    }
     if connection.shared.proxies.rejects(&head.headers) {
         return Ok(text_response(StatusCode::FORBIDDEN, proxies::REJECTION.to_owned()));
     }

@@ -128,7 +128,8 @@ fn http1_builder(limits: &Limits) -> http1::Builder {
         .timer(TokioTimer::new())
         .header_read_timeout(between_requests)
         .max_buf_size(limits.header_bytes_max as usize)
-        .half_close(false);
+        // `HalfClose` decides which requests end with the input of their client.
+        .half_close(true);
     builder
 }
 

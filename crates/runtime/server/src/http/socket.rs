@@ -85,6 +85,19 @@ impl Socket {
         self.state().stream.poll_handshake(context)
     }
 
+    /// Waits until the client stops sending, and keeps any data for the next read. Behind such
+    /// data, the end stays unnoticed.
+    pub(crate) fn poll_input_end(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let state = &mut *self.state();
+        if state.unread.is_empty() {
+            let mut next = [0];
+            let mut next = ReadBuf::new(&mut next);
+            ready!(Pin::new(&mut state.stream).poll_read(context, &mut next))?;
+            state.unread.extend_from_slice(next.filled());
+        }
+        if state.unread.is_empty() { Poll::Ready(Ok(())) } else { Poll::Pending }
+    }
+
     /// Puts data back, to be read next.
     pub(crate) fn unread(&self, bytes: Vec<u8>) {
         self.state().unread.splice(..0, bytes);

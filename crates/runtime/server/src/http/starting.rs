@@ -49,7 +49,7 @@ async fn accept(listener: Option<&HttpListener>) -> Infallible {
 
 async fn serve(socket: TcpStream) {
     let mut builder = http1::Builder::new();
-    builder.keep_alive(false);
+    builder.keep_alive(false).half_close(true);
     // A client that fails here tries again, as it does after a 503.
     let _ = builder.serve_connection(TokioIo::new(socket), service_fn(respond)).await;
 }

@@ -4,7 +4,13 @@ use crate::harness::{Home, Server, wait_until};
 use std::{
     fs,
     net::TcpListener,
-    os::unix::{fs::MetadataExt, net::UnixDatagram},
+    os::{
+        linux::net::SocketAddrExt,
+        unix::{
+            fs::MetadataExt,
+            net::{SocketAddr, UnixDatagram},
+        },
+    },
 };
 
 const SERVER: &str = "server --listen-api 127.0.0.1:0 --listen-grpc= --auth off";
@@ -14,7 +20,6 @@ fn node_without_quorum_notifies_of_its_start() {
     let home = Home::new();
     home.write("secret", "0123456789abcdef".repeat(4));
     let socket = UnixDatagram::bind(home.path("notify")).expect("a socket");
-    socket.set_nonblocking(true).expect("a socket");
     let absent = testkit::reserve_port();
     let mut command = home.command(&format!(
         "{SERVER} --data data --cluster-secret-file secret --join 127.0.0.1:{absent} --expect 2 \
@@ -22,6 +27,24 @@ fn node_without_quorum_notifies_of_its_start() {
     ));
     command.env("NOTIFY_SOCKET", home.path("notify"));
     let _server = Server::spawn(&home, "server", command);
+    wait_until_ready(&socket);
+}
+
+#[test]
+fn node_notifies_an_abstract_socket() {
+    let home = Home::new();
+    // The path only makes the name unique.
+    let name = home.path("notify").display().to_string();
+    let address = SocketAddr::from_abstract_name(&name).expect("a short name");
+    let socket = UnixDatagram::bind_addr(&address).expect("a socket");
+    let mut command = home.command(&format!("{SERVER} --memory"));
+    command.env("NOTIFY_SOCKET", format!("@{name}"));
+    let _server = Server::spawn(&home, "server", command);
+    wait_until_ready(&socket);
+}
+
+fn wait_until_ready(socket: &UnixDatagram) {
+    socket.set_nonblocking(true).expect("a socket");
     let mut message = [0; 64];
     wait_until("the node has notified", || {
         socket.recv(&mut message).is_ok_and(|len| message[..len] == *b"READY=1\n")

@@ -1,22 +1,43 @@
 //! The calls on Linux.
 
-use sd_notify::NotifyState;
-use std::{io, time::Duration};
+use std::{
+    io,
+    os::{
+        linux::net::SocketAddrExt,
+        unix::{
+            ffi::OsStrExt,
+            net::{SocketAddr, UnixDatagram},
+        },
+    },
+    path::Path,
+    time::Duration,
+};
 
+/// The test that `sd_booted(3)` documents.
 pub(super) fn is_running() -> bool {
-    sd_notify::booted().unwrap_or(false)
+    Path::new("/run/systemd/system").is_dir()
 }
 
 pub(super) fn extend_timeout(time: Duration) {
-    let micros = u32::try_from(time.as_micros()).unwrap_or(u32::MAX);
     // `notify_started` reports a socket that does not work.
-    let _ = sd_notify::notify(&[NotifyState::ExtendTimeoutUsec(micros)]);
+    let _ = notify(&format!("EXTEND_TIMEOUT_USEC={}\n", time.as_micros()));
 }
 
 pub(super) fn notify_started() {
-    if let Err(error) = sd_notify::notify(&[NotifyState::Ready]) {
+    if let Err(error) = notify("READY=1\n") {
         tracing::warn!(%error, "systemd was not notified of the start: check NOTIFY_SOCKET");
     }
+}
+
+/// The protocol of `sd_notify(3)`. The crate `sd-notify` cannot reach an abstract socket.
+fn notify(message: &str) -> io::Result<()> {
+    let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else { return Ok(()) };
+    let address = match socket.as_bytes().strip_prefix(b"@") {
+        Some(name) => SocketAddr::from_abstract_name(name)?,
+        None => SocketAddr::from_pathname(&socket)?,
+    };
+    UnixDatagram::unbound()?.send_to_addr(message.as_bytes(), &address)?;
+    Ok(())
 }
 
 /// The variable alone proves nothing, because a process inherits it even if its output is

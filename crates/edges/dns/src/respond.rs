@@ -7,8 +7,8 @@ use crate::{
 };
 use base::Rng;
 use simple_dns::{
-    CLASS, OPCODE, Packet, PacketFlag, QCLASS, QTYPE, Question, RCODE, SimpleDnsError, TYPE,
-    header_buffer, rdata::OPT,
+    CLASS, OPCODE, Packet, PacketFlag, QCLASS, QTYPE, Question, RCODE, TYPE, header_buffer,
+    rdata::OPT,
 };
 
 /// Maximum size of a query, and of a UDP response with EDNS. Larger datagrams risk IP
@@ -16,6 +16,8 @@ use simple_dns::{
 pub const QUERY_BYTES_MAX: usize = 1_232;
 /// Maximum size of a response by UDP without EDNS (RFC 1035 §4.2.1).
 const UDP_BYTES_MAX: usize = 512;
+/// The reserved flag Z of the header: the index of its byte, and its bit.
+const RESERVED_FLAG: (usize, u8) = (3, 0x40);
 
 /// Transport of a query. It limits the size of the response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,20 +50,26 @@ impl Zone {
         if header_buffer::has_flags(message, PacketFlag::RECURSION_DESIRED).ok()? {
             response.set_flags(PacketFlag::RECURSION_DESIRED);
         }
+        let opcode = header_buffer::opcode(message).ok()?;
+        *response.opcode_mut() = opcode;
+        let message = without_reserved_flag(message);
+        let query = Packet::parse(&message).ok();
         let mut bytes_max = UDP_BYTES_MAX;
-        let answers = Packet::parse(message).map_err(parse_failure).and_then(|query| {
-            *response.opcode_mut() = query.opcode();
-            if let Some(options) = query.opt() {
-                bytes_max = usize::from(options.udp_packet_size).clamp(bytes_max, QUERY_BYTES_MAX);
-                let udp_packet_size = QUERY_BYTES_MAX as u16;
-                *response.opt_mut() =
-                    Some(OPT { opt_codes: Vec::new(), udp_packet_size, version: 0 });
-            }
-            let [question] = &query.questions[..] else { return Err(RCODE::FormatError) };
-            response.questions.push(question.clone());
-            check(&query, registry)?;
-            self.answer(registry, question, rng)
-        });
+        if let Some(options) = query.as_ref().and_then(Packet::opt) {
+            bytes_max = usize::from(options.udp_packet_size).clamp(bytes_max, QUERY_BYTES_MAX);
+            *response.opt_mut() = Some(response_options(options));
+        }
+        let question = query.as_ref().and_then(only_question);
+        response.questions.extend(question.cloned());
+        let version = query.as_ref().and_then(Packet::opt).map_or(0, |options| options.version);
+        // Another version or opcode may have another format, so these come first (RFC 8906 §3).
+        let answers = match question {
+            _ if version != 0 => Err(RCODE::BADVERS),
+            _ if opcode != OPCODE::StandardQuery => Err(RCODE::NotImplemented),
+            None => Err(RCODE::FormatError),
+            Some(_) if !registry.is_ready() => Err(RCODE::ServerFailure),
+            Some(question) => self.answer(registry, question, rng),
+        };
         let rcode = answers.as_ref().err().copied().unwrap_or(RCODE::NoError);
         *response.rcode_mut() = rcode;
         let answers = answers.unwrap_or_default();
@@ -108,23 +116,26 @@ impl Zone {
     }
 }
 
-fn parse_failure(error: SimpleDnsError) -> RCODE {
-    match error {
-        SimpleDnsError::InvalidQType(_) => RCODE::NotImplemented,
-        _ => RCODE::FormatError,
-    }
+/// Clears the flag Z. A server must ignore it (RFC 8906 §3.1.3), but `simple_dns` rejects it.
+fn without_reserved_flag(message: &[u8]) -> Vec<u8> {
+    let (index, bit) = RESERVED_FLAG;
+    let mut message = message.to_vec();
+    message[index] &= !bit;
+    message
 }
 
-/// Checks that the query can be answered. The EDNS version is not checked, because `simple_dns`
-/// 0.13 reads it from the wrong byte, the one with the DNSSEC flag.
-fn check(query: &Packet<'_>, registry: &dyn Registry) -> Result<(), RCODE> {
-    if query.opcode() != OPCODE::StandardQuery {
-        Err(RCODE::NotImplemented)
-    } else if !registry.is_ready() {
-        Err(RCODE::ServerFailure)
-    } else {
-        Ok(())
-    }
+fn only_question<'a, 'b>(query: &'a Packet<'b>) -> Option<&'a Question<'b>> {
+    let [question] = &query.questions[..] else { return None };
+    Some(question)
+}
+
+/// EDNS for a response. It copies only the DNSSEC flag (RFC 3225 §3), because an echo of other
+/// flags or options would claim support for them.
+fn response_options(query: &OPT<'_>) -> OPT<'static> {
+    let udp_packet_size = QUERY_BYTES_MAX as u16;
+    let mut options = OPT { opt_codes: Vec::new(), udp_packet_size, version: 0, flags: 0 };
+    options.set_dnssec_ok(query.dnssec_ok());
+    options
 }
 
 /// Encodes a response. If it must be truncated, it keeps as many answers as fit, because some

@@ -94,9 +94,19 @@ fn query(kind: &str, name: &str, has_edns: bool) -> Vec<u8> {
     };
     let mut query = Packet::new_query(7);
     query.questions.push(Question::new(Name::new_unchecked(name), kind, CLASS::IN.into(), false));
-    *query.opt_mut() =
-        has_edns.then(|| OPT { opt_codes: Vec::new(), udp_packet_size: 4_096, version: 0 });
+    *query.opt_mut() = has_edns.then(|| OPT {
+        opt_codes: Vec::new(),
+        udp_packet_size: 4_096,
+        version: 0,
+        flags: 0,
+    });
     query.build_bytes_vec().expect("a valid name")
+}
+
+fn from_hex(text: &str) -> Vec<u8> {
+    let hex = text.replace(' ', "");
+    let byte = |at| u8::from_str_radix(&hex[at..at + 2], 16).expect("hexadecimal");
+    (0..hex.len()).step_by(2).map(byte).collect()
 }
 
 fn format_record(record: &ResourceRecord<'_>) -> String {
@@ -148,10 +158,7 @@ impl Subject for Services {
                 );
             }
             ["bytes", ref hex @ ..] => {
-                let hex = hex.concat();
-                let byte = |at| u8::from_str_radix(&hex[at..at + 2], 16).expect("hexadecimal");
-                let message: Vec<u8> = (0..hex.len()).step_by(2).map(byte).collect();
-                let response = self.respond(&message, Transport::Udp);
+                let response = self.respond(&from_hex(&hex.concat()), Transport::Udp);
                 return response.map_or("no response\n".into(), |bytes| format_response(&bytes));
             }
             [transport, kind, name] => return format_response(&self.ask(transport, kind, name)),
@@ -187,6 +194,35 @@ fn protect_threshold_adds_unhealthy_instances() {
         let response = services.ask("udp", "A", "db.nacos");
         let answers = Packet::parse(&response).expect("a valid response").answers;
         assert_eq!(answers.len(), expected, "{threshold:?}, {first}");
+    }
+}
+
+/// The cases of RFC 8906 §8. They compare bytes, because the library's parser could hide a mistake
+/// of its encoder.
+#[test]
+fn unknown_parts_of_a_query_get_the_answers_of_rfc_8906() {
+    const SOA: &str = "056e61636f7300 0006 0001";
+    let plain =
+        |flags: &str, question: &str| format!("0007 {flags} 0001 0000 0000 0000 {question}");
+    let edns = |rest: &str| format!("0007 0000 0001 0000 0000 0001 {SOA} 00 0029 1000 {rest}");
+    // The query, the flags and counts of the response, and the end of its OPT record.
+    for (query, header, options) in [
+        // Type 1000, the flag Z, opcode 15, and opcode 3 with an unknown format.
+        (plain("0000", "056e61636f7300 03e8 0001"), "8400 0001 0000 0001 0000", ""),
+        (plain("0040", SOA), "8400 0001 0001 0000 0000", ""),
+        ("0007 7800 0000 0000 0000 0000".into(), "f804 0000 0000 0000 0000", ""),
+        (plain("1800", "ff"), "9804 0000 0000 0000 0000", ""),
+        // Version 1, option 100, an unknown flag, the DNSSEC flag, and all together.
+        (edns("0001 0000 0000"), "8000 0001 0000 0000 0001", "0029 04d0 0100 0000 0000"),
+        (edns("0000 0000 0004 0064 0000"), "8400 0001 0001 0000 0001", "0029 04d0 0000 0000 0000"),
+        (edns("0000 0040 0000"), "8400 0001 0001 0000 0001", "0029 04d0 0000 0000 0000"),
+        (edns("0000 8000 0000"), "8400 0001 0001 0000 0001", "0029 04d0 0000 8000 0000"),
+        (edns("0001 8040 0004 0064 0000"), "8000 0001 0000 0000 0001", "0029 04d0 0100 8000 0000"),
+    ] {
+        let response = Services::default().respond(&from_hex(&query), Transport::Udp);
+        let response = response.expect("a query gets a response");
+        assert_eq!(response[2..12], from_hex(header), "{query}");
+        assert!(response.ends_with(&from_hex(options)), "{query}: {response:02x?}");
     }
 }
 

@@ -1,5 +1,7 @@
 //! Sockets of the DNS edge: UDP and TCP on the same port.
 
+mod datagrams;
+
 use crate::{
     accept::{ACCEPT_BACKOFF, ConnectionPermits},
     listen,
@@ -7,12 +9,13 @@ use crate::{
     spawn::spawn_in,
 };
 use base::Rng;
+use datagrams::DatagramSocket;
 use dns::{QUERY_BYTES_MAX, Transport, Zone};
 use host::Host;
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
-    net::{TcpListener, TcpStream, UdpSocket},
+    net::{TcpListener, TcpStream},
     sync::watch,
     task::JoinSet,
     time::timeout,
@@ -24,7 +27,7 @@ const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 const PORT_TRIES: u32 = 16;
 
 pub(crate) struct NameServer {
-    udp: UdpSocket,
+    udp: DatagramSocket,
     tcp: TcpListener,
     pub(crate) address: SocketAddr,
     zone: Arc<Zone>,
@@ -39,7 +42,7 @@ impl NameServer {
             let tcp = listen::tcp(wanted)?;
             let address = tcp.local_addr()?;
             tries -= 1;
-            match listen::udp(address) {
+            match DatagramSocket::bind(address) {
                 Ok(udp) => return Ok(Self { udp, tcp, address, zone: Arc::new(zone) }),
                 Err(error) if tries == 0 => return Err(error),
                 Err(_) => {}
@@ -67,13 +70,15 @@ impl NameServer {
     }
 
     async fn serve_datagrams(&self, host: &Host, mut rng: Rng) {
-        let mut query = vec![0; QUERY_BYTES_MAX];
+        let mut buffer = vec![0; datagrams::BUFFER_BYTES];
         loop {
-            let Ok((len, from)) = self.udp.recv_from(&mut query).await else { continue };
-            if let Some(response) = self.zone.respond(host, &query[..len], Transport::Udp, &mut rng)
-            {
-                // After a failure, the resolver repeats its query.
-                let _ = self.udp.send_to(&response, from).await;
+            let Ok((queries, origin)) = self.udp.receive(&mut buffer).await else { continue };
+            for query in queries {
+                let query = &query[..query.len().min(QUERY_BYTES_MAX)];
+                if let Some(response) = self.zone.respond(host, query, Transport::Udp, &mut rng) {
+                    // After a failure, the resolver repeats its query.
+                    let _ = self.udp.reply(origin, &response).await;
+                }
             }
         }
     }

@@ -4,6 +4,8 @@ COPY trine /usr/bin/trine
 # `trine backup` runs it to encrypt and decrypt.
 COPY age/age /usr/bin/age
 COPY age/LICENSES /usr/share/licenses/age/LICENSES
+# For TLS to webhooks, identity providers and other servers.
+COPY roots/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 # An empty folder. It gives the data directory its owner.
 COPY --chown=65532:65532 data /var/lib/trine
 ENV PATH=/usr/bin TRINE_DATA=/var/lib/trine

@@ -52,6 +52,7 @@ pub(super) fn write(release: &Release, binaries: &Binaries) -> Result<(), String
     let mut build_age = Command::new(release.root.join("deploy/age/build"));
     run_command(build_age.arg(release.architecture.package_name()).arg(tree.join("age")))
         .map_err(|problem| format!("{problem}\n  building `age` needs Go"))?;
+    run_command(Command::new(release.root.join("deploy/roots/build")).arg(tree.join("roots")))?;
     for file in FILES {
         copy(&release.root.join(file), &tree)?;
     }

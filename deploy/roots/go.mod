@@ -1,0 +1,5 @@
+module trine/roots
+
+go 1.26.0
+
+require golang.org/x/crypto/x509roots/fallback v0.0.0-20261222204925-9fdfd382df7f

@@ -415,7 +415,10 @@ impl Client {
         if is_default && !is_overridden {
             return advice.to_owned();
         }
-        advice.replace("`trine ", &format!("`trine --server {} ", self.server()))
+        advice.replace(
+            "`trine ",
+            &format!("`trine --server {} ", edge::shell_word(&self.server().to_string())),
+        )
     }
 
     fn login_advice(&self) -> &'static str {

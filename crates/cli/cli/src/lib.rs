@@ -14,7 +14,9 @@ mod progress;
 pub use command::migrate::import::{Import, ImportError, ImportedState};
 pub use command::{Command, faults::FaultVerb, lab::StoryVerb};
 pub use demo::Demo;
+pub use edge::shell_word;
 pub use options::GlobalOptions;
+pub use output::escape_json_controls;
 pub use problem::EXIT_CODES;
 
 use problem::{Exit, Failure};

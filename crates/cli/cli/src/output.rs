@@ -11,7 +11,7 @@ use crate::{
 use clap::ValueEnum;
 use serde::Serialize;
 use std::{
-    io::{self, Write},
+    io::{self, IsTerminal, Write},
     path::Path,
     sync::OnceLock,
 };
@@ -35,11 +35,28 @@ pub(crate) fn format() -> Format {
     FORMAT.get().copied().unwrap_or(Format::Table)
 }
 
-/// Replaces control characters. Names and metadata come from users and must not move the cursor,
-/// break columns and lines, or reverse the direction of the text.
+/// Whether a character can move the cursor, break columns and lines, or reverse the direction of
+/// the text. No such character from a user may reach a terminal.
+fn is_control(c: char) -> bool {
+    c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
 pub(crate) fn replace_control_characters(text: &str) -> String {
-    let is_direction = |c| matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    text.chars().map(|c| if c.is_control() || is_direction(c) { '\u{fffd}' } else { c }).collect()
+    text.replace(is_control, "\u{fffd}")
+}
+
+/// Escapes the control characters that JSON permits in strings. The values stay the same.
+#[must_use]
+pub fn escape_json_controls(json: &str) -> String {
+    let mut escaped = String::with_capacity(json.len());
+    for c in json.chars() {
+        if c > ' ' && is_control(c) {
+            escaped.push_str(&format!("\\u{:04x}", u32::from(c)));
+        } else {
+            escaped.push(c);
+        }
+    }
+    escaped
 }
 
 /// Prints data as JSON, or the rows as a table.
@@ -52,21 +69,35 @@ pub(crate) fn write(format: Format, data: &impl Serialize, rows: impl FnOnce() -
 
 /// Prints a formatted JSON document.
 pub(crate) fn json(data: &impl Serialize) {
-    let text = serde_json::to_string_pretty(data).expect("API types have text keys");
-    line(&text);
+    let json = serde_json::to_string_pretty(data).expect("API types have text keys");
+    text(&(escape_json_controls(&json) + "\n"));
 }
 
 /// Prints a JSON document on one line, for streams.
 pub(crate) fn json_line(data: &impl Serialize) {
-    line(&serde_json::to_string(data).expect("API types have text keys"));
+    let json = serde_json::to_string(data).expect("API types have text keys");
+    text(&(escape_json_controls(&json) + "\n"));
 }
 
+/// Prints one line. Replaces all control characters.
 pub(crate) fn line(line: &str) {
-    text(&format!("{line}\n"));
+    text(&(replace_control_characters(line) + "\n"));
 }
 
-/// Prints text unchanged. If writing fails, exits the process. The exit code is 0 if the reader has
-/// only closed the pipe, as `| head` does.
+/// Prints the content of a config. A pipe gets it byte for byte, so that
+/// `trine config get x > file` is exact.
+pub(crate) fn content(content: &str) {
+    if io::stdout().is_terminal() { text(&displayed_content(content)) } else { text(content) }
+}
+
+/// The content with a line break after each line, and no other control characters than tabs.
+fn displayed_content(content: &str) -> String {
+    let is_replaced = |c| c != '\t' && is_control(c);
+    content.lines().map(|line| line.replace(is_replaced, "\u{fffd}") + "\n").collect()
+}
+
+/// Prints text unchanged, so it must not come from users. If writing fails, exits the process. The
+/// exit code is 0 if the reader has only closed the pipe, as `| head` does.
 pub(crate) fn text(text: &str) {
     let mut out = io::stdout().lock();
     let write = || out.write_all(text.as_bytes()).and_then(|()| out.flush());
@@ -84,7 +115,8 @@ pub(crate) fn text(text: &str) {
 /// `-o json`, prints `{"message": …}` on one line.
 pub(crate) fn message(text: &str) {
     if format() == Format::Json {
-        return to_stderr(&format!("{}\n", serde_json::json!({ "message": text })));
+        let json = serde_json::json!({ "message": text }).to_string();
+        return to_stderr(&(escape_json_controls(&json) + "\n"));
     }
     let lines: Vec<String> = text.split('\n').map(replace_control_characters).collect();
     progress::suspend(|| to_stderr(&format!("{}\n", lines.join("\n"))));
@@ -118,7 +150,7 @@ pub(crate) fn result(data: &impl Serialize, text: &str) {
 pub(crate) fn prompt(text: &str) {
     match format() {
         Format::Json => message(text),
-        Format::Table => to_stderr(&format!("{text} ")),
+        Format::Table => to_stderr(&(replace_control_characters(text) + " ")),
     }
 }
 
@@ -153,6 +185,12 @@ pub(crate) fn duration(seconds: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn content_on_a_terminal_keeps_only_tabs_and_line_breaks() {
+        let content = "a:\t1\r\nb: \u{1b}[2J\u{9b}\rc";
+        assert_eq!(displayed_content(content), "a:\t1\nb: \u{fffd}[2J\u{fffd}\u{fffd}c\n");
+    }
 
     #[test]
     fn duration_shows_its_two_largest_units() {

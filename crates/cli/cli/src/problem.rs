@@ -1,6 +1,6 @@
 //! Errors of commands, and exit codes.
 
-use crate::output::{Format, replace_control_characters, to_stderr};
+use crate::output::{Format, escape_json_controls, replace_control_characters, to_stderr};
 use api_types::Problem;
 use std::process::ExitCode;
 
@@ -157,7 +157,7 @@ impl Failure {
             Format::Json => {
                 let json = serde_json::to_string_pretty(&self.problem)
                     .expect("a problem is texts and numbers");
-                to_stderr(&format!("{json}\n"));
+                to_stderr(&(escape_json_controls(&json) + "\n"));
             }
         }
     }

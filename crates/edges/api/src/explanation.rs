@@ -10,7 +10,7 @@ mod shard;
 mod slot;
 mod text;
 
-pub(crate) use advice::{Arguments, scope};
+pub(crate) use advice::Arguments;
 pub(crate) use config::explain_config;
 pub(crate) use instance::{InstanceFacts, explain_instance};
 pub(crate) use lock::{explain_lock, explain_past_lock};

@@ -93,7 +93,7 @@ pub use job::{Compute, Job, JobResult};
 pub use json::{JsonExcess, check_json};
 pub use keyspace::{ListedKey, slot as key_slot};
 pub use load::{Load, LoadMinute};
-pub use names::{NameRule, is_invisible, shorten_error};
+pub use names::{NameRule, is_invisible, shell_word, shorten_error};
 pub use node_read::{NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse, NodeWrite};
 pub use operation::{
     Admission, BelowFloor, Caller, Edge, Next, NotAdmitted, PasswordCheck, PasswordRefusal,

@@ -93,6 +93,12 @@ pub fn is_invisible(c: char) -> bool {
         | '\u{e0000}'..='\u{e0fff}')
 }
 
+/// Quotes a name or a path, if necessary, for a command that a person will paste into a shell.
+#[must_use]
+pub fn shell_word(text: &str) -> Cow<'_, str> {
+    shlex::Quoter::new().allow_nul(true).quote(text).expect("only NUL is an error")
+}
+
 /// Maximum length of the text of an error response, in bytes.
 const ERROR_BYTES_MAX: usize = 2048;
 

@@ -25,10 +25,7 @@ use api_types::{
 };
 use clap::Subcommand;
 use http::{Method, header};
-use std::{
-    io::{self, IsTerminal},
-    path::PathBuf,
-};
+use std::path::PathBuf;
 
 /// Commands for configs.
 #[derive(Debug, Subcommand)]
@@ -250,7 +247,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let config: Config = client.call(call).await?;
             match format {
                 Format::Json => output::json(&config),
-                Format::Table => print_content(&config.content),
+                Format::Table => output::content(&config.content),
             }
             Ok(())
         }
@@ -403,7 +400,7 @@ async fn print_revision(
     let change = read_revision(client, call, revision).await?;
     match format {
         Format::Json => output::json(&change),
-        Format::Table => print_content(change.content.as_deref().unwrap_or_default()),
+        Format::Table => output::content(change.content.as_deref().unwrap_or_default()),
     }
     Ok(())
 }
@@ -431,15 +428,6 @@ pub(super) async fn read_revision(
     })
 }
 
-/// Prints the content byte for byte, so that `trine config get x > file` is exact. On a terminal, a
-/// missing final line break is added.
-fn print_content(content: &str) {
-    output::text(content);
-    if io::stdout().is_terminal() && !content.ends_with('\n') {
-        output::text("\n");
-    }
-}
-
 async fn watch_config(
     client: &Client,
     format: Format,
@@ -462,7 +450,7 @@ async fn watch_config(
             let config: Config = watch::data(event)?;
             output::line(&change_line(&config.summary));
             if content {
-                output::line(&config.content);
+                output::content(&format!("{}\n", config.content));
             }
             Ok(())
         },

@@ -36,5 +36,5 @@ pub(crate) async fn run(client: &Client, format: Format, args: &Args) -> Result<
 
 fn line(event: &Event) -> String {
     let Event { at, node, subject, what, cause, .. } = event;
-    output::replace_control_characters(&format!("{at}  {node}  {subject}: {what} ({cause})"))
+    format!("{at}  {node}  {subject}: {what} ({cause})")
 }

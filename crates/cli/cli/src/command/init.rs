@@ -18,6 +18,7 @@ use crate::{
 use authority::Authority;
 use base::Rng;
 use directory::{CA_CERTIFICATE, CERTIFICATE, Directory, KEY, PASSWORD, SECRET, SETTINGS};
+use edge::shell_word;
 use plan::{Cache, Node, Plan, TlsPlan};
 use std::path::PathBuf;
 
@@ -167,11 +168,13 @@ fn renew(directory: &mut Directory, plan: &Plan, names: &[String]) -> Result<Str
 }
 
 fn copy_step(source: &str, plan: &Plan, node: &Node) -> String {
-    let target = &plan.install_dir;
+    let target = shell_word(&plan.install_dir);
+    let unpack = format!("sudo tar -C {target} -x && sudo chown -R trine: {target}");
     format!(
-        "Copy each node's files to it, for example:\n  \
-         tar -C {source} -c . | ssh {} 'sudo tar -C {target} -x && sudo chown -R trine: {target}'",
-        node.host
+        "Copy each node's files to it, for example:\n  tar -C {} -c . | ssh {} {}",
+        shell_word(source),
+        shell_word(&node.host),
+        shell_word(&unpack)
     )
 }
 
@@ -180,18 +183,19 @@ fn start_steps(directory: &Directory, plan: &Plan, node: &Node) -> String {
         "{}\nStart each node:\n  \
          sudo -u trine trine server --file {} --check && sudo systemctl enable --now trine",
         copy_step(&directory.show(&node.name), plan, node),
-        plan.installed(SETTINGS)
+        shell_word(&plan.installed(SETTINGS))
     )
 }
 
 fn login_step(directory: &Directory, plan: &Plan) -> String {
     let scheme = if plan.tls.is_some() { "https" } else { "http" };
-    let servers: Vec<_> = plan.nodes.iter().map(|node| node.url(scheme)).collect();
+    let servers: Vec<_> =
+        plan.nodes.iter().map(|node| shell_word(&node.url(scheme)).into_owned()).collect();
     let mut step = format!("Log in:\n  trine login --server {}", servers.join(","));
     if plan.tls.is_some() {
-        step += &format!(" --ca-file {}", directory.show(CA_CERTIFICATE));
+        step += &format!(" --ca-file {}", shell_word(&directory.show(CA_CERTIFICATE)));
     }
-    format!("{step} --password-file {}", directory.show(PASSWORD))
+    format!("{step} --password-file {}", shell_word(&directory.show(PASSWORD)))
 }
 
 fn conflict(why: String, next: &str) -> Failure {

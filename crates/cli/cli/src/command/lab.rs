@@ -138,8 +138,10 @@ fn play(format: Format, args: &RunArgs) -> Result<(), Failure> {
         story = story.with_seed(seed);
     }
     if args.record && file.is_none() {
-        let next =
-            format!("save it first: trine lab run {} -o json | jq -r .text > my.txt", args.story);
+        let next = format!(
+            "save it first: trine lab run {} -o json | jq -r .text > my.txt",
+            edge::shell_word(&args.story)
+        );
         return Err(Failure::usage(
             "nothing was recorded",
             "this story is part of the program",
@@ -207,7 +209,7 @@ fn load(name: &str) -> Result<(Story, Option<&Path>), Failure> {
 }
 
 fn print_trace(trace: &Trace, lang: Language) {
-    let line = |text: String| output::line(&output::replace_control_characters(&text));
+    let line = |text: String| output::line(&text);
     line(format!("{} (seed {})", lang.of(&trace.title), trace.seed));
     for step in &trace.steps {
         output::line("");

@@ -92,7 +92,7 @@ pub(super) fn start_advice(data: &Path) -> String {
     format!(
         "start it with its usual settings, because the data directory does not contain them (TLS, for example): \
          `sudo systemctl start trine` if the service uses this directory, or `trine server --file SETTINGS --data {}`",
-        data.display()
+        edge::shell_word(&data.to_string_lossy())
     )
 }
 

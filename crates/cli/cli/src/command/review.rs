@@ -82,7 +82,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let request = read(client, id).await?;
             match format {
                 Format::Json => output::json(&request),
-                Format::Table => output::line(&show::text(&request)),
+                Format::Table => show::text(&request).lines().for_each(output::line),
             }
         }
         Verb::Approve { decision, yes } => {

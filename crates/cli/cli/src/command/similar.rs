@@ -9,6 +9,7 @@ use crate::{
     problem::{Exit, Failure},
 };
 use api_types::{List, Namespace};
+use edge::shell_word;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 const PAGE_ITEMS: usize = 1_000;
@@ -52,10 +53,11 @@ impl Wanted {
         names.retain(|it| is_similar(&self.name, &it.name));
         names.sort_by_cached_key(|it| strsim::osa_distance(&self.name, &it.name));
         let arguments = |it: &Name| {
+            let name = shell_word(&it.name);
             if is_in_group(it) {
-                format!("`{}`", it.name)
+                format!("`{name}`")
             } else {
-                format!("`{} --group {}`", it.name, it.group)
+                format!("`{name} --group {}`", shell_word(&it.group))
             }
         };
         names.iter().take(SUGGESTIONS_MAX).map(arguments).collect()

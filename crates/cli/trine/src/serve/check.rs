@@ -60,7 +60,7 @@ fn check_data_directory(data: &Path) -> Result<(), String> {
             "cannot write to {}: {error}\n  next      create it on a writable volume, for the user that runs the node: \
              `sudo install -d -m 700 -o trine -g trine {}`",
             existing.display(),
-            data.display()
+            cli::shell_word(&data.to_string_lossy())
         )
     })
 }

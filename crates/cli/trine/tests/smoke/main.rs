@@ -19,3 +19,4 @@ mod stored_login;
 #[cfg(target_os = "linux")]
 mod systemd;
 mod troubleshooting;
+mod user_text;

@@ -5,8 +5,8 @@ use api_types::{
     Advice, Cause, ConfigCause, EventGap, Finding, ListedCause, MissingCause, SlotCause,
 };
 use config::ConfigKey;
+use edge::shell_word;
 use naming::ServiceKey;
-use std::borrow::Cow;
 
 /// Arguments that name the subject of an explanation on a command line.
 #[derive(Debug, Default)]
@@ -28,8 +28,8 @@ pub(crate) struct Arguments {
 impl Arguments {
     pub(crate) fn of_instance(service: &ServiceKey, address: &str) -> Self {
         Self {
-            name: quoted(&service.name).into_owned(),
-            address: Some(format!(" {}", quoted(address))),
+            name: shell_word(&service.name).into_owned(),
+            address: Some(format!(" {}", shell_word(address))),
             namespace: service.namespace.to_string(),
             scope: scope(&service.namespace, &service.group),
             has_option: service.name.starts_with('-') || address.starts_with('-'),
@@ -38,12 +38,25 @@ impl Arguments {
 
     pub(crate) fn of_config(key: &ConfigKey) -> Self {
         Self {
-            name: quoted(&key.data_id).into_owned(),
+            name: shell_word(&key.data_id).into_owned(),
             address: None,
             namespace: key.namespace.to_string(),
             scope: scope(&key.namespace, &key.group),
             has_option: key.data_id.starts_with('-'),
         }
+    }
+
+    /// Advice for an instance that does not exist.
+    pub(crate) fn advice_for_missing_instance(&self) -> String {
+        let Self { name, address, scope, .. } = self;
+        if self.has_option {
+            return "check the service and the address".to_owned();
+        }
+        let address = address.as_deref().unwrap_or_default();
+        format!(
+            "`trine instance list {name}{scope}` lists all of them; \
+             `trine explain instance {name}{address}{scope}` shows what happened to it"
+        )
     }
 
     /// Command that explains the instance in the cluster, group or namespace where it was found.
@@ -61,31 +74,22 @@ impl Arguments {
         let cluster = if cluster == names::DEFAULT_CLUSTER {
             String::new()
         } else {
-            format!(" --cluster {}", quoted(cluster))
+            format!(" --cluster {}", shell_word(cluster))
         };
         Some(format!("trine explain instance {name}{address}{scope}{cluster}"))
     }
 }
 
 /// Command line options `-n` and `-g` for a namespace and a group. Default values are omitted.
-pub(crate) fn scope(namespace: &str, group: &str) -> String {
+fn scope(namespace: &str, group: &str) -> String {
     let mut options = String::new();
     if namespace != access::PUBLIC_NAMESPACE {
-        options += &format!(" -n {}", quoted(namespace));
+        options += &format!(" -n {}", shell_word(namespace));
     }
     if group != names::DEFAULT_GROUP {
-        options += &format!(" -g {}", quoted(group));
+        options += &format!(" -g {}", shell_word(group));
     }
     options
-}
-
-/// Quotes a name for a shell, if it needs quotes.
-fn quoted(name: &str) -> Cow<'_, str> {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "._:/@-".contains(letter);
-    if !name.is_empty() && !name.starts_with('-') && name.chars().all(is_plain) {
-        return name.into();
-    }
-    format!("'{}'", name.replace('\'', r"'\''")).into()
 }
 
 pub(super) fn finding(cause: &Cause, arguments: &Arguments) -> Finding {

@@ -4,7 +4,6 @@ use super::{enumerate, similar};
 use crate::{
     client::{Call, Client},
     options::ScopeOptions,
-    output,
     problem::Failure,
 };
 use api_types::ConfigListeners;
@@ -39,7 +38,7 @@ impl Hints {
         ];
         for sentence in sentences.into_iter().flatten() {
             explanation.push_str(if explanation.ends_with('.') { " " } else { ". " });
-            explanation.push_str(&output::replace_control_characters(&sentence));
+            explanation.push_str(&sentence);
         }
     }
 }

@@ -39,7 +39,7 @@ pub(super) async fn run(
         }
         Format::Table => {
             for line in report.unavailable.iter().map(|it| &it.sentence).chain([&sentence]) {
-                output::line(&output::replace_control_characters(line));
+                output::line(line);
             }
         }
     }

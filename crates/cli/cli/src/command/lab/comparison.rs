@@ -34,13 +34,12 @@ pub(super) fn print(comparison: &Comparison, stale_reads: bool, lang: Language) 
         "{nodes} nodes, in virtual time. Medians of {} seeds, with their ranges. Lost writes are those of the worst seed.",
         seeds.len()
     ));
-    output::line(&format!(
-        "\nOne write at the node in charge, without faults:\n{}",
-        costs.text(stdout)
-    ));
+    output::text("\nOne write at the node in charge, without faults:\n");
+    output::text(&costs.text(stdout));
+    output::line("");
     output::line(&format!("During a fault of {} s:", until - from));
     output::text(&faults(comparison, &columns, lang).text(stdout));
-    output::line("\nTraffic per second in idle clusters with two stores per node:");
+    output::text("\nTraffic per second in idle clusters with two stores per node:\n");
     output::text(&traffic(&comparison.traffic).text(stdout));
 }
 

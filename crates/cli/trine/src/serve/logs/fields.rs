@@ -62,8 +62,12 @@ impl Visit for Fields {
     fn record_str(&mut self, field: &Field, value: &str) {
         if field.name() == "message" {
             value.clone_into(&mut self.message);
-        } else {
+        } else if value.is_ascii() {
             self.add(field, value);
+        } else {
+            let json = serde_json::to_string(value).expect("any text is valid JSON");
+            let line = format!("{}={}\n", field.name(), cli::escape_json_controls(&json));
+            self.lines.extend_from_slice(line.as_bytes());
         }
     }
 

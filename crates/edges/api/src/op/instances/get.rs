@@ -2,6 +2,7 @@
 //! this node listed it at this time.
 
 use crate::{
+    explanation::Arguments,
     names,
     op::service_right,
     operation::{HttpRequest, Plan, json},
@@ -10,7 +11,7 @@ use crate::{
 };
 use access::Action;
 use base::Consistency;
-use edge::{Views, ask::naming::EditInstances};
+use edge::{HostPort, Views, ask::naming::EditInstances};
 use naming::{Edit, Instance, InstanceAddress, ServiceKey, ServiceView};
 use std::sync::Arc;
 
@@ -65,17 +66,13 @@ impl InstanceKey {
     }
 
     pub(crate) fn not_found(&self) -> Problem {
-        let scope = crate::explanation::scope(&self.service.namespace, &self.service.group);
+        let address = HostPort { host: self.ip.to_string(), port: self.port }.to_string();
         Problem::not_found(
             format!(
                 "{} has no instance {}:{} in cluster {}",
                 self.service, self.ip, self.port, self.cluster
             ),
-            format!(
-                "`trine instance list {}{scope}` lists all of them; \
-                 `trine explain instance {} {}:{}{scope}` shows what happened to it",
-                self.service.name, self.service.name, self.ip, self.port
-            ),
+            Arguments::of_instance(&self.service, &address).advice_for_missing_instance(),
         )
     }
 }

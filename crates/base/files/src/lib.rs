@@ -2,7 +2,7 @@
 //!
 //! Such a path can lead to a FIFO, which blocks its reader forever, or to an endless device.
 //! Another user can also put a symbolic link there, to make root overwrite a file of that user's
-//! choice. These functions accept regular files only.
+//! choice. These functions accept regular files only, except for [`read_stream_to_string`].
 //!
 //! This crate also has all file operations that differ between Unix and Windows.
 #![forbid(unsafe_code)]
@@ -10,6 +10,7 @@
 mod directory;
 mod new_file;
 mod platform;
+mod text;
 
 pub use directory::create_private_directory;
 pub use new_file::NewFile;
@@ -18,6 +19,7 @@ pub use platform::{
     occupied_bytes, private_options, public_options, read_exact_at, restrict_directory,
     restrict_file, sync_directory, write_all_at,
 };
+pub use text::{decode, decode_lossy, has_byte_order_mark};
 
 use std::{
     fs::{self, File, FileType, OpenOptions},
@@ -36,13 +38,21 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     read_opened(platform::open(path, OpenOptions::new().read(true)).and_then(require_regular)?)
 }
 
-/// Reads a file as UTF-8, like [`read`].
+/// Reads a text file.
 ///
 /// # Errors
-/// Like [`read`], and if the file is not UTF-8.
+/// Like [`read`] and [`decode`].
 pub fn read_to_string(path: &Path) -> io::Result<String> {
-    let text = String::from_utf8(read(path)?);
-    text.map_err(|_| io::Error::new(ErrorKind::InvalidData, "it is not a text in UTF-8"))
+    decode(&read(path)?)
+}
+
+/// Like [`read_to_string`], but also reads a pipe, such as a shell's `<(…)`. It can block forever,
+/// so it is not for servers.
+///
+/// # Errors
+/// Like [`read_to_string`].
+pub fn read_stream_to_string(path: &Path) -> io::Result<String> {
+    decode(&read_opened(File::open(path)?)?)
 }
 
 /// Reads a file like [`read`], but fails if the last component of the path is a symbolic link.

@@ -3,6 +3,7 @@
 
 use crate::{
     Error, ITEMS_MAX, Line, Reason,
+    text::BYTE_ORDER_MARK,
     tree::{self, Layout, Member, Node, Value},
 };
 use std::{collections::BTreeSet, ops::Range};
@@ -244,6 +245,11 @@ fn has_effective_escape(comment: &str) -> bool {
 }
 
 pub(crate) fn check(text: &str) -> Result<(), Error> {
+    if text.starts_with(BYTE_ORDER_MARK) {
+        let reason =
+            "Spring reads the byte order mark as a part of the first key: save the file without it";
+        return Err(Error::new(1, 1, reason));
+    }
     for document in read(text)? {
         let mut keys = BTreeSet::new();
         for member in document.node.members() {

@@ -5,4 +5,4 @@ mod connector;
 mod pem;
 
 pub use connector::{ClientIdentity, TlsClient};
-pub use pem::{Identity, TlsError, read_roots};
+pub use pem::{Identity, TlsError, read_private_key, read_roots};

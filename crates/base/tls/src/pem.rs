@@ -2,7 +2,10 @@
 
 use rustls::{
     RootCertStore,
-    pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject},
+    pki_types::{
+        CertificateDer, PrivateKeyDer,
+        pem::{self, PemObject},
+    },
 };
 use std::{
     fmt,
@@ -49,11 +52,27 @@ impl Identity {
     /// # Errors
     /// If one of the files is invalid.
     pub fn read(certificate: &Path, key: &Path) -> Result<Self, TlsError> {
-        let chain = read_certificates(certificate)?;
-        let key =
-            PrivateKeyDer::from_pem_slice(&read_file(key)?).map_err(TlsError::of_file(key))?;
-        Ok(Self { chain, key })
+        Ok(Self { chain: read_certificates(certificate)?, key: read_private_key(key)? })
     }
+}
+
+/// Reads a private key.
+///
+/// # Errors
+/// If the file is invalid, or the key has a passphrase.
+pub fn read_private_key(path: &Path) -> Result<PrivateKeyDer<'static>, TlsError> {
+    let text = read_file(path)?;
+    let problem = match PrivateKeyDer::from_pem_slice(text.as_bytes()) {
+        Ok(key) => return Ok(key),
+        // PKCS #8 has this word in its label, and the older formats in the header `Proc-Type`.
+        Err(_) if text.contains("ENCRYPTED") => {
+            "the private key has a passphrase: remove it with `openssl pkey -in FILE -out NEW_FILE`"
+                .to_owned()
+        }
+        Err(pem::Error::NoItemsFound) => "the file contains no private key in PEM".to_owned(),
+        Err(error) => error.to_string(),
+    };
+    Err(TlsError::of_file(path)(problem))
 }
 
 /// Reads the certificates of trusted authorities.
@@ -68,15 +87,17 @@ pub fn read_roots(path: &Path) -> Result<RootCertStore, TlsError> {
     Ok(roots)
 }
 
-fn read_file(path: &Path) -> Result<Vec<u8>, TlsError> {
-    files::read(path).map_err(TlsError::of_file(path))
+/// The comments around the PEM sections may have any encoding.
+fn read_file(path: &Path) -> Result<String, TlsError> {
+    files::read(path).map(|bytes| files::decode_lossy(&bytes)).map_err(TlsError::of_file(path))
 }
 
 fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&read_file(path)?).collect();
+    let found: Result<Vec<_>, _> =
+        CertificateDer::pem_slice_iter(read_file(path)?.as_bytes()).collect();
     let found = found.map_err(TlsError::of_file(path))?;
     if found.is_empty() {
-        return Err(TlsError::of_file(path)("the file contains no certificate"));
+        return Err(TlsError::of_file(path)("the file contains no certificate in PEM"));
     }
     Ok(found)
 }

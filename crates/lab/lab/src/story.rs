@@ -190,12 +190,14 @@ impl Story {
 
 impl Comments {
     fn add(&mut self, line: &str) -> Result<(), String> {
-        if let Some(english) = line.strip_prefix("#en ") {
+        // A Chinese input method types a wide space.
+        let after = |marker: &str| line.strip_prefix(marker)?.strip_prefix(char::is_whitespace);
+        if let Some(english) = after("#en") {
             if self.captions.len() == 2 {
                 return Err("a third caption: a step has at most a caption and a note".to_owned());
             }
             self.captions.push(Text::new(english, english));
-        } else if let Some(chinese) = line.strip_prefix("#zh ") {
+        } else if let Some(chinese) = after("#zh") {
             let caption = self.captions.last_mut().ok_or("`#zh` needs an `#en` line before it")?;
             chinese.clone_into(&mut caption.zh);
         }

@@ -91,8 +91,9 @@ impl Stranger {
                  the same --cluster-label"
             ),
             Self::RefusesKey => format!(
-                "{addresses} does not know the secret or join token of {this}: compare the secrets, or create a new \
-                 token. If the cluster there was restored or recovered on purpose, {this} must join it with an empty \
+                "{addresses} does not know the secret or join token of {this}: compare the secrets (spaces and a \
+                 byte order mark count), or create a new token. \
+                 If the cluster there was restored or recovered on purpose, {this} must join it with an empty \
                  data directory. Only if a member there has lost its disk and formed a new cluster by mistake: stop \
                  it, empty its data directory, and start it with `join` and a new token"
             ),

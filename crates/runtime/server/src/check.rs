@@ -38,6 +38,7 @@ pub async fn check(settings: &Settings) -> Result<Vec<String>, StartError> {
     Providers::load(&settings.identity)?;
     Receivers::load(&settings.webhooks)?;
     let mut warnings = uncovered_addresses(settings).await?;
+    warnings.extend(marked_secrets(settings));
     warnings.extend(own_address::exposure(settings));
     warnings.extend(open_files::shortage(&settings.limits));
     warnings.extend(disk_space::shortage(settings));
@@ -50,6 +51,22 @@ pub async fn check(settings: &Settings) -> Result<Vec<String>, StartError> {
         warnings.push(format!("the certificate in {} has expired: replace it", expired.setting()));
     }
     Ok(warnings)
+}
+
+/// A cluster secret keeps its byte order mark. Dropping it would cut this node off from nodes of
+/// earlier releases, and from its backups.
+fn marked_secrets(settings: &Settings) -> impl Iterator<Item = String> {
+    let secrets = [
+        ("cluster-secret-file", &settings.cluster.secret),
+        ("next-cluster-secret-file", &settings.cluster.next_secret),
+    ];
+    secrets.into_iter().filter_map(|(setting, secret)| {
+        files::has_byte_order_mark(secret.as_ref()?.expose()).then(|| {
+            format!(
+                "{setting} starts with a byte order mark, which is a part of the secret: all nodes need it, or none"
+            )
+        })
+    })
 }
 
 /// Warns of advertised addresses that the certificates lack. Invalid files are reported by the code

@@ -192,7 +192,7 @@ pub(crate) enum PeerError {
     Io { step: Step, source: io::Error },
     /// The acceptor closed the connection instead of sending its proof.
     #[error(
-        "the other node refused the secret or the join token: compare the secrets, or create a new token"
+        "the other node refused the secret or the join token: compare the secrets (spaces and a byte order mark count), or create a new token"
     )]
     KeyRefused,
     #[error("too many unauthenticated connections: the oldest was closed")]
@@ -217,7 +217,9 @@ pub(crate) enum PeerError {
     /// The other node is a member of a cluster, but this node has no cluster secret.
     #[error("this node has no cluster secret, and the other node expects a member of its cluster")]
     NoSecret,
-    #[error("the other node has another secret, or the connection is intercepted")]
+    #[error(
+        "the other node has another secret (spaces and a byte order mark count), or the connection is intercepted"
+    )]
     InvalidProof,
     #[error("{}", LinkRefusal::OtherLabel)]
     OtherLabel,

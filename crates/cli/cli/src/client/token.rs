@@ -32,14 +32,18 @@ type Logins = BTreeMap<String, Login>;
 
 /// Reads the token from this file.
 pub(super) fn read_token(path: &Path) -> Result<String, Failure> {
-    let text = fs::read_to_string(path).map_err(|error| {
+    let unusable = |why: &str| {
         Failure::usage(
             "the token file cannot be read",
-            format!("{}: {error}", path.display()),
+            format!("{}: {why}", path.display()),
             "name another file with --token-file or TRINE_TOKEN_FILE, or run `trine login`",
         )
-    })?;
-    Ok(text.trim().to_owned())
+    };
+    let text = files::read_stream_to_string(path).map_err(|error| unusable(&error.to_string()))?;
+    match text.trim() {
+        "" => Err(unusable("it is empty")),
+        token => Ok(token.to_owned()),
+    }
 }
 
 /// Returns the login that `store` has saved for the first of these servers that has one. A login is

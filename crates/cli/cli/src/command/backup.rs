@@ -440,7 +440,7 @@ fn failure(what: &str, place: &Path, why: &RestoreError) -> Failure {
             "check the disk, and whether you may write there, then run it again",
         ),
         RestoreError::WrongSecret => {
-            let next = "use the secret from the time of the backup, or omit it to end all logins";
+            let next = "use the secret from the time of the backup (spaces and a byte order mark count), or omit it to end all logins";
             return Failure::usage(what, why.to_string(), next);
         }
         RestoreError::Read(error) if error.kind() == io::ErrorKind::InvalidData => {

@@ -70,14 +70,16 @@ pub(super) fn changes(apply: &ApplyArgs) -> Result<Vec<PlannedChange>, Failure> 
             .and_then(|name| name.to_str())
             .ok_or_else(|| unreadable(path, "its name is not a valid data id"))?;
         let content_type = config::type_by_ending(name).map(Arc::from);
-        let content = Some(text(path)?.into());
+        let content = Some(content(path)?.into());
         changes.push(PlannedChange { content, content_type, ..change_of(name.into()) });
     }
     for data_id in &apply.remove {
         changes.push(PlannedChange { remove: true, ..change_of(Arc::clone(data_id)) });
     }
     if let Some(path) = &apply.plan {
-        let listed: Vec<PlannedChange> = serde_json::from_str(&text(path)?)
+        let list = fs::read(path).and_then(|bytes| files::decode(&bytes));
+        let list = list.map_err(|error| unreadable(path, &error.to_string()))?;
+        let listed: Vec<PlannedChange> = serde_json::from_str(&list)
             .map_err(|error| unreadable(path, &format!("it is not a list of changes: {error}")))?;
         for mut change in listed {
             // `--namespace` and `--group` are the defaults for changes in the file that do not name
@@ -98,7 +100,8 @@ pub(super) fn changes(apply: &ApplyArgs) -> Result<Vec<PlannedChange>, Failure> 
     Ok(changes)
 }
 
-fn text(path: &Path) -> Result<String, Failure> {
+/// A content is published byte for byte, so it keeps a byte order mark.
+fn content(path: &Path) -> Result<String, Failure> {
     fs::read_to_string(path).map_err(|error| unreadable(path, &error.to_string()))
 }
 

@@ -122,7 +122,7 @@ fn create(directory: &mut Directory, plan: &mut Plan, nodes: &[String]) -> Resul
     let authority = plan.tls.as_ref().map(|tls| Authority::create(tls, directory)).transpose()?;
     for node in &nodes {
         let folder = PathBuf::from(&node.name);
-        directory.add(folder.join(SETTINGS), &settings_file::of_founder(plan, node));
+        directory.add(folder.join(SETTINGS), settings_file::of_founder(plan, node));
         directory.add(folder.join(SECRET), &secret);
         // Any founder can become the first leader, which creates the administrator.
         directory.add(folder.join(PASSWORD), &password);
@@ -136,11 +136,11 @@ fn create(directory: &mut Directory, plan: &mut Plan, nodes: &[String]) -> Resul
 /// Like `create`, for nodes that join the running cluster.
 fn add(directory: &mut Directory, plan: &mut Plan, nodes: &[String]) -> Result<String, Failure> {
     let nodes = plan.add_nodes(nodes)?;
-    let secret = directory.read(SECRET)?;
+    let secret = directory.read_cluster_secret()?;
     let authority = plan.tls.as_ref().map(|tls| Authority::read(tls, directory)).transpose()?;
     for node in &nodes {
         let folder = PathBuf::from(&node.name);
-        directory.add(folder.join(SETTINGS), &settings_file::of_added_node(plan, node));
+        directory.add(folder.join(SETTINGS), settings_file::of_added_node(plan, node));
         directory.add(folder.join(SECRET), &secret);
         if let Some(authority) = &authority {
             authority.issue(node, &folder, directory)?;

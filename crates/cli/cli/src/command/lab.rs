@@ -198,9 +198,14 @@ fn load(name: &str) -> Result<(Story, Option<&Path>), Failure> {
     // One byte more than the limit, so that the parser sees that the text is too long.
     let read = fs::File::open(path)
         .and_then(|file| file.take(TEXT_BYTES_MAX as u64 + 1).read_to_end(&mut bytes));
-    read.map_err(|error| file_error("the story cannot be read", path, &error))?;
+    let text = match read {
+        // The limit may have split a character.
+        Ok(size) if size > TEXT_BYTES_MAX => Ok(String::from_utf8_lossy(&bytes).into_owned()),
+        read => read.and_then(|_| files::decode(&bytes)),
+    };
+    let text = text.map_err(|error| file_error("the story cannot be read", path, &error))?;
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();
-    let story = Story::parse(&stem, &String::from_utf8_lossy(&bytes)).map_err(|error| {
+    let story = Story::parse(&stem, &text).map_err(|error| {
         let next = "correct the line; the manual lists all steps in protocols/stories.md";
         Failure::new(Exit::Usage, "invalid", "the story has a mistake", error.to_string(), next)
             .at(name)

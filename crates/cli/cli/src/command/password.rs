@@ -3,7 +3,6 @@
 
 use crate::{platform, problem::Failure};
 use std::{
-    fs,
     io::{self, BufRead, IsTerminal},
     path::Path,
 };
@@ -12,11 +11,14 @@ use std::{
 /// the password.
 pub(super) fn read(file: Option<&Path>, prompt: &str) -> Result<String, Failure> {
     let (source, read) = match file {
-        Some(path) => (path.display().to_string(), first_line_of(path)),
+        Some(path) => (
+            path.display().to_string(),
+            files::read_stream_to_string(path).map(|text| first_line(&text)),
+        ),
         None if io::stdin().is_terminal() => {
             ("the terminal".to_owned(), platform::prompt_password(&format!("{prompt}: ")))
         }
-        None => ("standard input".to_owned(), first_line(&mut io::stdin().lock())),
+        None => ("standard input".to_owned(), read_line(&mut io::stdin().lock())),
     };
     match read {
         Ok(password) if !password.is_empty() => Ok(password),
@@ -46,16 +48,16 @@ fn no_password(source: &str, why: &str) -> Failure {
     )
 }
 
-fn first_line_of(path: &Path) -> io::Result<String> {
-    first_line(&mut io::BufReader::new(fs::File::open(path)?))
+/// Does not wait for the end of the input, because a person may be typing into the pipe.
+fn read_line(from: &mut impl BufRead) -> io::Result<String> {
+    let mut line = Vec::new();
+    from.read_until(b'\n', &mut line)?;
+    Ok(first_line(&files::decode(&line)?))
 }
 
-/// Reads the first line without its line break, which editors add. Spaces may belong to the
-/// password.
-fn first_line(from: &mut impl BufRead) -> io::Result<String> {
-    let mut line = String::new();
-    from.read_line(&mut line)?;
-    Ok(line.trim_end_matches(['\r', '\n']).to_owned())
+/// The first line without its line break, which editors add. Spaces may belong to the password.
+fn first_line(text: &str) -> String {
+    text.split('\n').next().unwrap_or_default().trim_end_matches('\r').to_owned()
 }
 
 #[cfg(test)]
@@ -64,8 +66,8 @@ mod tests {
 
     #[test]
     fn password_is_first_line_including_spaces() {
-        for (text, password) in [("a b \r\nc", "a b "), ("x", "x"), ("\n", ""), ("", "")] {
-            assert_eq!(first_line(&mut text.as_bytes()).expect("in memory"), password);
+        for (text, password) in [("a b \r\nc", "a b "), ("\u{feff}x", "x"), ("\n", ""), ("", "")] {
+            assert_eq!(read_line(&mut text.as_bytes()).expect("in memory"), password);
         }
     }
 }

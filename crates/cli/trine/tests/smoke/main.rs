@@ -15,6 +15,7 @@ mod open_files;
 mod planes;
 mod reload;
 mod request_log;
+mod saved_files;
 mod stored_login;
 #[cfg(target_os = "linux")]
 mod systemd;

@@ -100,8 +100,8 @@ fn obstacle(view: &View) -> &'static str {
     if view.formation != Formation::Fresh {
         "waits until all founders agree"
     } else if strangers().any(|stranger| *stranger == Stranger::RefusesKey) {
-        "another node does not know the secret or join token of this one: compare the secrets, or create a new \
-         token with `trine cluster join-token`"
+        "another node does not know the secret or join token of this one: compare the secrets (spaces and a \
+         byte order mark count), or create a new token with `trine cluster join-token`"
     } else if strangers().any(|stranger| matches!(stranger, Stranger::OtherEngine { .. })) {
         "another node runs another consensus engine: compare --consensus"
     } else if strangers().any(|stranger| *stranger == Stranger::OtherLabel) {

@@ -75,7 +75,11 @@ impl Identity {
         }
         let failure = |error: io::Error| {
             let what = "the backup cannot be decrypted";
-            let next = "install `age`, and name the private key to which the backup was encrypted";
+            let next = if files::read(identity).is_ok_and(|key| files::has_byte_order_mark(&key)) {
+                "save the private key as UTF-8 without a byte order mark, which `age` cannot read"
+            } else {
+                "install `age`, and name the private key to which the backup was encrypted"
+            };
             Failure::new(Exit::Usage, "encryption", what, error.to_string(), next)
                 .at(file.display().to_string())
         };

@@ -56,13 +56,13 @@ impl<'a> Authority<'a> {
         let key = KeyPair::generate().map_err(not_signed)?;
         let parameters = ca_parameters(plan);
         let certificate = parameters.self_signed(&key).map_err(not_signed)?;
-        directory.add(CA_CERTIFICATE, &certificate.pem());
-        directory.add(CA_KEY, &key.serialize_pem());
+        directory.add(CA_CERTIFICATE, certificate.pem());
+        directory.add(CA_KEY, key.serialize_pem());
         Ok(Self { plan, issuer: Issuer::new(parameters, key), certificate: certificate.into() })
     }
 
     pub(super) fn read(plan: &'a TlsPlan, directory: &Directory) -> Result<Self, Failure> {
-        let key = KeyPair::from_pem(&directory.read(CA_KEY)?)
+        let key = KeyPair::try_from(&directory.read_private_key(CA_KEY)?)
             .map_err(|error| directory.unusable(CA_KEY, &error))?;
         let certificate =
             CertificateDer::from_pem_slice(directory.read(CA_CERTIFICATE)?.as_bytes())
@@ -101,8 +101,8 @@ impl<'a> Authority<'a> {
             let why = format!("it has expired, or does not belong to {CA_KEY} ({error})");
             directory.unusable(CA_CERTIFICATE, &why)
         })?;
-        directory.add(folder.join(CERTIFICATE), &certificate.pem());
-        directory.add(folder.join(KEY), &key.serialize_pem());
+        directory.add(folder.join(CERTIFICATE), certificate.pem());
+        directory.add(folder.join(KEY), key.serialize_pem());
         Ok(())
     }
 

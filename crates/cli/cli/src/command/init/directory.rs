@@ -3,6 +3,7 @@
 use super::{NOT_WRITTEN, conflict, plan::Plan};
 use crate::problem::{Exit, Failure};
 use files::NewFile;
+use rustls::pki_types::PrivateKeyDer;
 use std::{
     collections::BTreeMap,
     io::{self, Write},
@@ -27,7 +28,7 @@ pub(super) fn is_reserved(name: &str) -> bool {
 /// A directory, and the files to create in it. All paths are relative to `root`.
 pub(super) struct Directory {
     root: PathBuf,
-    new_files: BTreeMap<PathBuf, String>,
+    new_files: BTreeMap<PathBuf, Vec<u8>>,
 }
 
 impl Directory {
@@ -44,13 +45,21 @@ impl Directory {
         files::read_to_string(&self.root.join(file)).map_err(|error| self.unusable(file, &error))
     }
 
+    /// Keeps a byte order mark, because it is a part of the secret on the running nodes.
+    pub(super) fn read_cluster_secret(&self) -> Result<Vec<u8>, Failure> {
+        files::read(&self.root.join(SECRET)).map_err(|error| self.unusable(SECRET, &error))
+    }
+
+    pub(super) fn read_private_key(&self, file: &str) -> Result<PrivateKeyDer<'static>, Failure> {
+        tls::read_private_key(&self.root.join(file)).map_err(|error| unusable(error.to_string()))
+    }
+
     pub(super) fn read_plan(&self) -> Result<Plan, Failure> {
         serde_json::from_str(&self.read(PLAN)?).map_err(|error| self.unusable(PLAN, &error))
     }
 
     pub(super) fn unusable(&self, file: &str, why: &dyn std::fmt::Display) -> Failure {
-        let next = "set --dir to the directory that `trine init` wrote for this cluster";
-        Failure::usage(NOT_WRITTEN, format!("{}: {why}", self.show(file)), next)
+        unusable(format!("{}: {why}", self.show(file)))
     }
 
     /// An unused subdirectory for renewed certificates.
@@ -73,8 +82,8 @@ impl Directory {
     }
 
     /// Adds a file for `write`.
-    pub(super) fn add(&mut self, path: impl Into<PathBuf>, content: &str) {
-        self.new_files.insert(path.into(), content.to_owned());
+    pub(super) fn add(&mut self, path: impl Into<PathBuf>, content: impl AsRef<[u8]>) {
+        self.new_files.insert(path.into(), content.as_ref().to_owned());
     }
 
     /// Creates the added files, and then records the plan. Returns the paths of all these files.
@@ -94,7 +103,7 @@ impl Directory {
         Ok(written)
     }
 
-    fn create(&self, path: &Path, content: &str) -> io::Result<()> {
+    fn create(&self, path: &Path, content: &[u8]) -> io::Result<()> {
         let is_public = path == Path::new(CA_CERTIFICATE);
         let mut options =
             if is_public { files::public_options() } else { files::private_options() };
@@ -102,7 +111,7 @@ impl Directory {
         let parent = path.parent().expect("the path ends in a file name");
         files::create_private_directory(parent)?;
         let mut file = options.write(true).create_new(true).open(&path)?;
-        file.write_all(content.as_bytes())?;
+        file.write_all(content)?;
         file.sync_all()?;
         files::sync_directory(parent)
     }
@@ -118,4 +127,9 @@ impl Directory {
         Failure::new(Exit::Failed, "file", "not all files were written", error.to_string(), next)
             .at(self.show(path))
     }
+}
+
+fn unusable(why: String) -> Failure {
+    let next = "set --dir to the directory that `trine init` wrote for this cluster";
+    Failure::usage(NOT_WRITTEN, why, next)
 }

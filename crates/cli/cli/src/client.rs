@@ -404,7 +404,7 @@ impl Client {
 
     /// Adds `--server` to each `trine` command in an error's advice, unless the command would use
     /// the same servers without it.
-    fn with_server(&self, advice: &str) -> String {
+    pub(crate) fn with_server(&self, advice: &str) -> String {
         let remembered = remembered_servers().unwrap_or_default();
         let is_default = self.servers == remembered
             || remembered.is_empty() && self.servers == [Server::default()];

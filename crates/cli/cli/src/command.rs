@@ -40,6 +40,7 @@ mod follow;
 mod health;
 mod init;
 mod instance;
+mod known_namespace;
 pub(crate) mod lab;
 mod load;
 mod lock;

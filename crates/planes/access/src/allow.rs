@@ -52,6 +52,32 @@ impl<'a> Scope<'a> {
     }
 }
 
+impl Permission {
+    /// Whether the pattern names a type of resource that exists, or has a wildcard in its place.
+    /// Others are stored all the same, because Nacos has further types.
+    #[must_use]
+    pub fn has_known_type(&self) -> bool {
+        match Scope::of(self) {
+            Scope::CacheKeys(_) | Scope::CacheRules(_) | Scope::Locks(_) | Scope::Backup => true,
+            Scope::Services(it) | Scope::Configs(it) | Scope::Nacos(it) => {
+                can_name_type(it, "naming")
+                    || can_name_type(it, "config")
+                    || matches_pattern(it, ALL_LOCKS)
+            }
+            Scope::Approvals(it) | Scope::DirectWrites(it) => can_name_type(it, "config"),
+        }
+    }
+}
+
+/// Whether a pattern has the form `NAMESPACE:GROUP:TYPE/NAME` with this type. A wildcard can stand
+/// for several parts.
+fn can_name_type(pattern: &str, kind: &str) -> bool {
+    let head = pattern.split('/').next().unwrap_or_default();
+    let named = head.rsplit(':').next().unwrap_or_default();
+    let has_scope = head.contains('*') || head.matches(':').count() >= 2;
+    named.contains('*') || (named == kind && has_scope && pattern.contains('/'))
+}
+
 /// A user's permissions for the cache, collected from all of the user's roles.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct CachePermissions<'a> {

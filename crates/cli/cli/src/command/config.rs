@@ -9,6 +9,7 @@ use super::{
     config_options::{PublishOptions, SyntaxOption},
     config_own_keys, config_plan, config_promote, config_retention, config_rollback,
     config_rollout,
+    known_namespace,
     review::{BypassOption, ReviewOptions},
     search, service,
     similar::Wanted,
@@ -256,7 +257,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             config_apply::publish(
                 client,
                 format,
-                &config_apply::changes(&apply)?,
+                &config_apply::changes(client, &apply).await?,
                 &options,
                 &review,
             )
@@ -315,6 +316,7 @@ async fn put(
     config: &ConfigArgs,
     publish: PublishArgs,
 ) -> Result<(), Failure> {
+    known_namespace::require(client, &config.scope.namespace.namespace).await?;
     let content = match publish.content {
         Some(content) => content.into_bytes(),
         None => content(publish.file.as_deref())?,

@@ -1,6 +1,6 @@
 //! `trine config apply FILE…`: changes several configs in one step, all of them or none.
 
-use super::{config_options::PublishOptions, review::ReviewOptions};
+use super::{config_options::PublishOptions, known_namespace, review::ReviewOptions};
 use crate::{
     client::{Call, Client},
     options::ScopeOptions,
@@ -10,6 +10,7 @@ use crate::{
 use api_types::{PlannedChange, WriteResult};
 use http::Method;
 use std::{
+    collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
     sync::Arc,
@@ -55,8 +56,11 @@ pub(super) async fn publish(
     Ok(())
 }
 
-/// Reads the changes from the arguments and their files.
-pub(super) fn changes(apply: &ApplyArgs) -> Result<Vec<PlannedChange>, Failure> {
+/// Reads the changes from the arguments and their files, and checks their namespaces.
+pub(super) async fn changes(
+    client: &Client,
+    apply: &ApplyArgs,
+) -> Result<Vec<PlannedChange>, Failure> {
     let change_of = |data_id: Arc<str>| PlannedChange {
         namespace: Some(apply.scope.namespace.namespace.as_str().into()),
         group: Some(apply.scope.group.as_str().into()),
@@ -96,6 +100,11 @@ pub(super) fn changes(apply: &ApplyArgs) -> Result<Vec<PlannedChange>, Failure> 
             "neither files nor --remove nor --plan are given",
             "name the files to publish",
         ));
+    }
+    let namespaces: BTreeSet<&str> =
+        changes.iter().filter_map(|it| it.namespace.as_deref()).collect();
+    for namespace in namespaces {
+        known_namespace::require(client, namespace).await?;
     }
     Ok(changes)
 }

@@ -4,6 +4,7 @@ use super::{
     config::{ConfigArgs, print_published},
     config_content::text_content,
     config_options::{NoteOption, PublishOptions},
+    known_namespace,
     review::BypassOption,
     service,
 };
@@ -83,6 +84,7 @@ pub(super) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             output::write(format, &list, || rows(&list));
         }
         Verb::Put { version, file, content: text, ips, encrypted_data_key, options } => {
+            known_namespace::require(client, &version.config.scope.namespace.namespace).await?;
             let content = text_content(text, file.as_deref())?;
             let update = GrayUpdate { content: content.into(), ips, encrypted_data_key };
             let written: WriteResult =

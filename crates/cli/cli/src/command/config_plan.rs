@@ -19,7 +19,7 @@ pub(super) async fn run(
     apply: ApplyArgs,
     syntax: &SyntaxOption,
 ) -> Result<(), Failure> {
-    let call = Call::new(Method::POST, &["v1", "configs", "plan"]).json(&changes(&apply)?);
+    let call = Call::new(Method::POST, &["v1", "configs", "plan"]).json(&changes(client, &apply).await?);
     let plan: ConfigPlan = client.call(syntax.add_to(call)).await?;
     output::write(format, &plan, || rows(&plan));
     if format == Format::Table {

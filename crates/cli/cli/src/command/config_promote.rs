@@ -6,6 +6,7 @@ use super::{
     config_compare::Namespaces,
     config_diff::{add_differences, key_line, syntax_warning, visible},
     config_options::PublishOptions,
+    known_namespace,
     review::ReviewOptions,
 };
 use crate::{
@@ -59,6 +60,9 @@ pub(crate) struct Args {
 
 pub(super) async fn run(client: &Client, format: Format, mut args: Args) -> Result<(), Failure> {
     let call = Call::new(Method::POST, &["v1", "config-promotion"]).json(&promotion(&args)?);
+    for namespace in [&args.namespaces.from, &args.namespaces.to] {
+        known_namespace::require(client, namespace).await?;
+    }
     let plan: PromotionPlan = client.call(call).await?;
     let is_preview = !args.yes && args.confirm.is_none();
     if is_preview {

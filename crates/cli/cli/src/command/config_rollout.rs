@@ -2,7 +2,7 @@
 
 use super::{
     config::ConfigArgs, config_content::text_content, config_options::PublishOptions,
-    review::ReviewOptions, service,
+    known_namespace, review::ReviewOptions, service,
 };
 use crate::{
     client::Client,
@@ -82,6 +82,7 @@ pub(crate) struct StartArgs {
 pub(super) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(), Failure> {
     match verb {
         Verb::Start { config, start, options, review } => {
+            known_namespace::require(client, &config.scope.namespace.namespace).await?;
             let no_wait = start.no_wait;
             let call =
                 options.add_to(config.call(Method::POST, &["rollout"])).json(&rollout(*start)?);

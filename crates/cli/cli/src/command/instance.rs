@@ -1,7 +1,7 @@
 //! `trine instance`: shows, registers and changes the instances of services.
 
 use super::{
-    drain, events, search,
+    drain, events, known_namespace, search,
     service::{self, ServiceArgs, print_write_result},
     similar::Wanted,
     watch,
@@ -227,7 +227,10 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let instance: Instance = client.call(call).await?;
             output::write(format, &instance, || rows(std::slice::from_ref(&instance)));
         }
-        Verb::Put { instance, args } => put(client, format, &instance, &args).await?,
+        Verb::Put { instance, args } => {
+            known_namespace::require(client, &instance.scope.namespace.namespace).await?;
+            put(client, format, &instance, &args).await?;
+        }
         Verb::Delete(instance) => {
             let written: WriteResult = client.call(instance.call(Method::DELETE, &[])).await?;
             print_write_result(format, &written, "removed", "there was nothing to remove");

@@ -10,6 +10,7 @@ use crate::{
     output::{self, Format, Rows},
     problem::Failure,
 };
+use access::Permission;
 use api_types::{List, Role};
 use clap::Subcommand;
 use http::Method;
@@ -45,6 +46,23 @@ pub(crate) struct PermissionOfRole {
 }
 
 impl PermissionOfRole {
+    /// The server accepts any pattern, so that a migration can copy those of Nacos.
+    fn require_known_type(&self) -> Result<(), Failure> {
+        let permission = Permission {
+            resource: self.resource.as_str().into(),
+            action: self.action.as_str().into(),
+        };
+        if permission.has_known_type() {
+            return Ok(());
+        }
+        Err(Failure::usage(
+            "nothing was granted",
+            format!("`{}` names no type of resource, so it would allow nothing", self.resource),
+            "use NAMESPACE:GROUP:config/NAME, NAMESPACE:GROUP:naming/NAME, NAMESPACE:GROUP:*, \
+             lock/NAME, cache/PATTERN, backup, approve/PATTERN or direct/PATTERN",
+        ))
+    }
+
     fn call(&self, method: Method) -> Call {
         Call::new(method, &["v1", "roles", &self.role, "permissions"])
             .with("resource", Some(&self.resource))
@@ -61,7 +79,10 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             service::print_remaining(&list);
             return Ok(());
         }
-        Verb::Grant(permission) => permission.call(Method::PUT),
+        Verb::Grant(permission) => {
+            permission.require_known_type()?;
+            permission.call(Method::PUT)
+        }
         Verb::Revoke { permission, consent } => {
             let PermissionOfRole { role, resource, action } = permission;
             consent.obtain_for_role(client, role).await?;

@@ -1,6 +1,6 @@
 //! `trine config search` and `trine instance search`.
 
-use super::service;
+use super::{known_namespace, service};
 use crate::{
     client::{Call, Client},
     options::ShortPageOptions,
@@ -31,6 +31,12 @@ pub(crate) struct ConfigArgs {
 }
 
 impl Args {
+    /// A search in a mistyped namespace would seem to prove that nothing uses the text.
+    async fn require_namespace(&self, client: &Client) -> Result<(), Failure> {
+        let Some(namespace) = &self.namespace else { return Ok(()) };
+        known_namespace::require(client, namespace).await
+    }
+
     fn call(&self, route: &str) -> Call {
         Call::get(&["v1", route])
             .query(self.page.query())
@@ -44,6 +50,7 @@ pub(super) async fn configs(
     format: Format,
     args: ConfigArgs,
 ) -> Result<(), Failure> {
+    args.search.require_namespace(client).await?;
     let found: List<ConfigMatch> =
         client.call(args.search.call("config-search").with("in", args.fields)).await?;
     output::write(format, &found, || config_rows(&found.items));
@@ -52,6 +59,7 @@ pub(super) async fn configs(
 }
 
 pub(super) async fn instances(client: &Client, format: Format, args: &Args) -> Result<(), Failure> {
+    args.require_namespace(client).await?;
     let found: List<InstanceMatch> = client.call(args.call("instance-search")).await?;
     output::write(format, &found, || instance_rows(&found.items));
     service::print_remaining(&found);

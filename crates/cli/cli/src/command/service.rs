@@ -1,6 +1,6 @@
 //! `trine service list|get|put|delete|subscribers|watch|history`.
 
-use super::{events, instance, similar::Wanted, watch};
+use super::{events, instance, known_namespace, similar::Wanted, watch};
 use crate::{
     client::{Call, Client},
     options::{ConsistencyOption, NamespacedListOptions, PastOption, ScopeOptions},
@@ -132,6 +132,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             output::write(format, &service, || instance::rows(&service.instances));
         }
         Verb::Put(service) => {
+            known_namespace::require(client, &service.scope.namespace.namespace).await?;
             let written: WriteResult = client.call(service.call(Method::PUT)).await?;
             print_write_result(format, &written, "created", "the service already exists");
         }

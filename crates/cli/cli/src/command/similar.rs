@@ -140,7 +140,10 @@ fn list_call(kind: &str, namespace: &str) -> Call {
 }
 
 /// Reads a list. It is empty if the user may not read it.
-async fn list<T: DeserializeOwned>(client: &Client, call: Call) -> Result<Vec<T>, Failure> {
+pub(super) async fn list<T: DeserializeOwned>(
+    client: &Client,
+    call: Call,
+) -> Result<Vec<T>, Failure> {
     let mut items = Vec::new();
     for offset in (0..ITEMS_MAX).step_by(PAGE_ITEMS) {
         let call = call.clone().with("offset", Some(offset)).with("limit", Some(PAGE_ITEMS));
@@ -157,7 +160,7 @@ async fn list<T: DeserializeOwned>(client: &Client, call: Call) -> Result<Vec<T>
 }
 
 /// Whether two names differ only in case, file extension, or by a typing error.
-fn is_similar(wanted: &str, other: &str) -> bool {
+pub(super) fn is_similar(wanted: &str, other: &str) -> bool {
     let wanted = stem(wanted);
     let errors_max = (wanted.chars().count() / 3).min(2);
     strsim::osa_distance(&wanted, &stem(other)) <= errors_max

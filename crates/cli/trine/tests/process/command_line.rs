@@ -516,12 +516,12 @@ fn namespace_and_service_commands_create_and_delete() {
     server.run("ns put team --name Team");
     assert!(server.run("ns list").contains("team\tTeam\t"));
     server.fails(5, "ns put public");
-    server.run("ns delete team");
-    server.fails(3, "ns get team");
     server.run("service put empty -n team");
     assert!(server.run("service list -n team").contains("DEFAULT_GROUP\tempty\t0\t0\t"));
     server.run("service delete empty -n team");
     server.fails(3, "service delete empty -n team");
+    server.run("ns delete team");
+    server.fails(3, "ns get team");
 }
 
 #[test]

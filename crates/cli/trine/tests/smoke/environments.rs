@@ -17,8 +17,15 @@ fn put(server: &Server, config: &str, content: &str) {
     assert_eq!(code, 0, "{errors}");
 }
 
-fn dev_and_prod() -> Server {
+fn empty_dev_and_prod() -> Server {
     let server = Server::logged_in();
+    server.run("ns put dev");
+    server.run("ns put prod");
+    server
+}
+
+fn dev_and_prod() -> Server {
+    let server = empty_dev_and_prod();
     put(&server, "app.yaml -n dev", "db:\n  url: MySQL://dev\n  pool: 9\n");
     put(&server, "app.yaml -n prod --description kept", PROD);
     put(&server, "new.json -n dev -g ORDER --tags Blue", "{}");
@@ -72,7 +79,7 @@ fn search_finds_only_what_the_user_may_read() {
 
 #[test]
 fn drain_of_an_absent_instance_is_listed_until_it_ends() {
-    let server = Server::logged_in();
+    let server = empty_dev_and_prod();
     for instance in ["127.0.0.1:81 -n dev", "127.0.0.1:82 -n prod", "127.0.0.1:83 -n prod"] {
         server.run(&format!("instance put web {instance} --once"));
     }
@@ -95,7 +102,7 @@ fn drain_of_an_absent_instance_is_listed_until_it_ends() {
 
 #[test]
 fn invalid_content_needs_an_override_in_every_command() {
-    let server = Server::logged_in();
+    let server = empty_dev_and_prod();
     server.home.write("app.yaml", "web:\n  include: *\n");
     put(&server, "app.yaml -n dev --allow-invalid", "web:\n  include: *\n");
     for command in [
@@ -190,7 +197,7 @@ fn promotion_publishes_its_preview_atomically_or_nothing() {
 
 #[test]
 fn promotion_takes_only_what_is_chosen() {
-    let server = Server::logged_in();
+    let server = empty_dev_and_prod();
     put(&server, "a.yaml -n dev", "a: 2\nb: 2\npassword: hunter\n");
     put(&server, "a.yaml -n prod", "a: 1\nb: 1\npassword: prod\nextra: 1\n");
     let promote = "config promote --from dev --to prod a.yaml";
@@ -209,7 +216,7 @@ fn promotion_takes_only_what_is_chosen() {
 
 #[test]
 fn promotion_keeps_json_valid_and_never_mixes_ciphertexts() {
-    let server = Server::logged_in();
+    let server = empty_dev_and_prod();
     put(&server, "a.json -n prod", "{\n\"a\": 1\n}");
     put(&server, "a.json -n dev", "{\n\"a\": 2,\n\"b\": 3\n}");
     server.run(&format!("{PROMOTE} a.json --keep a --postpone a.json:a --yes"));
@@ -230,7 +237,6 @@ fn promotion_keeps_json_valid_and_never_mixes_ciphertexts() {
 #[test]
 fn promotion_into_a_protected_namespace_becomes_a_request() {
     let server = dev_and_prod();
-    server.run("ns put prod");
     server.run("ns protect prod");
     let promote = format!("{PROMOTE} app.yaml ORDER/new.json --yes");
     assert!(server.fails(DENIED, &promote).contains("--request NOTE"));
@@ -251,11 +257,10 @@ fn promotion_into_a_protected_namespace_becomes_a_request() {
 
 #[test]
 fn reviewer_is_told_which_keys_a_promotion_leaves_missing() {
-    let server = Server::logged_in();
+    let server = empty_dev_and_prod();
     put(&server, "a.yaml -n dev", "a: 1\nb: 2\npassword: dev\n");
     let secrets: Vec<_> = (0..30).map(|n| format!("库{n}.password: dev")).collect();
     put(&server, "b.yaml -n dev", &format!("a: 1\n{}\n", secrets.join("\n")));
-    server.run("ns put prod");
     server.run("ns protect prod");
     server.run(&format!("{PROMOTE} a.yaml --postpone b --yes --request why"));
     let shown = server.run("review show 1");
@@ -270,7 +275,7 @@ fn reviewer_is_told_which_keys_a_promotion_leaves_missing() {
 
 #[test]
 fn history_shows_the_note_of_every_kind_of_publish() {
-    let server = Server::logged_in();
+    let server = empty_dev_and_prod();
     put(&server, "app -n dev", "promoted");
     let commands = [
         "put app --content a",

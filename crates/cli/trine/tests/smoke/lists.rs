@@ -22,6 +22,8 @@ fn names(server: &Server, line: &str, name: &str) -> Vec<String> {
 #[test]
 fn user_of_one_group_lists_and_restores_only_that_group() {
     let server = Server::logged_in();
+    server.run("ns put dev");
+    server.run("ns put prod");
     for scope in ["-n prod -g ORDER", "-n prod -g PAY", "-n dev -g ORDER"] {
         for name in ["kept", "gone"] {
             run_with(&server, &format!("config put {name} - {scope}"), "a=1");

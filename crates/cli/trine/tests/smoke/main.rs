@@ -20,4 +20,5 @@ mod stored_login;
 #[cfg(target_os = "linux")]
 mod systemd;
 mod troubleshooting;
+mod typos;
 mod user_text;

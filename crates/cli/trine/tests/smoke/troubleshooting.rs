@@ -61,6 +61,7 @@ fn rollback_after_a_gray_change_keeps_the_good_content() {
 #[test]
 fn missing_config_names_listeners_and_similar_configs() {
     let server = Server::start(&Home::new(), "server --memory --auth off --listen-api 127.0.0.1:0");
+    server.run("ns put test");
     for config in ["app.yml", "app.yaml -g shop", "app.yaml -n test", "db.yaml"] {
         server.run(&format!("config put {config} --content a"));
     }

@@ -29,6 +29,7 @@ mod config_promote;
 mod config_retention;
 mod config_rollback;
 mod config_rollout;
+mod config_secrets;
 mod connection;
 mod data_directory;
 mod device_login;

@@ -5,12 +5,19 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Config that a search has found.
+/// Version of a config that a search has found. Without `gray` and `change_request`, it is the
+/// published one.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ConfigMatch {
     /// Fields that lists also show.
     #[serde(flatten)]
     pub config: ConfigSummary,
+    /// Name of the gray version that has this content.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub gray: Option<String>,
+    /// Id of the pending change request that proposes this content.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change_request: Option<u64>,
     /// The first lines of the content that contain the text.
     pub lines: Vec<MatchedLine>,
     /// Whether further lines contain the text.

@@ -308,7 +308,7 @@ pub(crate) static ROUTES: &[Route] = &[
         .body::<Vec<PlannedChange>>(r#"[{"data_id": "app", "content": "a: 1"}]"#)
         .returns::<ConfigPlan>(),
     route(Method::GET, "/v1/config-search", op::configs::search::parse)
-        .summary("Search the configs that the user may read, by name, group, tag and content")
+        .summary("Search the configs, gray versions and pending change requests that the user may read")
         .query("text=app")
         .returns::<List<api_types::ConfigMatch>>(),
     route(Method::POST, "/v1/config-diff", op::configs::diff::parse)

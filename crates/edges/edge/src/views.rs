@@ -127,6 +127,8 @@ pub trait Views {
     }
     /// The gray versions of a config, if there are any.
     fn grays(&self, key: &ConfigKey) -> Option<Arc<config::Grays>>;
+    /// The gray versions of all configs that have any.
+    fn all_grays(&self) -> Vec<Arc<config::Grays>>;
     /// One page of the matching configs in a namespace (`None`: in all namespaces), ordered by
     /// namespace, group and data id.
     fn configs(

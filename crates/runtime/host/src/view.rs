@@ -573,6 +573,10 @@ impl Views for ViewStore {
         read(&self.planes.grays).get(key).cloned()
     }
 
+    fn all_grays(&self) -> Vec<Arc<Grays>> {
+        read(&self.planes.grays).values().cloned().collect()
+    }
+
     fn config_count(&self, namespace: &str) -> usize {
         read(&self.planes.config_counts).get(namespace).copied().unwrap_or(0)
     }

@@ -9,6 +9,7 @@ use super::{
     config_options::{PublishOptions, SyntaxOption},
     config_own_keys, config_plan, config_promote, config_retention, config_rollback,
     config_rollout,
+    config_secrets::SecretsOption,
     known_namespace,
     review::{BypassOption, ReviewOptions},
     search, service,
@@ -66,8 +67,10 @@ pub(crate) enum Verb {
         apply: ApplyArgs,
         #[command(flatten)]
         syntax: SyntaxOption,
+        #[command(flatten)]
+        secrets: SecretsOption,
     },
-    /// Find configs in all namespaces by name, group, tag or content
+    /// Find configs, gray versions and pending change requests by name, group, tag or content
     Search(search::ConfigArgs),
     /// Show which configs are missing or differ between two namespaces
     Compare(config_compare::Args),
@@ -263,7 +266,9 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             )
             .await
         }
-        Verb::Plan { apply, syntax } => config_plan::run(client, format, apply, &syntax).await,
+        Verb::Plan { apply, syntax, secrets } => {
+            config_plan::run(client, format, apply, &syntax, &secrets).await
+        }
         Verb::Search(args) => search::configs(client, format, args).await,
         Verb::Compare(args) => config_compare::run(client, format, args).await,
         Verb::Promote(args) => config_promote::run(client, format, args).await,

@@ -2,6 +2,7 @@
 
 use super::{
     config_diff::{key_name, remarks, visible},
+    config_secrets::{SecretsOption, mask_diff},
     service,
 };
 use crate::{
@@ -22,9 +23,11 @@ pub(crate) struct Args {
     /// Compare only data ids that contain this text
     #[arg(long, value_name = "TEXT")]
     contains: Option<String>,
-    /// Also show own keys, secret values, and configs that differ only in comments or layout
+    /// Also show own keys, and configs that differ only in comments or layout
     #[arg(long)]
     all: bool,
+    #[command(flatten)]
+    secrets: SecretsOption,
     #[command(flatten)]
     page: ShortPageOptions,
 }
@@ -48,9 +51,12 @@ pub(super) async fn run(client: &Client, format: Format, args: Args) -> Result<(
         .with("fold", (!args.all).then_some(true))
         .with("group", args.group)
         .with("contains", args.contains);
-    let comparison: NamespaceComparison = client.call(call).await?;
+    let mut comparison: NamespaceComparison = client.call(call).await?;
+    if !args.secrets.show_secrets {
+        comparison.page.items.iter_mut().for_each(|item| mask_diff(&mut item.diff));
+    }
     let NamespaceComparison { page, equal, folded, forbidden } = &comparison;
-    output::write(format, &comparison, || rows(&page.items, args.all));
+    output::write(format, &comparison, || rows(&page.items));
     if format == Format::Table {
         output::message(&format!("configs: {} different, {equal} equal", page.count));
         if *folded > 0 {
@@ -68,7 +74,7 @@ pub(super) async fn run(client: &Client, format: Format, args: Args) -> Result<(
     Ok(())
 }
 
-fn rows(differences: &[ConfigDifference], shows_secrets: bool) -> Rows {
+fn rows(differences: &[ConfigDifference]) -> Rows {
     const MISSING: &str = "(missing)";
     const EXISTS: &str = "(exists)";
     let mut rows = Rows::new(&["GROUP", "DATA ID", "KEY", "SOURCE", "TARGET"]);
@@ -81,11 +87,8 @@ fn rows(differences: &[ConfigDifference], shows_secrets: bool) -> Rows {
             ExistsIn::Target => push("", MISSING, EXISTS),
             ExistsIn::Both => {
                 for key in &diff.keys {
-                    let [source, target] = [&key.after, &key.before].map(|it| match it {
-                        None => MISSING,
-                        Some(_) if key.secret && !shows_secrets => "(secret)",
-                        Some(value) => value,
-                    });
+                    let [source, target] =
+                        [&key.after, &key.before].map(|it| it.as_deref().unwrap_or(MISSING));
                     push(&key_name(diff, key), source, target);
                 }
                 let mut remarks = remarks(diff);

@@ -4,6 +4,7 @@ use super::{
     config_apply::{ApplyArgs, changes},
     config_diff::{audience, key_name, remarks, syntax_warning, visible},
     config_options::SyntaxOption,
+    config_secrets::{SecretsOption, mask_diff},
 };
 use crate::{
     client::{Call, Client},
@@ -18,9 +19,14 @@ pub(super) async fn run(
     format: Format,
     apply: ApplyArgs,
     syntax: &SyntaxOption,
+    secrets: &SecretsOption,
 ) -> Result<(), Failure> {
-    let call = Call::new(Method::POST, &["v1", "configs", "plan"]).json(&changes(client, &apply).await?);
-    let plan: ConfigPlan = client.call(syntax.add_to(call)).await?;
+    let call =
+        Call::new(Method::POST, &["v1", "configs", "plan"]).json(&changes(client, &apply).await?);
+    let mut plan: ConfigPlan = client.call(syntax.add_to(call)).await?;
+    if !secrets.show_secrets {
+        plan.changes.iter_mut().for_each(|change| mask_diff(&mut change.diff));
+    }
     output::write(format, &plan, || rows(&plan));
     if format == Format::Table {
         plan.changes.iter().for_each(|change| output::message(&summary(change)));

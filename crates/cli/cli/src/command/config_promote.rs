@@ -6,6 +6,7 @@ use super::{
     config_compare::Namespaces,
     config_diff::{add_differences, key_line, syntax_warning, visible},
     config_options::PublishOptions,
+    config_secrets::{SecretsOption, mask_key, masked_content},
     known_namespace,
     review::ReviewOptions,
 };
@@ -15,8 +16,8 @@ use crate::{
     problem::{Exit, Failure},
 };
 use api_types::{
-    Choice, KeyChoice, PromotedConfig, PromotedKey, Promotion, PromotionPlan, SelectedConfig,
-    WriteResult,
+    Choice, KeyChoice, PlannedChange, PromotedConfig, PromotedKey, Promotion, PromotionPlan,
+    SelectedConfig, WriteResult,
 };
 use http::Method;
 
@@ -53,6 +54,8 @@ pub(crate) struct Args {
     #[arg(long, conflicts_with = "confirm")]
     yes: bool,
     #[command(flatten)]
+    secrets: SecretsOption,
+    #[command(flatten)]
     options: PublishOptions,
     #[command(flatten)]
     review: ReviewOptions,
@@ -66,7 +69,7 @@ pub(super) async fn run(client: &Client, format: Format, mut args: Args) -> Resu
     let plan: PromotionPlan = client.call(call).await?;
     let is_preview = !args.yes && args.confirm.is_none();
     if is_preview {
-        print_preview(format, &plan);
+        print_preview(format, plan.clone(), &args.secrets);
     }
     require_no_obstacle(&plan)?;
     if is_preview {
@@ -180,15 +183,42 @@ fn fingerprint(plan: &PromotionPlan) -> String {
     config::md5_hex(&changes)[..FINGERPRINT_DIGITS].to_owned()
 }
 
-fn print_preview(format: Format, plan: &PromotionPlan) {
+fn print_preview(format: Format, mut plan: PromotionPlan, secrets: &SecretsOption) {
+    let is_masked = !secrets.show_secrets;
+    if is_masked {
+        plan.configs
+            .iter_mut()
+            .flat_map(|it| &mut it.keys)
+            .for_each(|key| mask_key(&mut key.change));
+    }
     match format {
-        Format::Json => output::json(plan),
+        Format::Json if is_masked => print_masked_json(plan),
+        Format::Json => output::json(&plan),
         Format::Table => {
-            for line in plan.configs.iter().flat_map(preview_lines) {
+            for line in plan.configs.iter().flat_map(|it| preview_lines(it, is_masked)) {
                 output::line(&visible(&line));
             }
         }
     }
+}
+
+fn print_masked_json(mut plan: PromotionPlan) {
+    for PromotedConfig { data_id, source, target, .. } in &mut plan.configs {
+        for content in target.iter_mut().chain([source]) {
+            *content = masked_content(data_id, content).into();
+        }
+    }
+    let has_secret = |change: &PlannedChange| {
+        change.content.as_deref().is_some_and(|it| masked_content(&change.data_id, it) != it)
+    };
+    // `config apply --plan` would publish the masks.
+    let omits_changes = plan.changes.iter().any(has_secret);
+    let mut json = serde_json::json!(plan);
+    if omits_changes {
+        json.as_object_mut().expect("a plan is an object").remove("changes");
+        output::message("note: `changes` is left out, because it has secrets; add --show-secrets");
+    }
+    output::json(&json);
 }
 
 fn print_next_step(plan: &PromotionPlan) {
@@ -204,7 +234,7 @@ fn print_next_step(plan: &PromotionPlan) {
     }
 }
 
-fn preview_lines(config: &PromotedConfig) -> Vec<String> {
+fn preview_lines(config: &PromotedConfig, is_masked: bool) -> Vec<String> {
     let PromotedConfig { group, data_id, source, target, .. } = config;
     let remark = match target {
         None => " (new)",
@@ -215,7 +245,13 @@ fn preview_lines(config: &PromotedConfig) -> Vec<String> {
     let mut lines = vec![format!("{group}/{data_id}{remark}")];
     lines.extend(config.keys.iter().map(promoted_key));
     if config.whole && !config.encrypted {
-        add_differences(&mut lines, "content", target.as_deref().unwrap_or_default(), source);
+        let contents = [target.as_deref().unwrap_or_default(), source];
+        let [before, after] =
+            contents.map(|it| if is_masked { masked_content(data_id, it) } else { it.to_owned() });
+        add_differences(&mut lines, "content", &before, &after);
+        if before != contents[0] && contents[0] != contents[1] {
+            lines.push("the target's secrets are replaced too: see --show-secrets".to_owned());
+        }
     }
     lines.extend(config.syntax.as_ref().map(syntax_warning));
     lines

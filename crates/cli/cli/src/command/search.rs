@@ -67,11 +67,16 @@ pub(super) async fn instances(client: &Client, format: Format, args: &Args) -> R
 }
 
 fn config_rows(found: &[ConfigMatch]) -> Rows {
-    let mut rows = Rows::new(&["NAMESPACE", "GROUP", "DATA ID", "TAGS", "LINE"]);
-    for ConfigMatch { config, lines, more_lines } in found {
+    let mut rows = Rows::new(&["NAMESPACE", "GROUP", "DATA ID", "TAGS", "LINE", "VERSION"]);
+    for ConfigMatch { config, gray, change_request, lines, more_lines } in found {
+        let version = match (gray, change_request) {
+            (Some(name), _) => format!("gray {name}"),
+            (None, Some(id)) => format!("request {id}"),
+            (None, None) => "published".to_owned(),
+        };
         let mut push = |line: &str| {
             rows.push(
-                [&*config.namespace, &config.group, &config.data_id, &config.tags, line]
+                [&*config.namespace, &config.group, &config.data_id, &config.tags, line, &version]
                     .map(str::to_owned),
             );
         };

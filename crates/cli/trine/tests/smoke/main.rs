@@ -16,6 +16,7 @@ mod planes;
 mod reload;
 mod request_log;
 mod saved_files;
+mod secrets;
 mod stored_login;
 #[cfg(target_os = "linux")]
 mod systemd;

@@ -15,7 +15,7 @@ use crate::{
     problem::Problem,
     review,
 };
-use access::Action;
+use access::{Action, Principal};
 use api_types::{ChangeRequestSummary, List, RequestedRollout, ReviewComment, RolloutGuard};
 use base::Consistency;
 use config::{
@@ -124,10 +124,11 @@ fn unknown(id: u64) -> Problem {
 }
 
 fn may_read(cx: &Context<'_>, request: &ChangeRequest) -> bool {
-    let access = cx.views.access();
-    request
-        .keys()
-        .all(|key| access.allows(cx.principal, Action::Read, &config_resource(key)).is_ok())
+    is_visible(&cx.views.access(), cx.principal, request)
+}
+
+pub(crate) fn is_visible(access: &access::View, user: &Principal, request: &ChangeRequest) -> bool {
+    request.keys().all(|key| access.allows(user, Action::Read, &config_resource(key)).is_ok())
 }
 
 fn is_outdated(cx: &Context<'_>, request: &ChangeRequest, change: &RequestedChange) -> bool {

@@ -444,6 +444,10 @@ impl Views for Fake {
         self.grays.clone().filter(|grays| grays.key == *key)
     }
 
+    fn all_grays(&self) -> Vec<Arc<config::Grays>> {
+        Vec::from_iter(self.grays.clone())
+    }
+
     fn config_count(&self, _: &str) -> usize {
         usize::from(self.config.is_some())
     }

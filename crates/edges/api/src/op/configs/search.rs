@@ -1,9 +1,12 @@
 //! GET /v1/config-search: finds configs by name, group, tag or content, among all that the user may
 //! read.
+//!
+//! It covers every content that clients get or may get next: published versions, gray versions and
+//! pending change requests.
 
 use crate::{
     content_diff::{Budget, Pair},
-    op::config_resource,
+    op::{change_requests, config_resource},
     operation::{HttpRequest, Plan, Step, json},
     problem::Problem,
     search::{Needle, Search, matched_lines},
@@ -11,8 +14,8 @@ use crate::{
 use access::{Action, Principal};
 use api_types::{ConfigMatch, List, MatchedLine};
 use base::Consistency;
-use config::Entry;
-use edge::{Compute, Right, Views};
+use config::{ChangeRequest, Entry, GrayName};
+use edge::{Compute, Right, Views, ask::config::ReadChangeRequests};
 use std::{collections::BTreeSet, sync::Arc};
 
 /// A part of a config that can be searched. The shortest come first.
@@ -57,16 +60,29 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         None => BTreeSet::from([Field::Name, Field::Group, Field::Tag, Field::Content]),
     };
     let consistency = params.consistency(Consistency::Linearizable)?;
-    let plan = Plan::new(Right::Everyone, move |cx| {
-        let user = cx.principal.clone();
-        let job = Compute::new(move |views| find(views, &user, &search, &fields));
-        Step::ask(job, |_, found| json(&found))
+    // A content moves from a request or a gray version to the published one. Reading them in this
+    // order finds a content that moves during the search.
+    let plan = Plan::new(Right::Everyone, move |_| {
+        Step::ask(ReadChangeRequests { id: None }, move |cx, requests| {
+            let user = cx.principal.clone();
+            let job = Compute::new(move |views| find(views, &requests, &user, &search, &fields));
+            Step::ask(job, |_, found| json(&found))
+        })
     });
     Ok(plan.with_consistency(consistency))
 }
 
+/// Where a content is stored, in the order of the results.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Version {
+    Published,
+    Gray(GrayName),
+    Requested(u64),
+}
+
 fn find(
     views: &dyn Views,
+    requests: &[Arc<ChangeRequest>],
     user: &Principal,
     search: &Search,
     fields: &BTreeSet<Field>,
@@ -75,18 +91,60 @@ fn find(
     let access = views.access();
     // The permission comes first, so that the duration reveals nothing about other contents.
     let matches = |entry: &Entry| {
-        access.allows(user, Action::Read, &config_resource(&entry.key)).is_ok()
+        namespace.as_ref().is_none_or(|id| *id == entry.key.namespace)
+            && access.allows(user, Action::Read, &config_resource(&entry.key)).is_ok()
             && fields.iter().any(|field| needle.is_in(field.of(entry)))
     };
+    let mut found = Vec::new();
+    for request in requests {
+        if request.is_pending() && change_requests::is_visible(&access, user, request) {
+            let matching = requested_entries(request).filter(matches);
+            found.extend(matching.map(|entry| (Arc::new(entry), Version::Requested(request.id))));
+        }
+    }
+    for grays in views.all_grays() {
+        for (name, gray) in grays.versions.iter().filter(|(_, gray)| matches(&gray.entry)) {
+            found.push((Arc::new(gray.entry.clone()), Version::Gray(name.clone())));
+        }
+    }
+    // Later published versions cannot be on this page.
+    let published = views.configs(namespace.as_deref(), &matches, 0, offset.saturating_add(*limit));
+    let count = found.len() + published.count;
+    found.extend(published.items.into_iter().map(|entry| (entry, Version::Published)));
+    found.sort_by(|a, b| (&a.0.key, &a.1).cmp(&(&b.0.key, &b.1)));
+
     let mut budget = Budget::default();
-    let describe = |entry: &Arc<Entry>| {
+    let describe = |(entry, version): (Arc<Entry>, Version)| {
         let has_lines = fields.contains(&Field::Content) && needle.is_in(&entry.content);
         let (lines, more_lines) =
-            if has_lines { excerpt(entry, needle, &mut budget) } else { (Vec::new(), false) };
-        ConfigMatch { config: entry.as_ref().into(), lines, more_lines }
+            if has_lines { excerpt(&entry, needle, &mut budget) } else { (Vec::new(), false) };
+        let (gray, change_request) = match version {
+            Version::Published => (None, None),
+            Version::Gray(name) => (Some(name.to_string()), None),
+            Version::Requested(id) => (None, Some(id)),
+        };
+        ConfigMatch { config: entry.as_ref().into(), gray, change_request, lines, more_lines }
     };
-    let page = views.configs(namespace.as_deref(), &matches, *offset, *limit);
-    List { count: page.count, offset: *offset, items: page.items.iter().map(describe).collect() }
+    let items = found.into_iter().skip(*offset).take(*limit).map(describe).collect();
+    List { count, offset: *offset, items }
+}
+
+/// The new versions of a request, with the revision, time and author of its submission.
+fn requested_entries(request: &ChangeRequest) -> impl Iterator<Item = Entry> {
+    request.keys().zip(request.after.iter()).filter_map(|(key, after)| {
+        let after = after.as_ref()?;
+        Some(Entry {
+            key: key.clone(),
+            content: Arc::clone(&after.content),
+            md5: Arc::clone(&after.md5),
+            details: after.details.as_ref().clone(),
+            revision: request.created,
+            created: request.created,
+            created_ms: request.created_ms,
+            modified_ms: request.created_ms,
+            author: request.author.clone(),
+        })
+    })
 }
 
 fn excerpt(entry: &Entry, needle: &Needle, budget: &mut Budget) -> (Vec<MatchedLine>, bool) {

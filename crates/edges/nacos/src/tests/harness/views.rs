@@ -177,6 +177,9 @@ impl Views for TestViews {
     fn grays(&self, key: &ConfigKey) -> Option<Arc<config::Grays>> {
         self.grays.get(key).cloned()
     }
+    fn all_grays(&self) -> Vec<Arc<config::Grays>> {
+        self.grays.values().cloned().collect()
+    }
     fn config_count(&self, namespace: &str) -> usize {
         let first = ConfigKey { namespace: namespace.into(), group: "".into(), data_id: "".into() };
         self.configs.range(first..).take_while(|(key, _)| *key.namespace == *namespace).count()

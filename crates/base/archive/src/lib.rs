@@ -8,8 +8,8 @@
 //! duplicate names, overlapping files and false sizes can be detected here. It does not decompress,
 //! so this module decompresses the files itself, with limits.
 //!
-//! Files must be stored or deflated, with names in UTF-8. Encryption, links and nested archives are
-//! refused. Directories are skipped.
+//! Files must be stored or deflated. Encryption, links and nested archives are refused. Directories
+//! are skipped.
 #![forbid(unsafe_code)]
 
 use bytes::Bytes;
@@ -117,7 +117,8 @@ impl Archive {
         Ok(Self { bytes, files })
     }
 
-    /// Names of the files, in the order of the directory.
+    /// Names of the files, in the order of the directory, with `/` as the separator. A byte that is
+    /// not UTF-8 appears as [`char::REPLACEMENT_CHARACTER`] and two hexadecimal digits.
     pub fn names(&self) -> impl Iterator<Item = &Arc<str>> {
         self.files.iter().map(|file| &file.name)
     }
@@ -173,7 +174,7 @@ fn list(bytes: &[u8]) -> Result<Vec<File>, ArchiveError> {
             return Err(invalid_file(&file.name, "its name is not unique"));
         }
         ranges.push(range);
-        if !record.is_dir() {
+        if !file.name.ends_with('/') {
             files.push(file);
         } else if file.expected.uncompressed_size > 0 {
             return Err(invalid_file(&file.name, "it is a directory with content"));
@@ -299,9 +300,8 @@ fn is_encrypted(flags: EntryFlags) -> bool {
 /// Some tools write `./` before every name, and as the name of the packed folder. This prefix is
 /// removed.
 fn name(bytes: &[u8]) -> Result<Arc<str>, ArchiveError> {
-    let Ok(written) = std::str::from_utf8(bytes) else {
-        return Err(invalid_file(&String::from_utf8_lossy(bytes), "its name is not UTF-8"));
-    };
+    // PowerShell 5 and .NET Framework separate folders with backslashes.
+    let written = &escape_invalid_utf8(bytes).replace('\\', "/");
     let name = written.trim_start_matches("./");
     if name.is_empty() && !written.is_empty() {
         return Ok("./".into());
@@ -310,10 +310,8 @@ fn name(bytes: &[u8]) -> Result<Arc<str>, ArchiveError> {
         "its name is empty"
     } else if name.chars().any(char::is_control) {
         "its name has control characters"
-    } else if name.starts_with('/') || matches!(name.get(1..3), Some(":/" | ":\\")) {
+    } else if name.starts_with('/') || name.get(1..3) == Some(":/") {
         "its path is absolute"
-    } else if name.contains('\\') {
-        "its name has backslashes"
     } else if name.split('/').any(|part| part == "..") {
         "its path leads out of the archive"
     } else if name.split('/').any(|part| part == ".") {
@@ -322,6 +320,20 @@ fn name(bytes: &[u8]) -> Result<Arc<str>, ArchiveError> {
         return Ok(name.into());
     };
     Err(invalid_file(written, reason))
+}
+
+/// Windows writes names in the code page of its user, and the archive does not say which one.
+/// Unlike `String::from_utf8_lossy`, this keeps different names different, so that two folders
+/// never become one.
+fn escape_invalid_utf8(bytes: &[u8]) -> String {
+    let mut text = String::with_capacity(bytes.len());
+    for chunk in bytes.utf8_chunks() {
+        text.push_str(chunk.valid());
+        for byte in chunk.invalid() {
+            text.push_str(&format!("{}{byte:02X}", char::REPLACEMENT_CHARACTER));
+        }
+    }
+    text
 }
 
 fn invalid_file(name: &str, reason: &'static str) -> ArchiveError {

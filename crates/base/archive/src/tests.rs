@@ -139,7 +139,8 @@ fn path_out_of_the_archive_is_refused() {
         ("/etc/passwd", "its path is absolute"),
         ("C:\\x", "its path is absolute"),
         ("c:/x", "its path is absolute"),
-        ("G\\x", "its name has backslashes"),
+        ("G\\..\\..\\x", "its path leads out of the archive"),
+        ("\\\\host\\x", "its path is absolute"),
         ("G/x\0.yaml", "its name has control characters"),
         ("G/\u{1b}[2J", "its name has control characters"),
         ("", "its name is empty"),
@@ -147,8 +148,24 @@ fn path_out_of_the_archive_is_refused() {
         let error = refusal(&[file("G/good", b"x"), file(name, b"x")]);
         assert!(error.ends_with(why), "{name}: {error}");
     }
-    let latin = Forged { name: vec![b'G', b'/', 0xe4], ..file("", b"x") };
-    assert!(refusal(&[latin]).ends_with("its name is not UTF-8"));
+}
+
+#[test]
+fn backslashes_separate_folders() {
+    let folder = Forged { packed: Vec::new(), method: STORED, mode: 0, ..file("G\\", b"") };
+    let bytes = forge(&[folder, file("G\\a", b"1"), file(".\\G\\b", b"2")]);
+    let archive = Archive::inspect(bytes.into()).expect("an archive");
+    assert!(archive.names().map(|name| &**name).eq(["G/a", "G/b"]));
+    assert!(refusal(&[file("G\\a", b"x"), file("G/a", b"y")]).ends_with("its name is not unique"));
+}
+
+#[test]
+fn names_that_are_not_utf8_stay_distinct() {
+    let in_gbk = |name: &[u8]| Forged { name: name.to_vec(), ..file("", b"x") };
+    let bytes = forge(&[in_gbk(b"\xc5\xe4/G/a"), in_gbk(b"\xd6\xc3/G/a")]);
+    let archive = Archive::inspect(bytes.into()).expect("an archive");
+    let expected = ["\u{fffd}C5\u{fffd}E4/G/a", "\u{fffd}D6\u{fffd}C3/G/a"];
+    assert!(archive.names().map(|name| &**name).eq(expected));
 }
 
 #[test]

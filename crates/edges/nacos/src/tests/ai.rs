@@ -514,6 +514,7 @@ fn unsafe_skill_is_refused() {
         (&[("SKILL.md", MANIFEST), (".Git/hooks/post-checkout", "x")], "belongs to `.git`"),
         (&[("SKILL.md", MANIFEST), ("git~1/hooks/x", "x")], "belongs to `.git`"),
         (&[("SKILL.md", MANIFEST), (".git::$INDEX_ALLOCATION/x", "x")], "has a colon"),
+        (&[("SKILL.md", MANIFEST), ("\u{fffd}E4.md", "x")], "not UTF-8"),
         (&[("SKILL.md", "---\nname: pdf.\n---")], "a space or a dot"),
         (&[("__MACOSX/SKILL.md", MANIFEST)], "no SKILL.md"),
         (&[("a/b/SKILL.md", MANIFEST)], "no SKILL.md"),

@@ -91,6 +91,9 @@ fn check_portable(paths: impl Iterator<Item = String>) -> Result<(), ApiError> {
         if folded.split('/').any(|part| part.is_empty() || part.ends_with([' ', '.'])) {
             return refuse(&path, "has a part that is empty, or ends with a space or a dot");
         }
+        if folded.contains(char::REPLACEMENT_CHARACTER) {
+            return refuse(&path, "has a name that is not UTF-8");
+        }
         if folded.contains(':') {
             return refuse(&path, "has a colon");
         }

@@ -147,6 +147,11 @@ impl Failure {
         &self.problem.why
     }
 
+    /// The configs that have prevented an import.
+    pub(crate) fn conflicts(&self) -> &[api_types::UnpublishedConfig] {
+        self.problem.conflicts.as_deref().unwrap_or_default()
+    }
+
     pub(crate) fn advice(&self) -> &str {
         &self.problem.next
     }
@@ -197,6 +202,7 @@ mod tests {
             next: "try another node".to_owned(),
             syntax: None,
             oldest: None,
+            conflicts: None,
         }
     }
 

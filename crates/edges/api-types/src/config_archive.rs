@@ -2,31 +2,42 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
+use std::{fmt, sync::Arc};
 
 /// Result of the import of an archive.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ImportResult {
-    /// Number of published configs.
+    /// Number of configs that are now as in the archive.
     pub published: usize,
-    /// Configs that were left out, because they exist or the import was aborted.
+    /// Number of those that were so already.
+    #[serde(default)]
+    pub unchanged: usize,
+    /// Configs that were left out on purpose, such as existing ones with the policy `skip`.
     pub skipped: Vec<UnpublishedConfig>,
-    /// Configs that could not be published.
+    /// Configs that could not be published. The import is complete only if there are none.
     pub failed: Vec<UnpublishedConfig>,
-    /// Files that do not contain a config.
+    /// Files that are not configs, such as a README.
     pub unrecognized: Vec<String>,
 }
 
 /// Config that was not published.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UnpublishedConfig {
     /// Group of the config.
     pub group: Arc<str>,
     /// Data id of the config.
     pub data_id: Arc<str>,
-    /// Reason why the config was not published. Empty if the config already exists, or the import
-    /// was aborted.
+    /// Reason why the config was not published.
     pub reason: String,
+}
+
+impl fmt::Display for UnpublishedConfig {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { group, data_id, reason } = self;
+        // Nodes of 0.4.0 send no reason in these cases.
+        let reason = if reason.is_empty() { "it or an earlier config exists" } else { reason };
+        write!(f, "{group}/{data_id}: {reason}")
+    }
 }
 
 impl From<&edge::UnpublishedConfig> for UnpublishedConfig {

@@ -180,6 +180,9 @@ pub struct Problem {
     /// With code `invalid-syntax`: the position of the mistake.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub syntax: Option<Box<InvalidSyntax>>,
+    /// With code `conflict` of an import: all configs that exist with another content.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub conflicts: Option<Vec<UnpublishedConfig>>,
 }
 
 impl Problem {
@@ -204,6 +207,7 @@ impl Problem {
             why: why.into(),
             next: next.into(),
             oldest: None,
+            conflicts: None,
             syntax: None,
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::operation::HttpResponse;
 use access::Denial;
-use api_types::{InvalidSyntax, rfc3339};
+use api_types::{InvalidSyntax, UnpublishedConfig, rfc3339};
 use edge::{BelowFloor, Unavailable};
 use std::{num::NonZeroU64, sync::Arc};
 
@@ -28,6 +28,7 @@ enum Detail {
     /// Oldest time that can be requested, in Unix milliseconds.
     Oldest(NonZeroU64),
     Syntax(InvalidSyntax),
+    Conflicts(Vec<UnpublishedConfig>),
 }
 
 impl Problem {
@@ -45,6 +46,16 @@ impl Problem {
     /// Marks the problem as a denial, to be counted and logged.
     pub(crate) fn denied(self, why: Denial, user: impl Into<Arc<str>>) -> Self {
         Self { denial: Some((why, user.into())), ..self }
+    }
+
+    /// Adds the configs that prevent an import.
+    pub(crate) fn with_conflicts(self, configs: Vec<UnpublishedConfig>) -> Self {
+        Self { detail: Some(Box::new(Detail::Conflicts(configs))), ..self }
+    }
+
+    /// Replaces the statement of what failed.
+    pub(crate) fn with_what(self, what: impl Into<Box<str>>) -> Self {
+        Self { what: what.into(), ..self }
     }
 
     /// Status 400: the request is invalid.
@@ -222,6 +233,7 @@ impl Problem {
         match self.detail.as_deref() {
             Some(Detail::Oldest(ms)) => problem.oldest = Some(rfc3339(ms.get())),
             Some(Detail::Syntax(error)) => problem.syntax = Some(Box::new(error.clone())),
+            Some(Detail::Conflicts(configs)) => problem.conflicts = Some(configs.clone()),
             None => {}
         }
         problem

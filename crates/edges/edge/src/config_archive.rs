@@ -5,8 +5,8 @@ mod metadata;
 
 use crate::{NameRule, Page, TransferContent, TransferItem};
 use archive::{ARCHIVE_FILES_MAX, Archive};
-use config::{ConfigKey, Details, DetailsPatch, Entry};
-use metadata::ConfigDescription;
+use config::{CONTENT_TYPES, ConfigKey, Details, Entry};
+use metadata::{ConfigDescription, Mistake};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -19,6 +19,11 @@ pub const EXPORT_BYTES_MAX: usize = 64 << 20;
 pub const EXPORT_CONFIGS_MAX: usize = ARCHIVE_FILES_MAX - 1;
 /// Room for the multipart form around an archive that is imported through the Nacos API.
 const FORM_BYTES: usize = 1 << 10;
+
+/// Begins the path of an encrypted config. Nacos's import ignores the data key and encrypts the
+/// content again, which would destroy the config. It skips and reports a path with three parts,
+/// whereas Trine and `unzip` ignore this prefix.
+const ENCRYPTED_PREFIX: &str = "./";
 
 /// Format of the metadata file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,8 +71,10 @@ pub enum ExportError {
 /// Part of an archive that is not imported.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unrecognized {
-    /// This file is not a config: its path is not `GROUP/DATA_ID`, or a tool left the file there.
+    /// This file is not meant as a config: it is in no folder, a document, or left by a tool.
     File(String),
+    /// This file may be meant as a config, but its path is not a valid `GROUP/DATA_ID`.
+    InvalidPath(String),
     /// This config is listed in the metadata file, but has no file of its own.
     NoFile(String),
     /// This config has a file, but is missing in the metadata file.
@@ -75,9 +82,12 @@ pub enum Unrecognized {
 }
 
 /// The metadata file is invalid.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the file .metadata.yml in the archive is invalid")]
-pub struct InvalidMetadata;
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the file {file} in the archive is invalid: {reason}")]
+pub struct InvalidMetadata {
+    file: &'static str,
+    reason: String,
+}
 
 /// Name and content of a file for an archive.
 pub type ArchiveFile = (Arc<str>, Arc<str>);
@@ -103,9 +113,11 @@ pub fn config_files(
         if !names.insert(name.clone()) {
             return Err(ExportError::Name(entry.key.clone()));
         }
-        if format == ArchiveFormat::Old && !entry.details.encrypted_data_key.is_empty() {
-            return Err(ExportError::Encrypted(entry.key.clone()));
-        }
+        let name = match format {
+            _ if entry.details.encrypted_data_key.is_empty() => name,
+            ArchiveFormat::Current => format!("{ENCRYPTED_PREFIX}{name}").into(),
+            ArchiveFormat::Old => return Err(ExportError::Encrypted(entry.key.clone())),
+        };
         files.push((name, entry.content.clone()));
     }
     let (name, metadata) = match format {
@@ -159,13 +171,13 @@ pub fn archived_configs(
 ) -> Result<ArchivedConfigs, InvalidMetadata> {
     let names = file_names(archive);
     let number_of = |name: &str| names.iter().position(|known| *known == name);
-    let text_of = |number: usize| archive.content(number).ok_or(InvalidMetadata);
     if let Some(number) = number_of(metadata::METADATA) {
-        let descriptions = metadata::read(&text_of(number)?).ok_or(InvalidMetadata)?;
-        return read_with_metadata(&names, namespace, &descriptions);
+        return parse(archive, number, metadata::METADATA, |text| {
+            read_with_metadata(&names, namespace, &metadata::read(text)?)
+        });
     }
     let applications = match number_of(metadata::OLD_METADATA) {
-        Some(number) => metadata::read_old(&text_of(number)?).ok_or(InvalidMetadata)?,
+        Some(number) => parse(archive, number, metadata::OLD_METADATA, metadata::read_old)?,
         None => BTreeMap::new(),
     };
     let (mut items, mut unrecognized) = (Vec::new(), Vec::new());
@@ -174,18 +186,39 @@ pub fn archived_configs(
             continue;
         }
         let Some(key) = key(namespace, name).filter(|_| !is_tool_file(name)) else {
-            unrecognized.push(Unrecognized::File(name.to_owned()));
+            unrecognized.push(left_out(name, Unrecognized::InvalidPath));
             continue;
         };
         let application = applications.get(&metadata::old_name(&key.group, &key.data_id));
-        let details = DetailsPatch::copy_of(Details {
+        let details = Details {
             app_name: application.map_or("", String::as_str).into(),
             content_type: config::type_by_ending(name).unwrap_or_default().into(),
             ..Details::default()
-        });
-        items.push(TransferItem { key, content: TransferContent::File(number), details });
+        };
+        items.push(TransferItem::new(key, TransferContent::File(number), details));
     }
     Ok((items, unrecognized))
+}
+
+/// Parses the metadata file with this number and name.
+fn parse<T>(
+    archive: &Archive,
+    number: usize,
+    file: &'static str,
+    read: impl FnOnce(&str) -> Result<T, Mistake>,
+) -> Result<T, InvalidMetadata> {
+    let invalid = |reason| InvalidMetadata { file, reason };
+    let text = archive.content(number).ok_or_else(|| invalid("it is not UTF-8".to_owned()))?;
+    read(text.trim_start_matches('\u{feff}')).map_err(|mistake| invalid(mistake.to_string()))
+}
+
+/// Reports a file that is not imported. It is a `problem` only if it may be meant as a config.
+fn left_out(name: &str, problem: fn(String) -> Unrecognized) -> Unrecognized {
+    if !name.contains('/') || is_tool_file(name) || is_document(name) {
+        Unrecognized::File(name.to_owned())
+    } else {
+        problem(name.to_owned())
+    }
 }
 
 /// File names in the archive. If someone unpacked an export and packed its folder again, the folder
@@ -198,18 +231,25 @@ fn file_names(archive: &Archive) -> Vec<&str> {
 
 /// Returns the folder that some archives have around the folders of the groups, with its slash. A
 /// folder that contains all configs is such an outer folder if it also contains the metadata file,
-/// or if all configs are in its subfolders. Otherwise the folder is a group.
+/// or if it has subfolders, and only documents beside them. Otherwise the folder is a group.
 fn outer_folder<'a>(names: &[&'a str]) -> Option<&'a str> {
     // A file outside of all folders, such as a README, cannot be a config.
     let is_stray = |name: &str| !name.contains('/') && !is_metadata(name);
-    let mut configs = names.iter().filter(|name| !is_tool_file(name) && !is_stray(name));
-    let folder = configs.clone().next()?.split_inclusive('/').next()?;
-    let has_metadata = names.iter().any(|name| name.strip_prefix(folder).is_some_and(is_metadata));
-    let is_outer = folder.ends_with('/')
-        && configs.all(|name| {
-            name.strip_prefix(folder).is_some_and(|below| has_metadata || below.contains('/'))
-        });
-    is_outer.then_some(folder)
+    let files = names.iter().filter(|name| !is_tool_file(name) && !is_stray(name));
+    let folder = files.clone().next()?.split_inclusive('/').next()?;
+    let below: Vec<&str> = files.map(|name| name.strip_prefix(folder)).collect::<Option<_>>()?;
+    let has_metadata = below.iter().any(|name| is_metadata(name));
+    let has_groups = below.iter().any(|name| name.contains('/'))
+        && below.iter().all(|name| name.contains('/') || is_document(name));
+    (folder.ends_with('/') && (has_metadata || has_groups)).then_some(folder)
+}
+
+/// Whether a file looks like a text for people. In the folder of a group, it is still a config.
+fn is_document(name: &str) -> bool {
+    const FILES: [&str; 3] = ["readme", "license", "changelog"];
+    const SUFFIXES: [&str; 7] = [".md", ".txt", ".rst", ".adoc", ".pdf", ".doc", ".docx"];
+    let file = name.rsplit_once('/').map_or(name, |(_, file)| file).to_ascii_lowercase();
+    FILES.contains(&&*file) || SUFFIXES.iter().any(|suffix| file.ends_with(suffix))
 }
 
 fn is_metadata(name: &str) -> bool {
@@ -244,48 +284,57 @@ fn read_with_metadata(
     names: &[&str],
     namespace: &Arc<str>,
     descriptions: &[ConfigDescription],
-) -> Result<ArchivedConfigs, InvalidMetadata> {
+) -> Result<ArchivedConfigs, Mistake> {
     let (mut items, mut unrecognized) = (Vec::new(), Vec::new());
-    let mut files: BTreeMap<ConfigKey, usize> = BTreeMap::new();
-    for (number, name) in names.iter().enumerate() {
-        match key(namespace, name) {
-            _ if *name == metadata::METADATA => {}
-            Some(key) => {
-                files.insert(key, number);
-            }
-            None => unrecognized.push(Unrecognized::File(name.to_string())),
-        }
+    let mut files: BTreeMap<&str, usize> = names.iter().copied().zip(0..).collect();
+    files.remove(metadata::METADATA);
+    if descriptions.is_empty() && files.keys().any(|name| key(namespace, name).is_some()) {
+        return Err(Mistake::new(1, "the list is empty, although the archive has configs"));
     }
     let mut names_seen = BTreeSet::new();
     for description in descriptions {
-        let text = |name: &str| description.get(name).map_or("", |text| text.trim());
-        let (group, data_id) = (text("group"), text("dataId"));
-        let name = format!("{group}/{data_id}");
-        let blank = [group, data_id, text("type")].contains(&"");
-        if blank || !names_seen.insert(name.clone()) {
-            return Err(InvalidMetadata);
+        let required = |field: &str| match description.get(field).trim() {
+            "" => Err(Mistake::new(description.line, format!("the item has no `{field}`"))),
+            value => Ok(value),
+        };
+        let (group, data_id) = (required("group")?, required("dataId")?);
+        let details = Details {
+            content_type: content_type(required("type")?, data_id).into(),
+            encrypted_data_key: description.get("encryptedDataKey").trim().into(),
+            app_name: description.get("appName").into(),
+            description: description.get("desc").into(),
+            tags: description.get("configTags").into(),
+            ..Details::default()
+        };
+        let name = file_name(group, data_id);
+        if !names_seen.insert(name.clone()) {
+            return Err(Mistake::new(description.line, format!("{name:.400} is listed twice")));
         }
-        let found = key(namespace, &name).and_then(|key| Some((files.remove(&key)?, key)));
-        let Some((number, key)) = found else {
-            unrecognized.push(Unrecognized::NoFile(name));
-            continue;
-        };
-        let if_present = |name: &str| description.get(name).map(|text| text.trim().into());
-        let details = DetailsPatch {
-            content_type: Some(text("type").into()),
-            encrypted_data_key: Some(text("encryptedDataKey").into()),
-            app_name: if_present("appName"),
-            description: Some(text("desc").into()),
-            tags: if_present("configTags"),
-            ..Details::default().into()
-        };
-        items.push(TransferItem { key, content: TransferContent::File(number), details });
+        match (files.remove(&*name), key(namespace, &name)) {
+            (Some(number), Some(key)) => {
+                items.push(TransferItem::new(key, TransferContent::File(number), details));
+            }
+            (Some(_), None) => unrecognized.push(Unrecognized::InvalidPath(name)),
+            (None, _) => unrecognized.push(Unrecognized::NoFile(name)),
+        }
     }
-    for key in files.into_keys() {
-        let name = format!("{}/{}", key.group, key.data_id);
-        unrecognized.push(Unrecognized::NoDescription(name));
+    for name in files.into_keys() {
+        unrecognized.push(match key(namespace, name) {
+            Some(_) => left_out(name, Unrecognized::NoDescription),
+            None => left_out(name, Unrecognized::InvalidPath),
+        });
     }
     Ok((items, unrecognized))
+}
+
+/// Type of a config whose metadata may spell it as a file extension, such as `yml`. If the type is
+/// unknown, the extension of the data id decides, as it does without metadata.
+fn content_type(written: &str, data_id: &str) -> &'static str {
+    let known = CONTENT_TYPES.into_iter().find(|known| known.eq_ignore_ascii_case(written));
+    known
+        .or_else(|| config::type_by_ending(&format!(".{written}")))
+        .or_else(|| config::type_by_ending(data_id))
+        .unwrap_or("text")
 }
 
 /// Path of a config in an archive. `.`, `..` and a group such as `c:` would lead to other folders,
@@ -324,44 +373,4 @@ fn key(namespace: &Arc<str>, name: &str) -> Option<ConfigKey> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn configs_named_like_folders_survive_export() {
-        let entry = |group: &str, data_id: &str| {
-            Arc::new(Entry {
-                key: ConfigKey {
-                    namespace: "public".into(),
-                    group: group.into(),
-                    data_id: data_id.into(),
-                },
-                content: format!("{group} {data_id}").into(),
-                md5: "".into(),
-                details: Details { content_type: "text".into(), ..Details::default() },
-                revision: base::Revision(1),
-                created: base::Revision(1),
-                created_ms: 0,
-                modified_ms: 0,
-                author: config::Author::default(),
-            })
-        };
-        let items = vec![
-            entry("..", "a"),
-            entry("G", "."),
-            entry("G", ".."),
-            entry("x:", "a"),
-            entry("x:y", "a"),
-        ];
-        let keys: Vec<ConfigKey> = items.iter().map(|entry| entry.key.clone()).collect();
-        let page = Page { count: items.len(), items };
-        for format in [ArchiveFormat::Current, ArchiveFormat::Old] {
-            let files = config_files(&page, format).expect("valid names");
-            let archive = Archive::inspect(archive::pack(&files)).expect("a valid archive");
-            let (found, unrecognized) =
-                archived_configs(&archive, &"public".into()).expect("valid");
-            assert_eq!(found.into_iter().map(|item| item.key).collect::<Vec<_>>(), keys);
-            assert_eq!(unrecognized, []);
-        }
-    }
-}
+mod tests;

@@ -7,18 +7,24 @@ use crate::{
     output::{self, Format},
     problem::{Exit, Failure},
 };
-use api_types::{ImportResult, UnpublishedConfig};
+use api_types::ImportResult;
+use archive::Archive;
+use bytes::Bytes;
 use clap::ValueEnum;
+use edge::TransferItem;
+use files::NewFile;
 use http::Method;
 use std::{
     fs,
+    io::{self, Write},
     path::{Path, PathBuf},
 };
 
 /// Selection of the configs to export, and the archive to write.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ExportArgs {
-    /// Name of the new archive
+    /// Archive to write; an existing file is replaced only once the export is complete; `-` for
+    /// standard output
     file: PathBuf,
     #[command(flatten)]
     namespace: NamespaceOption,
@@ -37,7 +43,7 @@ pub(crate) struct ImportArgs {
     file: PathBuf,
     #[command(flatten)]
     namespace: NamespaceOption,
-    /// Treatment of configs that exist already
+    /// Treatment of configs that exist with another content
     #[arg(long, value_enum, default_value = "abort")]
     policy: Policy,
     #[command(flatten)]
@@ -46,11 +52,11 @@ pub(crate) struct ImportArgs {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Policy {
-    /// Keep the existing config, and import no further configs
+    /// Name them, and import nothing
     Abort,
-    /// Keep the existing config
+    /// Keep them, and import the others
     Skip,
-    /// Replace the existing config
+    /// Replace them
     Overwrite,
 }
 
@@ -60,11 +66,66 @@ pub(super) async fn export(client: &Client, args: ExportArgs) -> Result<(), Fail
         .with("group", args.group)
         .with("contains", args.contains);
     let archive = client.download(call).await?;
-    fs::write(&args.file, &archive).map_err(|error| file_error(&args.file, &error))?;
-    let (bytes, file) = (archive.len(), args.file.display().to_string());
-    let written = serde_json::json!({ "file": file, "bytes": bytes });
-    output::result(&written, &format!("{bytes} bytes written to {file}"));
+    let configs = configs_in(&archive)?;
+    let (count, bytes, file) = (configs.len(), archive.len(), args.file.display().to_string());
+    if args.file == Path::new("-") {
+        let written = io::stdout().write_all(&archive).and_then(|()| io::stdout().flush());
+        written.map_err(|error| file_error(&args.file, &error))?;
+        output::message(&format!("{count} configs exported"));
+    } else {
+        if configs.is_empty() {
+            check_nothing_is_lost(&args.file, &archive)?;
+        }
+        save(&args.file, &archive).map_err(|error| file_error(&args.file, &error))?;
+        let written = serde_json::json!({ "file": file, "bytes": bytes, "configs": count });
+        output::result(&written, &format!("{count} configs exported to {file}"));
+        output::note_inherited_permissions(&args.file);
+    }
+    for TransferItem { key, .. } in configs.iter().filter(|it| is_encrypted(it)) {
+        output::message(&format!(
+            "note: {}/{} is encrypted, so only Trine can import it; in Nacos, publish its plain text",
+            key.group, key.data_id
+        ));
+    }
     Ok(())
+}
+
+fn is_encrypted(config: &TransferItem) -> bool {
+    config.details.encrypted_data_key.is_some()
+}
+
+/// Reads a downloaded archive as an import would, so that no other reply can replace a good file.
+fn configs_in(archive: &Bytes) -> Result<Vec<TransferItem>, Failure> {
+    let unreadable = |why: String| {
+        let next = "check that --server names a node of Trine, and try again";
+        Failure::new(Exit::Failed, "strange-answer", "nothing was exported", why, next)
+    };
+    let archive = Archive::inspect(archive.clone()).map_err(|it| unreadable(it.to_string()))?;
+    let found = edge::archived_configs(&archive, &access::PUBLIC_NAMESPACE.into());
+    let (configs, _) = found.map_err(|it| unreadable(it.to_string()))?;
+    Ok(configs)
+}
+
+/// An export is also empty after a typo in a filter, or from a server that has lost its data. It
+/// may replace only an empty file or another empty export, which has the same bytes.
+fn check_nothing_is_lost(path: &Path, empty_export: &[u8]) -> Result<(), Failure> {
+    let has_content = fs::metadata(path).is_ok_and(|it| it.is_file() && it.len() > 0);
+    if !has_content || files::read(path).is_ok_and(|old| old == empty_export) {
+        return Ok(());
+    }
+    Err(Failure::new(
+        Exit::NotFound,
+        "not-found",
+        format!("{} was not replaced", path.display()),
+        "the export contains no configs",
+        "check --namespace, --group and --contains, or remove the file first",
+    ))
+}
+
+fn save(path: &Path, archive: &[u8]) -> io::Result<()> {
+    let mut file = NewFile::create(path)?;
+    file.write_all(archive)?;
+    file.publish()
 }
 
 pub(super) async fn import(
@@ -82,38 +143,66 @@ pub(super) async fn import(
         .with("namespace", Some(args.namespace.namespace))
         .with("policy", Some(policy))
         .body(archive);
-    let Some(result) = args.review.send::<ImportResult>(client, call).await? else { return Ok(()) };
+    let result = args.review.send::<ImportResult>(client, call).await;
+    let Some(result) = result.map_err(|failure| explain(format, failure))? else { return Ok(()) };
     if format == Format::Json {
         output::json(&result);
     } else {
         print_result(&result);
     }
-    let Some(UnpublishedConfig { group, data_id, reason }) = result.failed.first() else {
-        return Ok(());
-    };
-    let why = if reason.is_empty() { "it exists already" } else { reason };
+    let Some(first) = result.failed.first() else { return Ok(()) };
     Err(Failure::new(
         Exit::Conflict,
         "incomplete-import",
-        format!("{} configs were not imported", result.failed.len() + result.skipped.len()),
-        format!("{group}/{data_id}: {why}"),
-        "use --policy skip or overwrite for configs that exist, and correct the others",
+        format!("{} configs could not be imported", result.failed.len()),
+        first.to_string(),
+        "correct them, or use --policy skip or overwrite if they exist, and import the archive again",
     ))
 }
 
-fn print_result(result: &ImportResult) {
-    output::message(&format!(
-        "{} configs imported, {} skipped, {} failed",
-        result.published,
-        result.skipped.len(),
-        result.failed.len()
-    ));
-    for name in &result.unrecognized {
-        output::message(&format!("note: {name} in the archive is no config"));
+/// Lists the conflicts of a failed import, and adds the advice that fits this command.
+fn explain(format: Format, failure: Failure) -> Failure {
+    if failure.exit == Exit::TimedOut {
+        return failure.with_next(
+            "repeat the command, with a longer --timeout if needed: configs that have arrived are no conflict",
+        );
     }
+    if failure.conflicts().is_empty() {
+        return failure;
+    }
+    if format == Format::Table {
+        for config in failure.conflicts() {
+            print_item("conflict", config);
+        }
+    }
+    failure.with_next("keep them with --policy skip, or replace them with --policy overwrite")
 }
 
-fn file_error(path: &Path, error: &std::io::Error) -> Failure {
+fn print_result(result: &ImportResult) {
+    let ImportResult { published, unchanged, skipped, failed, unrecognized } = result;
+    for path in unrecognized {
+        print_item("skipped", &format!("{path}: it is not a config"));
+    }
+    for config in skipped {
+        print_item("skipped", config);
+    }
+    for config in failed {
+        print_item("failed", config);
+    }
+    output::message(&format!(
+        "{} configs imported, {unchanged} unchanged, {} skipped, {} failed",
+        published.saturating_sub(*unchanged),
+        skipped.len() + unrecognized.len(),
+        failed.len()
+    ));
+}
+
+/// Prints one line, even if a name from the metadata has a line break.
+fn print_item(outcome: &str, item: &impl std::fmt::Display) {
+    output::message(&output::replace_control_characters(&format!("{outcome} {item}")));
+}
+
+fn file_error(path: &Path, error: &io::Error) -> Failure {
     let why = format!("{}: {error}", path.display());
     Failure::usage("the archive cannot be read or written", why, "name another file")
 }

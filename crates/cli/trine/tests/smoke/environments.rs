@@ -313,7 +313,7 @@ fn export_succeeds_only_if_it_can_be_imported() {
 
     server.run("ns put copy");
     for (group, count) in [("G1", 1), ("empty", 0)] {
-        server.run(&format!("config export part.zip -g {group}"));
-        assert_eq!(server.json("config import part.zip -n copy")["published"], count);
+        server.run(&format!("config export {group}.zip -g {group}"));
+        assert_eq!(server.json(&format!("config import {group}.zip -n copy"))["published"], count);
     }
 }

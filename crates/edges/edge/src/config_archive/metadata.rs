@@ -1,18 +1,50 @@
 //! Metadata file of an archive: `.metadata.yml`, or `.meta.yml` in older archives.
 //!
-//! Both files are parsed line by line, in the format that Nacos writes. For `.metadata.yml` this is
-//! a list of flat maps of strings. Anchors, aliases, tags and nesting are refused, so a small file
-//! cannot expand to a large one.
+//! `.metadata.yml` is a list of flat maps of strings. Anchors, aliases and nesting are refused, so
+//! a small file cannot expand to a large one.
 
+use archive::ARCHIVE_FILES_MAX;
 use config::Entry;
-use std::{collections::BTreeMap, sync::Arc};
+use saphyr_parser::{Event, Parser, ScalarStyle, ScanError, Span};
+use std::{cell::Cell, collections::BTreeMap, sync::Arc};
 
 /// Name of the metadata file. Older archives contain `OLD_METADATA` instead.
 pub(crate) const METADATA: &str = ".metadata.yml";
 pub(crate) const OLD_METADATA: &str = ".meta.yml";
 
-/// Metadata of one config: values by Nacos's field names.
-pub(crate) type ConfigDescription = BTreeMap<String, String>;
+/// Maximum number of characters that the parser may read for one event. Within brackets, it buffers
+/// all tokens, which take far more memory than their text.
+const EVENT_CHARS_MAX: usize = 256 << 10;
+/// Maximum number of fields of one config. Exports have up to seven.
+const FIELDS_MAX: usize = 32;
+
+/// Metadata of one config.
+#[derive(Debug)]
+pub(crate) struct ConfigDescription {
+    pub(crate) line: usize,
+    fields: BTreeMap<String, String>,
+}
+
+impl ConfigDescription {
+    /// Value of a field, by Nacos's name for it. Empty if it is missing or null.
+    pub(crate) fn get(&self, name: &str) -> &str {
+        self.fields.get(name).map_or("", String::as_str)
+    }
+}
+
+/// A mistake in a metadata file.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("line {line}: {reason}")]
+pub(crate) struct Mistake {
+    line: usize,
+    reason: String,
+}
+
+impl Mistake {
+    pub(crate) fn new(line: usize, reason: impl Into<String>) -> Self {
+        Self { line, reason: reason.into() }
+    }
+}
 
 /// Encodes the metadata file. It contains the key of each encrypted config, without which the
 /// content would be lost. Nacos does not write this field and ignores it.
@@ -43,7 +75,7 @@ pub(crate) fn write(entries: &[Arc<Entry>]) -> String {
 fn quoted(value: &str) -> String {
     let json = serde_json::Value::from(value).to_string();
     let escaped = |c: char| match c {
-        '\u{7f}'..='\u{9f}' | '\u{2028}' | '\u{2029}' | '\u{feff}' => {
+        '\u{7f}'..='\u{9f}' | '\u{2028}' | '\u{2029}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}' => {
             format!("\\u{:04x}", u32::from(c))
         }
         c => c.to_string(),
@@ -51,51 +83,124 @@ fn quoted(value: &str) -> String {
     json.chars().map(escaped).collect()
 }
 
-/// Parses the metadata file; `None` if it has another format.
-pub(crate) fn read(text: &str) -> Option<Vec<ConfigDescription>> {
-    let mut lines = Lines { remaining: text.strip_prefix('\u{feff}').unwrap_or(text) };
-    let mut first = lines.next_non_blank()?;
-    if first.trim_end() == "---" {
-        first = lines.next_non_blank()?;
-    }
-    if first.trim_end() != "metadata:" {
-        return None;
-    }
-    let (mut all, mut field_indent): (Vec<ConfigDescription>, usize) = (Vec::new(), 0);
-    while let Some(line) = lines.next_non_blank() {
-        let indent = line.len() - line.trim_start_matches(' ').len();
-        let mut rest = &line[indent..];
-        if let Some(item) = rest.strip_prefix("- ") {
-            let extra_indent = item.len() - item.trim_start_matches(' ').len();
-            field_indent = indent + 2 + extra_indent;
-            rest = &item[extra_indent..];
-            all.push(ConfigDescription::new());
-        } else if indent != field_indent || indent == 0 {
-            return None;
+/// Parses the metadata file.
+pub(crate) fn read(text: &str) -> Result<Vec<ConfigDescription>, Mistake> {
+    let chars_read = Cell::new(0);
+    let input = text.chars().take_while(|_| {
+        chars_read.set(chars_read.get() + 1);
+        chars_read.get() <= EVENT_CHARS_MAX
+    });
+    Reader { parser: Parser::new_from_iter(input), chars_read: &chars_read, line: 1 }.document()
+}
+
+struct Reader<'a, P> {
+    parser: P,
+    /// Number of characters that the parser has read since its last event.
+    chars_read: &'a Cell<usize>,
+    /// Line of the last event.
+    line: usize,
+}
+
+impl<'a, P: Iterator<Item = Result<(Event<'a>, Span), ScanError>>> Reader<'_, P> {
+    fn document(&mut self) -> Result<Vec<ConfigDescription>, Mistake> {
+        let has_heading = matches!(self.event()?, Event::MappingStart(..))
+            && matches!(self.event()?, Event::Scalar(name, ..) if name == "metadata");
+        if !has_heading {
+            return Err(self.mistake("the file must begin with `metadata:`"));
         }
-        let (name, value) = rest.split_once(':')?;
-        let is_plain_name = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric());
-        if !is_plain_name || !(value.is_empty() || value.starts_with(' ')) {
-            return None;
+        let descriptions = match self.event()? {
+            Event::SequenceStart(..) => self.list()?,
+            Event::Scalar(text, style, ..) if is_null(&text, style) => Vec::new(),
+            _ => return Err(self.mistake("`metadata` must be a list")),
+        };
+        if self.event()? != Event::MappingEnd || self.event()? != Event::StreamEnd {
+            return Err(self.mistake("nothing may follow the list"));
         }
-        let value = scalar(value.trim(), field_indent, &mut lines)?;
-        if all.last_mut()?.insert(name.to_owned(), value).is_some() {
-            return None;
+        Ok(descriptions)
+    }
+
+    fn list(&mut self) -> Result<Vec<ConfigDescription>, Mistake> {
+        let mut descriptions = Vec::new();
+        loop {
+            match self.event()? {
+                Event::SequenceEnd => return Ok(descriptions),
+                _ if descriptions.len() == ARCHIVE_FILES_MAX => {
+                    return Err(self.mistake("the list has more items than an archive has files"));
+                }
+                Event::MappingStart(..) => descriptions.push(self.description()?),
+                _ => return Err(self.mistake("an item must have fields, such as `dataId: NAME`")),
+            }
         }
     }
-    Some(all)
+
+    fn description(&mut self) -> Result<ConfigDescription, Mistake> {
+        let mut description = ConfigDescription { line: self.line, fields: BTreeMap::new() };
+        loop {
+            let name = match self.event()? {
+                Event::MappingEnd => return Ok(description),
+                _ if description.fields.len() == FIELDS_MAX => {
+                    return Err(self.mistake("the item has too many fields"));
+                }
+                Event::Scalar(name, ..) => name,
+                _ => return Err(self.mistake("the name of a field must be a text")),
+            };
+            let value = match self.event()? {
+                Event::Scalar(text, style, ..) if is_null(&text, style) => String::new(),
+                Event::Scalar(text, ..) => text.into_owned(),
+                _ => return Err(self.mistake(format!("`{name:.40}` must be a text"))),
+            };
+            if description.fields.insert(name.to_string(), value).is_some() {
+                return Err(self.mistake(format!("the item has `{name:.40}` twice")));
+            }
+        }
+    }
+
+    /// Next event that begins or ends a value, or ends the text.
+    fn event(&mut self) -> Result<Event<'a>, Mistake> {
+        loop {
+            let parsed = self.parser.next();
+            // The parser has then seen only a part of the text, so its result means nothing.
+            if self.chars_read.replace(0) > EVENT_CHARS_MAX {
+                return Err(self.mistake("the next value is too long"));
+            }
+            let Some(parsed) = parsed else { return Ok(Event::StreamEnd) };
+            let (event, span) = parsed.map_err(|it| Mistake::new(it.marker().line(), it.info()))?;
+            self.line = span.start.line();
+            match event {
+                Event::StreamStart | Event::DocumentStart(_) | Event::DocumentEnd => {}
+                Event::Scalar(_, _, 0, None)
+                | Event::SequenceStart(0, None)
+                | Event::MappingStart(0, None)
+                | Event::SequenceEnd
+                | Event::MappingEnd
+                | Event::StreamEnd => return Ok(event),
+                _ => return Err(self.mistake("anchors, aliases and tags are not supported")),
+            }
+        }
+    }
+
+    fn mistake(&self, reason: impl Into<String>) -> Mistake {
+        Mistake::new(self.line, reason)
+    }
+}
+
+fn is_null(text: &str, style: ScalarStyle) -> bool {
+    style == ScalarStyle::Plain && matches!(text, "" | "~" | "null" | "Null" | "NULL")
 }
 
 /// Parses the older format: lines such as `group.dataId.app=name`. Returns the values by the part
 /// before the first `=`.
-pub(crate) fn read_old(text: &str) -> Option<BTreeMap<String, String>> {
-    let lines = text.split(['\r', '\n']).map(str::trim).filter(|line| !line.is_empty());
-    lines
-        .map(|line| {
-            let (name, value) = line.split_once('=')?;
-            (!name.is_empty() && !value.is_empty()).then(|| (name.to_owned(), value.to_owned()))
-        })
-        .collect()
+pub(crate) fn read_old(text: &str) -> Result<BTreeMap<String, String>, Mistake> {
+    let mut values = BTreeMap::new();
+    let lines = text.lines().flat_map(|line| line.split('\r')).map(str::trim);
+    for (line, number) in lines.zip(1..).filter(|(line, _)| !line.is_empty()) {
+        let pair = line.split_once('=').map(|(name, value)| (name.trim(), value.trim()));
+        let (name, value) = pair
+            .filter(|(name, value)| !name.is_empty() && !value.is_empty())
+            .ok_or_else(|| Mistake::new(number, "it must be GROUP.DATA_ID.app=NAME"))?;
+        values.insert(name.to_owned(), value.to_owned());
+    }
+    Ok(values)
 }
 
 /// Encodes the older format, which only contains application names.
@@ -118,144 +223,19 @@ pub(crate) fn old_name(group: &str, data_id: &str) -> String {
     format!("{group}.{data_id}.app")
 }
 
-struct Lines<'a> {
-    remaining: &'a str,
-}
-
-impl<'a> Lines<'a> {
-    fn next(&mut self) -> Option<&'a str> {
-        if self.remaining.is_empty() {
-            return None;
-        }
-        let (line, remaining) = self.remaining.split_once('\n').unwrap_or((self.remaining, ""));
-        self.remaining = remaining;
-        Some(line.strip_suffix('\r').unwrap_or(line))
-    }
-
-    /// Next line that is not blank.
-    fn next_non_blank(&mut self) -> Option<&'a str> {
-        loop {
-            let line = self.next()?;
-            if !line.trim().is_empty() {
-                return Some(line);
-            }
-        }
-    }
-
-    /// Next line, if it continues the value of a field with this indent.
-    fn next_continuation(&mut self, indent: usize) -> Option<&'a str> {
-        let line = self.remaining.split('\n').next()?;
-        let line_indent = line.len() - line.trim_start_matches(' ').len();
-        if line_indent <= indent || line.trim().is_empty() { None } else { self.next() }
-    }
-}
-
-fn scalar(text: &str, indent: usize, lines: &mut Lines<'_>) -> Option<String> {
-    match text.chars().next() {
-        None => Some(String::new()),
-        Some(quote @ ('"' | '\'')) => quoted_scalar(&text[1..], quote, lines),
-        Some(c) if "&*!|>[]{}%@`#?,".contains(c) || text.starts_with("- ") => None,
-        Some(_) => {
-            let mut value = text.to_owned();
-            while let Some(continuation) = lines.next_continuation(indent) {
-                value.push(' ');
-                value.push_str(continuation.trim());
-            }
-            let special = value.contains(": ") || value.contains(" #") || value.ends_with(':');
-            if special {
-                return None;
-            }
-            Some(if ["null", "~"].contains(&&*value) { String::new() } else { value })
-        }
-    }
-}
-
-/// Parses a quoted string, starting after its opening quote. A single line break becomes a space.
-/// Of several successive line breaks, the first one is dropped.
-fn quoted_scalar(first: &str, quote: char, lines: &mut Lines<'_>) -> Option<String> {
-    let (mut value, mut line) = (String::new(), first);
-    loop {
-        let (mut chars, mut escaped_break) = (line.chars(), false);
-        while let Some(c) = chars.next() {
-            if c == quote {
-                if quote == '\'' && chars.as_str().starts_with('\'') {
-                    chars.next();
-                    value.push('\'');
-                    continue;
-                }
-                return chars.as_str().trim().is_empty().then_some(value);
-            }
-            if quote == '"' && c == '\\' {
-                if chars.as_str().is_empty() {
-                    escaped_break = true;
-                    break;
-                }
-                value.push(escaped(&mut chars)?);
-            } else {
-                value.push(c);
-            }
-        }
-        let mut blank_lines = 0;
-        line = loop {
-            let next = lines.next()?.trim_start();
-            if !next.is_empty() {
-                break next;
-            }
-            blank_lines += 1;
-        };
-        if !escaped_break {
-            value.truncate(value.trim_end_matches([' ', '\t']).len());
-        }
-        match blank_lines {
-            0 if escaped_break => {}
-            0 => value.push(' '),
-            count => value.push_str(&"\n".repeat(count)),
-        }
-    }
-}
-
-fn escaped(chars: &mut std::str::Chars<'_>) -> Option<char> {
-    let c = chars.next()?;
-    let digits = match c {
-        'x' => 2,
-        'u' => 4,
-        'U' => 8,
-        _ => {
-            return Some(match c {
-                '0' => '\0',
-                'a' => '\u{7}',
-                'b' => '\u{8}',
-                't' | '\t' => '\t',
-                'n' => '\n',
-                'v' => '\u{b}',
-                'f' => '\u{c}',
-                'r' => '\r',
-                'e' => '\u{1b}',
-                ' ' => ' ',
-                '"' => '"',
-                '/' => '/',
-                '\\' => '\\',
-                'N' => '\u{85}',
-                '_' => '\u{a0}',
-                'L' => '\u{2028}',
-                'P' => '\u{2029}',
-                _ => return None,
-            });
-        }
-    };
-    let text = chars.as_str().get(..digits)?;
-    *chars = chars.as_str()[digits..].chars();
-    text.chars().all(|c| c.is_ascii_hexdigit()).then_some(())?;
-    u32::from_str_radix(text, 16).ok().and_then(char::from_u32)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    fn description(pairs: &[(&str, &str)]) -> ConfigDescription {
+    type Fields = BTreeMap<String, String>;
+
+    fn description(pairs: &[(&str, &str)]) -> Fields {
         pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
+    }
+
+    fn fields(text: &str) -> Vec<Fields> {
+        read(text).unwrap().into_iter().map(|description| description.fields).collect()
     }
 
     /// Output of the YAML library that Nacos uses: sorted names, no indent before the dash, long
@@ -283,52 +263,65 @@ mod tests {
             ]),
             description(&[("dataId", "n"), ("desc", "a\nb"), ("group", "12"), ("type", "text")]),
         ];
-        assert_eq!(read(text).unwrap(), expected);
-        assert_eq!(read(&text.replace('\n', "\r\n")).unwrap(), expected);
-        let indented = "---\nmetadata:\n\n  - dataId: a\n    group: G\n";
-        assert_eq!(read(indented).unwrap(), [description(&[("dataId", "a"), ("group", "G")])]);
+        assert_eq!(fields(text), expected);
+        assert_eq!(fields(&text.replace('\n', "\r\n")), expected);
     }
 
-    /// Nine levels with nine aliases each would expand to 9⁹ strings. The parser refuses all
-    /// aliases.
     #[test]
-    fn yaml_aliases_and_nesting_are_refused() {
-        let mut bomb = "a: &a [lol,lol,lol,lol,lol,lol,lol,lol,lol]\n".to_owned();
-        for (name, before) in ('b'..='i').zip('a'..) {
-            let aliases = vec![format!("*{before}"); 9].join(",");
-            bomb.push_str(&format!("{name}: &{name} [{aliases}]\n"));
-        }
-        assert_eq!(read(&bomb), None);
-        assert_eq!(read(&format!("{bomb}metadata: *i\n")), None);
+    fn every_yaml_notation_gives_the_same_fields() {
         for text in [
-            "",
-            "metadata",
-            "metadata: []",
-            "metadata:\n- dataId: &a x\n",
-            "metadata:\n- dataId: *a\n",
-            "metadata:\n- *a\n",
-            "metadata:\n- <<: *a\n",
-            "metadata:\n- !!java.net.URL [x]\n",
-            "metadata:\n- dataId: !!str x\n",
-            "metadata:\n- dataId: [a]\n",
-            "metadata:\n- dataId: {a: b}\n",
-            "metadata:\n- dataId: |\n    x\n",
-            "metadata:\n- dataId:\n    deeper: x\n",
-            "metadata:\n- dataId: a\n  dataId: b\n",
-            "metadata:\n- dataId: 'open\n",
-            "metadata:\n- dataId: \"\\q\"\n",
-            "metadata:\n- dataId: \"\\ud800\"\n",
-            "metadata:\n- dataId: 'a' b\n",
-            "metadata:\n- dataId: a: b\n",
-            "metadata:\n- dataId: a\n group: G\n",
-            "metadata:\n  dataId: a\n",
-            "metadata:\n-\tdataId: a\n",
-            "other:\n- dataId: a\n",
-            "!!com.x.Y\nmetadata:\n- dataId: a\n",
+            "metadata:\n- dataId: a\n  desc: |-\n    one\n    two\n",
+            "metadata:\r\n- dataId: a\r\n  desc: |-\r\n    one\r\n    two",
+            "metadata:\n- dataId: a\n  desc: >-\n    one\n\n    two\n",
+            "# Export\n---\nmetadata:\n\n  - dataId: a # the first\n    desc: \"one\\ntwo\"\n...\n",
+            r#"{"metadata": [{"dataId": "a", "desc": "one\ntwo"}]}"#,
         ] {
-            assert_eq!(read(text), None, "{text}");
+            assert_eq!(fields(text), [description(&[("dataId", "a"), ("desc", "one\ntwo")])]);
         }
-        assert_eq!(read(&format!("metadata:\n- {}", "[".repeat(100_000))), None);
+        for text in ["metadata:\n", "metadata: []\n"] {
+            assert_eq!(fields(text), []);
+        }
+    }
+
+    #[test]
+    fn mistake_is_named_with_its_line() {
+        for (items, expected) in [
+            ("- dataId: &a x\n", "line 2: anchors, aliases and tags are not supported"),
+            ("- !!java.net.URL [x]\n", "line 2: anchors, aliases and tags are not supported"),
+            ("- dataId: a\n  desc: [a]\n", "line 3: `desc` must be a text"),
+            ("- dataId:\n    deeper: x\n", "line 3: `dataId` must be a text"),
+            ("- dataId: a\n  dataId: b\n", "line 3: the item has `dataId` twice"),
+            ("- a\n", "line 2: an item must have fields, such as `dataId: NAME`"),
+            ("  dataId: a\n", "line 2: `metadata` must be a list"),
+            ("- dataId: a\nmetadata:\n- dataId: b\n", "line 3: nothing may follow the list"),
+            ("- dataId: a\n---\nmetadata:\n- dataId: b\n", "line 4: nothing may follow the list"),
+            (
+                "- dataId: a\n  desc: a: b\n",
+                "line 3: mapping values are not allowed in this context",
+            ),
+        ] {
+            let mistake = read(&format!("metadata:\n{items}")).unwrap_err();
+            assert_eq!(mistake.to_string(), expected, "{items}");
+        }
+        for text in ["", "metadata", "other:\n- dataId: a\n"] {
+            assert_eq!(read(text).unwrap_err().reason, "the file must begin with `metadata:`");
+        }
+    }
+
+    #[test]
+    fn metadata_that_needs_much_memory_is_refused() {
+        let many_fields: String = (0..=FIELDS_MAX).map(|it| format!("  f{it}: x\n")).collect();
+        for (items, reason) in [
+            (format!("- [{}", "a,".repeat(EVENT_CHARS_MAX)), "the next value is too long"),
+            (format!("- desc: {}", "a".repeat(2 * EVENT_CHARS_MAX)), "the next value is too long"),
+            (format!("-\n{many_fields}"), "the item has too many fields"),
+            ("- {}\n".repeat(ARCHIVE_FILES_MAX + 1), "the list has more items"),
+            (format!("- {}", "[".repeat(100_000)), "recursion limit exceeded"),
+            ("- a: &a x\n  b: [*a, *a]".to_owned(), "anchors"),
+        ] {
+            let mistake = read(&format!("metadata:\n{items}")).unwrap_err();
+            assert!(mistake.reason.starts_with(reason), "{reason}: {mistake}");
+        }
     }
 
     #[test]
@@ -338,7 +331,7 @@ mod tests {
         assert_eq!(read[&old_name("G", "plain")], "other");
         assert_eq!(old_name("G", "a.b.yaml"), "G.a.b~yaml.app");
         for text in ["x", "x=", "=x"] {
-            assert_eq!(read_old(text), None, "{text}");
+            assert_eq!(read_old(&format!("a=b\r\n{text}")).unwrap_err().line, 2, "{text}");
         }
         assert_eq!(read_old("a=b=c").unwrap()["a"], "b=c");
         assert_eq!(read_old("").unwrap().len(), 0);
@@ -370,15 +363,14 @@ mod tests {
             let read = read(&write(&entries)).expect("our own format");
             prop_assert_eq!(read.len(), entries.len());
             for (description, entry) in read.iter().zip(&entries) {
-                let fields = |name: &str| description.get(name).map_or("", String::as_str);
-                prop_assert_eq!(fields("appName"), &*entry.details.app_name);
-                prop_assert_eq!(fields("desc"), &*entry.details.description);
-                prop_assert_eq!(fields("dataId"), &*entry.key.data_id);
+                prop_assert_eq!(description.get("appName"), &*entry.details.app_name);
+                prop_assert_eq!(description.get("desc"), &*entry.details.description);
+                prop_assert_eq!(description.get("dataId"), &*entry.key.data_id);
             }
         }
 
         #[test]
-        fn random_metadata_never_panics(text in any::<String>(), lines in "(metadata:\n)?([ -]{0,3}[a-z]{0,2}:? ?['\"\\\\a-z]{0,4}\n){0,8}") {
+        fn random_metadata_never_panics(text in any::<String>(), lines in "(metadata:\n)?([ -]{0,3}[a-z]{0,2}:? ?['\"\\\\a-z|>{\\[#\t值]{0,4}\n){0,8}") {
             let _ = read(&text);
             let _ = read(&lines);
             let _ = read_old(&text);

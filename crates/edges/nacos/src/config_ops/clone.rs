@@ -17,7 +17,7 @@ use crate::{
 };
 use access::Action;
 use base::Consistency;
-use config::{ConfigKey, DetailsPatch, Entry};
+use config::{ConfigKey, Entry};
 use edge::{ConfigTransfer, TransferContent, TransferItem, TransferPolicy};
 use serde::Deserialize;
 use std::{collections::BTreeMap, sync::Arc};
@@ -135,6 +135,6 @@ impl CloneConfigs {
             data_id: data_id.unwrap_or_else(|| entry.key.data_id.clone()),
         };
         let content = TransferContent::Text(entry.content.clone());
-        TransferItem { key, content, details: DetailsPatch::copy_of(entry.details.clone()) }
+        TransferItem::new(key, content, entry.details.clone())
     }
 }

@@ -96,8 +96,11 @@ fn import(
     author: Author,
 ) -> Next {
     let api = context.transport.api();
-    let Ok((items, unrecognized)) = archived_configs(&archive, namespace) else {
-        return respond(Failure::MetadataIllegal.response(api, None));
+    let (items, unrecognized) = match archived_configs(&archive, namespace) {
+        Ok(found) => found,
+        Err(error) => {
+            return respond(Failure::MetadataIllegal.response(api, Some(&error.to_string())));
+        }
     };
     if items.is_empty() {
         let other = unrecognized.first().map(|other| {

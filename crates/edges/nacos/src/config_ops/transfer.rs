@@ -80,7 +80,7 @@ impl Failure {
 /// archive's metadata does not list.
 pub(crate) fn unrecognized_name(unrecognized: &Unrecognized) -> String {
     match unrecognized {
-        Unrecognized::File(name) => name.clone(),
+        Unrecognized::File(name) | Unrecognized::InvalidPath(name) => name.clone(),
         Unrecognized::NoFile(name) => format!("未在文件中找到: {name}"),
         Unrecognized::NoDescription(name) => format!("未在元数据中找到: {name}"),
     }
@@ -94,7 +94,7 @@ pub(super) fn transfer(
     unrecognized: Vec<Unrecognized>,
     v1_message: &'static str,
 ) -> Next {
-    configs.try_run::<Nacos>(context, move |context, (configs, failure)| {
+    configs.run::<Nacos>(context, move |context, (configs, failure)| {
         if let Some(error) = failure.map(ApiError::from) {
             let text =
                 format!("{}; {} configs were published before", error.text, configs.published());

@@ -3,6 +3,7 @@
 
 mod ageing;
 mod audit_log;
+mod config_import;
 mod encrypted_configs;
 mod expensive_entries;
 mod large_lists;

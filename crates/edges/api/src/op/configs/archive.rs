@@ -15,10 +15,13 @@ use base::{Consistency, Demand};
 use bytes::Bytes;
 use config::Entry;
 use edge::{
-    ArchiveFormat, ConfigTransfer, EXPORT_CONFIGS_MAX, ExportError, Right, TransferPolicy,
+    ArchiveFormat, ConfigTransfer, EXPORT_CONFIGS_MAX, Edge, ExportError, Right, TransferPolicy,
     Unrecognized, archived_configs, ask, check_importable, config_files,
 };
 use std::sync::Arc;
+
+/// Number of conflicts that the text of an error names. Its field `conflicts` has all.
+const NAMED_CONFLICTS_MAX: usize = 5;
 
 pub(crate) fn export(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let params = &mut request.params;
@@ -66,8 +69,9 @@ pub(crate) fn import(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let right = Right::To(Action::Write, config_scope(&namespace, None));
     let body = request.body.clone();
     let is_request = request.params.has("request");
+    // An outdated view could show a config as equal that has changed since.
     Ok(Plan::new(right, move |cx| unpack(cx, namespace, policy, body, is_request))
-        .with_consistency(Demand::Prefer(Consistency::Linearizable)))
+        .with_consistency(Demand::AtLeast(Consistency::Linearizable)))
 }
 
 fn unpack(
@@ -84,44 +88,106 @@ fn unpack(
         let archive = archive.map_err(|error| invalid_archive(error.to_string()))?;
         let found = archived_configs(&archive, &namespace);
         let (items, unrecognized) = found.map_err(|error| invalid_archive(error.to_string()))?;
+        let result = result_of_unrecognized(unrecognized);
         // The export of an empty namespace has neither configs nor other files.
-        if items.is_empty() && !unrecognized.is_empty() {
-            return Err(invalid_archive("it has no files GROUP/DATA_ID".to_owned()));
+        if let (true, Some(other)) = (items.is_empty(), first_left_out(&result)) {
+            return Err(invalid_archive(format!("it has no config to import; {other}")));
         }
         let transfer = ConfigTransfer::new(policy, cx.author(), items, Some(archive));
+        let transfer = transfer.compare(cx.views).map_err(|found| conflict(&found))?;
         if is_request {
-            return submit(cx, transfer, unrecognized);
+            return submit(cx, transfer, result);
         }
-        transfer.run::<Api>(cx, |_, transfer| report(&transfer, unrecognized))
+        transfer.run::<Api>(cx, |cx, (transfer, failure)| match failure {
+            None => report(&transfer, result),
+            Some(failure) => Err(interrupted(&transfer, Api::error(cx, failure))),
+        })
     })
 }
 
 /// Sends the whole import as one write, which the session turns into a change request.
-fn submit(cx: &Context<'_>, transfer: ConfigTransfer, unrecognized: Vec<Unrecognized>) -> Next {
-    let patches = transfer.to_patches(|key| cx.views.config(key).is_some()).map_err(|it| {
-        let next = "correct the archive, or choose another policy for existing configs";
-        Problem::conflict("nothing was imported", format!("{}: {}", it.key, it.reason), next)
-    })?;
+fn submit(cx: &Context<'_>, mut transfer: ConfigTransfer, result: ImportResult) -> Next {
+    let incomplete = |config: &UnpublishedConfig| {
+        Problem::conflict("nothing was imported", config.to_string(), "correct the archive")
+    };
+    if let Some(config) = result.failed.first() {
+        return Err(incomplete(config));
+    }
+    let patches = transfer.take_patches().map_err(|config| incomplete(&(&config).into()))?;
+    if patches.is_empty() {
+        return report(&transfer, result);
+    }
     let keys: Vec<_> = patches.iter().map(|patch| patch.key.clone()).collect();
     Step::ask(ask::config::PatchMany { patches, author: cx.author() }, move |_, published| {
         published.map_err(|reason| super::put::refusal(&keys, reason))?;
         // No config differs, so no request was needed.
-        report(&transfer, unrecognized)
+        report(&transfer, result)
     })
 }
 
-fn report(transfer: &ConfigTransfer, unrecognized: Vec<Unrecognized>) -> Next {
-    let unrecognized = unrecognized.into_iter().map(|other| match other {
-        Unrecognized::File(name) => name,
-        Unrecognized::NoFile(name) => format!("{name} (no file)"),
-        Unrecognized::NoDescription(name) => format!("{name} (no description)"),
-    });
-    json(&ImportResult {
-        published: transfer.published(),
-        skipped: transfer.skipped().iter().map(UnpublishedConfig::from).collect(),
-        failed: transfer.failed().iter().map(UnpublishedConfig::from).collect(),
-        unrecognized: unrecognized.collect(),
-    })
+/// The result before any config is imported.
+fn result_of_unrecognized(unrecognized: Vec<Unrecognized>) -> ImportResult {
+    let mut result = ImportResult::default();
+    for other in unrecognized {
+        let (list, path, reason) = match other {
+            Unrecognized::File(path) => {
+                result.unrecognized.push(path);
+                continue;
+            }
+            Unrecognized::InvalidPath(path) if path.contains(char::REPLACEMENT_CHARACTER) => {
+                (&mut result.failed, path, "its path is not UTF-8")
+            }
+            Unrecognized::InvalidPath(path) => {
+                (&mut result.failed, path, "its path is not a valid GROUP/DATA_ID")
+            }
+            Unrecognized::NoDescription(path) => {
+                (&mut result.failed, path, "it is not listed in .metadata.yml")
+            }
+            Unrecognized::NoFile(path) => {
+                (&mut result.skipped, path, "it is listed in .metadata.yml, but has no file")
+            }
+        };
+        let (group, data_id) = path.split_once('/').unwrap_or(("", &path));
+        let (group, data_id) = (group.into(), data_id.into());
+        list.push(UnpublishedConfig { group, data_id, reason: reason.to_owned() });
+    }
+    result
+}
+
+fn first_left_out(result: &ImportResult) -> Option<String> {
+    let config = result.failed.first().or(result.skipped.first()).map(ToString::to_string);
+    let file = result.unrecognized.first();
+    config.or_else(|| file.map(|path| format!("{path}: configs are files GROUP/DATA_ID")))
+}
+
+fn report(transfer: &ConfigTransfer, mut result: ImportResult) -> Next {
+    result.published = transfer.published();
+    result.unchanged = transfer.unchanged();
+    result.skipped.extend(transfer.skipped().iter().map(UnpublishedConfig::from));
+    result.failed.extend(transfer.failed().iter().map(UnpublishedConfig::from));
+    json(&result)
+}
+
+fn conflict(configs: &[edge::UnpublishedConfig]) -> Problem {
+    let named = configs.iter().take(NAMED_CONFLICTS_MAX);
+    let names: Vec<_> = named.map(|it| format!("{}/{}", it.key.group, it.key.data_id)).collect();
+    let mut why = format!("these configs exist with another content: {}", names.join(", "));
+    if configs.len() > names.len() {
+        why.push_str(&format!(", and {} more", configs.len() - names.len()));
+    }
+    let next = "keep them with the policy `skip`, or replace them with `overwrite`";
+    Problem::conflict("nothing was imported", why, next)
+        .with_conflicts(configs.iter().map(UnpublishedConfig::from).collect())
+}
+
+/// The problem of a single write says that nothing was written, which may not hold for the import.
+fn interrupted(transfer: &ConfigTransfer, problem: Problem) -> Problem {
+    match transfer.published() - transfer.unchanged() {
+        0 => problem,
+        count => problem.with_what(format!(
+            "the import stopped after {count} configs; repeating it imports the others"
+        )),
+    }
 }
 
 fn invalid_archive(why: String) -> Problem {

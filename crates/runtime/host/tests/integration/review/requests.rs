@@ -118,7 +118,7 @@ fn import_becomes_one_request_or_none() {
         let line = format!("POST /v1/config-archive?request=why&policy={policy}");
         team.send(Login::Required, "ann", Call::http(line, archive::pack(&files)))
     };
-    assert!(import("abort", 2).expect_err("app exists").contains("exists already"));
+    assert!(import("abort", 2).expect_err("app exists").contains("exist with another content"));
     assert!(import("overwrite", 256).expect_err("too many").contains("more than 256"));
     import("skip", 2).expect("a request");
     assert_eq!(team.ok("bob", APPROVE)["configs"], json!(["G/0", "G/1"]));

@@ -136,6 +136,17 @@ impl Archive {
         inflate_text(self.files.get(index)?, &self.bytes)
     }
 
+    /// Whether the file at this index has this content. It is decompressed only if its size and
+    /// checksum match.
+    #[must_use]
+    pub fn has_content(&self, index: usize, text: &str) -> bool {
+        let mut crc = Crc::new();
+        crc.update(text.as_bytes());
+        let actual = ZipVerification { crc: crc.sum(), uncompressed_size: text.len() as u64 };
+        self.files.get(index).is_some_and(|file| file.expected == actual)
+            && self.content(index).is_some_and(|content| content == text)
+    }
+
     /// Creates an archive of the same files with other names, without decompressing them. A file is
     /// omitted if `rename` returns `None`. The caller must choose valid, unique names.
     ///

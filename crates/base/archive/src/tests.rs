@@ -151,6 +151,14 @@ fn path_out_of_the_archive_is_refused() {
 }
 
 #[test]
+fn equal_checksum_is_not_equal_content() {
+    assert_eq!(crc(b"plumless"), crc(b"buckeroo"));
+    let archive = Archive::inspect(pack(&[("G/a".into(), "plumless".into())])).unwrap();
+    assert!(archive.has_content(0, "plumless"));
+    assert!(!archive.has_content(0, "buckeroo"));
+}
+
+#[test]
 fn backslashes_separate_folders() {
     let folder = Forged { packed: Vec::new(), method: STORED, mode: 0, ..file("G\\", b"") };
     let bytes = forge(&[folder, file("G\\a", b"1"), file(".\\G\\b", b"2")]);

@@ -69,9 +69,13 @@ impl TransferItem {
     /// A data key counts as part of the content, which cannot be read without it.
     fn has_content_of(&self, current: &Entry, archive: Option<&Archive>) -> bool {
         let data_key = self.details.encrypted_data_key.as_ref();
-        data_key.is_none_or(|key| *key == current.details.encrypted_data_key)
-            && self.content.size(archive) == current.content.len() as u64
-            && self.content.read(archive).is_ok_and(|text| text == current.content)
+        let same_text = match &self.content {
+            TransferContent::Text(text) => *text == current.content,
+            TransferContent::File(number) => {
+                archive.is_some_and(|it| it.has_content(*number, &current.content))
+            }
+        };
+        same_text && data_key.is_none_or(|key| *key == current.details.encrypted_data_key)
     }
 }
 

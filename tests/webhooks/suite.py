@@ -94,13 +94,13 @@ class Webhooks(unittest.TestCase):
 
     def test_signature_covers_body_and_id(self):
         self.start()
-        self.trine("config put 订单 -n prod --content hunter2")
+        self.trine("config put 订单 --content hunter2")
         body, headers = self.receive()
         event = Webhook(SECRET).verify(body, headers)
         self.assertEqual(event["type"], "config.publish")
-        self.assertEqual(event["data"]["resource"], "prod/DEFAULT_GROUP/订单")
+        self.assertEqual(event["data"]["resource"], "public/DEFAULT_GROUP/订单")
         self.assertNotIn(b"hunter2", body)
-        for forged in [(body.replace(b"prod", b"test"), headers), (body, headers | {"webhook-id": "msg_1"})]:
+        for forged in [(body.replace(b"public", b"test"), headers), (body, headers | {"webhook-id": "msg_1"})]:
             self.assertRaises(WebhookVerificationError, Webhook(SECRET).verify, *forged)
 
     def test_template_and_filter_over_tls(self):

@@ -1,6 +1,6 @@
 //! `trine config export|import`.
 
-use super::review::ReviewOptions;
+use super::{known_namespace, review::ReviewOptions};
 use crate::{
     client::{Call, Client},
     options::NamespaceOption,
@@ -61,6 +61,7 @@ enum Policy {
 }
 
 pub(super) async fn export(client: &Client, args: ExportArgs) -> Result<(), Failure> {
+    known_namespace::require(client, &args.namespace.namespace).await?;
     let call = Call::get(&["v1", "config-archive"])
         .with("namespace", Some(args.namespace.namespace))
         .with("group", args.group)
@@ -133,6 +134,7 @@ pub(super) async fn import(
     format: Format,
     args: ImportArgs,
 ) -> Result<(), Failure> {
+    known_namespace::require(client, &args.namespace.namespace).await?;
     let archive = fs::read(&args.file).map_err(|error| file_error(&args.file, &error))?;
     let policy = match args.policy {
         Policy::Abort => "abort",

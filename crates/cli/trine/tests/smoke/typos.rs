@@ -20,6 +20,8 @@ fn write_to_unknown_namespace_is_refused_with_the_nearest() {
         "config gray put app app --tag blue -n prdo",
         "config rollout start app app -n prdo",
         "config promote app --from public --to prdo",
+        "config export app -n prdo",
+        "config import app -n prdo",
         "service put web -n prdo",
         "config search a -n prdo",
         "instance put web 127.0.0.1:81 --once -n prdo",
@@ -29,6 +31,7 @@ fn write_to_unknown_namespace_is_refused_with_the_nearest() {
     }
     assert!(server.fails(NOT_FOUND, "service put web -n staging").contains("mean `7f3a`?"));
     assert!(!server.fails(NOT_FOUND, "service put web -n other").contains("did you mean"));
+    assert_eq!(std::fs::read(server.home.path("app")).expect("a file"), b"a");
     assert_eq!(server.json("ns list")["count"], 3);
 }
 

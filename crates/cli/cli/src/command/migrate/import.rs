@@ -18,10 +18,13 @@ use crate::{
 };
 use access::{ADMINISTRATOR, PUBLIC_NAMESPACE};
 use api_types::{Credentials, ImportResult, NamespaceUpdate, Token};
+use archive::Archive;
 use base::{Engine, Now, Rng};
 use bytes::Bytes;
 use clap::Parser;
+use edge::Unrecognized;
 use http::Method;
+use migrate::Gap;
 use std::{fs, net::SocketAddr, path::Path, sync::Arc, time::Duration};
 use storage::Location;
 
@@ -118,9 +121,11 @@ impl Import {
     /// Describes the data that a migration leaves out, such as passwords that anybody can guess.
     #[must_use]
     pub fn omissions(&self) -> Vec<String> {
-        let Content::Dump(source) = &self.0 else { return Vec::new() };
-        let gaps = source.inventory.gaps.iter();
-        gaps.map(|gap| output::replace_control_characters(&gap.to_string())).collect()
+        let omissions = match &self.0 {
+            Content::Dump(source) => source.inventory.gaps.iter().map(Gap::to_string).collect(),
+            Content::Export { archive, .. } => other_files(archive).unwrap_or_default(),
+        };
+        omissions.iter().map(|it| output::replace_control_characters(it)).collect()
     }
 
     /// Copies the data to the empty node at `api`, as its first administrator, and returns the
@@ -174,6 +179,18 @@ impl ImportedState {
     }
 }
 
+/// Describes the files of an export that are no configs. `None` if it is unreadable, which the
+/// import itself reports.
+fn other_files(archive: &Bytes) -> Option<Vec<String>> {
+    let archive = Archive::inspect(archive.clone()).ok()?;
+    let (_, left_out) = edge::archived_configs(&archive, &PUBLIC_NAMESPACE.into()).ok()?;
+    let describe = |it| match it {
+        Unrecognized::File(name) => Some(format!("{name}: it is not a config")),
+        _ => None,
+    };
+    Some(left_out.into_iter().filter_map(describe).collect())
+}
+
 fn parse_options<T: Parser>(options: &str) -> Result<T, ImportError> {
     T::try_parse_from(options.split_whitespace()).map_err(|error| {
         let text = error.to_string();
@@ -220,9 +237,8 @@ async fn copy_export(
         .body(archive);
     let result: ImportResult = client.call(call).await?;
     let unpublished = result.failed.iter().chain(&result.skipped);
-    let mut problems: Vec<String> =
+    let problems: Vec<String> =
         unpublished.map(|one| format!("{}/{}: {}", one.group, one.data_id, one.reason)).collect();
-    problems.extend(result.unrecognized.iter().map(|name| format!("{name}: it is not a config")));
     if problems.is_empty() && result.published == 0 {
         let why = "the export contains no configs";
         return Err(Failure::usage("nothing was imported", why, "export another namespace"));

@@ -2,6 +2,7 @@
 
 use crate::{Gap, Inventory, Item, RolePermission};
 use access::{ADMINISTRATOR, ADMINISTRATOR_ROLE, PUBLIC_NAMESPACE};
+use edge::shell_word;
 use std::{collections::BTreeSet, sync::Arc};
 
 /// Password of the first administrator of a Nacos server. Attackers try it first.
@@ -68,7 +69,8 @@ impl Inventory {
                 (user.password_hash, user.password_fingerprint) = (None, None);
                 let reason = format!(
                     "anybody can guess it, so it is not copied. If {name} exists here, its password here stays valid; \
-                     `trine user put {name}` sets another one"
+                     `trine user put {}` sets another one",
+                    shell_word(&name)
                 );
                 let data = format!("password of administrator {name}");
                 self.gaps.push(Gap { data, reason, is_normal: true });
@@ -84,7 +86,9 @@ impl Inventory {
             let (resource, action) = (&permission.resource, &permission.action);
             let reason = format!(
                 "Nacos before version 3 ignores it, but here it would permit access to the namespace public. If \
-                 {role} needs that: `trine permission grant {role} '{resource}' {action}`"
+                 {role} needs that: `trine permission grant {} {} {action}`",
+                shell_word(&role),
+                shell_word(resource)
             );
             let data = format!("permission {resource} {action} of role {role}");
             self.gaps.push(Gap { data, reason, is_normal: true });

@@ -169,11 +169,12 @@ fn join_list(settings: &Settings) -> Vec<&str> {
 
 #[test]
 fn members_beside_the_properties_form_one_cluster() {
-    let properties = format!("server.port=8850\nnacos.plugin.auth.nacos.token.secret.key={KEY}");
+    let properties =
+        format!("\u{feff}server.port=8850\nnacos.plugin.auth.nacos.token.secret.key={KEY}");
     for members in [
         "n1:8848\nn2\n[fd00::3]\n",
         "#old\rn1:8848\rn2\r[fd00::3]\r",
-        "n1:8848 # first\r\n\r\n n2 \r\n#n4\r\n[fd00::3]:8850",
+        "\u{feff}n1:8848 # first\r\n\r\n n2 \r\n#n4\r\n[fd00::3]:8850",
         "#2026-01-01T00:00:00\nn1:8848,n2\nn2:8850\n[fd00::3]\n",
     ] {
         let settings = resolve_files(&properties, members).expect(members);

@@ -19,7 +19,7 @@ const BATCH_MAX: usize = 32;
 /// Limit for the bytes of one client's requests in one turn (an iteration of the event loop), and
 /// separately for its replies. Above the limit, the client's next commands wait until its replies
 /// are sent. This keeps a long pipeline from using much memory or delaying other clients.
-const TURN_BYTES: usize = 1024 * 1024;
+pub(crate) const TURN_BYTES: usize = 1024 * 1024;
 /// Like `TURN_BYTES`, for replies while the output budget is full.
 const TURN_BYTES_SCARCE: usize = 16 * 1024;
 /// Like `TURN_BYTES`, for the time of one client's commands. It is checked between batches, and

@@ -244,9 +244,14 @@ impl Store {
     fn continue_script(&mut self, now: Now) {
         let Some(client) = self.state.scripts.client() else { return };
         let Some(input) = self.state.scripts.next_input(now.instant) else { return };
+        let start = self.output.len();
         self.step(client, |session, state, _, output| {
             session.continue_script(input, state, output)
         });
+        // A further reply behind a long, unread one would close the connection.
+        if self.output.len() - start > crate::input::TURN_BYTES {
+            self.pause(client);
+        }
         let becomes_busy = self.state.scripts.check_time(now.instant);
         if !self.is_running_script() {
             self.state.scripts.give_way(client);

@@ -28,6 +28,21 @@ fn output_bytes(clients: &mut Store) -> usize {
 }
 
 #[test]
+fn pipeline_waits_for_the_long_reply_of_a_slow_script() {
+    let (mut clients, client) = connected();
+    let script = "for i = 1, 1000 do redis.call('ping') end return redis.call('get', 'a'):rep(20)";
+    clients.receive(client, format!("EVAL \"{script}\" 0\r\nPING\r\n").as_bytes());
+    assert!(clients.is_running_script());
+    while clients.is_running_script() {
+        clients.begin_turn(Now::START);
+    }
+    assert_eq!(output_bytes(&mut clients), "$2000000\r\n\r\n".len() + 20 * VALUE_BYTES);
+    clients.begin_turn(Now::START);
+    clients.resume(client);
+    assert_eq!(output_bytes(&mut clients), "+PONG\r\n".len());
+}
+
+#[test]
 fn pipeline_continues_when_replies_are_sent() {
     let (mut clients, client) = connected();
     clients.receive(client, &b"GET a\r\n".repeat(1000));

@@ -312,14 +312,14 @@ impl Scripts {
         is_over
     }
 
-    /// Must be called for each write command that a script or transaction runs.
+    /// Must be called for each write command that has changed something.
     pub fn note_write(&mut self) {
         if self.run_state == RunState::Reading && self.is_in_atomic_run() {
             self.run_state = RunState::Writing;
         }
     }
 
-    /// Whether the present script, or the transaction around it, has run a write command.
+    /// Whether the present script, or the transaction around it, has changed something.
     pub fn has_written(&self) -> bool {
         self.run_state != RunState::Reading
     }

@@ -436,18 +436,22 @@ impl Session {
     ) {
         let start = output.len();
         let started = state.timing.begin(command, args.len());
-        if command.is_write && !self.caller.may_wait {
-            state.scripts.note_write();
-            if let Some(view) = state.cluster.view() {
-                self.first_write_view.get_or_insert_with(|| view.clone());
-            }
+        if command.is_write
+            && !self.caller.may_wait
+            && let Some(view) = state.cluster.view()
+        {
+            self.first_write_view.get_or_insert_with(|| view.clone());
         }
         // A script precedes its commands, and `EXEC` follows them.
         let is_script = command.has(Flag::SkipMonitor);
         if is_script {
             state.monitors.show(self, command, args, state.now);
         }
+        let changes = state.keyspace.changes();
         let result = self.execute_unmeasured(command, args, at, state, output);
+        if command.is_write && state.keyspace.changes() != changes {
+            state.scripts.note_write();
+        }
         if !is_script {
             state.monitors.show(self, command, args, state.now);
         }

@@ -90,8 +90,9 @@ fn call(
             count_effects(state, command, args, log_len);
             state.scripts.allow_memory(&state.keyspace);
             if let Some(running) = &mut state.scripts.running {
-                // A script that catches this error must not get the overdraft for its next write.
-                running.has_written |= command.is_write && !output.starts_with(b"-OOM");
+                // A script that catches these errors stays killable, and gets no overdraft.
+                let is_refused = output.starts_with(b"-OOM") || output.starts_with(b"-NOPERM");
+                running.has_written |= command.is_write && !is_refused;
             }
         }
         Err(error) => {

@@ -170,6 +170,16 @@ impl TestStore {
 }
 
 #[test]
+fn forbidden_write_gives_a_script_no_more_time() {
+    let mut store = TestStore::new();
+    let ann = store.log_in("ann");
+    let script = "assert(redis.pcall('set', 'forbidden', 1).err) while true do end";
+    store.ask(ann, &format!("eval \"{script}\" 0"));
+    store.turn(10);
+    assert!(store.take(ann).starts_with("-ERR Script stopped at the time limit of 10s"));
+}
+
+#[test]
 fn user_kills_only_own_scripts() {
     let mut store = TestStore::new();
     let [ann, bob, operator] = ["ann", "bob", "bob"].map(|user| store.log_in(user));

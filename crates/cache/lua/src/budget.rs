@@ -55,6 +55,8 @@ pub(crate) struct Budget {
     pub is_exceeded: Cell<bool>,
     /// See [`MEMORY_BYTES_MIN`].
     pub allowance: Cell<usize>,
+    /// The highest allowance of the run. It applies to the Lua state, which cannot give memory back.
+    heap_allowance: Cell<usize>,
     /// Memory of the Lua state at the start of the run.
     start_bytes: Cell<usize>,
     /// Steps since the last pause.
@@ -78,6 +80,7 @@ impl Budget {
             live_bytes: Cell::default(),
             is_exceeded: Cell::default(),
             allowance: Cell::new(MEMORY_BYTES_MIN),
+            heap_allowance: Cell::default(),
             start_bytes: Cell::default(),
             slice_start: Cell::new(created),
             clock,
@@ -108,12 +111,18 @@ impl Budget {
         self.is_exceeded.set(false);
         self.abort.take();
         self.start_bytes.set(lua.used_memory());
-        self.limit_heap(lua)
+        self.heap_allowance.set(0);
+        self.raise_heap_limit(lua)
     }
 
-    /// Applies the present allowance to the Lua state.
-    pub fn limit_heap(&self, lua: &Lua) -> mlua::Result<()> {
-        lua.set_memory_limit(self.start_bytes.get() + self.allowance.get()).map(drop)
+    /// Applies a higher allowance to the Lua state.
+    pub fn raise_heap_limit(&self, lua: &Lua) -> mlua::Result<()> {
+        let allowance = self.allowance.get();
+        if allowance > self.heap_allowance.get() {
+            self.heap_allowance.set(allowance);
+            lua.set_memory_limit(self.start_bytes.get() + allowance)?;
+        }
+        Ok(())
     }
 
     fn begin_slice(&self) {

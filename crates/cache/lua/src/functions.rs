@@ -51,14 +51,11 @@ impl Host<'_> {
 
     /// `redis.call` and `redis.pcall`
     fn call(&self, lua: &Lua, values: &MultiValue, raises: bool) -> mlua::Result<Value> {
-        let allowance = self.budget.allowance.get();
         let reply = match arguments::command(lua, &self.budget, values)? {
             Err(error) => [b"-ERR ", error.as_bytes()].concat(),
             Ok(command) => self.request(Output::Call { command, protocol: self.protocol.get() })?,
         };
-        if self.budget.allowance.get() != allowance {
-            self.budget.limit_heap(lua)?;
-        }
+        self.budget.raise_heap_limit(lua)?;
         self.budget.check_room(reply.len())?;
         if reply.starts_with(b"-") {
             let error = complete(&reply);

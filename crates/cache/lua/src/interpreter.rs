@@ -42,9 +42,9 @@ impl Interpreter {
     }
 
     /// Lets the next run use this much memory instead of [`crate::MEMORY_BYTES_MIN`]. Between an
-    /// [`Output::Call`] and its reply, raises the allowance of the running script.
+    /// [`Output::Call`] and its reply, changes the allowance of the running script.
     pub fn allow_memory(&self, bytes: usize) {
-        self.budget.allowance.set(self.budget.allowance.get().max(bytes));
+        self.budget.allowance.set(bytes);
     }
 
     /// Memory that has survived the last garbage collection between runs. Functions can keep data

@@ -20,7 +20,7 @@ use keyspace::{
 };
 use log::ScriptLog;
 use lua::{Clock, Input, Interpreter, Output, ScriptId};
-use memory::ScriptMemory;
+use memory::{Effects, ScriptMemory};
 pub(crate) use runtime::Function;
 use runtime::Runtime;
 use shares::{Compiled, Shares};
@@ -86,6 +86,7 @@ pub(crate) struct Scripts {
     /// Whether the time limit has stopped the present script, or a part of the present transaction.
     has_timed_out: bool,
     run_state: RunState,
+    effects: Effects,
     pub slow_writer: SlowWriter,
     /// Client of the last script that has taken several turns.
     last_slow_client: ClientId,
@@ -114,6 +115,7 @@ impl Scripts {
             transaction_start: None,
             has_timed_out: false,
             run_state: RunState::Reading,
+            effects: Effects::default(),
             slow_writer: SlowWriter::default(),
             last_slow_client: ClientId::default(),
             gives_way: false,
@@ -185,9 +187,7 @@ impl Scripts {
 
     /// Counts memory that a command of the running script has left behind.
     pub fn count_effects(&mut self, bytes: usize) {
-        if let Some(running) = &mut self.running {
-            running.memory.count_effects(bytes);
-        }
+        self.effects.count(bytes);
     }
 
     /// Tells the interpreter how much memory the running script may use.
@@ -326,7 +326,11 @@ impl Scripts {
 
     /// Called at the end of each script and transaction.
     fn end_run(&mut self) {
-        if !self.is_in_atomic_run() && mem::take(&mut self.run_state) == RunState::WritingSlowly {
+        if self.is_in_atomic_run() {
+            return;
+        }
+        self.effects = Effects::default();
+        if mem::take(&mut self.run_state) == RunState::WritingSlowly {
             self.slow_writer.set(None);
         }
     }

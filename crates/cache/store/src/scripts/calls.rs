@@ -115,8 +115,12 @@ fn call(
 /// `log_len` is the length of the log before the command.
 fn count_effects(state: &mut StoreState, command: &Command, args: Arguments<'_>, log_len: usize) {
     let logged = state.keyspace.log_len().saturating_sub(log_len);
-    let published = if command.name.ends_with("publish") { args.size() } else { 0 };
+    let published = if publishes(command) { args.size() } else { 0 };
     state.scripts.count_effects(logged.max(published));
+}
+
+fn publishes(command: &Command) -> bool {
+    command.name.ends_with("publish")
 }
 
 /// Checks whether the running script may call a command.
@@ -142,7 +146,8 @@ fn admit(
         return Err("ERR Can not execute the command on a stale replica".into());
     }
     let Some(running) = &state.scripts.running else { return Ok(command) };
-    running.memory.check_effects(args.size())?;
+    let has_effects = command.is_write || publishes(command);
+    state.scripts.effects.check_room(if has_effects { args.size() } else { 0 })?;
     if running.is_read_only && (command.is_write || REPLICATED.contains(&command.name)) {
         return Err("ERR Write commands are not allowed from read-only scripts.".into());
     }

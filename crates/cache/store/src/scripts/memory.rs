@@ -5,39 +5,45 @@
 
 use crate::replication::EFFECT_BYTES_MAX;
 use keyspace::{CommandError, Keyspace};
+use lua::MEMORY_BYTES_MIN;
 
 /// Maximum allowance of the interpreter, however much memory is free.
 const ALLOWANCE_BYTES_MAX: usize = 512 << 20;
 
 #[derive(Debug)]
 pub(super) struct ScriptMemory {
-    /// Memory of keys and values at the start of the run.
-    stored: usize,
-    /// Free memory of the store at that time.
-    free: usize,
-    effect_bytes: usize,
+    /// The memory that keys, values and the interpreter share.
+    ceiling: usize,
 }
 
 impl ScriptMemory {
     pub fn new(keyspace: &Keyspace) -> Self {
-        Self { stored: keyspace.heap_size(), free: keyspace.free_bytes(), effect_bytes: 0 }
+        let free = keyspace.free_bytes().max(MEMORY_BYTES_MIN);
+        Self { ceiling: keyspace.heap_size().saturating_add(free) }
     }
 
     /// The memory for the interpreter. It includes what the script has freed, so that a script can
-    /// hold the values that it pops from a full store.
+    /// hold the values that it pops from a full store, and excludes what the script has stored.
     pub fn allowance(&self, keyspace: &Keyspace) -> usize {
-        let freed = self.stored.saturating_sub(keyspace.heap_size());
-        self.free.max(lua::MEMORY_BYTES_MIN).saturating_add(freed).min(ALLOWANCE_BYTES_MAX)
+        self.ceiling
+            .saturating_sub(keyspace.heap_size())
+            .clamp(MEMORY_BYTES_MIN, ALLOWANCE_BYTES_MAX)
+    }
+}
+
+/// The size of what the scripts of one transaction have left for the disk, replicas and other
+/// clients.
+#[derive(Debug, Default)]
+pub(super) struct Effects(usize);
+
+impl Effects {
+    pub fn count(&mut self, bytes: usize) {
+        self.0 += bytes;
     }
 
-    /// Counts what a command has left for the disk, replicas or other clients.
-    pub fn count_effects(&mut self, bytes: usize) {
-        self.effect_bytes += bytes;
-    }
-
-    /// Checks that there is room for the effects of a command with this many bytes of arguments.
-    pub fn check_effects(&self, bytes: usize) -> Result<(), CommandError> {
-        if self.effect_bytes + bytes <= EFFECT_BYTES_MAX {
+    /// Checks that there is room for this many more bytes.
+    pub fn check_room(&self, bytes: usize) -> Result<(), CommandError> {
+        if self.0 + bytes <= EFFECT_BYTES_MAX {
             return Ok(());
         }
         let mebibytes = EFFECT_BYTES_MAX >> 20;

@@ -35,10 +35,14 @@ impl TestStore {
         self.output()
     }
 
-    /// Runs a script to its end, while the time stands still.
     fn eval(&mut self, script: &str) -> String {
+        self.run(&[&format!("eval \"{script}\" 0")])
+    }
+
+    /// Runs commands to their end, while the time stands still.
+    fn run(&mut self, lines: &[&str]) -> String {
         self.turn(0);
-        let mut reply = self.send(self.one, &[&format!("eval \"{script}\" 0")]);
+        let mut reply = self.send(self.one, lines);
         while self.clients.is_running_script() {
             reply += &self.turn(0);
         }
@@ -149,10 +153,24 @@ fn effects_stay_within_what_a_replica_takes() {
         let reply = store.eval(&repeat(250));
         assert!(reply.starts_with("-ERR the script has produced more than 240 MiB"), "{reply}");
         assert_eq!(store.rejections(), [SCRIPT_MEMORY]);
+        let mut store = TestStore::new();
+        store.clients.state.keyspace.record_log(true);
+        let eval = format!("eval \"{}\" 0", repeat(150));
+        let replies = store.run(&["multi", &eval, &eval, "exec"]);
+        assert!(replies.contains("*2 $-1 -ERR the script has produced more than 240"), "{replies}");
     }
 }
 
-/// Keeps 80 different strings of 1 MiB in the table `held`, which `get` provides.
+#[test]
+fn stored_values_reduce_the_room_for_the_reply() {
+    let mut store = TestStore::new();
+    store.clients.limit_memory(100 << 20, EvictionPolicy::NoEviction);
+    let script = format!("{} redis.call('setrange', 'k', 30 * 2^20, 'x') return held", hold("v"));
+    let reply = store.eval(&script);
+    assert!(reply.starts_with("-ERR the script has produced more than 6"), "{reply:.200}");
+}
+
+/// Puts 80 results of `get` into the table `held`. `v` is a string of 1 MiB.
 fn hold(get: &str) -> String {
     format!("local v, held = ('x'):rep(2^20), {{}} for i = 1, 80 do held[i] = {get} end")
 }

@@ -30,7 +30,7 @@
 //!   awaited replica.
 //! * The reply to a `CLUSTER` command leaves after the nodes file has its change.
 //! * The replies of one client keep their order. If one cannot be sent, the connection closes.
-//! * Only `poll` touches files or releases replies. So a store whose caller never polls again is as
+//! * Only `poll` changes files or releases replies. So a store whose caller never polls again is as
 //!   harmless as a crashed one.
 
 mod files;

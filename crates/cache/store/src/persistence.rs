@@ -88,8 +88,8 @@ pub(crate) struct Loading {
 
 #[derive(Default)]
 pub(crate) struct Persistence {
-    /// Set once the keys are loaded from it.
-    pub directory: Option<Arc<dyn Directory>>,
+    /// The store's directory, if it had data files that the store has not loaded.
+    directory_with_ignored: Option<Arc<dyn Directory>>,
     /// Policy for syncing changes to disk, as a value of Redis's setting `appendfsync`. `None` if
     /// the keys are only in memory.
     sync: Option<&'static str>,
@@ -116,9 +116,17 @@ impl Persistence {
         self.sync.is_some()
     }
 
-    /// See [`aof::ignored_files`].
+    /// Must be called after loading. See [`aof::ignored_files`].
+    pub fn find_ignored_files(&mut self, directory: &Arc<dyn Directory>) -> Vec<String> {
+        let ignored = aof::ignored_files(&**directory);
+        self.directory_with_ignored = (!ignored.is_empty()).then(|| directory.clone());
+        ignored
+    }
+
+    /// Looks again only if the start has found any, so that their warning ends when they are gone.
+    /// Other stores must answer operators even if their disk hangs.
     pub fn ignored_files(&self) -> Vec<String> {
-        self.directory.as_deref().map(aof::ignored_files).unwrap_or_default()
+        self.directory_with_ignored.as_deref().map(aof::ignored_files).unwrap_or_default()
     }
 
     /// The value of Redis's setting `appendfsync`.

@@ -80,10 +80,10 @@ impl Warning {
         let files = &store.numbers.as_ref()?.ignored_files;
         let files = (!files.is_empty()).then(|| files.join(", "))?;
         let text = format!(
-            "store {} has not loaded {files}, seen from its directory. To replace its keys by these, \
-             stop the node, move the store's appendonlydir away, and put the data into the store's \
-             directory as dump.rdb, appendonly.aof or appendonlydir; this needs the mode single \
-             without replicas. Otherwise, move the data away",
+            "store {} has not loaded {files}, seen from its directory. If that is an old save or \
+             import, move it away. To replace all present keys by its keys, stop the node, move the \
+             store's appendonlydir away, and put the data into the store's directory as dump.rdb, \
+             appendonly.aof or appendonlydir; this needs the mode single without replicas",
             store.name
         );
         Some(Self::of_stores(Kind::CacheFileIgnored, &[store], text, INFO).with("files", files))

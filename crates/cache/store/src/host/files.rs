@@ -120,8 +120,7 @@ impl Files {
         store.state.advance_role();
         let keys = store.state.keyspace.len() as u64;
         outputs.push_back(Output::Notice(Notice::Loaded { keys, read_bytes, cut_bytes }));
-        store.state.persistence.directory = Some(setup.directory.clone());
-        let ignored = store.state.persistence.ignored_files().into_iter();
+        let ignored = store.state.persistence.find_ignored_files(&setup.directory).into_iter();
         outputs.extend(ignored.map(|path| Output::Notice(Notice::FileIgnored(path))));
         let is_always = setup.persist == Persist::Always;
         let mut log = Log {

@@ -379,16 +379,18 @@ fn data_files_that_were_never_read_are_named() {
     assert_eq!(ignored(&start(&other)), [""; 0], "its own dump");
     let copy = |to| std::fs::copy(other.path().join("cache/dump.rdb"), node.path().join(to));
 
-    let machine = start(&node);
+    start(&node);
     for to in ["cache/dump.rdb", "cache/appendonlydir/old.rdb", "dump.rdb"] {
         copy(to).expect("a dump");
     }
+    let machine = start(&node);
     let misplaced = ["appendonlydir/old.rdb", "../dump.rdb"];
     assert_eq!(ignored(&machine), [&["dump.rdb"], &misplaced[..]].concat());
 
     // As the warning advises.
     std::fs::remove_dir_all(node.path().join("cache/appendonlydir")).expect("it exists");
     std::fs::remove_file(node.path().join("dump.rdb")).expect("it exists");
+    assert_eq!(ignored(&machine), ["dump.rdb"]);
     for _ in 0..2 {
         let machine = start(&node);
         assert_eq!((machine.host.status().cache.keys, ignored(&machine)), (1, Vec::new()));

@@ -382,9 +382,10 @@ impl Log {
         self.push(job, outputs);
     }
 
-    /// Whether the end of the process would lose changes whose replies wait for no fsync.
+    /// Whether the end of the process would lose changes whose replies wait for no fsync. After an
+    /// error, [`Files::durability`] holds them instead.
     fn awaits_write(&self) -> bool {
-        !self.is_always && self.written < self.delegated
+        !self.is_always && !self.has_failed && self.written < self.delegated
     }
 
     /// Whether the disk is too slow. After an error, the store must not wait, because only its

@@ -35,3 +35,21 @@ test('merge refuses different changes of the same lines', () => {
   expect(merge('a', 'a\nx', 'a\ny')).toBeUndefined()
   expect(merge('a\nb\nc', 'a\nx\nc', 'a\nx\nc')).toBe('a\nx\nc')
 })
+
+const numbered = (length: number) => Array.from({ length }, (_, at) => `key${at}=1`).join('\n')
+
+test.each([2100, 20_000])('a line at each end of %i lines is two changes, and merges', (length) => {
+  const base = numbered(length)
+  const mine = `first\n${base}\nlast`
+  expect(diffLines(base, mine).filter(({ kind }) => kind !== 'same')).toEqual([
+    { kind: 'plus', text: 'first' },
+    { kind: 'plus', text: 'last' },
+  ])
+  const change = (text: string) => text.replace('key1000=1', 'key1000=2')
+  expect(merge(base, mine, change(base))).toBe(change(mine))
+})
+
+test('merge takes an insertion of any length', () => {
+  const added = numbered(200_000)
+  expect(merge('a\nb\nc', `a\nb\nc\n${added}`, 'A\nb\nc')).toBe(`A\nb\nc\n${added}`)
+})

@@ -1,5 +1,7 @@
 // Differences between two versions of a text, by lines.
 
+import { diffArrays } from 'diff'
+
 export interface Line {
   kind: 'same' | 'plus' | 'minus'
   text: string
@@ -12,53 +14,16 @@ export interface Hunk {
   lines: string[]
 }
 
-/** Above this many pairs of lines, the changed part is shown as replaced as a whole. */
-const PAIRS_MAX = 4_000_000
+/** A long text whose lines were shuffled would block the page. After this time, it counts as replaced as a whole. */
+const TIMEOUT_MS = 2000
 
 const split = (text: string) => (text === '' ? [] : text.split('\n'))
-
-/** Lengths of the longest common subsequences of all ends of both texts. */
-function commonLengths(a: string[], b: string[]): Uint32Array[] {
-  const common = Array.from({ length: a.length + 1 }, () => new Uint32Array(b.length + 1))
-  for (let i = a.length - 1; i >= 0; i--) {
-    for (let j = b.length - 1; j >= 0; j--) {
-      common[i][j] = a[i] === b[j] ? common[i + 1][j + 1] + 1 : Math.max(common[i + 1][j], common[i][j + 1])
-    }
-  }
-  return common
-}
-
-function diffMiddle(a: string[], b: string[]): Line[] {
-  const line =
-    (kind: Line['kind']) =>
-    (text: string): Line => ({ kind, text })
-  if (a.length * b.length > PAIRS_MAX) return [...a.map(line('minus')), ...b.map(line('plus'))]
-  const common = commonLengths(a, b)
-  const lines: Line[] = []
-  let [i, j] = [0, 0]
-  while (i < a.length || j < b.length) {
-    if (i < a.length && j < b.length && a[i] === b[j]) {
-      lines.push(line('same')(a[i++]))
-      j++
-    } else if (i < a.length && (j >= b.length || common[i + 1][j] >= common[i][j + 1]))
-      lines.push(line('minus')(a[i++]))
-    else lines.push(line('plus')(b[j++]))
-  }
-  return lines
-}
+const marked = (kind: Line['kind'], lines: string[]) => lines.map((text): Line => ({ kind, text }))
 
 export function diffLines(before: string, after: string): Line[] {
-  const [a, b] = [split(before), split(after)]
-  let start = 0
-  while (start < a.length && start < b.length && a[start] === b[start]) start++
-  let end = 0
-  while (end < a.length - start && end < b.length - start && a.at(-1 - end) === b.at(-1 - end)) end++
-  const same = (lines: string[]) => lines.map((text): Line => ({ kind: 'same', text }))
-  return [
-    ...same(a.slice(0, start)),
-    ...diffMiddle(a.slice(start, a.length - end), b.slice(start, b.length - end)),
-    ...same(a.slice(a.length - end)),
-  ]
+  const changes = diffArrays(split(before), split(after), { timeout: TIMEOUT_MS })
+  if (!changes) return [...marked('minus', split(before)), ...marked('plus', split(after))]
+  return changes.flatMap(({ added, removed, value }) => marked(added ? 'plus' : removed ? 'minus' : 'same', value))
 }
 
 /** Like `diffLines`, but a final line break starts an empty line only if that is a difference. */
@@ -95,7 +60,11 @@ export function merge(base: string, mine: string, theirs: string): string | unde
   const added = other.filter((hunk) => !own.some((one) => equals(one, hunk)))
   if (added.some((hunk) => own.some((one) => touches(one, hunk)))) return undefined
   const lines = split(base)
-  for (const { start, end, lines: text } of [...own, ...added].sort((a, b) => b.start - a.start))
-    lines.splice(start, end - start, ...text)
-  return lines.join('\n')
+  const parts: string[][] = []
+  let at = 0
+  for (const hunk of [...own, ...added].sort((a, b) => a.start - b.start)) {
+    parts.push(lines.slice(at, hunk.start), hunk.lines)
+    at = hunk.end
+  }
+  return [...parts, lines.slice(at)].flat().join('\n')
 }

@@ -96,3 +96,8 @@ export async function openPlace({ page }: Tab, [hash, ...pressed]: Place) {
     await page.getByRole('button', { name }).or(page.getByRole('tab', { name })).first().click()
   }
 }
+
+/** Stores a picture of the page, if `PICTURES` names a folder. */
+export async function picture({ page }: Tab, name: string) {
+  if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `${name}.png`) })
+}

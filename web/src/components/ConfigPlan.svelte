@@ -24,12 +24,23 @@
     draft: DraftState
     note: string
     problem?: Problem
+    isPublishing: boolean
     publish: () => void
     publishGray: () => void
     discard: () => void
     compare: () => void
   }
-  let { config, draft, note = $bindable(), problem, publish, publishGray, discard, compare }: Props = $props()
+  let {
+    config,
+    draft,
+    note = $bindable(),
+    problem,
+    isPublishing,
+    publish,
+    publishGray,
+    discard,
+    compare,
+  }: Props = $props()
 
   const plan = new Loader(async (signal) => {
     const body = [{ ...config, content: draft.text }]
@@ -75,7 +86,8 @@
 {#if shown}<ProblemView problem={shown} />{/if}
 {#if !isReviewed}<NoteField bind:value={note} />{/if}
 <div class="acts">
-  <button class="button strong" onclick={publish}>
+  <!-- A disabled button would lose the focus. -->
+  <button class="button strong" aria-disabled={isPublishing} onclick={publish}>
     {isReviewed ? reviewText('review.request') : t('plan.publish')}
   </button>
   {#if draft.base.md5}<button class="button" onclick={publishGray}>

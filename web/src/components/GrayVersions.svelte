@@ -19,8 +19,11 @@
   const mayChange = $derived(rights.mayChangeConfig(config.group, config.data_id))
   const versions = new Loader((signal) => get<List<GrayVersion>>(route, query, signal))
   let problem = $state.raw<Problem>()
+  let isBusy = false
 
   async function attempt(action: () => Promise<unknown>) {
+    if (isBusy) return
+    isBusy = true
     problem = undefined
     try {
       await action()
@@ -29,6 +32,8 @@
       focusTab()
     } catch (error) {
       problem = problemOf(error)
+    } finally {
+      isBusy = false
     }
   }
   const end = ({ name }: GrayVersion) =>

@@ -16,7 +16,7 @@
     query: { namespace: string; group: string }
     note: string
     content: string
-    done: () => void
+    done: (content: string) => void
     close: () => void
   } = $props()
 
@@ -27,12 +27,13 @@
   async function submit() {
     const name = by === 'ips' ? 'beta' : `tag_${tag}`
     const addresses = ips.split(/[\s,]+/).filter(Boolean)
+    const sent = content
     const written = await sendChange(query.namespace, 'PUT', `${route}/gray/${encodeURIComponent(name)}`, {
       isBypassOnly: true,
       query: { ...query, note: note || undefined },
-      body: { content, ips: by === 'ips' ? addresses : undefined },
+      body: { content: sent, ips: by === 'ips' ? addresses : undefined },
     })
-    if (written) done()
+    if (written) done(sent)
   }
 </script>
 

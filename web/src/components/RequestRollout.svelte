@@ -10,7 +10,7 @@
     route: string
     query: { namespace: string; group: string }
     draft: DraftState
-    done: () => void
+    done: (content: string) => void
     close: () => void
   }
   let { route, query, draft, done, close }: Props = $props()
@@ -27,7 +27,8 @@
       guard: service ? { service } : undefined,
     }
     const headers = { 'if-match': `"${draft.base.md5}"` }
-    if (await sendChange(query.namespace, 'POST', `${route}/rollout`, { query, body, headers, requested: done })) done()
+    const requested = () => done(body.content)
+    if (await sendChange(query.namespace, 'POST', `${route}/rollout`, { query, body, headers, requested })) requested()
   }
 </script>
 

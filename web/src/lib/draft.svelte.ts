@@ -6,6 +6,8 @@ export interface DraftState {
   base: { md5: string; content: string }
   /** Earlier version that was restored, with the key of its content if that is encrypted. */
   restored?: { text: string; key: string }
+  /** Text of the last attempt to publish. Its reply can be lost, and the user can type on meanwhile. */
+  sent?: string
 }
 
 export class Draft {
@@ -29,5 +31,18 @@ export class Draft {
     } catch {
       // The browser has no room for a text of this size. It stays in this tab.
     }
+  }
+
+  /** Ends the draft, unless it has been changed since `text` left it. */
+  release(text: string) {
+    if (this.current?.text === text) this.set(undefined)
+  }
+
+  /** If a new version has the text that was sent, only later changes remain, on top of it. Returns whether it has. */
+  settle({ md5, content }: DraftState['base']): boolean {
+    if (this.current?.sent !== content || this.current.base.md5 === md5) return false
+    this.set({ text: this.current.text, base: { md5, content } })
+    this.release(content)
+    return true
   }
 }

@@ -709,6 +709,7 @@ export const texts = {
   'plan.compare': ['Compare', '对比'],
   'plan.discard': ['Discard', '放弃'],
   'plan.done': ['Published', '已发布'],
+  'plan.done_partly': ['Published, without what you have typed since', '已发布，此后输入的内容尚未发布'],
   'conflict.published': [
     '{by} published revision {revision} while you edited. Nothing was overwritten.',
     '你编辑期间 {by} 发布了版本 {revision}，没有覆盖任何内容。',

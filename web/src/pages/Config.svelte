@@ -28,7 +28,7 @@
   import Tabs from '../components/Tabs.svelte'
   import { showCommand } from '../lib/command.svelte'
   import { typeOf } from '../lib/config_types'
-  import { Draft } from '../lib/draft.svelte'
+  import { Draft, type DraftState } from '../lib/draft.svelte'
   import { keepFocus } from '../lib/focus'
   import { t as keyText } from '../lib/key_text'
   import { rights } from '../lib/me.svelte'
@@ -60,6 +60,8 @@
   let dialog = $state<'clone' | 'delete' | 'details' | 'gray' | 'own'>()
   const draft = new Draft(session.user, namespace, group, dataId)
   let note = $state('')
+  let sentNote = ''
+  let isPublishing = $state(false)
 
   const mayChange = $derived(rights.mayChangeConfig(group, dataId))
   /** A draft is hidden while its user may not publish it. */
@@ -74,7 +76,7 @@
 
   $effect(() =>
     watch<Config>(`config:${namespace}/${group}/${dataId}`, route, query, {
-      receive: (state) => (config = state ?? null),
+      receive: show,
       report: (thrown) => (readProblem = thrown),
     }),
   )
@@ -90,10 +92,17 @@
     }
   }, ROLLOUT_INTERVAL_MS)
 
+  function show(version: Config | undefined) {
+    config = version ?? null
+    if (version && draft.settle(version)) confirmPublished()
+  }
+
   function edit(text: string) {
     if (problem?.syntax) problem = undefined
     const base = draft.current?.base ?? current
-    draft.set(text === base.content && base.md5 !== '' ? undefined : { text, base, restored: draft.current?.restored })
+    // During a publish, a return to the old text is a change, too.
+    const isUnchanged = text === base.content && base.md5 !== '' && !isPublishing
+    draft.set(isUnchanged ? undefined : { ...draft.current, text, base })
     if (!draft.current && tab === 'changes') tab = 'text'
   }
 
@@ -103,39 +112,69 @@
     void keepFocus()
   }
 
+  /** Ends the draft after its text has become a version or a change request. Text that was typed since then stays. */
+  function release(text: string) {
+    draft.release(text)
+    if (!draft.current) discard()
+  }
+
+  function confirmPublished() {
+    problem = undefined
+    if (note === sentNote || !draft.current) note = ''
+    if (tab === 'changes' && !draft.current) tab = 'text'
+    void keepFocus()
+    notify(t(draft.current ? 'plan.done_partly' : 'plan.done'))
+  }
+
   function restore(text: string, key = '') {
     draft.set({ text, base: current, restored: { text, key } })
     tab = 'text'
   }
 
-  async function publish() {
-    if (!own) return
-    const { text, base, restored } = own
+  function write({ text, base, restored }: DraftState) {
     // The key of an encrypted version fits only its unchanged text.
     const encrypted_data_key = restored?.text === text ? restored.key : undefined
+    const requested = () => release(text)
+    return base.md5
+      ? sendChange(namespace, 'PUT', route, {
+          query: { ...query, encrypted_data_key, note: note || undefined },
+          body: text,
+          headers: { 'if-match': `"${base.md5}"` },
+          requested,
+        })
+      : sendChange(namespace, 'POST', 'v1/configs', {
+          query: { note: note || undefined },
+          body: [{ ...query, data_id: dataId, content: text, type, encrypted_data_key, cas_md5: '' }],
+          requested,
+        })
+  }
+
+  /** The stream delivers a new version later. Until then, the next draft would have the wrong base. */
+  async function readAgain() {
+    // After a failure, the stream still delivers it.
+    const version = await get<Config>(route, query).catch(() => undefined)
+    if (version && version.revision >= (config?.revision ?? 0)) show(version)
+  }
+
+  async function publish() {
+    if (!own || isPublishing) return
+    const sent = { ...own, sent: own.text }
+    draft.set(sent)
+    sentNote = note
+    isPublishing = true
     problem = undefined
     try {
-      const written = base.md5
-        ? await sendChange(namespace, 'PUT', route, {
-            query: { ...query, encrypted_data_key, note: note || undefined },
-            body: text,
-            headers: { 'if-match': `"${base.md5}"` },
-            requested: discard,
-          })
-        : await sendChange(namespace, 'POST', 'v1/configs', {
-            query: { note: note || undefined },
-            body: [{ ...query, data_id: dataId, content: text, type, encrypted_data_key, cas_md5: '' }],
-            requested: discard,
-          })
-      if (!written) return
-      // The stream delivers the new version later. Until then, the next draft would have the wrong base.
-      config = await get<Config>(route, query)
-      discard()
-      tab = 'text'
-      notify(t('plan.done'))
+      if (!(await write(sent))) return
+      await readAgain()
+      // The draft is still there if somebody else has already replaced the new version.
+      draft.release(sent.text)
+      confirmPublished()
     } catch (thrown) {
-      // After a conflict, the stream delivers the other version, and `ConfigConflict` shows it.
-      problem = problemOf(thrown)
+      // Only the config shows whether the write has failed, or only its reply. `ConfigConflict` shows another's version.
+      await readAgain()
+      if (draft.current?.sent === sent.text) problem = problemOf(thrown)
+    } finally {
+      isPublishing = false
     }
   }
 
@@ -216,6 +255,7 @@
               draft={own}
               problem={isOutdated ? undefined : problem}
               bind:note
+              {isPublishing}
               {publish}
               publishGray={() => (dialog = 'gray')}
               {discard}
@@ -254,15 +294,15 @@
 {#if dialog === 'details' && config}<ConfigDetails {config} close={() => (dialog = undefined)} />{/if}
 {#if dialog === 'own' && config}<EditOwnKeys {config} close={() => (dialog = undefined)} />{/if}
 {#if dialog === 'gray' && own && needsReview(namespace)}
-  <RequestRollout {route} {query} draft={own} done={discard} close={() => (dialog = undefined)} />
+  <RequestRollout {route} {query} draft={own} done={release} close={() => (dialog = undefined)} />
 {:else if dialog === 'gray' && own}
   <PublishGray
     {route}
     {query}
     {note}
     content={own.text}
-    done={() => {
-      discard()
+    done={(text) => {
+      release(text)
       tab = 'gray'
     }}
     close={() => (dialog = undefined)}

@@ -1,0 +1,100 @@
+// Configs in the hands of two users, with replies that are late or lost. With `PICTURES=DIR`, it stores pictures in this folder.
+
+import type { Browser } from 'playwright-core'
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { launch, logIn, openPlace, openTab, picture, type Tab } from './browser'
+import { Cluster } from './cluster'
+
+const PATIENCE = { timeout: 60_000 }
+
+let cluster: Cluster
+let browser: Browser
+let tab: Tab
+
+const button = (name: string) => tab.page.getByRole('button', { name, exact: true }).last()
+const see = (text: string | RegExp) => tab.page.getByText(text).first().waitFor()
+const editor = () => tab.page.locator('.cm-content')
+const content = async (name: string) => (await cluster.call('GET', `v1/configs/${name}`)).content
+
+/** Opens a new config with the text `a=1`, and changes it to `a=10`. */
+async function edit(name: string) {
+  await cluster.call('PUT', `v1/configs/${name}`, 'a=1')
+  await openPlace(tab, [`/config/DEFAULT_GROUP/${name}`])
+  await type('0')
+  await tab.page.locator('aside li').first().waitFor()
+}
+
+async function type(...keys: string[]) {
+  for (const key of ['End', ...keys]) await editor().press(key)
+}
+
+/** Holds back the writes of a config, until `release` is called. `count` is their number. */
+async function holdWrites(name: string) {
+  let release!: () => void
+  const released = new Promise<void>((resolve) => (release = resolve))
+  const writes = { count: 0, release }
+  await tab.page.route(`**/v1/configs/${name}?*`, async (route) => {
+    if (route.request().method() === 'PUT') {
+      writes.count++
+      await released
+    }
+    await route.continue()
+  })
+  return writes
+}
+
+beforeAll(async () => {
+  ;[cluster, browser] = await Promise.all([Cluster.start('single', { withTeam: false }), launch()])
+  tab = await openTab(browser, cluster.url)
+  await logIn(tab)
+})
+afterEach(() => expect(tab.faults).toEqual([]))
+afterAll(async () => {
+  await browser?.close()
+  cluster?.stop()
+})
+
+test.each([
+  ['typed', '7', 'a=107'],
+  ['undone', 'Backspace', 'a=1'],
+])('text that is %s during a publish stays a draft', async (name, key, text) => {
+  await edit(name)
+  const writes = await holdWrites(name)
+  await button('Publish').click()
+  await type(key)
+  writes.release()
+  await see('Published, without what you have typed since')
+  await picture(tab, `editing-${name}`)
+  expect([await content(name), await editor().innerText()]).toEqual(['a=10', text])
+  await button('Publish').click()
+  await button('Edit details').waitFor()
+  expect(await content(name)).toBe(text)
+})
+
+test('double click publishes once', async () => {
+  await edit('twice')
+  const writes = await holdWrites('twice')
+  await button('Publish').dblclick()
+  writes.release()
+  await button('Edit details').waitFor()
+  expect([writes.count, await content('twice')]).toEqual([1, 'a=10'])
+})
+
+test.each([
+  ['reply', 'a=10'],
+  ['request', 'a=1'],
+])('publish whose %s is lost shows what happened', async (lost, stored) => {
+  await edit(lost)
+  await tab.page.locator('.says p').waitFor({ state: 'detached' })
+  await tab.page.route(`**/v1/configs/${lost}?*`, async (route) => {
+    if (route.request().method() !== 'PUT') return route.continue()
+    if (lost === 'reply') await route.fetch()
+    await route.abort()
+  })
+  await button('Publish').click()
+  if (lost === 'reply') await tab.page.getByRole('status').getByText('Published', { exact: true }).waitFor()
+  else await see('The server does not answer')
+  expect([await content(lost), await editor().innerText()]).toEqual([stored, 'a=10'])
+  expect(await button('Discard').count()).toBe(lost === 'reply' ? 0 : 1)
+  expect(await tab.page.getByText('while you edited').count()).toBe(0)
+})

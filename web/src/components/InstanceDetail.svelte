@@ -19,7 +19,7 @@
 
   let dialog = $state<'drain' | 'edit' | 'deregister'>()
   let isDraining = $state(false)
-  let settle_s = $state(SETTLE_S)
+  let settleMs = $state(0)
   let isLast = $state(false)
   let problem = $state.raw<Problem>()
 
@@ -68,7 +68,7 @@
         </div>{/each}
     </dl>
     {#if isDraining}
-      <Drain {service} {instance} settleMs={settle_s * 1000} {isLast} close={() => (isDraining = false)} />
+      <Drain {service} {instance} {settleMs} {isLast} close={() => (isDraining = false)} />
     {:else}
       <div class="acts">
         {#if mayChange && instance.isListed && instance.enabled}<button class="button strong" onclick={startDrain}>
@@ -96,11 +96,15 @@
 </div>
 
 {#if dialog === 'drain'}
+  {let settle_s = $state(SETTLE_S)}
   <Dialog
     namespace={router.namespace}
     title={t('drain.title', { address })}
     action={t('act.drain')}
-    submit={async () => (isDraining = true)}
+    submit={async () => {
+      settleMs = settle_s * 1000
+      isDraining = true
+    }}
     close={() => (dialog = undefined)}
   >
     <p>{t('drain.why')}</p>

@@ -16,15 +16,12 @@
   let { key, changed, deleted }: { key: string; changed: () => void; deleted: () => void } = $props()
 
   let dialog = $state<'expiry' | 'delete'>()
-  let expires = $state(true)
-  let amount = $state(1)
-  let unitMs = $state(HOUR_MS)
 
   const route = $derived(path`v1/cache/keys/${key}`)
   const close = () => (dialog = undefined)
 
-  async function saveExpiry() {
-    if (expires) await send('PUT', `${route}/expiry`, { body: { ttl_ms: amount * unitMs } })
+  async function saveExpiry(ttl_ms: number | undefined) {
+    if (ttl_ms !== undefined) await send('PUT', `${route}/expiry`, { body: { ttl_ms } })
     else await send('DELETE', `${route}/expiry`)
     changed()
   }
@@ -35,7 +32,15 @@
   <button class="button" onclick={() => (dialog = 'delete')}>{commonText('act.delete')}</button>
 </p>
 {#if dialog === 'expiry'}
-  <Dialog title={key} action={commonText('act.save')} submit={saveExpiry} {close}>
+  {let expires = $state(true)}
+  {let amount = $state(1)}
+  {let unitMs = $state(HOUR_MS)}
+  <Dialog
+    title={key}
+    action={commonText('act.save')}
+    submit={() => saveExpiry(expires ? amount * unitMs : undefined)}
+    {close}
+  >
     <label><input type="radio" value={false} bind:group={expires} /> {t('key.persists')}</label>
     <label><input type="radio" value={true} bind:group={expires} /> {t('key.expires')}</label>
     {#if expires}

@@ -17,7 +17,6 @@
   let isNew = $state(false)
   let floor = $state<{ id: string; consistency: string }>()
   let removed = $state.raw<Namespace>()
-  let reason = $state<string>()
   let protection = $state.raw<Namespace>()
   let open = $state('')
 
@@ -36,7 +35,8 @@
       body: { consistency: floor!.consistency.trim() || 'default' },
     })
 
-  const remove = (force?: true) => send('DELETE', path`v1/namespaces/${removed!.id}`, { query: { force, reason } })
+  const remove = (reason?: string, force?: true) =>
+    send('DELETE', path`v1/namespaces/${removed!.id}`, { query: { force, reason } })
 </script>
 
 <div class="tools">
@@ -116,13 +116,14 @@
   </Dialog>
 {/if}
 {#if removed}
+  {let reason = $state<string>()}
   <Dialog
     title={t('config.delete', { name: removed.id })}
     action={t('act.delete')}
     isDangerous
-    submit={() => remove()}
-    force={{ action: t('namespaces.delete_force'), submit: () => remove(true) }}
-    close={() => (removed = reason = undefined)}
+    submit={() => remove(reason)}
+    force={{ action: t('namespaces.delete_force'), submit: () => remove(reason, true) }}
+    close={() => (removed = undefined)}
   >
     <p>{t('namespaces.delete_why')}</p>
     {#if removed.protected}<label>

@@ -9,13 +9,10 @@
   import RevokeDialog from './RevokeDialog.svelte'
 
   let isChanging = $state(false)
-  let old = $state('')
-  let password = $state('')
 
-  async function change() {
+  async function change(old: string, password: string) {
     const response = await send('PUT', 'v1/me/password', { body: { old_password: old, new_password: password } })
     await logIn(session.login!.user, password)
-    old = password = ''
     notify(t('access.password_changed'))
     return response
   }
@@ -35,11 +32,13 @@
 {/if}
 
 {#if isChanging}
+  {let old = $state('')}
+  {let password = $state('')}
   <RevokeDialog
     title={t('access.change_password')}
     action={t('act.save')}
     revoked={{}}
-    submit={change}
+    submit={() => change(old, password)}
     close={() => (isChanging = false)}
   >
     <label>

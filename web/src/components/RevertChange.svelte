@@ -18,16 +18,15 @@
   const reviewed = $derived(namespaces.find(needsReview))
 
   let isConfirming = $state(false)
-  let note = $state('')
+  const proposedNote = $derived(t('revert.note', { revision }))
 
   function begin() {
-    note = t('revert.note', { revision })
     // The dialog of a change request is confirmation enough.
-    if (reviewed) void revert()
+    if (reviewed) void revert(proposedNote)
     else isConfirming = true
   }
 
-  async function revert() {
+  async function revert(note: string) {
     const route = `v1/config-changes/${revision}/revert`
     const written = await sendChange(reviewed ?? namespaces[0], 'POST', route, { query: { note: note || undefined } })
     if (!written) return
@@ -41,11 +40,12 @@
 </button>
 
 {#if isConfirming}
+  {let note = $derived(proposedNote)}
   <Dialog
     title={t('revert.title', { revision })}
     action={t('revert.action')}
     isDangerous
-    submit={revert}
+    submit={() => revert(note)}
     close={() => (isConfirming = false)}
   >
     {#each namespaces as id (id)}<InNamespace {id} />{/each}

@@ -10,8 +10,6 @@
   let { user, roles, changed }: { user: User; roles: Role[]; changed: () => void } = $props()
 
   let dialog = $state<'role' | 'password' | 'delete'>()
-  let role = $state('')
-  let password = $state('')
 
   const close = () => {
     dialog = undefined
@@ -36,6 +34,7 @@
 </div>
 
 {#if dialog === 'role'}
+  {let role = $state('')}
   <Dialog
     title={t('roles.grant')}
     action={t('act.save')}
@@ -51,6 +50,7 @@
     </datalist>
   </Dialog>
 {:else if dialog === 'password'}
+  {let password = $state('')}
   <RevokeDialog
     title={t('users.set_password')}
     action={t('act.save')}

@@ -19,8 +19,6 @@
   let contains = $state('')
   let open = $state('')
   let isCreating = $state(false)
-  let name = $state('')
-  let password = $state('')
 
   const users = new Loader((signal) => {
     // The deletion of a role also changes this list.
@@ -65,6 +63,8 @@
 {:else if !users.problem}<Skeleton />{/if}
 
 {#if isCreating}
+  {let name = $state('')}
+  {let password = $state('')}
   <Dialog
     title={t('users.new')}
     action={t('act.create')}

@@ -40,11 +40,8 @@
 
   let dialog = $state<'create' | 'import'>()
   let problem = $state.raw<Problem>()
-  let dataId = $state('')
-  let group = $state('DEFAULT_GROUP')
-  let type = $derived(typeOf(dataId))
 
-  async function create() {
+  async function create(group: string, dataId: string, type: string) {
     location.hash = link('config', [group, dataId], { type })
   }
 
@@ -135,11 +132,14 @@
 </Page>
 
 {#if dialog === 'create'}
+  {let dataId = $state('')}
+  {let group = $state('DEFAULT_GROUP')}
+  {let type = $derived(typeOf(dataId))}
   <Dialog
     namespace={router.namespace}
     title={t('configs.new')}
     action={t('configs.write')}
-    submit={create}
+    submit={() => create(group, dataId, type)}
     close={() => (dialog = undefined)}
   >
     <label>Data ID<input bind:value={dataId} required spellcheck="false" placeholder="order-service.yaml" /></label>

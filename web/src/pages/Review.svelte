@@ -24,9 +24,8 @@
   const request = $derived(loader.data)
 
   let verdict = $state<'approve' | 'reject' | 'withdraw'>()
-  let comment = $state('')
 
-  const decide = () => send('POST', `${route}/${verdict}`, { body: { comment } }).finally(loader.reload)
+  const decide = (comment: string) => send('POST', `${route}/${verdict}`, { body: { comment } }).finally(loader.reload)
 
   // A typed address need not name the namespace, which the frame shows.
   $effect(() => {
@@ -113,10 +112,11 @@
 </Page>
 
 {#if verdict && request}
+  {let comment = $state('')}
   <Dialog
     title={t(`review.${verdict}_title`, { id, namespace: request.namespace })}
     action={t(`review.${verdict}`)}
-    submit={decide}
+    submit={() => decide(comment)}
     close={() => (verdict = undefined)}
   >
     {#if verdict === 'approve'}

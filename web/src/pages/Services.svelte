@@ -43,10 +43,8 @@
   const states = $derived(list.latest?.states)
 
   let isCreating = $state(false)
-  let name = $state('')
-  let group = $state('DEFAULT_GROUP')
 
-  async function create() {
+  async function create(group: string, name: string) {
     await send('PUT', path`v1/services/${name}`, { query: { namespace: router.namespace, group } })
     location.hash = link('service', [group, name])
   }
@@ -150,11 +148,13 @@
 </Page>
 
 {#if isCreating}
+  {let name = $state('')}
+  {let group = $state('DEFAULT_GROUP')}
   <Dialog
     namespace={router.namespace}
     title={t('services.new')}
     action={t('act.create')}
-    submit={create}
+    submit={() => create(group, name)}
     close={() => (isCreating = false)}
   >
     <p>{t('services.new_why')}</p>

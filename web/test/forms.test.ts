@@ -1,0 +1,37 @@
+// Forms start empty, and a page states only what is true now. With `PICTURES=DIR`, it stores pictures in this folder.
+
+import type { Browser } from 'playwright-core'
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { launch, logIn, openPlace, openTab, picture, type Tab } from './browser'
+import { Cluster, PASSWORD } from './cluster'
+
+let cluster: Cluster
+let browser: Browser
+let tab: Tab
+
+const button = (name: string) => tab.page.getByRole('button', { name, exact: true }).last()
+const see = (text: string | RegExp) => tab.page.getByText(text).first().waitFor()
+const dialog = () => tab.page.getByRole('dialog')
+
+beforeAll(async () => {
+  ;[cluster, browser] = await Promise.all([Cluster.start('single', { withTeam: false }), launch()])
+  tab = await openTab(browser, cluster.url)
+  await logIn(tab)
+})
+afterEach(() => expect(tab.faults).toEqual([]))
+afterAll(async () => {
+  await browser?.close()
+  cluster?.stop()
+})
+
+test('next new user does not get the password of the last', async () => {
+  await openPlace(tab, ['/access', 'New user'])
+  const fields = [dialog().getByLabel('User'), dialog().getByLabel('Password')]
+  await fields[0].fill('ann')
+  await fields[1].fill(PASSWORD)
+  await button('Create').click()
+  await button('ann').waitFor()
+  await button('New user').click()
+  expect(await Promise.all(fields.map((field) => field.inputValue()))).toEqual(['', ''])
+  expect((await cluster.call('POST', 'v1/login', { username: 'ann', password: PASSWORD })).username).toBe('ann')
+})

@@ -1,4 +1,5 @@
 <script lang="ts">
+  import { untrack } from 'svelte'
   import { get, path } from '../api/client'
   import { Loader } from '../api/load.svelte'
   import type { Config, ConfigChange, ConfigHistory } from '../api/types'
@@ -29,15 +30,30 @@
   let change = $state.raw<ConfigChange>()
   let against = $state<'previous' | 'current'>('previous')
 
-  const history = new Loader((signal) => {
+  let shown = $state(LIMIT)
+
+  const isFormal = ({ gray }: ConfigChange) => gray === undefined
+
+  /** Reads one version more than is shown or chosen, because each is compared with the one before. */
+  const history = new Loader(async (signal) => {
     void current?.revision
-    return get<ConfigHistory>(
-      path`v1/configs/${dataId}/history`,
-      { namespace, group, limit: LIMIT, content: true },
-      signal,
-    )
+    const wanted = shown
+    const chosen = untrack(() => change?.revision) ?? Infinity
+    const rows: ConfigChange[] = []
+    let before: number | undefined
+    do {
+      const query = { namespace, group, before, limit: LIMIT + 1, content: true }
+      const page = await get<ConfigHistory>(path`v1/configs/${dataId}/history`, query, signal)
+      rows.push(...page.changes)
+      before = page.before
+      const versions = rows.filter(isFormal)
+      if (versions.length > wanted && versions.at(-1)!.revision < chosen) break
+    } while (before !== undefined)
+    return { changes: rows, shown: wanted }
   })
-  const changes = $derived((history.data?.changes ?? []).filter(({ gray }) => gray === undefined))
+  const changes = $derived((history.data?.changes ?? []).filter(isFormal))
+  /** The list grows only when the version before its last row has arrived. */
+  const listed = $derived(changes.slice(0, history.data?.shown))
   const config = $derived({ data_id: dataId, type: change?.type })
   const previous = $derived(change && versionBefore(changes, change))
   /** The row of a removal contains the removed text. */
@@ -76,7 +92,7 @@
 {#if change}
   <div class="history">
     <ol>
-      {#each changes as row (row.revision)}
+      {#each listed as row (row.revision)}
         {const { revision, modified_at, modified_by, address, operation } = $derived(row)}
         {const note = $derived(noteOf(row))}
         {const review = $derived(reviewOf(row))}
@@ -93,6 +109,9 @@
           </button>
         </li>
       {/each}
+      {#if changes.length > listed.length}<li>
+          <button class="older" onclick={() => (shown = 2 * listed.length)}>{t('history.older')}</button>
+        </li>{/if}
     </ol>
     <div class="compare">
       <header>
@@ -140,6 +159,10 @@
     border-radius: var(--round);
     font: var(--t-row);
   }
+  .older {
+    text-decoration: underline;
+    text-underline-offset: 3px;
+  }
   small,
   q,
   strong {
@@ -160,6 +183,10 @@
   [aria-pressed='true'] small {
     color: var(--ink-2);
   }
+  ol {
+    max-height: 70vh;
+    overflow: auto;
+  }
   header {
     display: flex;
     flex-wrap: wrap;
@@ -174,7 +201,6 @@
     }
     ol {
       max-height: 200px;
-      overflow: auto;
     }
   }
 </style>

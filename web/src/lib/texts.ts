@@ -537,6 +537,7 @@ export const texts = {
   ],
   'history.replaces': ['It replaces your unpublished changes.', '你未发布的改动将被替换。'],
   'history.is_current': ['Revision {revision} has the current text.', '版本 {revision} 与当前内容相同。'],
+  'history.older': ['Show older versions', '显示更早的版本'],
   'history.oldest': ['Older versions are no longer stored.', '更早的版本已不再保存。'],
   'history.no_versions': ['No versions are stored.', '没有历史版本。'],
 

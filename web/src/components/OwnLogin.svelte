@@ -27,7 +27,7 @@
       </button>{/if}
     <button class="button" onclick={logOut}>{t('palette.leave')}</button>
   </div>
-{:else}
+{:else if !session.isRefused}
   <p class="lead">{t('access.open')}</p>
 {/if}
 

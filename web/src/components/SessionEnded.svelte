@@ -7,7 +7,14 @@
   $effect(() => dialog.showModal())
 </script>
 
-<dialog class="form" bind:this={dialog} oncancel={(event) => event.preventDefault()} aria-label={t('login.title')}>
+<!-- Browsers let a page refuse only the first Escape. -->
+<dialog
+  class="form"
+  bind:this={dialog}
+  oncancel={(event) => event.preventDefault()}
+  onclose={() => dialog?.showModal()}
+  aria-label={t('login.title')}
+>
   <h2>{t('login.ended')}</h2>
   <p>{t('login.ended_why')}</p>
   <LoginForm />

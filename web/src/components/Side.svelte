@@ -56,7 +56,7 @@
     <Icon name="down" />
   </label>
   <div class="me">
-    <a href={link('access')}>{session.login?.user ?? t('frame.no_login')}</a>
+    <a href={link('access')}>{session.user || t('frame.no_login')}</a>
     <button onclick={preferences.switchLanguage} lang={preferences.language === 'zh' ? 'en' : 'zh'}>
       {preferences.language === 'zh' ? 'EN' : '中文'}
     </button>

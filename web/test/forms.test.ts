@@ -4,6 +4,7 @@ import type { Browser } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { launch, logIn, openPlace, openTab, picture, type Tab } from './browser'
 import { Cluster, PASSWORD } from './cluster'
+import { LASTING } from './team'
 
 let cluster: Cluster
 let browser: Browser
@@ -12,6 +13,17 @@ let tab: Tab
 const button = (name: string) => tab.page.getByRole('button', { name, exact: true }).last()
 const see = (text: string | RegExp) => tab.page.getByText(text).first().waitFor()
 const dialog = () => tab.page.getByRole('dialog')
+
+/** Registers an instance at the port 80 of `127.0.0.HOST`. */
+const register = (service: string, host: number, fields = {}) =>
+  cluster.call('POST', `v1/services/${service}/instances`, {
+    ip: `127.0.0.${host}`,
+    port: 80,
+    metadata: LASTING,
+    ...fields,
+  })
+const setEnabled = (service: string, host: number, enabled: boolean) =>
+  cluster.call('PATCH', `v1/services/${service}/instances/127.0.0.${host}:80`, { enabled })
 
 beforeAll(async () => {
   ;[cluster, browser] = await Promise.all([Cluster.start('single', { withTeam: false }), launch()])
@@ -51,4 +63,24 @@ test('end of a login leaves a way to log in', async () => {
   await ann.page.getByRole('button', { name: 'Log out' }).waitFor()
   expect(ann.faults).toEqual([])
   await ann.page.close()
+})
+
+test('verdict of a drain survives a change of tab, and ends with the drain', async () => {
+  const { page } = tab
+  await Promise.all([register('drained', 1), register('drained', 2)])
+  await openPlace(tab, ['/service/DEFAULT_GROUP/drained', '127.0.0.1:80', 'Drain'])
+  await dialog().getByLabel('Seconds to wait').fill('0')
+  await button('Drain').click()
+  const verdict = page.getByRole('heading', { name: '127.0.0.1:80 can be stopped' })
+  await verdict.waitFor()
+  for (const name of ['History', 'Instances']) await page.getByRole('tab', { name }).click()
+  await verdict.waitFor()
+  await picture(tab, 'forms-drained')
+
+  await setEnabled('drained', 1, true)
+  await see('Do not stop it')
+  await picture(tab, 'forms-withdrawn')
+  await setEnabled('drained', 1, false)
+  await button('Enable').waitFor()
+  expect(await verdict.count()).toBe(0)
 })

@@ -12,7 +12,7 @@ const WRITERS = 16
 /** Of `PASSWORD`, with the lowest cost, so that creating a user takes no time. */
 const PASSWORD_HASH = '$2a$04$abcdefghijklmnopqrstuuI9PfRwgw7/SNsFBdjFkCCyLmbDzYlX.'
 /** Instances stay healthy for a day without heartbeats. */
-const LASTING = { 'preserved.heart.beat.timeout': '86400000', 'preserved.ip.delete.timeout': '86400000' }
+export const LASTING = { 'preserved.heart.beat.timeout': '86400000', 'preserved.ip.delete.timeout': '86400000' }
 
 const numbers = (length: number) => Array.from({ length }, (_, index) => index + 1)
 

@@ -2,41 +2,50 @@
   import { path, problemOf, send } from '../api/client'
   import type { Problem, Service } from '../api/types'
   import { clock } from '../lib/clock.svelte'
+  import { Drain, type Drains } from '../lib/drain.svelte'
   import { ago } from '../lib/format'
   import { trafficOf, type ListedInstance } from '../lib/instances'
   import { rights } from '../lib/me.svelte'
   import { link, router } from '../lib/router.svelte'
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
-  import Drain from './Drain.svelte'
+  import DrainProgress from './DrainProgress.svelte'
   import EditInstance from './EditInstance.svelte'
   import ProblemView from './ProblemView.svelte'
 
-  let { service, instance }: { service: Service; instance: ListedInstance } = $props()
+  let { service, instance, drains }: { service: Service; instance: ListedInstance; drains: Drains } = $props()
 
   /** Longer than the 35 s for which Spring Cloud LoadBalancer caches a list. */
   const SETTLE_S = 40
 
   let dialog = $state<'drain' | 'edit' | 'deregister'>()
-  let isDraining = $state(false)
-  let settleMs = $state(0)
   let isLast = $state(false)
   let problem = $state.raw<Problem>()
 
   const address = $derived(`${instance.ip}:${instance.port}`)
+  const drain = $derived(drains.get(instance.key))
   const mayChange = $derived(rights.mayChangeService(service.group, service.name))
   const route = $derived(path`v1/services/${service.name}/instances/${address}`)
   const query = $derived({ namespace: service.namespace, group: service.group, cluster: instance.cluster })
 
-  function startDrain() {
+  function proposeDrain() {
     isLast = trafficOf(service).serving === 1 && instance.healthy && instance.weight > 0
     dialog = 'drain'
   }
 
+  async function startDrain(settleMs: number) {
+    const started = new Drain(settleMs, isLast)
+    drains.set(instance.key, started)
+    void started.run(service, instance)
+  }
+
   async function setEnabled(enabled: boolean) {
+    const { key } = instance
     problem = undefined
     try {
       await send('PATCH', route, { query, body: { enabled } })
+      drains.get(key)?.stop()
+      drains.delete(key)
     } catch (error) {
       problem = problemOf(error)
     }
@@ -67,11 +76,15 @@
           <dd class="mono">{value}</dd>
         </div>{/each}
     </dl>
-    {#if isDraining}
-      <Drain {service} {instance} {settleMs} {isLast} close={() => (isDraining = false)} />
+    {#if drain && !drain.isWithdrawn}
+      <div>
+        <DrainProgress {drain} {address} putBack={() => setEnabled(true)} />
+        {#if problem}<ProblemView {problem} />{/if}
+      </div>
     {:else}
       <div class="acts">
-        {#if mayChange && instance.isListed && instance.enabled}<button class="button strong" onclick={startDrain}>
+        {#if drain}<p class="warn" role="alert">{t('drain.withdrawn', { address })}</p>{/if}
+        {#if mayChange && instance.isListed && instance.enabled}<button class="button strong" onclick={proposeDrain}>
             {t('act.drain')}
           </button>{/if}
         {#if mayChange && instance.isListed}
@@ -101,10 +114,7 @@
     namespace={router.namespace}
     title={t('drain.title', { address })}
     action={t('act.drain')}
-    submit={async () => {
-      settleMs = settle_s * 1000
-      isDraining = true
-    }}
+    submit={() => startDrain(settle_s * 1000)}
     close={() => (dialog = undefined)}
   >
     <p>{t('drain.why')}</p>

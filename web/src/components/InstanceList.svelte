@@ -1,6 +1,7 @@
 <script lang="ts">
   import type { ProvidedInstance, Service } from '../api/types'
   import { clock } from '../lib/clock.svelte'
+  import type { Drains } from '../lib/drain.svelte'
   import { ago } from '../lib/format'
   import { joinLists, stateOf, type ListedInstance } from '../lib/instances'
   import { t } from '../lib/text'
@@ -13,9 +14,16 @@
   /** Rows that are shown at first. */
   const SHOWN = 200
 
-  let { service, provided, answered }: { service: Service; provided: ProvidedInstance[]; answered: string[] } = $props()
+  interface Props {
+    service: Service
+    provided: ProvidedInstance[]
+    answered: string[]
+    drains: Drains
+    /** Key of the instance whose details are shown. */
+    open: string
+  }
+  let { service, provided, answered, drains, open = $bindable() }: Props = $props()
 
-  let open = $state('')
   let shown = $state(SHOWN)
   const instances = $derived(joinLists(service, provided))
 
@@ -55,7 +63,7 @@
       <span role="cell" class="mono quiet">{instance.metadata.version ?? ''}</span>
       <span role="cell" class="end">{instance.weight}</span>
     </Row>
-    {#if open === instance.key}<InstanceDetail {service} {instance} />{/if}
+    {#if open === instance.key}<InstanceDetail {service} {instance} {drains} />{/if}
   {/each}
 </Table>
 {#if instances.length > shown}

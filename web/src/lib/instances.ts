@@ -40,7 +40,7 @@ export function trafficOf({ instances, protected: isReached = false }: Service):
   }
 }
 
-const keyOf = ({ ip, port, cluster }: Instance) => `${ip}:${port}/${cluster}`
+export const keyOf = ({ ip, port, cluster }: Instance) => `${ip}:${port}/${cluster}`
 
 /** Instances of the answering node, and after them those that only other nodes list. */
 export function joinLists(service: Service, provided: ProvidedInstance[]): ListedInstance[] {

@@ -507,6 +507,10 @@ export const texts = {
     '{n|One more subscriber is not listed, so it is unknown whether it has confirmed.|{n} more subscribers are not listed, so it is unknown whether they have confirmed.}',
     '另有 {n} 个订阅者未列出，无法得知是否已确认。',
   ],
+  'drain.withdrawn': [
+    '{address} was enabled after the drain began, so callers may use it. Do not stop it.',
+    '{address} 在排空开始后又被上线，调用方可能正在使用，请勿停止。',
+  ],
   'drain.back': ['Enable it again', '重新上线'],
   'subscribers.current': ['the newest list', '最新列表'],
   'subscribers.older': ['an older list', '较旧的列表'],

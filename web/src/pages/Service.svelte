@@ -1,4 +1,6 @@
 <script lang="ts">
+  import { onDestroy } from 'svelte'
+  import { SvelteMap } from 'svelte/reactivity'
   import { get, path, send } from '../api/client'
   import { Loader } from '../api/load.svelte'
   import type { History, Problem, ProvidedInstances, Service, Subscribers } from '../api/types'
@@ -16,7 +18,8 @@
   import Tabs from '../components/Tabs.svelte'
   import { cluster } from '../lib/cluster.svelte'
   import { showCommand } from '../lib/command.svelte'
-  import { trafficOf } from '../lib/instances'
+  import type { Drains } from '../lib/drain.svelte'
+  import { keyOf, trafficOf } from '../lib/instances'
   import { rights } from '../lib/me.svelte'
   import { registerCommand, serviceCommand } from '../lib/page_commands'
   import { preferences } from '../lib/preferences.svelte'
@@ -33,10 +36,19 @@
   let problem = $state.raw<Problem>()
   let tab = $state<'instances' | 'subscribers' | 'history'>('instances')
   let isRemoving = $state(false)
+  let open = $state('')
+  const drains: Drains = new SvelteMap()
+
+  onDestroy(() => drains.forEach((drain) => drain.stop()))
+
+  function receive(state: Service | undefined) {
+    service = state
+    for (const instance of state?.instances ?? []) drains.get(keyOf(instance))?.observe(instance)
+  }
 
   $effect(() =>
     watch<Service>(`service:${namespace}/${group}/${name}`, path`v1/services/${name}`, query, {
-      receive: (state) => (service = state),
+      receive,
       report: (thrown) => (problem = thrown),
     }),
   )
@@ -106,7 +118,7 @@
         </button>{/if}
     </div>
     {#if tab === 'instances' && instances.length > 0}
-      <InstanceList {service} provided={provided.data?.items ?? []} {answered} />
+      <InstanceList {service} provided={provided.data?.items ?? []} {answered} {drains} bind:open />
     {:else if tab === 'instances'}
       <Empty title={t('service.empty')} why={t('service.empty_why')}>
         <CodeBlock text={registerCommand(group, name)} />

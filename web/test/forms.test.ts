@@ -84,3 +84,14 @@ test('verdict of a drain survives a change of tab, and ends with the drain', asy
   await button('Enable').waitFor()
   expect(await verdict.count()).toBe(0)
 })
+
+test('service whose instances are all disabled is not listed as healthy', async () => {
+  await Promise.all([register('paused', 1), register('paused', 2)])
+  await Promise.all([setEnabled('paused', 1, false), setEnabled('paused', 2, false)])
+  await openPlace(tab, ['/services'])
+  const row = tab.page.getByRole('row', { name: 'paused' })
+  await row.getByText('all disabled').waitFor()
+  await picture(tab, 'forms-disabled')
+  await setEnabled('paused', 1, true)
+  await row.getByText('/ 2').waitFor()
+})

@@ -16,10 +16,10 @@ export async function readable<T>(path: string, query: Query, signal: AbortSigna
 }
 
 /** The items of all pages. */
-export async function allItems<T>(path: string, signal: AbortSignal): Promise<T[]> {
+export async function allItems<T>(path: string, signal: AbortSignal, query: Query = {}): Promise<T[]> {
   const items: T[] = []
   for (;;) {
-    const page = await get<List<T>>(path, { offset: items.length, limit: PAGE_ITEMS_MAX }, signal)
+    const page = await get<List<T>>(path, { ...query, offset: items.length, limit: PAGE_ITEMS_MAX }, signal)
     items.push(...page.items)
     if (page.items.length < PAGE_ITEMS_MAX) return items
   }

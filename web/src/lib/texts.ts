@@ -399,6 +399,7 @@ export const texts = {
     'Services appear when their first instance registers. Create one only to configure it beforehand.',
     '实例注册时会自动创建服务。仅在需要提前配置时手动创建。',
   ],
+  'services.all_disabled': ['all disabled', '全部已下线'],
   'services.no_instances': ['no instances', '无实例'],
   'services.nothing': ['No matching service', '没有匹配的服务'],
   'services.nothing_why': ['No name in this namespace contains {text}.', '该命名空间中没有包含 {text} 的名称。'],

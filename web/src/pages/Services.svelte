@@ -1,7 +1,9 @@
 <script lang="ts">
   import { get, path, send } from '../api/client'
+  import { allItems } from '../api/lists'
+  import { Loader } from '../api/load.svelte'
   import { PagedList } from '../api/paged_list.svelte'
-  import type { ServiceList, ServiceSummary } from '../api/types'
+  import type { DrainedInstance, ServiceList, ServiceSummary } from '../api/types'
   import CodeBlock from '../components/CodeBlock.svelte'
   import Dialog from '../components/Dialog.svelte'
   import Empty from '../components/Empty.svelte'
@@ -27,6 +29,8 @@
   import { link, router } from '../lib/router.svelte'
   import { t } from '../lib/text'
 
+  const INTERVAL_MS = 5000
+
   const contains = $derived(router.route.query.get('contains') ?? '')
   const chosen = $derived(router.route.query.get('state') ?? '')
   const sort = $derived(router.route.query.get('sort') ?? '')
@@ -41,6 +45,18 @@
     get<ServiceList>('v1/services', { ...query, ...page }, signal),
   )
   const states = $derived(list.latest?.states)
+
+  const { namespace } = router
+  const drained = new Loader((signal) => allItems<DrainedInstance>('v1/drains', signal, { namespace }), INTERVAL_MS)
+  /** The list counts disabled instances as healthy. */
+  const disabled = $derived.by(() => {
+    const counts = new Map<string, number>()
+    for (const { group, service, present } of drained.data ?? []) {
+      const key = `${group}@@${service}`
+      if (present) counts.set(key, (counts.get(key) ?? 0) + 1)
+    }
+    return counts
+  })
 
   let isCreating = $state(false)
 
@@ -121,11 +137,15 @@
       {#if list.latest}
         <LongList {list} filter={JSON.stringify(query)}>
           {#snippet row(service: ServiceSummary, index: number)}
+            {const off = $derived(disabled.get(`${service.group}@@${service.name}`) ?? 0)}
             <Row {index} href={link('service', [service.group, service.name])}>
               {#snippet name()}<LongName text={service.name} />{/snippet}
               <span role="cell" class="quiet">{service.group}</span>
               <span role="cell" class="well">
-                {#if service.instances > 0}
+                {#if service.instances > 0 && off >= service.instances}<span class="bad">
+                    {t('services.all_disabled')}
+                  </span>
+                {:else if service.instances > 0}
                   <Health {...service} /><b class={{ bad: service.healthy < service.instances }}>
                     {service.healthy}
                   </b><small>/ {service.instances}</small>

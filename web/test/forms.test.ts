@@ -95,3 +95,19 @@ test('service whose instances are all disabled is not listed as healthy', async 
   await setEnabled('paused', 1, true)
   await row.getByText('/ 2').waitFor()
 })
+
+test('form explains an instance in its own cluster, or in the one that is typed', async () => {
+  const { page } = tab
+  await register('regional', 1, { cluster: 'BJ' })
+  await openPlace(tab, ['/explain'])
+  await page.getByRole('textbox', { name: 'Service' }).fill('regional')
+  await page.getByPlaceholder('10.0.0.1:8080').fill('127.0.0.1:80')
+  await button('Explain').click()
+  await page.getByRole('heading', { name: /lists 127.0.0.1:80/ }).waitFor()
+  await see('about the cluster BJ')
+  await picture(tab, 'forms-explain')
+  await page.getByRole('textbox', { name: 'Cluster' }).fill('SH')
+  await button('Explain').click()
+  await page.getByRole('heading', { name: /does not list 127.0.0.1:80/ }).waitFor()
+  await see('about the cluster SH')
+})

@@ -1,4 +1,7 @@
 <script lang="ts">
+  import { get, path } from '../api/client'
+  import type { ProvidedInstances } from '../api/types'
+  import { past } from '../lib/past.svelte'
   import { link, router } from '../lib/router.svelte'
   import { t } from '../lib/text'
   import Tabs from './Tabs.svelte'
@@ -15,10 +18,27 @@
       : [parts[0] ?? 'DEFAULT_GROUP', parts[1] ?? '', parts[2] ?? ''],
   )
 
-  function submit(event: SubmitEvent) {
+  let cluster = $state('')
+
+  /** The cluster in which the address is listed. For an instance that is gone, only the user knows it. */
+  async function findCluster([group, name, address]: string[]): Promise<string> {
+    const last = router.route.query.get('cluster') ?? 'DEFAULT'
+    const query = { namespace: router.namespace, group, ...past.query }
+    // The explanation fails for the same reason, and shows it.
+    const listed = await get<ProvidedInstances>(path`v1/services/${name}/instances`, query).catch(() => undefined)
+    const clusters = (listed?.items ?? []).filter(({ ip, port }) => `${ip}:${port}` === address).map((it) => it.cluster)
+    return clusters.includes(last) ? last : (clusters[0] ?? last)
+  }
+
+  async function submit(event: SubmitEvent) {
     event.preventDefault()
-    const subject = { instance: [group, name, address], config: [group, name], lock: [name] }[chosen]
-    location.hash = link('explain', [chosen, ...subject.map((part) => part.trim())])
+    const subject = { instance: [group, name, address], config: [group, name], lock: [name] }[chosen].map((part) =>
+      part.trim(),
+    )
+    const parts = [chosen, ...subject]
+    if (chosen === 'instance')
+      location.hash = link('explain', parts, { cluster: cluster.trim() || (await findCluster(subject)) })
+    else location.hash = link('explain', parts)
   }
   const nameLabel = $derived({ instance: t('head.service'), config: 'Data ID', lock: t('head.lock') }[chosen])
 </script>
@@ -49,6 +69,12 @@
       required
       pattern=".+:\d+"
       spellcheck="false"
+    /><input
+      class="group"
+      bind:value={cluster}
+      aria-label={t('head.cluster')}
+      placeholder={t('explain.any_cluster')}
+      spellcheck="false"
     />{/if}
   <button class="button strong">{t('act.explain')}</button>
   {#if router.namespace !== 'public'}<small>{router.namespace}</small>{/if}
@@ -63,7 +89,7 @@
   }
   input {
     height: 32px;
-    width: 210px;
+    width: 170px;
     padding: 0 var(--s2);
     border: 1px solid var(--edge);
     border-radius: var(--round);

@@ -747,6 +747,8 @@ export const texts = {
 
   'explain.kind': ['Subject', '对象'],
   'explain.config': ['Config', '配置'],
+  'explain.any_cluster': ['Cluster (optional)', '集群（可选）'],
+  'explain.in_cluster': ['This answer is about the cluster {cluster}.', '此结果针对集群 {cluster}。'],
   'explain.address': ['IP address and port', 'IP 地址和端口'],
   'explain.why': [
     'Shows why an instance is listed or missing, who published a config, or who holds a lock, with the events of all nodes.',

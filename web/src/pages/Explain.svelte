@@ -20,7 +20,8 @@
   const INTERVAL_MS = 10_000
 
   const [kind = '', ...parts] = router.route.parts
-  const asked = $derived(explained(kind, parts, router.route.query.get('cluster') ?? 'DEFAULT'))
+  const cluster = $derived(router.route.query.get('cluster') ?? 'DEFAULT')
+  const asked = $derived(explained(kind, parts, cluster))
   const explanation = new Loader(
     (signal) => (asked ? get<Explanation>(asked.route, asked.query, signal) : undefined),
     INTERVAL_MS,
@@ -56,6 +57,7 @@
           values={{ node: { node: data.node }, subject: { code: subjectName } }}
         />{preferences.language === 'en' ? ' ' : ''}<CauseLine cause={data.cause} />
       </h2>
+      {#if kind === 'instance'}<p>{t('explain.in_cluster', { cluster })}</p>{/if}
       {#each data.also as cause (cause.id)}<p><CauseLine {cause} /></p>{/each}
       {#each advised as { advice, commands = [] }}
         <p class="advice">

@@ -126,6 +126,21 @@ test('a move is listed, with its progress while it runs', async () => {
   await page.unrouteAll({ behavior: 'wait' })
 })
 
+test('a shard that may have lost writes does not just work', async () => {
+  const { page } = tab
+  // The warning has the form of `shard_warnings.rs` in `api-types`.
+  const command = 'trine cache acknowledge-loss 1'
+  const loss = { kind: 'data-loss', text: '', command, values: { shard: '1', time: new Date().toISOString() } }
+  await page.route(/v1\/warnings/, (route) => route.fulfill({ json: { items: [loss], silent: [] } }))
+  await openPlace(tab, ['/cache'])
+  await page.getByRole('alert').getByText(command).waitFor()
+  const states = shards().locator('[role=cell]:last-child')
+  expect(await states.allInnerTexts()).toEqual(['works', 'writes may be lost', 'works'])
+  await picture('loss')
+  await page.unrouteAll({ behavior: 'wait' })
+  await expect.poll(() => states.allInnerTexts(), PATIENCE).toEqual(['works', 'works', 'works'])
+})
+
 test('a lost node leaves replicas that are down', async () => {
   cut(2)
   await expect

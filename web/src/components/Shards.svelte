@@ -2,9 +2,9 @@
 <script lang="ts">
   import { get } from '../api/client'
   import { ALWAYS, Loader } from '../api/load.svelte'
-  import type { CachePlan, CacheShards, ShardReplica } from '../api/types'
+  import type { CachePlan, CacheShard, CacheShards, ShardReplica, Warnings } from '../api/types'
   import { t } from '../lib/cache_text'
-  import { bytes, count } from '../lib/format'
+  import { bytes, count, time } from '../lib/format'
   import { slotCount } from '../lib/slots'
   import ProblemView from './ProblemView.svelte'
   import Row from './Row.svelte'
@@ -13,6 +13,8 @@
   import Table from './Table.svelte'
 
   const INTERVAL_MS = 2000
+  /** Every node answers this read. */
+  const WARNINGS_INTERVAL_MS = 10_000
   const ANY_NODE = { node: undefined }
 
   const map = new Loader(
@@ -26,7 +28,20 @@
     INTERVAL_MS,
     ALWAYS,
   )
-  const problem = $derived(map.problem ?? plan.problem)
+  const warnings = new Loader(
+    (signal) => (isAuto ? get<Warnings>('v1/warnings', ANY_NODE, signal) : undefined),
+    WARNINGS_INTERVAL_MS,
+    ALWAYS,
+  )
+  const losses = $derived(warnings.data?.items.filter(({ kind }) => kind === 'data-loss') ?? [])
+  const problem = $derived(map.problem ?? plan.problem ?? warnings.problem)
+
+  function stateOf({ id, state }: CacheShard) {
+    if (state === 'failed') return ['bad', 'shards.failed'] as const
+    if (state === 'suspect') return ['warn', 'shards.suspect'] as const
+    const hasLoss = losses.some(({ values }) => values?.shard === String(id))
+    return hasLoss ? (['bad', 'shards.lost'] as const) : (['', 'shards.ok'] as const)
+  }
 
   function sync({ up, in_sync, lag_bytes }: ShardReplica) {
     const state = t(!up ? 'shards.down' : in_sync ? 'shards.in_sync' : 'shards.behind')
@@ -48,8 +63,14 @@
 {#if problem && problem.code !== 'not-auto'}<ProblemView {problem} />{/if}
 {#if map.data}
   {const hasNames = $derived(map.data.caches.length > 1)}
+  {#each losses as { values, command }}
+    <p class="notice" role="alert">
+      <span>{t('shards.loss', { shard: values!.shard, at: time(values!.time) })} <code>{command}</code></span>
+    </p>
+  {/each}
   <Table kind="shards" label={t('shards.title')} {columns}>
     {#each map.data.shards as shard (shard.id)}
+      {const [tone, state] = $derived(stateOf(shard))}
       <Row>
         {#snippet name()}{shard.id}{hasNames ? ` · ${shard.cache}` : ''}{/snippet}
         <span role="cell">
@@ -73,12 +94,12 @@
         <span role="cell">{t(shard.consistency === 'linearizable' ? 'shards.linearizable' : 'shards.eventual')}</span>
         <span
           role="cell"
-          class={{ warn: shard.state === 'suspect', bad: shard.state === 'failed' }}
+          class={tone}
           title={shard.reported_by.length > 0
             ? t('shards.reported', { voters: shard.reported_by.join(', ') })
             : undefined}
         >
-          {t(shard.state === 'ok' ? 'shards.ok' : shard.state === 'suspect' ? 'shards.suspect' : 'shards.failed')}
+          {t(state)}
         </span>
       </Row>
     {/each}

@@ -52,6 +52,11 @@ export const texts = {
   'shards.linearizable': ['linearizable', '线性一致'],
   'shards.state': ['State', '状态'],
   'shards.ok': ['works', '正常'],
+  'shards.lost': ['writes may be lost', '可能丢失写入'],
+  'shards.loss': [
+    'Shard {shard} may have lost acknowledged writes at {at}. When you have dealt with the loss, run',
+    '分片 {shard} 在 {at} 可能丢失了已确认的写入。处理完毕后请运行',
+  ],
   'shards.suspect': ['primary does not answer', '主实例没有应答'],
   'shards.failed': ['no primary', '没有主实例'],
   'shards.reported': ['Reported by {voters}', '由 {voters} 报告'],

@@ -56,7 +56,7 @@ const first = (warnings: Warning[], kinds: string[]) =>
   kinds.map((kind) => warnings.find((one) => one.kind === kind)).find(Boolean)
 
 export const isOfCache = ({ kind, values }: Warning) =>
-  CACHE_OUTAGES.includes(kind) || CACHE_RISKS.includes(kind) || values?.limit === 'cache_memory'
+  CACHE_OUTAGES.includes(kind) || CACHE_RISKS.includes(kind) || kind === 'data-loss' || values?.limit === 'cache_memory'
 export const isRisk = ({ kind }: Warning) => RISKS.includes(kind)
 export const cacheOutage = (warnings: Warning[]) => first(warnings, CACHE_OUTAGES)
 export const worstRisk = (warnings: Warning[]) => first(warnings, RISKS)

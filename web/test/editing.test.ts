@@ -114,3 +114,15 @@ test('each of 70 versions is reached, and compared with the one before', async (
   expect([await versions.count(), await button('Show older versions').count()]).toEqual([70, 0])
   expect(await tab.page.getByText('no longer stored').count()).toBe(0)
 })
+
+test('export with a filter says that it holds only the matches', async () => {
+  const save = async (name: string) => {
+    const [file] = await Promise.all([tab.page.waitForEvent('download'), button(name).click()])
+    return file.suggestedFilename()
+  }
+  await openPlace(tab, ['/configs?contains=twice'])
+  expect(await save('Export 1 match')).toBe('public-configs-filtered.zip')
+  await picture(tab, 'editing-export')
+  await openPlace(tab, ['/configs'])
+  expect(await save('Export')).toBe('public-configs.zip')
+})

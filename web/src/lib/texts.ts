@@ -551,6 +551,7 @@ export const texts = {
   'configs.write': ['Write the text', '编写内容'],
   'configs.import': ['Import', '导入'],
   'configs.export': ['Export', '导出'],
+  'configs.export_matches': ['Export {n} {n|match|matches}', '导出 {n} 个匹配项'],
   'configs.deleted': ['Deleted configs', '已删除的配置'],
   'configs.deleted_at': ['Deleted', '删除时间'],
   'configs.deleted_why': [

@@ -33,6 +33,7 @@
     group: router.route.query.get('group') || undefined,
     contains: contains || undefined,
   })
+  const isFiltered = $derived(Boolean(query.group ?? query.contains))
   const sorted = $derived({ ...query, sort: sort || undefined })
   const list = new PagedList<ConfigSummary>((page, signal) =>
     get<List<ConfigSummary>>('v1/configs', { ...sorted, ...page, listeners: true }, signal),
@@ -49,7 +50,7 @@
     problem = undefined
     try {
       const response = await send('GET', 'v1/config-archive', { query, isLong: true })
-      download(`${router.namespace}-configs.zip`, await response.blob())
+      download(`${router.namespace}-configs${isFiltered ? '-filtered' : ''}.zip`, await response.blob())
     } catch (error) {
       problem = problemOf(error)
     }
@@ -78,7 +79,9 @@
     </select>
     <span class="grow"></span>
     {#if rights.configs}<button class="button" onclick={() => (dialog = 'import')}>{t('configs.import')}</button>{/if}
-    <button class="button" onclick={save}>{t('configs.export')}</button>
+    <button class="button" onclick={save}>
+      {isFiltered ? t('configs.export_matches', { n: list.latest?.count ?? '…' }) : t('configs.export')}
+    </button>
     {#if rights.configs}<button class="button strong" onclick={() => (dialog = 'create')}>
         {t('configs.new')}
       </button>{:else}<span class="quiet">{t('access.reader')}</span>{/if}
@@ -89,7 +92,7 @@
     <a href={link('deleted', [], contains ? { contains } : {})}>{t('configs.deleted')}</a>
   </p>
   {#if problem ?? list.problem}<ProblemView problem={(problem ?? list.problem)!} retry={list.reload} />{/if}
-  {#if list.latest?.count === 0 && (contains || query.group)}
+  {#if list.latest?.count === 0 && isFiltered}
     <Empty title={t('configs.nothing')}>
       {#snippet why()}<Say
           text={query.group ? 'list.nothing_in_group' : 'services.nothing_why'}

@@ -111,3 +111,23 @@ test('form explains an instance in its own cluster, or in the one that is typed'
   await page.getByRole('heading', { name: /does not list 127.0.0.1:80/ }).waitFor()
   await see('about the cluster SH')
 })
+
+test('deleting metadata works for an added key, and is refused for a registered one', async () => {
+  const route = 'v1/services/labelled/instances/127.0.0.1:80'
+  await register('labelled', 1, { metadata: { ...LASTING, zone: 'a' } })
+  await cluster.call('PATCH', route, { metadata: { added: '1' } })
+  const remove = async (line: string) => {
+    await button('Weight and metadata').click()
+    const field = dialog().getByLabel('Metadata')
+    await field.fill((await field.inputValue()).replace(line, ''))
+    await button('Save').click()
+  }
+  await openPlace(tab, ['/service/DEFAULT_GROUP/labelled', '127.0.0.1:80'])
+  await remove('added=1')
+  await dialog().waitFor({ state: 'detached' })
+  await tab.page.getByText('added', { exact: true }).waitFor({ state: 'detached' })
+  await remove('zone=a')
+  await see('Not deleted: zone')
+  await picture(tab, 'forms-metadata')
+  expect((await cluster.call('GET', route)).metadata).toEqual({ ...LASTING, zone: 'a' })
+})

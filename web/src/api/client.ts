@@ -28,6 +28,10 @@ export class RequestError extends Error {
   }
 }
 
+/** Error that the console finds itself. `Dialog` shows it like one of the server. */
+export const consoleError = (what: string, why: string) =>
+  new RequestError({ status: 0, code: 'console', what, where: '', why, next: '' })
+
 /** Problem of a failed request. Other errors are thrown again. */
 export function problemOf(error: unknown): Problem {
   if (error instanceof RequestError) return error.problem

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { send, type Query } from '../api/client'
+  import { consoleError, send, type Query } from '../api/client'
   import type { Instance } from '../api/types'
   import { formatMetadata, parseMetadata } from '../lib/metadata'
   import { router } from '../lib/router.svelte'
@@ -10,11 +10,9 @@
     $props()
 
   // svelte-ignore state_referenced_locally
-  const before = formatMetadata(instance.metadata)
-  // svelte-ignore state_referenced_locally
-  const weightBefore = instance.weight
-  let weight = $state(weightBefore)
-  let text = $state(before)
+  let before = instance
+  let weight = $state(before.weight)
+  let text = $state(formatMetadata(before.metadata))
   const metadata = $derived(parseMetadata(text))
   let field: HTMLTextAreaElement
 
@@ -23,10 +21,16 @@
   /** Unchanged fields are not sent: they would stay as they are even if the application registers other values. */
   async function submit() {
     const body = {
-      weight: weight === weightBefore ? undefined : weight,
-      metadata: text === before ? undefined : metadata,
+      weight: weight === before.weight ? undefined : weight,
+      metadata: text === formatMetadata(before.metadata) ? undefined : metadata,
     }
-    if (body.weight !== undefined || body.metadata) await send('PATCH', route, { query, body })
+    if (body.weight === undefined && !body.metadata) return
+    const removed = Object.keys(before.metadata).filter((key) => !Object.hasOwn(body.metadata ?? before.metadata, key))
+    before = (await (await send('PATCH', route, { query, body })).json()) as Instance
+    // Only the result shows which keys the application has registered.
+    const kept = removed.filter((key) => Object.hasOwn(before.metadata, key))
+    if (kept.length > 0)
+      throw consoleError(t('instance.metadata_kept', { keys: kept.join(', ') }), t('instance.metadata_kept_why'))
   }
 </script>
 

@@ -452,6 +452,11 @@ export const texts = {
   'instance.persistent': ['persistent', '持久化'],
   'instance.metadata': ['Metadata', '元数据'],
   'instance.metadata_invalid': ['Each line must be key=value', '每行必须是 key=value'],
+  'instance.metadata_kept': ['Not deleted: {keys}', '未删除：{keys}'],
+  'instance.metadata_kept_why': [
+    'Only the application can delete a key that it registers. Here you can give it another value. Your other changes were saved.',
+    '应用注册的键只能由应用删除，此处只能修改其值。其他改动已保存。',
+  ],
   'instance.weight_why': [
     'An instance with twice the weight gets twice the traffic. With 0 it gets none.',
     '权重加倍，流量加倍；权重为 0 时不接收流量。',

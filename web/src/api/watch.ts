@@ -9,7 +9,8 @@ const INTERVAL_MS = 3000
 
 /** `topic` is its name in the stream; `path` and `query` read it. Returns a function that ends the watch. */
 export function watch<T>(topic: string, path: string, query: Query, follower: Follower<T>): () => void {
-  if (answering.node === undefined) return live.follow(topic, follower)
+  // Spaces separate the topics of a stream, so it would report on another name.
+  if (answering.node === undefined && !/\s/.test(topic)) return live.follow(topic, follower)
   const { receive, report } = follower
   const abort = new AbortController()
   const { signal } = abort

@@ -164,6 +164,7 @@
       {#if tab === 'keys'}<FilterField
           bind:value={() => pattern, (text) => router.update({ pattern: text })}
           label={t('cache.find')}
+          keepsSpaces
         />
       {:else}<span class="quiet">{t('cache.hot_why', { n: hot.data?.samples ?? 0 })}</span>{/if}
     </div>

@@ -137,12 +137,12 @@
 {#if dialog === 'create'}
   {let dataId = $state('')}
   {let group = $state('DEFAULT_GROUP')}
-  {let type = $derived(typeOf(dataId))}
+  {let type = $derived(typeOf(dataId.trim()))}
   <Dialog
     namespace={router.namespace}
     title={t('configs.new')}
     action={t('configs.write')}
-    submit={() => create(group, dataId, type)}
+    submit={() => create(group.trim(), dataId.trim(), type)}
     close={() => (dialog = undefined)}
   >
     <label>Data ID<input bind:value={dataId} required spellcheck="false" placeholder="order-service.yaml" /></label>

@@ -76,7 +76,7 @@
 
 <Page title={common('nav.search')}>
   <div class="tools">
-    <FilterField bind:value={() => text, (text) => change({ text })} label={t('search.text')} />
+    <FilterField bind:value={() => text, (text) => change({ text })} label={t('search.text')} keepsSpaces />
     <Tabs
       bind:chosen={() => kind, (kind) => change({ kind })}
       label={t('search.kind')}

@@ -174,7 +174,7 @@
     namespace={router.namespace}
     title={t('services.new')}
     action={t('act.create')}
-    submit={() => create(group, name)}
+    submit={() => create(group.trim(), name.trim())}
     close={() => (isCreating = false)}
   >
     <p>{t('services.new_why')}</p>

@@ -142,3 +142,13 @@ test('space at the end of a name is dropped by forms, and reported in an address
   await editor().waitFor()
   expect(new URL(tab.page.url()).hash).toBe('#/config/DEFAULT_GROUP/spaced.yaml?type=yaml')
 })
+
+test('gray version for an impossible address is refused', async () => {
+  await edit('gray')
+  await button('For some clients').click()
+  await tab.page.getByLabel('IP addresses').last().fill('127.0.0.7, 127.0.0.999')
+  await button('Publish').click()
+  await see('127.0.0.999 is not an IP address')
+  await picture(tab, 'editing-gray')
+  expect((await cluster.call('GET', 'v1/configs/gray/gray')).items).toEqual([])
+})

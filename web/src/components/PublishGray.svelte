@@ -1,4 +1,6 @@
 <script lang="ts">
+  import { consoleError } from '../api/client'
+  import { isIp } from '../lib/ip'
   import { sendChange } from '../lib/review'
   import { router } from '../lib/router.svelte'
   import { t } from '../lib/text'
@@ -27,6 +29,8 @@
   async function submit() {
     const name = by === 'ips' ? 'beta' : `tag_${tag}`
     const addresses = ips.split(/[\s,]+/).filter(Boolean)
+    const invalid = by === 'ips' ? addresses.find((address) => !isIp(address)) : undefined
+    if (invalid) throw consoleError(t('gray.no_ip', { text: invalid }), t('gray.no_ip_why'))
     const sent = content
     const written = await sendChange(query.namespace, 'PUT', `${route}/gray/${encodeURIComponent(name)}`, {
       isBypassOnly: true,

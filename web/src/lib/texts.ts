@@ -649,6 +649,11 @@ export const texts = {
   'gray.by_ips': ['Clients with certain IP addresses', '指定 IP 的客户端'],
   'gray.by_tag': ['Clients with a tag', '带指定标签的客户端'],
   'gray.ips': ['IP addresses', 'IP 地址'],
+  'gray.no_ip': ['{text} is not an IP address', '{text} 不是 IP 地址'],
+  'gray.no_ip_why': [
+    'No client would receive this version. Nothing was published.',
+    '不会有客户端收到该版本，因此未发布。',
+  ],
   'gray.tag': ['Tag', '标签'],
   'gray.none': ['No gray version', '没有灰度版本'],
   'gray.none_why': ['Change the text and publish it for some clients first.', '修改内容后，可先发布给部分客户端。'],

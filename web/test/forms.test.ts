@@ -131,3 +131,15 @@ test('deleting metadata works for an added key, and is refused for a registered 
   await picture(tab, 'forms-metadata')
   expect((await cluster.call('GET', route)).metadata).toEqual({ ...LASTING, zone: 'a' })
 })
+
+test('holder of a lock is shown on a phone', async () => {
+  const { page } = tab
+  await cluster.call('PUT', 'v1/locks/nightly-report', { owner: 'reports-7d9f8b6c5-x2k4q', ttl_ms: 600_000 })
+  await openPlace(tab, ['/locks'])
+  const size = page.viewportSize()!
+  await page.setViewportSize({ width: 360, height: 700 })
+  const holder = page.getByRole('cell', { name: 'reports-7d9f8b6c5-x2k4q' })
+  expect(await holder.evaluate((cell) => cell.clientWidth > 0 && cell.scrollWidth <= cell.clientWidth)).toBe(true)
+  await picture(tab, 'forms-lock')
+  await page.setViewportSize(size)
+})

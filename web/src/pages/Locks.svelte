@@ -144,9 +144,14 @@
   }
   @media (max-width: 760px) {
     :global(.locks .line) {
-      grid-template-columns: minmax(0, 1fr) 130px;
+      grid-template-columns: minmax(0, 1fr) minmax(0, 1fr) 96px;
+      column-gap: var(--s2);
     }
-    :global(.locks .line > :is(:nth-child(2), :nth-child(4))) {
+    :global(.locks .line > :is(:nth-child(2), :nth-child(3))) {
+      white-space: normal;
+      overflow-wrap: anywhere;
+    }
+    :global(.locks .line > :nth-child(4)) {
       display: none;
     }
   }

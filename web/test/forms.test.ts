@@ -143,3 +143,20 @@ test('holder of a lock is shown on a phone', async () => {
   await picture(tab, 'forms-lock')
   await page.setViewportSize(size)
 })
+
+test('audit log turns back one page at a time', async () => {
+  for (let number = 0; number < 201; number++) await cluster.call('PUT', `v1/configs/audited-${number}`, 'a=1')
+  await openPlace(tab, ['/audit?event=config.publish'])
+  const first = tab.page.getByRole('table').getByRole('row').nth(1)
+  for (const [name, number] of [
+    ['Older', 100],
+    ['Older', 0],
+    ['Newer', 100],
+    ['Newer', 200],
+  ] as const) {
+    await button(`${name} records`).click()
+    await first.getByText(new RegExp(`audited-${number}$`)).waitFor()
+    if (number === 0) await picture(tab, 'forms-audit')
+  }
+  expect(await button('Newer records').count()).toBe(0)
+})

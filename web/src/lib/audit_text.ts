@@ -16,6 +16,7 @@ export const { t } = translator({
   'audit.export': ['Export', '导出'],
   'audit.exported': ['Exported {n} {n|record|records}', '已导出 {n} 条记录'],
   'audit.newest': ['Newest records', '最新记录'],
+  'audit.newer': ['Newer records', '较新的记录'],
   'audit.older': ['Older records', '更早的记录'],
   'audit.empty': [
     'No records match. User and address must match exactly.',

@@ -36,14 +36,28 @@
   }
 
   const value = (name: string) => router.route.query.get(name) ?? ''
-  const search = (name: string, text: string) => router.update({ [name]: text, before: '' })
+
+  /** The values of `before` on the way to this page. The server pages only towards older records. */
+  let newerPages = $state<string[]>([])
+
+  function search(name: string, text: string) {
+    newerPages = []
+    router.update({ before: '', [name]: text })
+  }
+
+  function showOlder(before: string) {
+    // The button stays until the next page has arrived.
+    if (before === value('before')) return
+    newerPages.push(value('before'))
+    router.update({ before })
+  }
 
   const used = $derived(Object.entries(FLAGS).filter(([name]) => value(name)))
   const query = $derived(Object.fromEntries(used.map(([name]) => [name, value(name)])))
   const records = new Loader((signal) => get<AuditRecords>('v1/audit', query, signal))
 
   function showNewest() {
-    router.update({ before: '' })
+    search('before', '')
     records.reload()
   }
 
@@ -106,7 +120,10 @@
     {:else}<p class="quiet">{t('audit.empty')}</p>{/if}
     <div class="tools">
       <button class="button" onclick={showNewest}>{t('audit.newest')}</button>
-      {#if next}<button class="button" onclick={() => router.update({ before: String(next) })}>
+      {#if newerPages.length > 0}<button class="button" onclick={() => router.update({ before: newerPages.pop()! })}>
+          {t('audit.newer')}
+        </button>{/if}
+      {#if next}<button class="button" onclick={() => showOlder(String(next))}>
           {t('audit.older')}
         </button>{/if}
     </div>

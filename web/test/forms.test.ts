@@ -160,3 +160,27 @@ test('audit log turns back one page at a time', async () => {
   }
   expect(await button('Newer records').count()).toBe(0)
 })
+
+test('permissions for cache keys and locks are granted', async () => {
+  await cluster.call('PUT', 'v1/roles/shop/users/ann')
+  for (const kind of ['Cache keys', 'Locks']) {
+    await openPlace(tab, ['/access?role=shop', 'Add a permission'])
+    await dialog().getByLabel('Resources').selectOption({ label: kind })
+    await dialog().getByLabel('Name, in which').fill('shop:*')
+    await dialog().getByLabel('Action').selectOption('rw')
+    await picture(tab, 'forms-permission')
+    await button('Save').click()
+    await dialog().waitFor({ state: 'detached' })
+  }
+  const { token } = await cluster.call('POST', 'v1/login', { username: 'ann', password: PASSWORD })
+  const put = async (path: string, body: object) => {
+    const headers = { authorization: `Bearer ${token}` }
+    return (await fetch(cluster.url + path, { method: 'PUT', headers, body: JSON.stringify(body) })).ok
+  }
+  const allowed = (name: string) =>
+    Promise.all([put(`v1/cache/keys/${name}`, { value: '1' }), put(`v1/locks/${name}`, { owner: 'ann', ttl_ms: 1000 })])
+  expect([await allowed('shop:1'), await allowed('bank:1')]).toEqual([
+    [true, true],
+    [false, false],
+  ])
+})

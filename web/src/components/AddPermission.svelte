@@ -11,11 +11,22 @@
 
   let namespace = $state('public')
   let group = $state('*')
-  let kind = $state<'*' | 'naming' | 'config'>('*')
+  let kind = $state<'*' | 'naming' | 'config' | 'cache' | 'lock'>('*')
+  /** Cache keys and locks belong to no namespace. */
+  let pattern = $state('*')
   let action = $state('r')
   /** The permissions of the review are prefixes of a pattern. */
   const isForReview = $derived(action.endsWith('/'))
-  const resource = $derived((isForReview ? action : '') + resourceOf(namespace, group, kind))
+  const resource = $derived(
+    kind === 'cache' || kind === 'lock'
+      ? `${kind}/${pattern}`
+      : (isForReview ? action : '') + resourceOf(namespace, group, kind),
+  )
+  const hasConfigs = $derived(kind === '*' || kind === 'config')
+
+  $effect(() => {
+    if (isForReview && !hasConfigs) action = 'r'
+  })
 
   const submit = () =>
     send('PUT', path`v1/roles/${role}/permissions`, { query: { resource, action: isForReview ? 'w' : action } })
@@ -23,30 +34,36 @@
 
 <Dialog title={t('roles.permit', { role })} action={t('act.save')} {submit} {close}>
   <label>
-    {t('frame.namespace')}
-    <select bind:value={namespace}>
-      <option value="*">{t('roles.all_namespaces')}</option>
-      {#each live.namespaces as { id } (id)}
-        <option>{id}</option>
-      {/each}
-    </select>
-  </label>
-  <label>{t('head.group')}<input bind:value={group} required spellcheck="false" /></label>
-  <label>
     {t('roles.what')}
     <select bind:value={kind}>
-      <option value="*">{t('roles.everything')}</option>
+      <option value="*">{t('roles.services_and_configs')}</option>
       <option value="naming">{t('nav.services')}</option>
       <option value="config">{t('nav.configs')}</option>
+      <option value="cache">{t('roles.cache_keys')}</option>
+      <option value="lock">{t('nav.locks')}</option>
     </select>
   </label>
+  {#if kind === 'cache' || kind === 'lock'}
+    <label>{t('roles.pattern')}<input bind:value={pattern} required spellcheck="false" /></label>
+  {:else}
+    <label>
+      {t('frame.namespace')}
+      <select bind:value={namespace}>
+        <option value="*">{t('roles.all_namespaces')}</option>
+        {#each live.namespaces as { id } (id)}
+          <option>{id}</option>
+        {/each}
+      </select>
+    </label>
+    <label>{t('head.group')}<input bind:value={group} required spellcheck="false" /></label>
+  {/if}
   <label>
     {t('roles.action')}
     <select bind:value={action}>
       <option value="r">{t('right.read')}</option>
       <option value="w">{t('right.write')}</option>
       <option value="rw">{t('roles.both')}</option>
-      {#if kind !== 'naming'}
+      {#if hasConfigs}
         <option value="approve/">{reviewText('review.may_approve')}</option>
         <option value="direct/">{reviewText('review.may_write_directly')}</option>
       {/if}

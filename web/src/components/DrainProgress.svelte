@@ -2,8 +2,8 @@
 <script lang="ts">
   import { clock } from '../lib/clock.svelte'
   import type { Drain } from '../lib/drain.svelte'
+  import { t } from '../lib/drain_text'
   import { span } from '../lib/format'
-  import { t } from '../lib/text'
   import ProblemView from './ProblemView.svelte'
   import Say from './Say.svelte'
 

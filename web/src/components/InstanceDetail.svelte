@@ -3,6 +3,7 @@
   import type { Problem, Service } from '../api/types'
   import { clock } from '../lib/clock.svelte'
   import { Drain, type Drains } from '../lib/drain.svelte'
+  import { t as drainText } from '../lib/drain_text'
   import { ago } from '../lib/format'
   import { trafficOf, type ListedInstance } from '../lib/instances'
   import { rights } from '../lib/me.svelte'
@@ -83,7 +84,7 @@
       </div>
     {:else}
       <div class="acts">
-        {#if drain}<p class="warn" role="alert">{t('drain.withdrawn', { address })}</p>{/if}
+        {#if drain}<p class="warn" role="alert">{drainText('drain.withdrawn', { address })}</p>{/if}
         {#if mayChange && instance.isListed && instance.enabled}<button class="button strong" onclick={proposeDrain}>
             {t('act.drain')}
           </button>{/if}
@@ -101,7 +102,7 @@
           {t('act.explain')}
         </a>
         {#if !mayChange}<p class="quiet">{t('access.read_only')}</p>{/if}
-        {#if mayChange && instance.enabled}<p class="quiet">{t('drain.why')}</p>{/if}
+        {#if mayChange && instance.enabled}<p class="quiet">{drainText('drain.why')}</p>{/if}
         {#if problem}<ProblemView {problem} />{/if}
       </div>
     {/if}
@@ -112,15 +113,15 @@
   {let settle_s = $state(SETTLE_S)}
   <Dialog
     namespace={router.namespace}
-    title={t('drain.title', { address })}
+    title={drainText('drain.title', { address })}
     action={t('act.drain')}
     submit={() => startDrain(settle_s * 1000)}
     close={() => (dialog = undefined)}
   >
-    <p>{t('drain.why')}</p>
-    {#if isLast}<p class="warn">{t('drain.last')}</p>{/if}
-    <label>{t('drain.settle')}<input type="number" bind:value={settle_s} min="0" max="3600" required /></label>
-    <p>{t('drain.settle_why')}</p>
+    <p>{drainText('drain.why')}</p>
+    {#if isLast}<p class="warn">{drainText('drain.last')}</p>{/if}
+    <label>{drainText('drain.settle')}<input type="number" bind:value={settle_s} min="0" max="3600" required /></label>
+    <p>{drainText('drain.settle_why')}</p>
   </Dialog>
 {/if}
 {#if dialog === 'edit'}<EditInstance {route} {query} {instance} close={() => (dialog = undefined)} />{/if}

@@ -701,6 +701,7 @@ export interface components {
             failed: components["schemas"]["UnpublishedConfig"][];
             published: number;
             skipped: components["schemas"]["UnpublishedConfig"][];
+            unchanged: number;
             unrecognized: string[];
         };
         Instance: {
@@ -1200,6 +1201,7 @@ export interface components {
         };
         Problem: {
             code: string;
+            conflicts?: components["schemas"]["UnpublishedConfig"][];
             next: string;
             oldest?: string;
             status: number;

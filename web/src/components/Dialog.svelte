@@ -15,7 +15,8 @@
     action: string
     isDangerous?: boolean
     isDisabled?: boolean
-    submit: () => Promise<unknown>
+    /** Absent if the dialog only reports something. */
+    submit?: () => Promise<unknown>
     /** Offered after the server has refused `submit` as a conflict, below its reason. */
     force?: { action: string; submit: () => Promise<unknown> }
     close: () => void
@@ -41,7 +42,7 @@
     isBusy = true
     problem = undefined
     try {
-      await send()
+      await send?.()
       close()
     } catch (error) {
       problem = problemOf(error)
@@ -66,7 +67,7 @@
         >
           {force.action}
         </button>{/if}
-      <button class="button" type="button" onclick={close}>{t('act.cancel')}</button>
+      {#if submit}<button class="button" type="button" onclick={close}>{t('act.cancel')}</button>{/if}
     </p>
   </form>
 </dialog>

@@ -1,15 +1,16 @@
 <script lang="ts">
   import type { ImportResult } from '../api/types'
+  import { t } from '../lib/import_text'
   import { sendChange } from '../lib/review'
   import { router } from '../lib/router.svelte'
-  import { t, type TextKey } from '../lib/text'
+  import { t as common } from '../lib/text'
   import Dialog from './Dialog.svelte'
 
-  const POLICIES: [string, TextKey][] = [
+  const POLICIES = [
     ['abort', 'import.abort'],
     ['skip', 'import.skip'],
     ['overwrite', 'import.overwrite'],
-  ]
+  ] as const
 
   let { close, done }: { close: () => void; done: (result: ImportResult) => void } = $props()
 
@@ -26,7 +27,7 @@
   }
 </script>
 
-<Dialog namespace={router.namespace} title={t('import.title')} action={t('configs.import')} {submit} {close}>
+<Dialog namespace={router.namespace} title={t('import.title')} action={common('configs.import')} {submit} {close}>
   <p>{t('import.why', { namespace: router.namespace })}</p>
   <label>{t('import.file')}<br /><input type="file" accept=".zip" bind:files required /></label>
   <fieldset>

@@ -19,6 +19,7 @@
     if (problem.code === 'unreachable') return [t('error.unreachable'), t('error.unreachable_why')]
     if (problem.code === 'forbidden') return [t('error.forbidden'), t('error.forbidden_next')]
     if (problem.code === 'not-revertible') return [t('error.not_revertible'), problem.why]
+    if (problem.conflicts) return [t('error.conflicts'), t('error.conflicts_why')]
     if (problem.syntax)
       return [
         t('config.invalid', { ...problem.syntax }),
@@ -32,7 +33,10 @@
 <div class="problem" role="alert">
   <h2>{lines[0]}</h2>
   {#each lines.slice(1).filter(Boolean) as line}<p>{line}</p>{/each}
-  <p class="quiet mono">{problem.where}</p>
+  {#if problem.conflicts}<ul class="mono">
+      {#each problem.conflicts as { group, data_id }}<li>{group}/{data_id}</li>{/each}
+    </ul>{/if}
+  {#if problem.where}<p class="quiet mono">{problem.where}</p>{/if}
   {#if problem.oldest}<button class="button" onclick={() => past.select(Date.parse(problem.oldest!))}>
       {t('past.oldest')}
     </button>{/if}

@@ -33,7 +33,7 @@
 </script>
 
 {#if unconfirmed.length}
-  <Dialog {title} action={t('act.close')} submit={async () => {}} {close}>
+  <Dialog {title} action={t('act.close')} {close}>
     <p class="warn" role="alert">{t('revoke.unconfirmed', { nodes: unconfirmed.join(', ') })}</p>
   </Dialog>
 {:else}

@@ -530,20 +530,6 @@ export const texts = {
     'Create one here, or import an archive that Nacos has exported.',
     '在此新建，或导入由 Nacos 导出的压缩包。',
   ],
-  'import.title': ['Import configs', '导入配置'],
-  'import.why': [
-    'The archive of an export from Trine or Nacos is imported into {namespace}.',
-    '将 Trine 或 Nacos 导出的压缩包导入到 {namespace}。',
-  ],
-  'import.file': ['Archive (zip)', '压缩包（zip）'],
-  'import.existing': ['If a config exists already', '配置已存在时'],
-  'import.abort': ['Stop the import', '终止导入'],
-  'import.skip': ['Skip it', '跳过'],
-  'import.overwrite': ['Overwrite it', '覆盖'],
-  'import.done': [
-    '{n} imported, {skipped} skipped, {failed} failed',
-    '已导入 {n} 个，跳过 {skipped} 个，失败 {failed} 个',
-  ],
 
   'config.text': ['Text', '内容'],
   'config.changes': ['Changes', '改动'],
@@ -1302,6 +1288,11 @@ export const texts = {
   'error.request_outdated': [
     'A config has changed since the request was submitted. Nothing was applied.',
     '提交申请后已有配置发生变化。未应用任何变更。',
+  ],
+  'error.conflicts': ['Nothing was imported', '未导入任何配置'],
+  'error.conflicts_why': [
+    'These configs exist with another content. Choose whether to skip or overwrite them.',
+    '以下配置已存在且内容不同，请选择跳过或覆盖。',
   ],
   'error.unreachable': ['The server does not answer', '服务端没有应答'],
   'error.unreachable_why': [

@@ -7,6 +7,7 @@
   import FilterField from '../components/FilterField.svelte'
   import GroupFilter from '../components/GroupFilter.svelte'
   import ImportConfigs from '../components/ImportConfigs.svelte'
+  import ImportReport from '../components/ImportReport.svelte'
   import LongList from '../components/LongList.svelte'
   import LongName from '../components/LongName.svelte'
   import Page from '../components/Page.svelte'
@@ -20,6 +21,7 @@
   import { CONFIG_TYPES, typeOf } from '../lib/config_types'
   import { download } from '../lib/download'
   import { ago } from '../lib/format'
+  import { t as importText } from '../lib/import_text'
   import { rights } from '../lib/me.svelte'
   import { notify } from '../lib/notice.svelte'
   import { listCommand } from '../lib/page_commands'
@@ -40,6 +42,7 @@
   )
 
   let dialog = $state<'create' | 'import'>()
+  let report = $state.raw<ImportResult>()
   let problem = $state.raw<Problem>()
 
   async function create(group: string, dataId: string, type: string) {
@@ -56,8 +59,10 @@
     }
   }
 
-  function imported({ published, skipped, failed }: ImportResult) {
-    notify(t('import.done', { n: published, skipped: skipped.length, failed: failed.length }))
+  function imported(result: ImportResult) {
+    const { published, failed, skipped, unrecognized } = result
+    if (failed.length + skipped.length + unrecognized.length > 0) report = result
+    else notify(importText('import.done', { n: published }))
     list.reload()
   }
 
@@ -155,7 +160,8 @@
       </select>
     </label>
   </Dialog>
-{:else if dialog === 'import'}<ImportConfigs close={() => (dialog = undefined)} done={imported} />{/if}
+{:else if dialog === 'import'}<ImportConfigs close={() => (dialog = undefined)} done={imported} />
+{:else if report}<ImportReport result={report} close={() => (report = undefined)} />{/if}
 
 <style>
   .related {

@@ -12,11 +12,17 @@
   import ProblemView from './ProblemView.svelte'
   import Skeleton from './Skeleton.svelte'
 
-  let { config }: { config: Config } = $props()
+  interface Props {
+    name: { namespace: string; group: string; data_id: string; type: string }
+    /** Absent if the config is deleted. Its gray versions are still served. */
+    config?: Config
+  }
+  let { name, config }: Props = $props()
 
-  const route = $derived(path`v1/configs/${config.data_id}/gray`)
-  const query = $derived({ namespace: config.namespace, group: config.group })
-  const mayChange = $derived(rights.mayChangeConfig(config.group, config.data_id))
+  const { namespace, group, data_id } = $derived(name)
+  const route = $derived(path`v1/configs/${data_id}/gray`)
+  const query = $derived({ namespace, group })
+  const mayChange = $derived(rights.mayChangeConfig(group, data_id))
   const versions = new Loader((signal) => get<List<GrayVersion>>(route, query, signal))
   let problem = $state.raw<Problem>()
   let isBusy = false
@@ -38,14 +44,14 @@
   }
   const end = ({ name }: GrayVersion) =>
     attempt(() =>
-      sendChange(config.namespace, 'DELETE', `${route}/${encodeURIComponent(name)}`, { isBypassOnly: true, query }),
+      sendChange(namespace, 'DELETE', `${route}/${encodeURIComponent(name)}`, { isBypassOnly: true, query }),
     )
   const publish = ({ name }: GrayVersion) =>
     attempt(() =>
-      sendChange(config.namespace, 'POST', `${route}/${encodeURIComponent(name)}/publish`, {
+      sendChange(namespace, 'POST', `${route}/${encodeURIComponent(name)}/publish`, {
         isBypassOnly: true,
         query,
-        headers: { 'if-match': `"${config.md5}"` },
+        headers: { 'if-match': `"${config!.md5}"` },
       }),
     )
 </script>
@@ -67,13 +73,13 @@
         </h2>
         <span class="grow"></span>
         {#if mayChange}
-          <button class="button strong" onclick={() => publish(version)}>{t('gray.publish')}</button>
+          {#if config}<button class="button strong" onclick={() => publish(version)}>{t('gray.publish')}</button>{/if}
           <button class="button" onclick={() => end(version)}>{t('gray.end')}</button>
         {:else}
           <span class="quiet">{t('access.reader')}</span>
         {/if}
       </div>
-      <Diff {config} before={config.content} after={version.content} />
+      <Diff config={name} before={config?.content ?? ''} after={version.content} />
     </section>
   {/each}
 {:else if !versions.problem}<Skeleton />{/if}

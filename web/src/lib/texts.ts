@@ -607,6 +607,11 @@ export const texts = {
     'For clients with {expression}, priority {priority}',
     '面向满足 {expression} 的客户端，优先级 {priority}',
   ],
+  'gray.remain': [
+    'Even without the config, gray versions are served until you end them: {names}',
+    '即使配置已删除，灰度版本在结束前仍会下发：{names}',
+  ],
+  'gray.show': ['Show them', '查看'],
   'gray.publish': ['Publish for all', '发布给全部'],
   'gray.end': ['End', '结束灰度'],
   'rollout.pending': ['A rollout is about to start', '分批发布即将开始'],

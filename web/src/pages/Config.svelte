@@ -2,7 +2,7 @@
   import { get, path, problemOf } from '../api/client'
   import { Loader } from '../api/load.svelte'
   import { session } from '../api/session.svelte'
-  import type { Config, ConfigListeners, Problem, Rollout } from '../api/types'
+  import type { Config, ConfigListeners, GrayVersion, List, Problem, Rollout } from '../api/types'
   import { watch } from '../api/watch'
   import CloneConfig from '../components/CloneConfig.svelte'
   import ConfigConflict from '../components/ConfigConflict.svelte'
@@ -55,7 +55,7 @@
   let readProblem = $state.raw<Problem>()
   let problem = $state.raw<Problem>()
   let tab = $state<'text' | 'changes' | 'history' | 'gray' | 'listeners'>(
-    router.route.query.get('tab') === 'history' ? 'history' : 'text',
+    (['history', 'gray'] as const).find((name) => name === router.route.query.get('tab')) ?? 'text',
   )
   let dialog = $state<'clone' | 'delete' | 'details' | 'gray' | 'own'>()
   const draft = new Draft(session.user, namespace, group, dataId)
@@ -81,6 +81,13 @@
     }),
   )
   const listeners = new Loader((signal) => get<ConfigListeners>(`${route}/listeners`, query, signal), INTERVAL_MS)
+
+  /** Gray versions outlive their config. */
+  const remaining = new Loader(async (signal) => {
+    const isRelevant = dialog === 'delete' || (config === null && tab !== 'gray')
+    return isRelevant ? (await get<List<GrayVersion>>(`${route}/gray`, query, signal)).items : []
+  })
+  const remainingNames = $derived(remaining.data?.map(({ name }) => name).join(', '))
 
   /** `null` if the config never had one. */
   const rollout = new Loader(async (signal) => {
@@ -206,7 +213,7 @@
           { value: 'text', text: t('config.text') },
           ...(own ? [{ value: 'changes' as const, text: t('config.changes') }] : []),
           { value: 'history', text: t('service.history') },
-          ...(config ? [{ value: 'gray' as const, text: t('config.gray') }] : []),
+          { value: 'gray', text: t('config.gray') },
           { value: 'listeners', text: t('config.listeners'), count: listeners.data?.items.length },
         ]}
       />
@@ -235,6 +242,11 @@
     {#if isOutdated && !config}<p class="notice">
         <span>{t('config.gone_meanwhile')}</span><button onclick={() => restore(text)}>
           {t('config.create_again')}
+        </button>
+      </p>{/if}
+    {#if !config && remainingNames}<p class="notice">
+        <span>{t('gray.remain', { names: remainingNames })}</span><button onclick={() => (tab = 'gray')}>
+          {t('gray.show')}
         </button>
       </p>{/if}
     {#if tab === 'text'}
@@ -284,7 +296,7 @@
         restore={mayChange ? restore : undefined}
         hasDraft={own !== undefined}
       />
-    {:else if tab === 'gray' && config}<GrayVersions {config} />
+    {:else if tab === 'gray'}<GrayVersions name={{ ...query, data_id: dataId, type }} config={config ?? undefined} />
     {:else if listeners.problem}<ProblemView problem={listeners.problem} />
     {:else if listeners.data}<ListenerList listeners={listeners.data} />{/if}
   {:else if !readProblem}<Skeleton />{/if}
@@ -322,6 +334,7 @@
         ? t('config.delete_listeners', { n: listeners.data.items.length })
         : t('config.delete_why')}
     </p>
+    {#if remainingNames}<p class="warn">{t('gray.remain', { names: remainingNames })}</p>{/if}
   </Dialog>
 {/if}
 

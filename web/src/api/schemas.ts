@@ -413,9 +413,11 @@ export interface components {
             app: string;
             behind?: number;
             bytes: number;
+            change_request?: number;
             data_id: string;
             description: string;
             encrypted_data_key?: string;
+            gray?: string;
             group: string;
             lines: components["schemas"]["MatchedLine"][];
             listeners?: number;

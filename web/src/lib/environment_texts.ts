@@ -21,6 +21,8 @@ export const texts = {
   ],
   'search.nothing': ['No matches', '没有匹配项'],
   'search.nothing_why': ['The search covers only what you may read.', '搜索范围仅限于你有权读取的内容。'],
+  'search.gray': ['gray version {name}', '灰度版本 {name}'],
+  'search.request': ['open request {id}', '待审批的申请 {id}'],
   'search.more_lines': ['More lines match.', '还有更多匹配的行。'],
 
   'compare.from': ['Source', '源命名空间'],

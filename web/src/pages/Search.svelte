@@ -48,9 +48,17 @@
   })
 </script>
 
-{#snippet foundConfig({ namespace, group, data_id, tags, lines, more_lines }: ConfigMatch)}
+{#snippet foundConfig({ namespace, group, data_id, gray, change_request, tags, lines, more_lines }: ConfigMatch)}
   <p>
-    <a href={link('config', [group, data_id], { namespace })}>{data_id}</a>
+    {#if change_request !== undefined}
+      <a href={link('review', [String(change_request)], { namespace })}>
+        {data_id} · {t('search.request', { id: change_request })}
+      </a>
+    {:else if gray !== undefined}
+      <a href={link('config', [group, data_id], { namespace, tab: 'gray' })}>
+        {data_id} · {t('search.gray', { name: gray })}
+      </a>
+    {:else}<a href={link('config', [group, data_id], { namespace })}>{data_id}</a>{/if}
     <span class="quiet">{[namespace, group, tags].filter(Boolean).join(' · ')}</span>
   </p>
   {#each lines as line (line.line)}<code>

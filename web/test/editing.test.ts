@@ -168,3 +168,32 @@ test('gray version of a deleted config is announced, shown and ended', async () 
   await see('No gray version')
   expect((await cluster.call('GET', 'v1/configs/gone/gray')).items).toEqual([])
 })
+
+test('deleted config is restored with its own keys and its format', async () => {
+  const config = { data_id: 'database', content: 'url: prod-db', type: 'yaml', own_keys: ['url'] }
+  await cluster.call('POST', 'v1/configs', [config])
+  await cluster.call('DELETE', 'v1/configs/database')
+  await openPlace(tab, ['/config/DEFAULT_GROUP/database', 'History', 'Restore revision'])
+  await tab.page.locator('aside li').first().waitFor()
+  await button('Publish').click()
+  await button('Edit details').waitFor()
+  expect(await cluster.call('GET', 'v1/configs/database')).toMatchObject(config)
+})
+
+test('config that is deleted during an edit is created again with its details', async () => {
+  const details = {
+    data_id: 'busy',
+    own_keys: ['a'],
+    type: 'properties',
+    description: 'Limits',
+    tags: 'x',
+    app: 'shop',
+  }
+  await cluster.call('POST', 'v1/configs', [{ ...details, content: 'a=1' }])
+  await edit('busy')
+  await cluster.call('DELETE', 'v1/configs/busy')
+  await tab.page.locator('.notice').getByRole('button').click()
+  await button('Publish').click()
+  await button('Edit details').waitFor()
+  expect(await cluster.call('GET', 'v1/configs/busy')).toMatchObject({ ...details, content: 'a=10' })
+})

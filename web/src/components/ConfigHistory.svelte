@@ -4,6 +4,7 @@
   import { Loader } from '../api/load.svelte'
   import type { Config, ConfigChange, ConfigHistory } from '../api/types'
   import { clock } from '../lib/clock.svelte'
+  import type { Details } from '../lib/draft.svelte'
   import { ago } from '../lib/format'
   import { notify } from '../lib/notice.svelte'
   import { t } from '../lib/text'
@@ -21,7 +22,7 @@
     dataId: string
     current?: Config
     /** Absent if the user may not change the config. */
-    restore?: (text: string, key?: string) => void
+    restore?: (text: string, key?: string, details?: Details) => void
     hasDraft: boolean
   }
   let { namespace, group, dataId, current, restore, hasDraft }: Props = $props()
@@ -83,7 +84,9 @@
   }
 
   function restoreVersion({ content, revision, encrypted_data_key }: ConfigChange) {
-    restore!(content!, encrypted_data_key)
+    // Whichever text returns, a deleted config gets the details that it had last.
+    const [{ type, own_keys }] = changes
+    restore!(content!, encrypted_data_key, { type, own_keys })
     notify(t('history.restored', { revision }))
   }
 </script>

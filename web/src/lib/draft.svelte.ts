@@ -1,11 +1,18 @@
 // Unpublished text of a config, kept in this browser until its user publishes or discards it. Other users do not see it.
 
+import type { Config } from '../api/types'
+
+/** The fields that a config loses with its deletion. The history has only some of them. */
+export type Details = Partial<Pick<Config, 'type' | 'own_keys' | 'description' | 'tags' | 'app'>>
+
 export interface DraftState {
   text: string
   /** Version that the draft changes. Its md5 is empty if the config does not exist. */
   base: { md5: string; content: string }
   /** Earlier version that was restored, with the key of its content if that is encrypted. */
   restored?: { text: string; key: string }
+  /** Those of the deleted config that this draft creates again. */
+  details?: Details
   /** Text of the last attempt to publish. Its reply can be lost, and the user can type on meanwhile. */
   sent?: string
 }

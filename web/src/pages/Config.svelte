@@ -28,7 +28,7 @@
   import Tabs from '../components/Tabs.svelte'
   import { showCommand } from '../lib/command.svelte'
   import { typeOf } from '../lib/config_types'
-  import { Draft, type DraftState } from '../lib/draft.svelte'
+  import { type Details, Draft, type DraftState } from '../lib/draft.svelte'
   import { keepFocus } from '../lib/focus'
   import { t as keyText } from '../lib/key_text'
   import { rights } from '../lib/me.svelte'
@@ -52,6 +52,8 @@
 
   /** `undefined` before the first answer, `null` if the config does not exist. */
   let config = $state.raw<Config | null>()
+  /** Those of the newest version that this page has shown. */
+  let lastDetails: Details | undefined
   let readProblem = $state.raw<Problem>()
   let problem = $state.raw<Problem>()
   let tab = $state<'text' | 'changes' | 'history' | 'gray' | 'listeners'>(
@@ -68,7 +70,8 @@
   const own = $derived(mayChange ? draft.current : undefined)
 
   const type = $derived(
-    config?.type && config.type !== 'unset' ? config.type : (router.route.query.get('type') ?? typeOf(dataId)),
+    [config?.type, own?.details?.type, router.route.query.get('type')].find((name) => name && name !== 'unset') ??
+      typeOf(dataId),
   )
   const text = $derived(own?.text ?? config?.content ?? '')
   const current = $derived({ md5: config?.md5 ?? '', content: config?.content ?? '' })
@@ -101,7 +104,10 @@
 
   function show(version: Config | undefined) {
     config = version ?? null
-    if (version && draft.settle(version)) confirmPublished()
+    if (!version) return
+    const { type, own_keys, description, tags, app } = version
+    lastDetails = { type, own_keys, description, tags, app }
+    if (draft.settle(version)) confirmPublished()
   }
 
   function edit(text: string) {
@@ -133,12 +139,12 @@
     notify(t(draft.current ? 'plan.done_partly' : 'plan.done'))
   }
 
-  function restore(text: string, key = '') {
-    draft.set({ text, base: current, restored: { text, key } })
+  function restore(text: string, key = '', details?: Details) {
+    draft.set({ text, base: current, restored: { text, key }, details: { ...lastDetails, ...details } })
     tab = 'text'
   }
 
-  function write({ text, base, restored }: DraftState) {
+  function write({ text, base, restored, details }: DraftState) {
     // The key of an encrypted version fits only its unchanged text.
     const encrypted_data_key = restored?.text === text ? restored.key : undefined
     const requested = () => release(text)
@@ -151,7 +157,7 @@
         })
       : sendChange(namespace, 'POST', 'v1/configs', {
           query: { note: note || undefined },
-          body: [{ ...query, data_id: dataId, content: text, type, encrypted_data_key, cas_md5: '' }],
+          body: [{ ...details, ...query, data_id: dataId, content: text, type, encrypted_data_key, cas_md5: '' }],
           requested,
         })
   }

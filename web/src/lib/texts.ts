@@ -275,6 +275,11 @@ export const texts = {
     'Clients of the cache receive CLUSTERDOWN from {stores}',
     '缓存实例 {stores} 向客户端返回 CLUSTERDOWN',
   ],
+  'warning.cache_blocked': [
+    'A script of {user} blocks {stores}. A restart of the store drops its effects',
+    '{user} 的脚本阻塞了 {stores}，重启该实例可撤销其全部写入',
+  ],
+  'warning.cache_file_ignored': ['{stores} has not loaded {files}', '{stores} 未加载 {files}'],
   'warning.cache_loading': ['A store of the cache still loads its keys', '有缓存实例仍在加载数据'],
   'warning.store_damaged': [
     'A store has not started, and leaves its files as they are: {reason}',
@@ -341,6 +346,10 @@ export const texts = {
   ],
   'warning.shard_in_one_zone': ['Shard {shard} runs only in zone {zone}', '分片 {shard} 只运行在可用区 {zone}'],
   'warning.cache_settings_differ': ['{nodes} has other settings than its cache', '{nodes} 的配置与其缓存不同'],
+  'warning.eviction_differs': [
+    'A replica has another eviction policy than its primary: {stores}',
+    '副本与主实例的淘汰策略不同：{stores}',
+  ],
   'warning.data_loss': ['Shard {shard} may have lost writes', '分片 {shard} 可能丢失写入'],
   'warning.spare_stores': ['Stores without slots: {stores}', '缓存实例 {stores} 没有槽'],
   'warning.move_postponed': ['The slots of shard {shard} cannot move', '分片 {shard} 的槽无法迁移'],

@@ -15,6 +15,7 @@ const CACHE_OUTAGES = [
   'shard-read-only',
   'cache-disk-failing',
   'cache-full',
+  'cache-blocked',
   'cache-loading',
 ]
 /** Everything works, but would not after the loss of one node. */
@@ -29,7 +30,9 @@ const CACHE_RISKS = [
   'too-few-nodes',
   'voters-in-one-zone',
   'shard-in-one-zone',
+  'cache-file-ignored',
   'cache-settings-differ',
+  'eviction-differs',
   'hot-slot',
   'move-postponed',
   'spare-stores',

@@ -33,6 +33,7 @@
   const query = { namespace, group }
 
   let service = $state.raw<Service>()
+  let isGone = $state(false)
   let problem = $state.raw<Problem>()
   let tab = $state<'instances' | 'subscribers' | 'history'>('instances')
   let isRemoving = $state(false)
@@ -43,6 +44,8 @@
 
   function receive(state: Service | undefined) {
     service = state
+    // A stream reports an unknown service with the version 0, and a read with nothing.
+    isGone = !state || state.version === 0
     for (const instance of state?.instances ?? []) drains.get(keyOf(instance))?.observe(instance)
   }
 
@@ -92,7 +95,7 @@
 
 <Page title={name} detail={group} up={{ href: link('services'), text: t('nav.services') }}>
   {#if problem}<ProblemView {problem} />{/if}
-  {#if service?.version === 0}
+  {#if isGone}
     <Empty title={t('service.gone')} why={t('service.gone_why')}>
       <a class="button" href={link('services')}>{t('nav.services')}</a>
     </Empty>

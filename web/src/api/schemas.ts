@@ -1614,7 +1614,9 @@ export interface components {
         StoreNumbers: {
             cluster_down: boolean;
             disk_problem?: string;
+            eviction?: string;
             full_percent?: number;
+            ignored_files?: string[];
             keys: number;
             lag_bytes?: {
                 [key: string]: number;
@@ -1626,6 +1628,7 @@ export interface components {
             moving?: components["schemas"]["MovingKeys"];
             offset: number;
             out_of_memory?: boolean;
+            slow_writer?: string;
         };
         StoreRole: "primary" | "replica" | "spare";
         Subscriber: {
@@ -1711,7 +1714,7 @@ export interface components {
                 [key: string]: string;
             };
         };
-        WarningKind: "address-wrong" | "backup-behind" | "cache-anonymous" | "cache-disk-failing" | "cache-down" | "cache-full" | "cache-loading" | "cache-on-one-node" | "cache-settings-differ" | "cache-silent" | "certificate-expired" | "certificate-expiring" | "clients-lost" | "clock-wrong" | "configs-unencrypted" | "configs-unknown" | "data-loss" | "disk-filling" | "disk-full" | "hot-slot" | "import-remains" | "instances-unreachable" | "join-ignored" | "join-missing" | "key-refused" | "large-packets-lost" | "lease-missing" | "limit-filling" | "link-down" | "member-expected" | "move-postponed" | "no-answer" | "no-failover" | "no-leader" | "node-down" | "node-isolated" | "node-lagging" | "node-starting" | "other-cluster" | "other-engine" | "owner-down" | "peer-certificate-expired" | "primaries-on-one-node" | "provider-down" | "registry-differs" | "replica-link-down" | "replica-missing" | "replicas-lacking" | "self-preservation" | "service-disabled" | "service-unhealthy" | "shard-down" | "shard-in-one-zone" | "shard-read-only" | "slots-unassigned" | "spare-stores" | "store-damaged" | "store-down" | "tables-damaged" | "too-few-nodes" | "two-voters" | "upgrade-pending" | "voters-in-one-zone" | "webhook-dropped" | "webhook-failing" | "webhook-inactive" | string;
+        WarningKind: "address-wrong" | "backup-behind" | "cache-anonymous" | "cache-blocked" | "cache-disk-failing" | "cache-down" | "cache-file-ignored" | "cache-full" | "cache-loading" | "cache-on-one-node" | "cache-settings-differ" | "cache-silent" | "certificate-expired" | "certificate-expiring" | "clients-lost" | "clock-wrong" | "configs-unencrypted" | "configs-unknown" | "data-loss" | "disk-filling" | "disk-full" | "eviction-differs" | "hot-slot" | "import-remains" | "instances-unreachable" | "join-ignored" | "join-missing" | "key-refused" | "large-packets-lost" | "lease-missing" | "limit-filling" | "link-down" | "member-expected" | "move-postponed" | "no-answer" | "no-failover" | "no-leader" | "node-down" | "node-isolated" | "node-lagging" | "node-starting" | "other-cluster" | "other-engine" | "owner-down" | "peer-certificate-expired" | "primaries-on-one-node" | "provider-down" | "registry-differs" | "replica-link-down" | "replica-missing" | "replicas-lacking" | "self-preservation" | "service-disabled" | "service-unhealthy" | "shard-down" | "shard-in-one-zone" | "shard-read-only" | "slots-unassigned" | "spare-stores" | "store-damaged" | "store-down" | "tables-damaged" | "too-few-nodes" | "two-voters" | "upgrade-pending" | "voters-in-one-zone" | "webhook-dropped" | "webhook-failing" | "webhook-inactive" | string;
         Warnings: {
             items: components["schemas"]["Warning"][];
             silent: string[];

@@ -5,7 +5,7 @@ mod metadata;
 
 use crate::{NameRule, Page, TransferContent, TransferItem};
 use archive::{ARCHIVE_FILES_MAX, Archive};
-use config::{CONTENT_TYPES, ConfigKey, Details, Entry};
+use config::{ConfigKey, Details, Entry};
 use metadata::{ConfigDescription, Mistake};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -327,14 +327,9 @@ fn read_with_metadata(
     Ok((items, unrecognized))
 }
 
-/// Type of a config whose metadata may spell it as a file extension, such as `yml`. If the type is
-/// unknown, the extension of the data id decides, as it does without metadata.
+/// If the written type is unknown, the extension of the data id decides, as without metadata.
 fn content_type(written: &str, data_id: &str) -> &'static str {
-    let known = CONTENT_TYPES.into_iter().find(|known| known.eq_ignore_ascii_case(written));
-    known
-        .or_else(|| config::type_by_ending(&format!(".{written}")))
-        .or_else(|| config::type_by_ending(data_id))
-        .unwrap_or("text")
+    config::type_by_spelling(written).or_else(|| config::type_by_ending(data_id)).unwrap_or("text")
 }
 
 /// Path of a config in an archive. `.`, `..` and a group such as `c:` would lead to other folders,

@@ -16,7 +16,17 @@ pub const CONTENT_TYPES: [&str; 8] =
 /// Content type for the extension of a file name.
 #[must_use]
 pub fn type_by_ending(name: &str) -> Option<&'static str> {
-    let (_, ending) = name.rsplit_once('.')?;
+    type_of_extension(name.rsplit_once('.')?.1)
+}
+
+/// Content type as people spell it: in any case, or as a file extension such as `yml`.
+#[must_use]
+pub fn type_by_spelling(written: &str) -> Option<&'static str> {
+    let known = CONTENT_TYPES.into_iter().find(|known| known.eq_ignore_ascii_case(written));
+    known.or_else(|| type_of_extension(written))
+}
+
+fn type_of_extension(ending: &str) -> Option<&'static str> {
     Some(match &*ending.to_ascii_lowercase() {
         "yaml" | "yml" => "yaml",
         "json" => "json",
@@ -228,6 +238,12 @@ mod tests {
             assert_eq!(type_by_ending(name), content_type, "{name}");
             assert!(content_type.is_none_or(|known| CONTENT_TYPES.contains(&known)));
         }
+    }
+
+    #[test]
+    fn type_is_known_in_any_case_and_as_an_extension() {
+        let types = ["yml", "YAML", "Unset", "jsno", "a.json"].map(type_by_spelling);
+        assert_eq!(types, [Some("yaml"), Some("yaml"), Some("unset"), None, None]);
     }
 
     #[test]

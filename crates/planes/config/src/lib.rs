@@ -160,7 +160,7 @@ pub use address_list::AddressList;
 pub use applied::{Applied, ChangeKind, ChangedConfig};
 pub use check::{
     BETA_ADDRESSES_CHARS_MAX, CONTENT_BYTES_MAX, CONTENT_TYPES, GRAY_TAG_CHARS_MAX, NOTE_CHARS_MAX,
-    type_by_ending, version as check_version,
+    type_by_ending, type_by_spelling, version as check_version,
 };
 pub use config::{CONTENTS_BYTES_MAX, Config, LOADS_MAX, Settings, md5_hex};
 pub use content::Content;

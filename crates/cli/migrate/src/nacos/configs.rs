@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{Config, Gap, GrayVersion, in_parallel};
 use access::PUBLIC_NAMESPACE;
-use config::{CONTENT_TYPES, ConfigKey, Details, GrayName, GrayRule, md5_hex};
+use config::{ConfigKey, Details, GrayName, GrayRule, md5_hex};
 use std::{collections::BTreeMap, sync::Arc};
 
 impl Source {
@@ -142,11 +142,7 @@ pub(super) fn key(namespace: &Arc<str>, listed: &ConfigJson) -> ConfigKey {
 /// of the data id decides.
 pub(crate) fn content_type(data_id: &str, given: Option<&str>) -> &'static str {
     match given {
-        Some(given) => {
-            let known = CONTENT_TYPES.into_iter().find(|name| name.eq_ignore_ascii_case(given));
-            // Scripts also write file extensions as types, such as `yml`.
-            known.or_else(|| config::type_by_ending(&format!(".{given}")))
-        }
+        Some(given) => config::type_by_spelling(given),
         None => config::type_by_ending(data_id),
     }
     .unwrap_or("text")

@@ -244,12 +244,14 @@ fn outer_folder<'a>(names: &[&'a str]) -> Option<&'a str> {
     (folder.ends_with('/') && (has_metadata || has_groups)).then_some(folder)
 }
 
-/// Whether a file looks like a text for people. In the folder of a group, it is still a config.
+/// Whether a file is a README, license or changelog. Its extension alone proves nothing, because
+/// `whitelist.txt` is a config. In a group's folder without metadata, a document is a config too.
 fn is_document(name: &str) -> bool {
-    const FILES: [&str; 3] = ["readme", "license", "changelog"];
-    const SUFFIXES: [&str; 7] = [".md", ".txt", ".rst", ".adoc", ".pdf", ".doc", ".docx"];
+    const STEMS: [&str; 3] = ["readme", "license", "changelog"];
+    const EXTENSIONS: [&str; 8] = ["", "md", "txt", "rst", "adoc", "pdf", "doc", "docx"];
     let file = name.rsplit_once('/').map_or(name, |(_, file)| file).to_ascii_lowercase();
-    FILES.contains(&&*file) || SUFFIXES.iter().any(|suffix| file.ends_with(suffix))
+    let (stem, extension) = file.rsplit_once('.').unwrap_or((&file, ""));
+    STEMS.contains(&stem) && EXTENSIONS.contains(&extension)
 }
 
 fn is_metadata(name: &str) -> bool {

@@ -67,7 +67,9 @@ fn each_file_is_a_config_or_reported() {
     let invalid = |name: &str| InvalidPath(name.to_owned());
     for (paths, configs, others) in [
         ("export/G/a.yaml,export/README.md", &["G/a.yaml"][..], vec![file("README.md")]),
-        ("x/README,x/说明.txt,x/G/a", &["G/a"], vec![file("README"), file("说明.txt")]),
+        ("x/README,x/License.txt,x/G/a", &["G/a"], vec![file("README"), file("License.txt")]),
+        ("G/ips.txt,G/old/app.yaml", &["G/ips.txt"], vec![invalid("G/old/app.yaml")]),
+        ("G/changelog.xml,G/old/a.txt", &["G/changelog.xml"], vec![invalid("G/old/a.txt")]),
         ("README.md,G/a,H/b", &["G/a", "H/b"], vec![file("README.md")]),
         ("x\\G\\a.yaml,x\\H\\b", &["G/a.yaml", "H/b"], vec![]),
         ("G/README.md,G/a", &["G/README.md", "G/a"], vec![]),
@@ -85,14 +87,15 @@ fn each_file_is_a_config_or_reported() {
 fn file_and_metadata_that_do_not_match_are_reported_once() {
     let item = |name| format!("- dataId: {name}\n  group: G\n  type: text\n");
     let text = format!("metadata:\n{}", ["a", "gone", "a b"].map(item).concat());
-    let paths = [".metadata.yml", "G/a", "G/a b", "G/added", "G/.DS_Store"];
+    let paths = [".metadata.yml", "G/a", "G/a b", "G/added.txt", "G/.DS_Store", "G/README.md"];
     let (found, unrecognized) = unpack(&paths.map(|it| (it.into(), text.as_str().into()))).unwrap();
     assert_eq!(names(&found), ["G/a"]);
     let expected = [
         NoFile("G/gone".to_owned()),
         InvalidPath("G/a b".to_owned()),
         File("G/.DS_Store".to_owned()),
-        NoDescription("G/added".to_owned()),
+        File("G/README.md".to_owned()),
+        NoDescription("G/added.txt".to_owned()),
     ];
     assert_eq!(unrecognized, expected);
 }

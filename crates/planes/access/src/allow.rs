@@ -74,8 +74,12 @@ impl Permission {
 fn can_name_type(pattern: &str, kind: &str) -> bool {
     let head = pattern.split('/').next().unwrap_or_default();
     let named = head.rsplit(':').next().unwrap_or_default();
-    let has_scope = head.contains('*') || head.matches(':').count() >= 2;
-    named.contains('*') || (named == kind && has_scope && pattern.contains('/'))
+    let has_scope = head.matches(':').count() >= 2;
+    match named.split_once('*') {
+        // Without a whole scope, the text before the wildcard begins a namespace or a group.
+        Some((beginning, _)) => !has_scope || kind.starts_with(beginning),
+        None => named == kind && (has_scope || head.contains('*')) && pattern.contains('/'),
+    }
 }
 
 /// A user's permissions for the cache, collected from all of the user's roles.

@@ -51,15 +51,17 @@ fn permission_of_unknown_type_is_refused() {
     let server = Server::logged_in();
     server.run("role grant ops nacos");
     let unknown = "confg/* config/* prod:*:confg/* prod:config/* prod:*:config prod:*:app.yaml \
-                   locks/a backups approve/prod:*:naming/* direct/prod";
+                   locks/a backups approve/prod:*:naming/* direct/prod \
+                   prod:*:confg* prod:G:confg*/a approve/prod:*:nam*";
     for resource in unknown.split_whitespace() {
         let errors = server.fails(INVALID, &format!("permission grant ops {resource} w"));
         assert!(errors.contains("names no type of resource"), "{errors}");
     }
     let known = "* prod:* :*:* prod:*:config/* prod:a:b:naming/c/d *:config/a prod:G:*/a grpc/lock \
-                 lock/a cache/a:* backup approve/prod:*:* direct/prod:G:config/a";
+                 lock/a cache/a:* backup approve/prod:*:* direct/prod:G:config/a \
+                 prod* prod:G* prod:*:conf* prod:*:naming*";
     for resource in known.split_whitespace() {
         server.run(&format!("permission grant ops {resource} w"));
     }
-    assert_eq!(server.run("permission list --contains ops").lines().skip(1).count(), 13);
+    assert_eq!(server.run("permission list --contains ops").lines().skip(1).count(), 17);
 }

@@ -206,6 +206,23 @@ mod tests {
     }
 
     #[test]
+    fn statement_behind_a_stray_line_still_counts() {
+        let lossy = "INSERT INTO `config_info` VALUES ('app','G','??');\n";
+        for stray in ["// configs", "configs", "create the configs", "SET NAMES utf8"] {
+            for (statement, cause) in [
+                ("SET NAMES latin1;", "the dump is in latin1"),
+                ("/*!40101 SET NAMES 'latin1' */;", "the dump is in latin1"),
+                ("TRUNCATE config_info;", "line 5: this text runs into the next statement"),
+                ("SET sql_mode = 'NO_BACKSLASH_ESCAPES';", "line 5: this text may change the data"),
+            ] {
+                let text = format!("{}{stray}\n{statement}\n{lossy}", database("a"));
+                let error = content(&text, None).expect_err(&text);
+                assert!(error.to_string().contains(cause), "{text}: {error}");
+            }
+        }
+    }
+
+    #[test]
     fn text_that_hides_no_statement_is_skipped() {
         let row = "INSERT INTO `config_info` VALUES ('app','G','a');\n";
         for beginning in [

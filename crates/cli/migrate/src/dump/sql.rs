@@ -106,19 +106,24 @@ pub(super) fn read_rows(
             }
             lexer.skip_statement(line, used)?;
         } else {
-            if verb == "SET" && lexer.next_is("NAMES")? {
-                charset = Some(lexer.name("a character set")?.to_ascii_lowercase());
-            }
             let words = lexer.skip_statement(line, used)?;
+            charset = named_charset(&verb, &words).or(charset);
             if changes_rows(&verb, &words, used, &filled) {
-                let why = format!(
-                    "this command cannot run the statement {verb}, which may change the data: load the file into MySQL, and dump it again"
-                );
-                return Err(DumpError { line, why });
+                let why = "this text may change the data, and only a database can run it: remove it if it is not SQL, or else load the file into MySQL, and dump it again";
+                return Err(DumpError { line, why: why.to_owned() });
             }
         }
     }
     Ok(())
+}
+
+/// Character set of a `SET NAMES`, in lower case. It also counts behind a stray line, such as a
+/// warning of `mysqldump`.
+fn named_charset(verb: &str, words: &[String]) -> Option<String> {
+    let all: Vec<&str> = [verb].into_iter().chain(words.iter().map(String::as_str)).collect();
+    let is_set_names =
+        |it: &&[&str]| it[0].eq_ignore_ascii_case("SET") && it[1].eq_ignore_ascii_case("NAMES");
+    all.windows(3).rfind(is_set_names).map(|it| it[2].to_ascii_lowercase())
 }
 
 /// Whether the keywords and names of a skipped statement contain another statement, which must not
@@ -135,6 +140,7 @@ fn hides_statement(words: &[String], used: &[&str]) -> bool {
     let is_used = |word: &String| used.iter().any(|table| is(word, table));
     let is_beginning = |pair: &[String]| {
         BEGINNINGS.iter().any(|[first, second]| is(&pair[0], first) && is(&pair[1], second))
+            || is(&pair[0], "TRUNCATE")
             || (is(&pair[0], "UPDATE") && is_used(&pair[1]))
     };
     let ends_with_use = matches!(words, [.., verb, _] if is(verb, "USE"));
@@ -147,6 +153,8 @@ fn changes_rows(verb: &str, words: &[String], used: &[&str], filled: &BTreeSet<&
     let has = |wanted: &str| words.iter().any(|word| word.eq_ignore_ascii_case(wanted));
     let names_filled = filled.iter().any(|table| has(table));
     match verb {
+        // A stray line may come before the `SET`.
+        _ if has("SET") && has(NO_ESCAPES) => true,
         "LOCK" | "SELECT" | "ANALYZE" | "OPTIMIZE" | "GRANT" | "CREATE" => false,
         "ALTER" => names_filled && ["DROP", "RENAME", "CHANGE", "TRUNCATE"].into_iter().any(has),
         "LOAD" | "RENAME" => used.iter().any(|table| has(table)),
@@ -431,8 +439,9 @@ impl<'a> Lexer<'a> {
     /// keywords and names. Fails if it contains a statement for one of the `used` tables, or if the
     /// file ends first, because the dump is truncated.
     fn skip_statement(&mut self, line: usize, used: &[&str]) -> Result<Vec<String>, DumpError> {
-        let mut words = Vec::new();
+        let mut words: Vec<String> = Vec::new();
         loop {
+            let expects_charset = words.last().is_some_and(|it| it.eq_ignore_ascii_case("NAMES"));
             match self.next().map_err(|error| DumpError { line, ..error })? {
                 Some(Token::Symbol(';')) => break,
                 Some(Token::Word(word)) => words.extend(word.split('.').map(str::to_owned)),
@@ -442,6 +451,7 @@ impl<'a> Lexer<'a> {
                     let parts = text.split(|c: char| !c.is_alphanumeric() && c != '_');
                     words.extend(parts.filter(|part| !part.is_empty()).map(str::to_owned));
                 }
+                Some(Token::Text(text)) if expects_charset => words.push(text.into_owned()),
                 Some(Token::Text(text)) if text.to_ascii_uppercase().contains(NO_ESCAPES) => {
                     words.push(NO_ESCAPES.to_owned());
                 }

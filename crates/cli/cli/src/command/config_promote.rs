@@ -6,7 +6,7 @@ use super::{
     config_compare::Namespaces,
     config_diff::{add_differences, key_line, syntax_warning, visible},
     config_options::PublishOptions,
-    config_secrets::{SecretsOption, mask_key, masked_content},
+    config_secrets::{SecretsOption, mask_key},
     known_namespace,
     review::ReviewOptions,
 };
@@ -16,8 +16,8 @@ use crate::{
     problem::{Exit, Failure},
 };
 use api_types::{
-    Choice, KeyChoice, PlannedChange, PromotedConfig, PromotedKey, Promotion, PromotionPlan,
-    SelectedConfig, WriteResult,
+    Choice, KeyChoice, PromotedConfig, PromotedKey, Promotion, PromotionPlan, SelectedConfig,
+    WriteResult,
 };
 use http::Method;
 
@@ -192,7 +192,7 @@ fn print_preview(format: Format, mut plan: PromotionPlan, secrets: &SecretsOptio
             .for_each(|key| mask_key(&mut key.change));
     }
     match format {
-        Format::Json if is_masked => print_masked_json(plan),
+        Format::Json if is_masked => print_masked_json(&plan),
         Format::Json => output::json(&plan),
         Format::Table => {
             for line in plan.configs.iter().flat_map(|it| preview_lines(it, is_masked)) {
@@ -202,23 +202,16 @@ fn print_preview(format: Format, mut plan: PromotionPlan, secrets: &SecretsOptio
     }
 }
 
-fn print_masked_json(mut plan: PromotionPlan) {
-    for PromotedConfig { data_id, source, target, .. } in &mut plan.configs {
-        for content in target.iter_mut().chain([source]) {
-            *content = masked_content(data_id, content).into();
-        }
-    }
-    let has_secret = |change: &PlannedChange| {
-        change.content.as_deref().is_some_and(|it| masked_content(&change.data_id, it) != it)
-    };
-    // `config apply --plan` would publish the masks.
-    let omits_changes = plan.changes.iter().any(has_secret);
+/// Leaves out all whole contents, because the server marks secrets only in the values of keys.
+fn print_masked_json(plan: &PromotionPlan) {
     let mut json = serde_json::json!(plan);
-    if omits_changes {
-        json.as_object_mut().expect("a plan is an object").remove("changes");
-        output::message("note: `changes` is left out, because it has secrets; add --show-secrets");
+    json.as_object_mut().expect("a plan is an object").remove("changes");
+    for config in json["configs"].as_array_mut().expect("a plan has configs") {
+        let fields = config.as_object_mut().expect("a config is an object");
+        fields.retain(|name, _| name != "source" && name != "target");
     }
     output::json(&json);
+    output::message("note: to get `source`, `target` and `changes`, add --show-secrets");
 }
 
 fn print_next_step(plan: &PromotionPlan) {
@@ -244,13 +237,11 @@ fn preview_lines(config: &PromotedConfig, is_masked: bool) -> Vec<String> {
     };
     let mut lines = vec![format!("{group}/{data_id}{remark}")];
     lines.extend(config.keys.iter().map(promoted_key));
-    if config.whole && !config.encrypted {
-        let contents = [target.as_deref().unwrap_or_default(), source];
-        let [before, after] =
-            contents.map(|it| if is_masked { masked_content(data_id, it) } else { it.to_owned() });
-        add_differences(&mut lines, "content", &before, &after);
-        if before != contents[0] && contents[0] != contents[1] {
-            lines.push("the target's secrets are replaced too: see --show-secrets".to_owned());
+    if config.whole && !config.encrypted && target.as_ref() != Some(source) {
+        if is_masked {
+            lines.push("the content may have secrets: to see it, add --show-secrets".to_owned());
+        } else {
+            add_differences(&mut lines, "content", target.as_deref().unwrap_or_default(), source);
         }
     }
     lines.extend(config.syntax.as_ref().map(syntax_warning));

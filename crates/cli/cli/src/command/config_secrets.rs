@@ -2,7 +2,6 @@
 
 use api_types::{ComparedBy, ContentDiff, KeyChange, SecretRange};
 use std::ops::Range;
-use syntax::Format;
 
 const MASK: &str = "(secret)";
 
@@ -36,17 +35,6 @@ pub(super) fn mask_key(change: &mut KeyChange) {
     }
 }
 
-/// Masks a whole content. Its keys reveal values that span lines, and its lines those in comments.
-pub(super) fn masked_content(data_id: &str, content: &str) -> String {
-    let format = config::type_by_ending(data_id).and_then(Format::of_type);
-    let keys = format.and_then(|format| format.keys(content).ok());
-    let mut secrets = keys.map(|keys| keys.secrets().to_vec()).unwrap_or_default();
-    for line in syntax::lines(None, content) {
-        secrets.extend(shifted(secrets_in_line(line.text), line.start));
-    }
-    masked(content, secrets)
-}
-
 /// The line may be `KEY=VALUE` or `KEY: VALUE`, whose value can contain spaces.
 fn secrets_in_line(line: &str) -> Vec<Range<usize>> {
     let mut secrets = syntax::secret_parts("", line);
@@ -73,25 +61,4 @@ fn masked(text: &str, mut secrets: Vec<Range<usize>>) -> String {
         end = end.max(secret.end);
     }
     shown + &text[end..]
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn content_is_masked_by_its_keys_and_by_its_lines() {
-        for (data_id, content, expected) in [
-            ("a.env", "A=1\nDB_PASSWORD=two words\n", "A=1\nDB_PASSWORD=(secret)\n"),
-            ("a.txt", "库 redis://u:pw@host:1", "库 redis://u:(secret)@host:1"),
-            (
-                "a.yaml",
-                "# password: old\nsecrets:\n  db: x\n",
-                "# password: (secret)\nsecrets:\n  db: (secret)\n",
-            ),
-            ("a.yaml", "private-key: |\n  one\n  two\nb: 1\n", "private-key: (secret)\nb: 1\n"),
-        ] {
-            assert_eq!(masked_content(data_id, content), expected);
-        }
-    }
 }

@@ -174,7 +174,8 @@ fn promotion_publishes_its_preview_atomically_or_nothing() {
     let promote = format!("{PROMOTE} app.yaml ORDER/new.json --keep db.url");
     let (_, _, hint) = server.run_with(&promote, "");
     let confirmed = format!("{promote} {}", &hint[hint.find("--confirm").expect("a hint")..]);
-    server.home.write("plan", server.json(&promote)["changes"].to_string());
+    let preview = server.json(&format!("{promote} --show-secrets"));
+    server.home.write("plan", preview["changes"].to_string());
 
     put(&server, "app.yaml -n prod", &PROD.replace('5', "6"));
     server.fails(CONFLICT, &confirmed);

@@ -65,6 +65,31 @@ fn search_covers_gray_versions_and_readable_requests() {
     assert_eq!(found(&server, "hunter2"), json!([all[1], all[2]]));
 }
 
+fn assert_secrets_need_the_option(server: &Server, command: &str) {
+    for format in ["table", "json"] {
+        let line = format!("config {command} -o {format}");
+        let (code, output, errors) = server.run_with(&line, "");
+        assert_eq!(code, 0, "{line}: {errors}");
+        assert!(!(output.clone() + &errors).contains("hunter"), "{line}: {output}{errors}");
+        let shown = server.run(&format!("{line} --show-secrets"));
+        assert!(shown.contains("hunter1") && shown.contains("hunter2"), "{line}: {shown}");
+    }
+}
+
+#[test]
+fn preview_masks_a_config_without_an_extension() {
+    let server = dev_and_prod();
+    for (namespace, word) in [("prod", "hunter1"), ("dev", "hunter2")] {
+        server.home.write("app", format!("secrets:\n  db: {word}\nstage: {namespace}\n"));
+        server.run(&format!("config put app app --type yaml -n {namespace}"));
+    }
+    let promote = "promote --from dev --to prod app";
+    assert_secrets_need_the_option(&server, &format!("{promote} --take secrets.db"));
+    assert_secrets_need_the_option(&server, &format!("{promote} --whole app"));
+    let preview = server.json(&format!("config {promote} --take stage"));
+    assert_eq!(preview["configs"][0]["keys"][1]["after"], "dev");
+}
+
 #[test]
 fn plans_and_previews_mask_secrets_unless_asked() {
     let server = dev_and_prod();
@@ -82,14 +107,7 @@ fn plans_and_previews_mask_secrets_unless_asked() {
         "promote --from dev --to prod a.yaml --whole a.yaml",
         "promote --from dev --to prod b.env --whole b.env",
     ] {
-        for format in ["table", "json"] {
-            let line = format!("config {command} -o {format}");
-            let (code, output, errors) = server.run_with(&line, "");
-            assert_eq!(code, 0, "{line}: {errors}");
-            assert!(!(output.clone() + &errors).contains("hunter"), "{line}: {output}{errors}");
-            let shown = server.run(&format!("{line} --show-secrets"));
-            assert!(shown.contains("hunter1") && shown.contains("hunter2"), "{line}: {shown}");
-        }
+        assert_secrets_need_the_option(&server, command);
     }
     let plan = server.run("config plan a.yaml -n prod");
     assert!(plan.contains("\tredis://库:(secret)@prod\tredis://库:(secret)@dev\n"), "{plan}");

@@ -4,6 +4,7 @@ use api_types::{ComparedBy, ContentDiff, KeyChange, SecretRange};
 use std::ops::Range;
 
 const MASK: &str = "(secret)";
+const HIDDEN_LINE: &str = "(see --show-secrets)";
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct SecretsOption {
@@ -12,13 +13,14 @@ pub(crate) struct SecretsOption {
     pub(super) show_secrets: bool,
 }
 
+/// Hides all text of a comparison by lines: a line alone does not show whether it is secret.
 pub(super) fn mask_diff(diff: &mut ContentDiff) {
     for change in &mut diff.keys {
         if diff.compared_by == ComparedBy::Keys {
             mask_key(change);
         } else {
             for line in [&mut change.before, &mut change.after].into_iter().flatten() {
-                *line = masked(line, secrets_in_line(line));
+                HIDDEN_LINE.clone_into(line);
             }
         }
     }
@@ -33,20 +35,6 @@ pub(super) fn mask_key(change: &mut KeyChange) {
         let bytes = |SecretRange { start, end }| offset(start)..offset(end);
         *value = masked(value, secrets.drain(..).map(bytes).collect());
     }
-}
-
-/// The line may be `KEY=VALUE` or `KEY: VALUE`, whose value can contain spaces.
-fn secrets_in_line(line: &str) -> Vec<Range<usize>> {
-    let mut secrets = syntax::secret_parts("", line);
-    if let Some((key, value)) = line.split_once([':', '=']) {
-        let value = value.trim_start();
-        secrets.extend(shifted(syntax::secret_parts(key, value), line.len() - value.len()));
-    }
-    secrets
-}
-
-fn shifted(ranges: Vec<Range<usize>>, offset: usize) -> impl Iterator<Item = Range<usize>> {
-    ranges.into_iter().map(move |range| range.start + offset..range.end + offset)
 }
 
 /// Replaces these byte ranges, which may overlap.

@@ -77,6 +77,30 @@ fn assert_secrets_need_the_option(server: &Server, command: &str) {
 }
 
 #[test]
+fn comparison_by_lines_shows_only_their_numbers() {
+    let server = dev_and_prod();
+    for (file, content, mistake) in [
+        ("a.yaml", "secrets:\n  db: WORD\n", "b: [\n"),
+        ("b.yaml", "private-key: |\n  WORD\n", "b: [\n"),
+        ("c.yaml", "env:\n- name: DB_PASSWORD\n  value: WORD\n", "b: [\n"),
+        ("d.xml", "<a>\n<password>WORD</password>\n</a>\n", "<"),
+        ("e.conf", "port 1\nrequirepass WORD\nroot:WORD@tcp(h)/db\n", ""),
+    ] {
+        server.home.write(file, content.replace("WORD", "hunter1"));
+        server.run(&format!("config apply {file} -n prod"));
+        server.home.write(file, content.replace("WORD", "hunter2") + mistake);
+        server.run(&format!("config apply {file} -n dev --allow-invalid"));
+        let plan = format!("plan {file} -n prod");
+        let (_, output, errors) = server.run_with(&format!("config {plan}"), "");
+        assert!(!(output.clone() + &errors).contains("hunter"), "{file}: {output}{errors}");
+        assert_secrets_need_the_option(&server, &format!("{plan} --allow-invalid"));
+    }
+    assert_secrets_need_the_option(&server, "compare --from dev --to prod");
+    let plan = server.run("config plan e.conf -n prod");
+    assert!(plan.contains("\tline 2\t") && plan.contains("\t(see --show-secrets)"), "{plan}");
+}
+
+#[test]
 fn preview_masks_a_config_without_an_extension() {
     let server = dev_and_prod();
     for (namespace, word) in [("prod", "hunter1"), ("dev", "hunter2")] {

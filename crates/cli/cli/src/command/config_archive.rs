@@ -84,7 +84,7 @@ pub(super) async fn export(client: &Client, args: ExportArgs) -> Result<(), Fail
     }
     for TransferItem { key, .. } in configs.iter().filter(|it| is_encrypted(it)) {
         output::message(&format!(
-            "note: {}/{} is encrypted, so only Trine can import it; in Nacos, publish its plain text",
+            "note: {}/{} is encrypted, so an import into Nacos skips or corrupts it; publish its plain text there afterwards",
             key.group, key.data_id
         ));
     }

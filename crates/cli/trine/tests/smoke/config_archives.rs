@@ -71,7 +71,7 @@ fn export_names_encrypted_configs_and_keeps_their_keys() {
     let server = Server::logged_in();
     server.run("config put cipher-db -g G --content c2VjcmV0 --encrypted-data-key k");
     let notes = messages(&server, "config export all.zip");
-    assert!(notes.contains("G/cipher-db is encrypted, so only Trine can import it"), "{notes}");
+    assert!(notes.contains("G/cipher-db is encrypted, so an import into Nacos skips"), "{notes}");
     server.run("ns put copy");
     server.run("config import all.zip -n copy");
     assert_eq!(server.json("config get cipher-db -g G -n copy")["encrypted_data_key"], "k");

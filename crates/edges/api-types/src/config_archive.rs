@@ -1,5 +1,6 @@
 //! Result of an import of configs.
 
+use edge::Unrecognized;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::{fmt, sync::Arc};
@@ -18,6 +19,37 @@ pub struct ImportResult {
     pub failed: Vec<UnpublishedConfig>,
     /// Files that are not configs, such as a README.
     pub unrecognized: Vec<String>,
+}
+
+/// The result before any config is imported.
+impl From<Vec<Unrecognized>> for ImportResult {
+    fn from(unrecognized: Vec<Unrecognized>) -> Self {
+        let mut result = Self::default();
+        for other in unrecognized {
+            let (list, path, reason) = match other {
+                Unrecognized::File(path) => {
+                    result.unrecognized.push(path);
+                    continue;
+                }
+                Unrecognized::InvalidPath(path) if path.contains(char::REPLACEMENT_CHARACTER) => {
+                    (&mut result.failed, path, "its path is not UTF-8")
+                }
+                Unrecognized::InvalidPath(path) => {
+                    (&mut result.failed, path, "its path is not a valid GROUP/DATA_ID")
+                }
+                Unrecognized::NoDescription(path) => {
+                    (&mut result.failed, path, "it is not listed in .metadata.yml")
+                }
+                Unrecognized::NoFile(path) => {
+                    (&mut result.skipped, path, "it is listed in .metadata.yml, but has no file")
+                }
+            };
+            let (group, data_id) = path.split_once('/').unwrap_or(("", &path));
+            let (group, data_id) = (group.into(), data_id.into());
+            list.push(UnpublishedConfig { group, data_id, reason: reason.to_owned() });
+        }
+        result
+    }
 }
 
 /// Config that was not published.

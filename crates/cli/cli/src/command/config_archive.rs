@@ -1,17 +1,20 @@
 //! `trine config export|import`.
 
-use super::{known_namespace, review::ReviewOptions};
+use super::{
+    known_namespace,
+    review::{ReviewOptions, WriteResult},
+};
 use crate::{
     client::{Call, Client},
     options::NamespaceOption,
     output::{self, Format},
     problem::{Exit, Failure},
 };
-use api_types::ImportResult;
+use api_types::{ChangeRequestSummary, ImportResult};
 use archive::Archive;
 use bytes::Bytes;
 use clap::ValueEnum;
-use edge::TransferItem;
+use edge::{ArchivedConfigs, TransferItem};
 use files::NewFile;
 use http::Method;
 use std::{
@@ -67,7 +70,11 @@ pub(super) async fn export(client: &Client, args: ExportArgs) -> Result<(), Fail
         .with("group", args.group)
         .with("contains", args.contains);
     let archive = client.download(call).await?;
-    let configs = configs_in(&archive)?;
+    // It is read as an import would, so that no other reply can replace a good file.
+    let (configs, _) = configs_in(&archive).map_err(|why| {
+        let next = "check that --server names a node of Trine, and try again";
+        Failure::new(Exit::Failed, "strange-answer", "nothing was exported", why, next)
+    })?;
     let (count, bytes, file) = (configs.len(), archive.len(), args.file.display().to_string());
     if args.file == Path::new("-") {
         let written = io::stdout().write_all(&archive).and_then(|()| io::stdout().flush());
@@ -95,16 +102,9 @@ fn is_encrypted(config: &TransferItem) -> bool {
     config.details.encrypted_data_key.is_some()
 }
 
-/// Reads a downloaded archive as an import would, so that no other reply can replace a good file.
-fn configs_in(archive: &Bytes) -> Result<Vec<TransferItem>, Failure> {
-    let unreadable = |why: String| {
-        let next = "check that --server names a node of Trine, and try again";
-        Failure::new(Exit::Failed, "strange-answer", "nothing was exported", why, next)
-    };
-    let archive = Archive::inspect(archive.clone()).map_err(|it| unreadable(it.to_string()))?;
-    let found = edge::archived_configs(&archive, &access::PUBLIC_NAMESPACE.into());
-    let (configs, _) = found.map_err(|it| unreadable(it.to_string()))?;
-    Ok(configs)
+fn configs_in(archive: &Bytes) -> Result<ArchivedConfigs, String> {
+    let archive = Archive::inspect(archive.clone()).map_err(|it| it.to_string())?;
+    edge::archived_configs(&archive, &access::PUBLIC_NAMESPACE.into()).map_err(|it| it.to_string())
 }
 
 /// An export is also empty after a typo in a filter, or from a server that has lost its data. It
@@ -135,7 +135,8 @@ pub(super) async fn import(
     args: ImportArgs,
 ) -> Result<(), Failure> {
     known_namespace::require(client, &args.namespace.namespace).await?;
-    let archive = fs::read(&args.file).map_err(|error| file_error(&args.file, &error))?;
+    let archive =
+        Bytes::from(fs::read(&args.file).map_err(|error| file_error(&args.file, &error))?);
     let policy = match args.policy {
         Policy::Abort => "abort",
         Policy::Skip => "skip",
@@ -144,9 +145,15 @@ pub(super) async fn import(
     let call = Call::new(Method::POST, &["v1", "config-archive"])
         .with("namespace", Some(args.namespace.namespace))
         .with("policy", Some(policy))
-        .body(archive);
-    let result = args.review.send::<ImportResult>(client, call).await;
-    let Some(result) = result.map_err(|failure| explain(format, failure))? else { return Ok(()) };
+        .body(archive.clone());
+    let sent = args.review.submit::<ImportResult>(client, call).await;
+    let result = match sent.map_err(|failure| explain(format, failure))? {
+        WriteResult::Written(result) => result,
+        WriteResult::Requested(request) => {
+            print_not_requested(&archive, &request);
+            return Ok(());
+        }
+    };
     if format == Format::Json {
         output::json(&result);
     } else {
@@ -180,17 +187,36 @@ fn explain(format: Format, failure: Failure) -> Failure {
     failure.with_next("keep them with --policy skip, or replace them with --policy overwrite")
 }
 
-fn print_result(result: &ImportResult) {
-    let ImportResult { published, unchanged, skipped, failed, unrecognized } = result;
-    for path in unrecognized {
+/// The server replies only with the request, so the rest follows from the archive.
+fn print_not_requested(archive: &Bytes, request: &ChangeRequestSummary) {
+    let (configs, others) = match configs_in(archive) {
+        Ok(found) => found,
+        Err(why) => return print_item("note: skipped files cannot be listed:", &why),
+    };
+    print_left_out(&others.into());
+    for TransferItem { key, .. } in configs {
+        let name = format!("{}/{}", key.group, key.data_id);
+        if !request.configs.contains(&name) {
+            print_item("skipped", &format!("{name}: it exists already"));
+        }
+    }
+}
+
+fn print_left_out(result: &ImportResult) {
+    for path in &result.unrecognized {
         print_item("skipped", &format!("{path}: it is not a config"));
     }
-    for config in skipped {
+    for config in &result.skipped {
         print_item("skipped", config);
     }
-    for config in failed {
+    for config in &result.failed {
         print_item("failed", config);
     }
+}
+
+fn print_result(result: &ImportResult) {
+    let ImportResult { published, unchanged, skipped, failed, unrecognized } = result;
+    print_left_out(result);
     output::message(&format!(
         "{} configs imported, {unchanged} unchanged, {} skipped, {} failed",
         published.saturating_sub(*unchanged),

@@ -3,7 +3,7 @@
 mod options;
 mod show;
 
-pub(super) use options::{BypassOption, ReviewOptions};
+pub(super) use options::{BypassOption, ReviewOptions, WriteResult};
 
 use super::{revocation::is_confirmed, service};
 use crate::{

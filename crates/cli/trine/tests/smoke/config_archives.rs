@@ -43,6 +43,28 @@ fn import_names_conflicts_first_and_can_be_repeated() {
 }
 
 #[test]
+fn import_as_a_request_names_what_it_leaves_out() {
+    let server = Server::logged_in();
+    server.run("config put kept -g G --content old");
+    server.run("ns protect public");
+    let item = |name| format!("- {{dataId: {name}, group: G, type: text}}\n");
+    let metadata = format!("metadata:\n{}", ["new", "kept", "gone"].map(item).concat());
+    let files = [".metadata.yml", "README.md", "G/new", "G/kept"];
+    let zip = archive::pack(&files.map(|name| (name.into(), metadata.as_str().into())));
+    fs::write(server.home.path("all.zip"), zip).expect("it is ours");
+
+    let notes = messages(&server, "config import all.zip --policy skip --request why");
+    let skipped: Vec<_> = notes.lines().filter_map(|it| it.strip_prefix("skipped ")).collect();
+    let expected = [
+        "README.md: it is not a config",
+        "G/gone: it is listed in .metadata.yml, but has no file",
+        "G/kept: it exists already",
+    ];
+    assert_eq!(skipped, expected);
+    assert_eq!(server.json("review show 1")["configs"], serde_json::json!(["G/new"]));
+}
+
+#[test]
 fn export_is_private_and_never_loses_a_good_file() {
     let server = Server::logged_in();
     let path = server.home.path("saved.zip");

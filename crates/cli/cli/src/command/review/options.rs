@@ -28,7 +28,7 @@ pub(crate) struct BypassOption {
 
 #[derive(Deserialize)]
 #[serde(untagged)]
-enum WriteResult<T> {
+pub(crate) enum WriteResult<T> {
     Requested(Box<ChangeRequestSummary>),
     Written(T),
 }
@@ -58,14 +58,24 @@ impl ReviewOptions {
         client: &Client,
         call: Call,
     ) -> Result<Option<T>, Failure> {
+        Ok(match self.submit(client, call).await? {
+            WriteResult::Written(result) => Some(result),
+            WriteResult::Requested(_) => None,
+        })
+    }
+
+    /// Like [`Self::send`], but also returns the change request.
+    pub(crate) async fn submit<T: DeserializeOwned>(
+        &self,
+        client: &Client,
+        call: Call,
+    ) -> Result<WriteResult<T>, Failure> {
         let call = self.bypass.add_to(call).with("request", self.request.as_ref());
-        match client.call(call).await? {
-            WriteResult::Written(result) => Ok(Some(result)),
-            WriteResult::Requested(request) => {
-                output::result(&request, &submitted(&request));
-                Ok(None)
-            }
+        let result = client.call(call).await?;
+        if let WriteResult::Requested(request) = &result {
+            output::result(request, &submitted(request));
         }
+        Ok(result)
     }
 }
 

@@ -16,7 +16,7 @@ use bytes::Bytes;
 use config::Entry;
 use edge::{
     ArchiveFormat, ConfigTransfer, EXPORT_CONFIGS_MAX, Edge, ExportError, Right, TransferPolicy,
-    Unrecognized, archived_configs, ask, check_importable, config_files,
+    archived_configs, ask, check_importable, config_files,
 };
 use std::sync::Arc;
 
@@ -88,7 +88,7 @@ fn unpack(
         let archive = archive.map_err(|error| invalid_archive(error.to_string()))?;
         let found = archived_configs(&archive, &namespace);
         let (items, unrecognized) = found.map_err(|error| invalid_archive(error.to_string()))?;
-        let result = result_of_unrecognized(unrecognized);
+        let result = ImportResult::from(unrecognized);
         // The export of an empty namespace has neither configs nor other files.
         if let (true, Some(other)) = (items.is_empty(), first_left_out(&result)) {
             return Err(invalid_archive(format!("it has no config to import; {other}")));
@@ -123,35 +123,6 @@ fn submit(cx: &Context<'_>, mut transfer: ConfigTransfer, result: ImportResult) 
         // No config differs, so no request was needed.
         report(&transfer, result)
     })
-}
-
-/// The result before any config is imported.
-fn result_of_unrecognized(unrecognized: Vec<Unrecognized>) -> ImportResult {
-    let mut result = ImportResult::default();
-    for other in unrecognized {
-        let (list, path, reason) = match other {
-            Unrecognized::File(path) => {
-                result.unrecognized.push(path);
-                continue;
-            }
-            Unrecognized::InvalidPath(path) if path.contains(char::REPLACEMENT_CHARACTER) => {
-                (&mut result.failed, path, "its path is not UTF-8")
-            }
-            Unrecognized::InvalidPath(path) => {
-                (&mut result.failed, path, "its path is not a valid GROUP/DATA_ID")
-            }
-            Unrecognized::NoDescription(path) => {
-                (&mut result.failed, path, "it is not listed in .metadata.yml")
-            }
-            Unrecognized::NoFile(path) => {
-                (&mut result.skipped, path, "it is listed in .metadata.yml, but has no file")
-            }
-        };
-        let (group, data_id) = path.split_once('/').unwrap_or(("", &path));
-        let (group, data_id) = (group.into(), data_id.into());
-        list.push(UnpublishedConfig { group, data_id, reason: reason.to_owned() });
-    }
-    result
 }
 
 fn first_left_out(result: &ImportResult) -> Option<String> {

@@ -214,7 +214,8 @@ fn parse<T>(
 
 /// Reports a file that is not imported. It is a `problem` only if it may be meant as a config.
 fn left_out(name: &str, problem: fn(String) -> Unrecognized) -> Unrecognized {
-    if !name.contains('/') || is_tool_file(name) || is_document(name) {
+    let may_be_config = name.contains('/') || config::type_by_ending(name).is_some();
+    if !may_be_config || is_tool_file(name) || is_document(name) {
         Unrecognized::File(name.to_owned())
     } else {
         problem(name.to_owned())

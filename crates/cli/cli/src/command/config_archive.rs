@@ -165,7 +165,7 @@ pub(super) async fn import(
         "incomplete-import",
         format!("{} configs could not be imported", result.failed.len()),
         first.to_string(),
-        "correct them, or use --policy skip or overwrite if they exist, and import the archive again",
+        "correct or remove them, and import the archive again: the others are no conflict",
     ))
 }
 

@@ -223,6 +223,13 @@ mod tests {
     }
 
     #[test]
+    fn rows_of_an_unknown_statement_are_not_skipped() {
+        let row = "INTO `config_info` VALUES ('app','G','a');\n";
+        let error = content(&format!("{TABLE}INSRT {row}INSERT {row}"), None).expect_err("a typo");
+        assert!(error.to_string().starts_with("line 2: "), "{error}");
+    }
+
+    #[test]
     fn text_that_hides_no_statement_is_skipped() {
         let row = "INSERT INTO `config_info` VALUES ('app','G','a');\n";
         for beginning in [

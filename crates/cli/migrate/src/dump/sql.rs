@@ -161,6 +161,8 @@ fn changes_rows(verb: &str, words: &[String], used: &[&str], filled: &BTreeSet<&
         "CALL" | "EXECUTE" | "ROLLBACK" => !filled.is_empty(),
         "SOURCE" => true,
         "SET" => has(NO_ESCAPES),
+        // Such as a misspelled `INSERT`.
+        _ if has("VALUES") => used.iter().any(|table| has(table)),
         _ => names_filled,
     }
 }

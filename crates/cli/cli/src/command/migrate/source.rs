@@ -146,7 +146,8 @@ pub(super) fn read_dump(path: &Path, args: &DumpArgs) -> Result<Inventory, Failu
     let other_file = if path.extension().is_some_and(|ending| ending == "zip") {
         "import an export of the Nacos console with `trine config import`"
     } else {
-        "name a file that `mysqldump --default-character-set=utf8mb4` wrote"
+        "name a file that `mysqldump --default-character-set=utf8mb4 --result-file=FILE` wrote; \
+         in PowerShell, `>` changes the encoding"
     };
     let text =
         fs::read_to_string(path).map_err(|error| unreadable(error.to_string(), other_file))?;

@@ -69,7 +69,7 @@ impl Warning {
         let user = store.numbers.as_ref()?.slow_writer.as_ref()?;
         let text = format!(
             "a script of the user {user:?} has written, and blocks store {}: wait, or drop all its \
-             effects by restarting the store at its node",
+             effects by a restart, with `--server` set to the store's node",
             store.name
         );
         let command = format!("trine cache restart {}", store.name);

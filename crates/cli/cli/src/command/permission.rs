@@ -59,7 +59,7 @@ impl PermissionOfRole {
             "nothing was granted",
             format!("`{}` names no type of resource, so it would allow nothing", self.resource),
             "use NAMESPACE:GROUP:config/NAME, NAMESPACE:GROUP:naming/NAME, NAMESPACE:GROUP:*, \
-             lock/NAME, cache/PATTERN, backup, approve/PATTERN or direct/PATTERN",
+             lock/NAME, cache/PATTERN, backup, approve/NAMESPACE:GROUP:* or direct/NAMESPACE:GROUP:*",
         ))
     }
 

@@ -60,12 +60,12 @@ fn marked_secrets(settings: &Settings) -> impl Iterator<Item = String> {
         ("cluster-secret-file", &settings.cluster.secret),
         ("next-cluster-secret-file", &settings.cluster.next_secret),
     ];
-    secrets.into_iter().filter_map(|(setting, secret)| {
-        files::has_byte_order_mark(secret.as_ref()?.expose()).then(|| {
-            format!(
-                "{setting} starts with a byte order mark, which is a part of the secret: all nodes need it, or none"
-            )
-        })
+    let is_marked = |secret: &membership::Secret| files::has_byte_order_mark(secret.expose());
+    let marked = secrets.into_iter().filter(move |(_, it)| it.as_ref().is_some_and(is_marked));
+    marked.map(|(setting, _)| {
+        format!(
+            "{setting} starts with a byte order mark, which is a part of the secret: all nodes need it, or none"
+        )
     })
 }
 

@@ -65,6 +65,7 @@ impl Connection {
     }
 
     /// Closes the sending side, and returns all that the server sends until it closes its own.
+    #[allow(dead_code, reason = "only the tests in `../smoke` use it")]
     pub fn half_close(mut self) -> Option<String> {
         self.0.get_ref().shutdown(Shutdown::Write).ok()?;
         let mut rest = Vec::new();

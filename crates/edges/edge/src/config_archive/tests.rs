@@ -70,7 +70,7 @@ fn each_file_is_a_config_or_reported() {
         ("x/README,x/License.txt,x/G/a", &["G/a"], vec![file("README"), file("License.txt")]),
         ("G/ips.txt,G/old/app.yaml", &["G/ips.txt"], vec![invalid("G/old/app.yaml")]),
         ("G/changelog.xml,G/old/a.txt", &["G/changelog.xml"], vec![invalid("G/old/a.txt")]),
-        ("app.yaml,G/a", &["G/a"], vec![Unrecognized::InvalidPath("app.yaml".to_owned())]),
+        ("app.yaml,G/a", &["G/a"], vec![invalid("app.yaml")]),
         ("README.md,G/a,H/b", &["G/a", "H/b"], vec![file("README.md")]),
         ("x\\G\\a.yaml,x\\H\\b", &["G/a.yaml", "H/b"], vec![]),
         ("G/README.md,G/a", &["G/README.md", "G/a"], vec![]),

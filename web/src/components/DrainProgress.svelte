@@ -18,7 +18,7 @@
 <div class="drain" role="status">
   <h3>
     {#if result?.drained}{t('drain.safe', { address })}
-    {:else if result}{t('drain.unsafe', { address })}
+    {:else if result || problem}{t('drain.unsafe', { address })}
     {:else if until}{t('drain.settling', { span: span(Date.parse(until) - clock.now) })}
     {:else if waiting.length === 0}{t('drain.nodes')}
     {:else}{t('drain.waits', { n: waiting.length })}{/if}

@@ -80,6 +80,11 @@
     {#if drain && !drain.isWithdrawn}
       <div>
         <DrainProgress {drain} {address} putBack={() => setEnabled(true)} />
+        {#if drain.result || drain.problem}
+          <div class="acts">
+            <button class="button" onclick={() => drains.delete(instance.key)}>{t('act.close')}</button>
+          </div>
+        {/if}
         {#if problem}<ProblemView {problem} />{/if}
       </div>
     {:else}

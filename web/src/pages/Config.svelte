@@ -115,7 +115,9 @@
     const base = draft.current?.base ?? current
     // During a publish, a return to the old text is a change, too.
     const isUnchanged = text === base.content && base.md5 !== '' && !isPublishing
-    draft.set(isUnchanged ? undefined : { ...draft.current, text, base })
+    // The config can be deleted while this page is closed.
+    const details = { ...lastDetails, ...draft.current?.details }
+    draft.set(isUnchanged ? undefined : { ...draft.current, text, base, details })
     if (!draft.current && tab === 'changes') tab = 'text'
   }
 
@@ -140,7 +142,8 @@
   }
 
   function restore(text: string, key = '', details?: Details) {
-    draft.set({ text, base: current, restored: { text, key }, details: { ...lastDetails, ...details } })
+    const kept = draft.current?.details
+    draft.set({ text, base: current, restored: { text, key }, details: { ...kept, ...lastDetails, ...details } })
     tab = 'text'
   }
 

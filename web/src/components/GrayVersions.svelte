@@ -79,7 +79,7 @@
           <span class="quiet">{t('access.reader')}</span>
         {/if}
       </div>
-      <Diff config={name} before={config?.content ?? ''} after={version.content} />
+      <Diff config={config ? name : version} before={config?.content ?? ''} after={version.content} />
     </section>
   {/each}
 {:else if !versions.problem}<Skeleton />{/if}

@@ -14,15 +14,29 @@ export interface Hunk {
   lines: string[]
 }
 
-/** A long text whose lines were shuffled would block the page. After this time, it counts as replaced as a whole. */
-const TIMEOUT_MS = 2000
+/** Shuffled lines would block the page. After this time, all between the first and the last change counts as replaced. */
+const TIMEOUT_MS = 500
 
 const split = (text: string) => (text === '' ? [] : text.split('\n'))
 const marked = (kind: Line['kind'], lines: string[]) => lines.map((text): Line => ({ kind, text }))
 
 export function diffLines(before: string, after: string): Line[] {
-  const changes = diffArrays(split(before), split(after), { timeout: TIMEOUT_MS })
-  if (!changes) return [...marked('minus', split(before)), ...marked('plus', split(after))]
+  const [old, next] = [split(before), split(after)]
+  const shorter = Math.min(old.length, next.length)
+  let start = 0
+  while (start < shorter && old[start] === next[start]) start++
+  let end = 0
+  while (start + end < shorter && old.at(-1 - end) === next.at(-1 - end)) end++
+  return [
+    ...marked('same', old.slice(0, start)),
+    ...changedLines(old.slice(start, old.length - end), next.slice(start, next.length - end)),
+    ...marked('same', old.slice(old.length - end)),
+  ]
+}
+
+function changedLines(old: string[], next: string[]): Line[] {
+  const changes = diffArrays(old, next, { timeout: TIMEOUT_MS })
+  if (!changes) return [...marked('minus', old), ...marked('plus', next)]
   return changes.flatMap(({ added, removed, value }) => marked(added ? 'plus' : removed ? 'minus' : 'same', value))
 }
 

@@ -70,6 +70,6 @@ test('failed configs and other files are listed until the report is closed', asy
 
 test('repeated import is no conflict', async () => {
   await importFiles({ 'PAY/a': '1', 'PAY/b': '2' })
-  await tab.page.getByRole('status').getByText('2 configs imported').waitFor()
+  await tab.page.getByRole('status').getByText('1 config imported, 1 unchanged').waitFor()
   expect(await stored('PAY')).toEqual(['a', 'b'])
 })

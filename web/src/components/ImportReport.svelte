@@ -9,8 +9,8 @@
 
   let { result, close }: { result: ImportResult; close: () => void } = $props()
 
-  const { published, failed, skipped, unrecognized } = $derived(result)
-  const done = $derived(t('import.done', { n: published }))
+  const { published, unchanged = 0, failed, skipped, unrecognized } = $derived(result)
+  const done = $derived(t('import.done', { n: published - unchanged, unchanged }))
 </script>
 
 {#snippet configs(items: UnpublishedConfig[])}

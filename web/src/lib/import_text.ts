@@ -13,7 +13,7 @@ export const { t } = translator({
   'import.abort': ['Import nothing', '不导入任何配置'],
   'import.skip': ['Skip it', '跳过'],
   'import.overwrite': ['Overwrite it', '覆盖'],
-  'import.done': ['{n} {n|config|configs} imported', '已导入 {n} 个配置'],
+  'import.done': ['{n} {n|config|configs} imported, {unchanged} unchanged', '已导入 {n} 个配置，{unchanged} 个未变'],
   'import.incomplete': ['The import is incomplete', '导入不完整'],
   'import.failed': ['{n} {n|config|configs} could not be imported', '{n} 个配置导入失败'],
   'import.skipped': ['{n} {n|config was|configs were} skipped', '已跳过 {n} 个配置'],

@@ -60,9 +60,9 @@
   }
 
   function imported(result: ImportResult) {
-    const { published, failed, skipped, unrecognized } = result
+    const { published, unchanged = 0, failed, skipped, unrecognized } = result
     if (failed.length + skipped.length + unrecognized.length > 0) report = result
-    else notify(importText('import.done', { n: published }))
+    else notify(importText('import.done', { n: published - unchanged, unchanged }))
     list.reload()
   }
 

@@ -26,7 +26,8 @@
     const query = { namespace: router.namespace, group, ...past.query }
     // The explanation fails for the same reason, and shows it.
     const listed = await get<ProvidedInstances>(path`v1/services/${name}/instances`, query).catch(() => undefined)
-    const clusters = (listed?.items ?? []).filter(({ ip, port }) => `${ip}:${port}` === address).map((it) => it.cluster)
+    const plain = address.replace(/[[\]]/g, '')
+    const clusters = (listed?.items ?? []).filter(({ ip, port }) => `${ip}:${port}` === plain).map((it) => it.cluster)
     return clusters.includes(last) ? last : (clusters[0] ?? last)
   }
 

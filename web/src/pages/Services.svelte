@@ -96,7 +96,8 @@
       { value: 'differs', text: t('services.differing') },
     ]}
   />
-  {#if list.problem}<ProblemView problem={list.problem} retry={list.reload} />{/if}
+  {#if list.problem}<ProblemView problem={list.problem} retry={list.reload} />
+  {:else if drained.problem}<ProblemView problem={drained.problem} retry={drained.reload} />{/if}
   {#if list.latest?.more_differences}
     <p class="notice"><span>{t('services.more_differences')}</span></p>
   {/if}

@@ -55,7 +55,7 @@ pub(crate) struct Budget {
     pub is_exceeded: Cell<bool>,
     /// See [`MEMORY_BYTES_MIN`].
     pub allowance: Cell<usize>,
-    /// The highest allowance of the run. It applies to the Lua state, which cannot give memory back.
+    /// The highest allowance of the run. It applies to the Lua state, which cannot give any back.
     heap_allowance: Cell<usize>,
     /// Memory of the Lua state at the start of the run.
     start_bytes: Cell<usize>,

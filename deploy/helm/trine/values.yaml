@@ -132,7 +132,8 @@ repair:
 # For each node, and for the repair pod.
 resources:
   requests: { cpu: 100m, memory: 128Mi }
-  limits: { memory: 1Gi }
+  # One script can take a node to three times `cache.maxMemory`.
+  limits: { memory: 1536Mi }
 # For the pods that take backups or scale in.
 jobResources:
   requests: { cpu: 50m, memory: 64Mi }

@@ -8,7 +8,7 @@ import urllib.parse
 import urllib.request
 from pathlib import Path
 
-from launcher import PASSWORD, Process, trine_binary
+from launcher import PASSWORD, START_SECONDS_MAX, Process, trine_binary
 
 OLD = os.path.realpath(os.environ["TRINE_PREVIOUS"])
 NEW = trine_binary()
@@ -50,6 +50,16 @@ class Node(Process):
     def restart_with(self, program):
         self.stop()
         self.install(program)
+        self.start()
+
+    def fail_to_roll_back(self) -> None:
+        """The old release must refuse the data, and the new one must start on it again."""
+        self.stop()
+        self.install(OLD)
+        self.spawn()
+        assert self.process.wait(START_SECONDS_MAX) == 1, self.log()
+        assert "start the build that wrote" in self.log(), self.log()
+        self.install(NEW)
         self.start()
 
     def log_in(self):

@@ -1,4 +1,4 @@
-"""Upgrades three nodes by the manual while applications use them, rolls back, and upgrades again: `rolling.py [LAYOUT…]`."""
+"""Upgrades three nodes by the manual while applications use them, rolls back, upgrades again, and finalizes: `rolling.py [LAYOUT…]`."""
 
 import asyncio
 import contextlib
@@ -88,10 +88,25 @@ class Operator:
         node.trine("logout")
         node.log_in()
 
-    def finalize(self, node):
-        """No format has changed, so the command must change nothing, and leave the way back open."""
-        assert not any(each.is_pending() for each in self.nodes)
-        assert not json.loads(node.trine("cluster finalize-upgrade -o json"))["changed"]
+    def fail_to_finalize(self, node: Node, error: str) -> None:
+        node.trine("cluster finalize-upgrade", error=error)
+        assert node.is_pending()
+
+    def fail_to_finalize_without(self, absent: Node, node: Node) -> None:
+        with self.out_of_service(absent):
+            absent.stop()
+            self.fail_to_finalize(node, f"{absent.name} did not answer")
+            absent.start()
+
+    def finalize(self, node: Node) -> None:
+        assert all(each.is_pending() for each in self.nodes)
+        assert json.loads(node.trine("cluster finalize-upgrade -o json"))["changed"]
+        for each in self.nodes:
+            each.wait_for("the finalization", lambda: not each.is_pending())
+
+    def roll_back_too_late(self, node: Node) -> None:
+        with self.out_of_service(node):
+            node.fail_to_roll_back()
 
     def steps(self):
         """The title of each step, and its action."""
@@ -101,14 +116,17 @@ class Operator:
         yield "upgrade n2", lambda: self.change(NEW, [n2])
         yield "the old n3 fails", lambda: self.fail_over(n3)
         yield "approve a request of the old n3, and revert it", lambda: self.team.revert_sprint(n1)
+        yield "try to finalize beside the old n3", lambda: self.fail_to_finalize(n1, "outdated-member")
         yield "upgrade n3", lambda: self.change(NEW, [n3])
         yield "work", lambda: self.work("upgraded", n2)
         yield "protect a namespace, create a token, log out", lambda: self.use_features(n1)
-        yield "finalize", lambda: self.finalize(n2)
+        yield "try to finalize while n3 is down", lambda: self.fail_to_finalize_without(n3, n1)
         yield "roll back", lambda: self.change(OLD, self.nodes)
         yield "work", lambda: self.work("rolled-back", n2)
         yield "upgrade again", lambda: self.change(NEW, reversed(self.nodes))
+        yield "finalize", lambda: self.finalize(n2)
         yield "approve an old request, and revert it", lambda: self.team.revert_sprint(n3)
+        yield "roll back too late", lambda: self.roll_back_too_late(n1)
 
 
 async def play(operator):

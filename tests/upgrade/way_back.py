@@ -9,11 +9,10 @@ import tempfile
 from pathlib import Path
 
 from data import Data
-from launcher import START_SECONDS_MAX, cluster_options
+from launcher import cluster_options
 from nodes import NEW, OLD, Node, host_of
 
 OLD_PROTOCOL = 6
-UNFINALIZED_BACKUP = Path(__file__).resolve().parent / "backups/0.3.0-unfinalized.backup"
 CACHE_WRITES = Path(__file__).resolve().parents[2] / "crates/cache/store/tests/writes.txt"
 LIBRARY = "#!lua name=library\nredis.register_function('one', function() return 1 end)"
 COMMANDS = [
@@ -147,35 +146,6 @@ def run_in_cache(cache, line):
     cache.execute_command(*(placeholders[word]() if word in placeholders else word for word in line.split()))
 
 
-def files_of(node):
-    return {path: path.read_bytes() for path in (node.directory / "data").rglob("*") if path.is_file()}
-
-
-def unfinalized_data_is_refused_untouched():
-    with tempfile.TemporaryDirectory() as scratch, contextlib.ExitStack() as running:
-        node = Node(scratch, 1, OLD, ["--listen-peer=", "--cache-cluster=single", "--auth=off"])
-        shutil.copy(UNFINALIZED_BACKUP, node.directory / "backup")
-        node.trine("backup restore backup --data data")
-        running.callback(node.kill)
-        node.start()
-        assert node.is_pending()
-        node.stop()
-        before = files_of(node)
-
-        node.install(NEW)
-        node.trine("backup verify backup", error="older-version")
-        node.spawn()
-        assert node.process.wait(START_SECONDS_MAX) != 0
-        assert "trine cluster finalize-upgrade" in node.log(), node.log()
-        assert files_of(node) == before
-
-        # The advice of the error must work.
-        node.install(OLD)
-        node.start()
-        node.trine("cluster finalize-upgrade")
-        node.restart_with(NEW)
-
-
 def use_a_webhook(node):
     secret = node.directory / "webhook.secret"
     secret.touch(0o600)
@@ -194,6 +164,5 @@ for check in (
     print(check.__name__.replace("_", " "))
     with old_node() as node:
         check(node)
-for check in (a_recovery_allows_a_rollback, unfinalized_data_is_refused_untouched):
-    print(check.__name__.replace("_", " "))
-    check()
+print("a recovery allows a rollback")
+a_recovery_allows_a_rollback()

@@ -79,7 +79,7 @@ fn decide(view: &View, revision: Revision, command: &Command) -> Decision {
     let user = |hash: &Arc<str>| User { password_hash: Arc::clone(hash), tokens_since: revision };
     match change {
         _ if origin::forbids(view, change) => Err(Outcome::NotLocal),
-        Change::Initialize { token_key, password_hash, finalizes: _ } => {
+        Change::Initialize { token_key, password_hash, protocol: _ } => {
             Ok(initialize(view, token_key, password_hash.as_ref().map(user)))
         }
         Change::CreateAdministrator { password_hash } => {

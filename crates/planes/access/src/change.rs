@@ -31,11 +31,11 @@ impl fmt::Debug for PasswordDigest {
 impl fmt::Debug for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Initialize { token_key: _, password_hash, finalizes } => f
+            Self::Initialize { token_key: _, password_hash, protocol } => f
                 .debug_struct("Initialize")
                 .field("token_key", &Hidden)
                 .field("password_hash", &password_hash.as_ref().map(|_| Hidden))
-                .field("finalizes", finalizes)
+                .field("protocol", protocol)
                 .finish(),
             Self::CreateAdministrator { password_hash: _ } => {
                 f.debug_struct("CreateAdministrator").field("password_hash", &Hidden).finish()

@@ -23,7 +23,7 @@ const PATTERN_CHARS_MAX: usize = 1024;
 /// A message that describes the problem and how to fix it.
 pub fn change(change: &Change) -> Result<(), String> {
     match change {
-        Change::Initialize { token_key, password_hash, finalizes: _ } => {
+        Change::Initialize { token_key, password_hash, protocol: _ } => {
             check_key(token_key)?;
             password_hash.as_deref().map_or(Ok(()), bcrypt_hash)
         }

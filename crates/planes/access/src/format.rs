@@ -129,6 +129,11 @@ enum Layout {
         password_hash: Option<Arc<str>>,
     },
     PruneApiTokens,
+    InitializeAt {
+        token_key: Secret,
+        password_hash: Option<Arc<str>>,
+        protocol: u16,
+    },
 }
 
 impl LoggedCommand {
@@ -164,6 +169,7 @@ impl LoggedCommand {
             | Layout::AdvanceContinuousBackup { .. }
             | Layout::EndContinuousBackup => 5,
             Layout::InitializeV6 { .. } | Layout::PruneApiTokens => 6,
+            Layout::InitializeAt { protocol, .. } => protocol,
         }
     }
 }
@@ -198,11 +204,11 @@ impl From<LoggedCommand> for Command {
 impl From<Change> for Layout {
     fn from(change: Change) -> Self {
         match change {
-            Change::Initialize { token_key, password_hash, finalizes: false } => {
-                Self::InitializeV5 { token_key, password_hash }
-            }
-            Change::Initialize { token_key, password_hash, finalizes: true } => {
+            Change::Initialize { token_key, password_hash, protocol: 6 } => {
                 Self::InitializeV6 { token_key, password_hash }
+            }
+            Change::Initialize { token_key, password_hash, protocol } => {
+                Self::InitializeAt { token_key, password_hash, protocol }
             }
             Change::CreateApiToken { name, role, token, creator: None } => {
                 Self::CreateApiToken { name, role, token }
@@ -252,10 +258,13 @@ impl From<Layout> for Change {
         match layout {
             Layout::Initialize { token_key, password_hash }
             | Layout::InitializeV5 { token_key, password_hash } => {
-                Self::Initialize { token_key, password_hash, finalizes: false }
+                Self::Initialize { token_key, password_hash, protocol: 5 }
             }
             Layout::InitializeV6 { token_key, password_hash } => {
-                Self::Initialize { token_key, password_hash, finalizes: true }
+                Self::Initialize { token_key, password_hash, protocol: 6 }
+            }
+            Layout::InitializeAt { token_key, password_hash, protocol } => {
+                Self::Initialize { token_key, password_hash, protocol }
             }
             Layout::CreateApiToken { name, role, token } => {
                 Self::CreateApiToken { name, role, token, creator: None }

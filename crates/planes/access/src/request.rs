@@ -51,8 +51,8 @@ pub enum Change {
         token_key: Secret,
         /// Bcrypt hash of the first administrator's password. `None` creates no administrator.
         password_hash: Option<Arc<str>>,
-        /// Whether the cluster uses the newest formats from the start.
-        finalizes: bool,
+        /// Protocol version that the cluster uses from the start.
+        protocol: u16,
     },
     /// Create the first administrator, if there is none (`users/admin` in Nacos).
     CreateAdministrator {

@@ -57,11 +57,7 @@ fn apply(access: &mut Access, index: u64, change: Change) -> Applied {
 fn company() -> Access {
     let mut access = Access::default();
     let changes = [
-        Change::Initialize {
-            token_key: key(7),
-            password_hash: Some(hash("nacos")),
-            finalizes: false,
-        },
+        Change::Initialize { token_key: key(7), password_hash: Some(hash("nacos")), protocol: 7 },
         Change::CreateUser { name: "dev".into(), password_hash: hash("dev") },
         Change::CreateUser { name: "guest".into(), password_hash: hash("guest") },
         Change::Grant { user: "dev".into(), role: "devs".into() },

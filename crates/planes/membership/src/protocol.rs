@@ -29,7 +29,7 @@ use std::collections::BTreeSet;
 
 /// Protocol versions that this build can use with other nodes: that of the previous release, and
 /// its own. They are equal as long as no format has changed since that release.
-pub const PROTOCOLS: Protocols = Protocols { min: 6, max: 6 };
+pub const PROTOCOLS: Protocols = Protocols { min: 6, max: 7 };
 
 impl Cluster {
     /// Whether the formats of a protocol version may be written. This depends only on the applied

@@ -108,7 +108,7 @@ impl ReplicatedState {
                 Applied { outcome: Outcome::Done, rows }
             }
             // The node calls `use_protocol` for every command.
-            Command::FinalizeV5 | Command::FinalizeV6 => {
+            Command::FinalizeV5 | Command::FinalizeV6 | Command::Finalize { .. } => {
                 Applied { outcome: Outcome::Done, rows: Vec::new() }
             }
         }

@@ -114,6 +114,8 @@ pub enum Command {
     FinalizeV5,
     /// The same for protocol version 6.
     FinalizeV6,
+    /// The same for version 7 or a later one.
+    Finalize { protocol: u16 },
 }
 
 /// Result of a command, the same on every node.

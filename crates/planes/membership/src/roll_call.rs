@@ -104,7 +104,10 @@ impl Cluster {
         let members = self.membership.voters.union(&self.membership.learners).copied();
         let is_present = |node| self.has_sent(node, since) && self.is_introduced(node);
         let absent: Vec<NodeId> = members.filter(|node| !is_present(*node)).collect();
-        if absent.is_empty() { Ok(Command::FinalizeV6) } else { Err(Refusal::Absent(absent)) }
+        if !absent.is_empty() {
+            return Err(Refusal::Absent(absent));
+        }
+        Ok(Command::Finalize { protocol: PROTOCOLS.max })
     }
 
     fn has_sent(&self, node: NodeId, since: Instant) -> bool {

@@ -254,7 +254,7 @@ impl Node {
 fn must_survive_restart(command: &Command) -> bool {
     match command {
         Command::Access(command) => !matches!(command.change, access::Change::Initialize { .. }),
-        Command::Cluster(membership::Command::FinalizeV6) => true,
+        Command::Cluster(membership::Command::Finalize { .. }) => true,
         Command::Config(config::Command::Write { write, .. }) => {
             matches!(write.action, config::Action::Purge { .. })
         }

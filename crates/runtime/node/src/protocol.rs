@@ -9,7 +9,6 @@ use crate::{
     planes::{Command, Planes},
 };
 use edge::Unavailable;
-use membership::PROTOCOLS;
 
 impl PeerPayload {
     /// Protocol version that a node must read to receive the message.
@@ -25,11 +24,6 @@ impl PeerPayload {
     }
 }
 
-const _: () = assert!(
-    PROTOCOLS.max == 6,
-    "add successors of `FinalizeV6` and `InitializeV6` that carry the version"
-);
-
 impl Command {
     /// The command as the other members will read it. Its origin may apply it without decoding it.
     pub(crate) fn into_logged(self) -> Self {
@@ -39,10 +33,8 @@ impl Command {
     /// Whether the command puts its protocol version in use, instead of waiting for that.
     pub(crate) fn finalizes(&self) -> bool {
         match self {
-            Self::Cluster(command) => matches!(command, membership::Command::FinalizeV6),
-            Self::Access(command) => {
-                matches!(command.change, access::Change::Initialize { finalizes: true, .. })
-            }
+            Self::Cluster(command) => matches!(command, membership::Command::Finalize { .. }),
+            Self::Access(command) => matches!(command.change, access::Change::Initialize { .. }),
             _ => false,
         }
     }

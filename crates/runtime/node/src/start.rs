@@ -179,8 +179,9 @@ impl Node {
             return;
         }
         let InitialSecrets { token_key, password_hash } = initial;
-        let finalizes = self.planes.membership.outdated_nodes().is_empty();
-        let change = access::Change::Initialize { token_key, password_hash, finalizes };
+        let is_mixed = !self.planes.membership.outdated_nodes().is_empty();
+        let protocol = if is_mixed { membership::PROTOCOLS.min } else { membership::PROTOCOLS.max };
+        let change = access::Change::Initialize { token_key, password_hash, protocol };
         let at_ms = self.now.unix_ms;
         let command = Command::Access(access::Command { change, at_ms });
         self.propose(NO_CLIENT, RequestId(0), command);

@@ -89,13 +89,12 @@ fn invalid_permission_or_key_is_refused() {
     for bytes in [0, 31, 33] {
         let token_key = Secret::new(vec![0; bytes]);
         assert!(
-            refusal(Change::Initialize { token_key, password_hash: None, finalizes: false })
-                .is_some()
+            refusal(Change::Initialize { token_key, password_hash: None, protocol: 7 }).is_some()
         );
     }
     let bad = Some(Arc::from("secret"));
     assert!(
-        refusal(Change::Initialize { token_key: key(1), password_hash: bad, finalizes: false })
+        refusal(Change::Initialize { token_key: key(1), password_hash: bad, protocol: 7 })
             .is_some()
     );
 }
@@ -108,7 +107,7 @@ fn debug_output_contains_no_secrets() {
         Change::Initialize {
             token_key: key(123),
             password_hash: Some(secret.clone()),
-            finalizes: false,
+            protocol: 7,
         },
         Change::CreateAdministrator { password_hash: secret.clone() },
         Change::CreateUser { name: name.clone(), password_hash: secret.clone() },

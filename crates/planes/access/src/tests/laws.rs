@@ -28,7 +28,7 @@ fn changes() -> impl Strategy<Value = Vec<Change>> {
     let cache_user = proptest::option::of(cache_user);
     let change = prop_oneof![
         (1..3u8, proptest::option::of(password_hash.clone())).prop_map(|(byte, password_hash)| {
-            Change::Initialize { token_key: key(byte), password_hash, finalizes: false }
+            Change::Initialize { token_key: key(byte), password_hash, protocol: 7 }
         }),
         password_hash
             .clone()
@@ -106,7 +106,7 @@ impl Model {
     fn change(&mut self, change: &Change) -> Result<(), Outcome> {
         let unless = |wrong: bool, outcome| if wrong { Err(outcome) } else { Ok(()) };
         match change.clone() {
-            Change::Initialize { token_key, password_hash, finalizes: _ } => {
+            Change::Initialize { token_key, password_hash, protocol: _ } => {
                 self.key.get_or_insert(token_key);
                 if let Some(hash) = password_hash
                     && !self.has_administrator()
@@ -316,7 +316,7 @@ fn incomplete_restore_admits_nobody() {
     let applied = super::apply(
         &mut whole,
         1,
-        Change::Initialize { token_key: key(7), password_hash: Some(hash("x")), finalizes: false },
+        Change::Initialize { token_key: key(7), password_hash: Some(hash("x")), protocol: 7 },
     );
     let token = whole.view().issue("nacos", 0, crate::TOKEN_TTL, "").expect("there is a key");
     let (users, rest): (Vec<Row>, Vec<Row>) =

@@ -112,11 +112,11 @@ fn change(words: &[&str]) -> Change {
     match *words {
         ["init", byte] => {
             let token_key = key(byte.parse().expect("a byte"));
-            Change::Initialize { token_key, password_hash: None, finalizes: false }
+            Change::Initialize { token_key, password_hash: None, protocol: 7 }
         }
         ["init", byte, seed] => {
             let token_key = key(byte.parse().expect("a byte"));
-            Change::Initialize { token_key, password_hash: Some(hash(seed)), finalizes: false }
+            Change::Initialize { token_key, password_hash: Some(hash(seed)), protocol: 7 }
         }
         ["admin", seed] => Change::CreateAdministrator { password_hash: hash(seed) },
         ["user", name, seed] => Change::CreateUser { name: name.into(), password_hash: hash(seed) },

@@ -232,11 +232,7 @@ fn reset_disabling_and_removal_end_tokens() {
         (vec![change_password("new", true, None)], true),
         (vec![replace(user("on"), user("on +get"))], true),
         (
-            vec![Change::Initialize {
-                token_key: super::key(8),
-                password_hash: None,
-                finalizes: false,
-            }],
+            vec![Change::Initialize { token_key: super::key(8), password_hash: None, protocol: 7 }],
             true,
         ),
     ] {

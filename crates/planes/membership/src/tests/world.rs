@@ -229,6 +229,7 @@ impl World {
                 }
                 crate::Command::FinalizeV5
                 | crate::Command::FinalizeV6
+                | crate::Command::Finalize { .. }
                 | crate::Command::MakeToken { .. }
                 | crate::Command::MakeSingleToken { .. }
                 | crate::Command::UseToken { .. } => {

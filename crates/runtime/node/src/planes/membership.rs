@@ -29,6 +29,7 @@ impl Plane for Cluster {
             Command::Introduce { .. } => 3,
             Command::FinalizeV5 => 5,
             Command::FinalizeV6 => 6,
+            Command::Finalize { protocol } => *protocol,
         }
     }
 

@@ -179,11 +179,24 @@ fn backup_with_all_tables_restores() {
 }
 
 #[test]
-fn cluster_of_previous_release_needs_no_finalization() {
-    let cluster = restore_recorded("0.3.0");
-    let run = |line: &str| succeed(&cluster, &format!("{line} --server {}", server(&cluster, 0)));
-    assert!(!run("status").to_string().contains("upgrade-pending"));
-    assert_eq!(run("cluster finalize-upgrade")["changed"], false);
+fn restored_cluster_is_finalized_only_if_the_original_was() {
+    let run = |cluster: &Cluster, line: &str| {
+        succeed(cluster, &format!("{line} --server {}", server(cluster, 0)))
+    };
+    let is_pending =
+        |cluster: &Cluster| run(cluster, "status").to_string().contains("upgrade-pending");
+    let copy = |cluster: &Cluster| {
+        run(cluster, "backup create backup");
+        restore_alone(&cluster.home.path("backup"))
+    };
+    let original = restore_recorded("0.3.0");
+    assert!(is_pending(&original));
+    assert!(is_pending(&copy(&original)));
+
+    assert_eq!(run(&original, "cluster finalize-upgrade")["changed"], true);
+    assert_eq!(run(&original, "cluster finalize-upgrade")["changed"], false);
+    assert!(!is_pending(&original));
+    assert!(!is_pending(&copy(&original)));
 }
 
 fn restore_alone(file: &Path) -> Cluster {

@@ -15,8 +15,8 @@ use std::{collections::BTreeSet, fmt::Write as _};
 use testkit::{Subject, duration};
 
 /// The last two releases whose formats differ, so that an upgrade needs a finalization.
-const OLDER_BUILD: Protocols = Protocols { min: 1, max: 5 };
-const NEWER_BUILD: Protocols = Protocols { min: 5, max: 6 };
+const OLDER_BUILD: Protocols = Protocols { min: 6, max: 6 };
+const NEWER_BUILD: Protocols = membership::PROTOCOLS;
 
 impl Subject for Cluster {
     fn run_step(&mut self, words: &[&str]) -> String {

@@ -127,6 +127,15 @@ pub struct ConfigChange {
     /// Content type of this version: `yaml`, `json`, …
     #[serde(rename = "type", default)]
     pub content_type: Arc<str>,
+    /// Description of this version. Absent if the node is older than 0.5.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub description: Option<Arc<str>>,
+    /// Tags of this version, separated by commas. Absent if the node is older than 0.5.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tags: Option<Arc<str>>,
+    /// Application that owned this version. Absent if the node is older than 0.5.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub app: Option<Arc<str>>,
     /// md5 of the new content; for a removal, of the removed content.
     pub md5: Arc<str>,
     /// Length in bytes of the content that `md5` refers to.

@@ -33,6 +33,9 @@ pub struct Namespace {
     /// they always get an answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub consistency: Option<String>,
+    /// Version of these settings, for the header `If-Match` of a write.
+    #[serde(default)]
+    pub etag: String,
 }
 
 /// Request to set the lowest consistency at which SDKs read the configs of a namespace.

@@ -69,6 +69,9 @@ pub struct User {
     /// Identity provider that manages the user: `ldap` or `oidc`. Absent for a local user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub provider: Option<Arc<str>>,
+    /// Version of the password and the roles, for the header `If-Match` of a write.
+    #[serde(default)]
+    pub etag: String,
 }
 
 /// Role with its users and permissions.
@@ -80,6 +83,9 @@ pub struct Role {
     pub users: Vec<Arc<str>>,
     /// Permissions of the role. `ROLE_ADMIN` needs none.
     pub permissions: Vec<Permission>,
+    /// Version of the users and the permissions, for the header `If-Match` of a write.
+    #[serde(default)]
+    pub etag: String,
 }
 
 /// Permission of a role.

@@ -17,6 +17,9 @@ pub struct ApiToken {
     /// Time at which the token expires. Absent if it never does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<String>,
+    /// Version of the token, for the header `If-Match` of a write.
+    #[serde(default)]
+    pub etag: String,
 }
 
 /// Request to create an API token.

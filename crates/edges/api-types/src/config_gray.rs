@@ -22,6 +22,27 @@ pub struct GrayVersion {
     pub config: Config,
 }
 
+/// Gray version without its content, as in the list of a namespace.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct GraySummary {
+    /// Namespace of the config.
+    pub namespace: Arc<str>,
+    /// Group of the config.
+    pub group: Arc<str>,
+    /// Data id of the config.
+    pub data_id: Arc<str>,
+    /// Name of the version.
+    pub name: String,
+    /// Log index of its last change.
+    pub revision: u64,
+    /// Time of its last publish.
+    pub modified_at: String,
+    /// User who published it last; empty if there was no login.
+    pub modified_by: Arc<str>,
+    /// Whether the config exists. The version's clients receive it even if not.
+    pub has_config: bool,
+}
+
 /// Rule that selects clients by their labels.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct GrayLabels {
@@ -45,6 +66,24 @@ pub struct GrayUpdate {
     /// if the content replaces another one that is encrypted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encrypted_data_key: Option<Arc<str>>,
+}
+
+impl GraySummary {
+    /// Summary of a version, whose config may be missing.
+    #[must_use]
+    pub fn of(gray: &config::Gray, has_config: bool) -> Self {
+        let config::ConfigKey { namespace, group, data_id } = gray.entry.key.clone();
+        Self {
+            namespace,
+            group,
+            data_id,
+            name: gray.rule.name().to_string(),
+            revision: gray.entry.revision.0,
+            modified_at: crate::rfc3339(gray.entry.modified_ms),
+            modified_by: Arc::clone(&gray.entry.author.user),
+            has_config,
+        }
+    }
 }
 
 impl From<&config::Gray> for GrayVersion {

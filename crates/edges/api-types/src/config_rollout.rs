@@ -67,6 +67,9 @@ pub struct Rollout {
     pub unhealthy: Vec<Arc<str>>,
     /// Time of the start.
     pub started_at: String,
+    /// Log index of the start, for the header `If-Match` of a rollback.
+    #[serde(default)]
+    pub revision: u64,
     /// User who started the rollout. Empty without a login.
     pub started_by: Arc<str>,
     /// Time when the current step began, or when the rollout ended. Before the first step, the time
@@ -131,6 +134,7 @@ impl From<&config::Rollout> for Rollout {
             guard,
             unhealthy: rollout.unhealthy.iter().cloned().collect(),
             started_at: rfc3339(rollout.started_ms),
+            revision: rollout.started.0,
             started_by: Arc::clone(&rollout.started_by.user),
             changed_at: rfc3339(rollout.changed_ms),
             changed_by: Arc::clone(&rollout.changed_by.user),

@@ -96,7 +96,7 @@ pub use config_diff::{
     ComparedBy, ContentComparison, ContentDiff, ContentPair, ContentSecrets, KeyChange,
     LineEndChange, LineEnds, SecretRange,
 };
-pub use config_gray::{GrayLabels, GrayUpdate, GrayVersion};
+pub use config_gray::{GrayLabels, GraySummary, GrayUpdate, GrayVersion};
 pub use config_listeners::{
     ConfigListener, ConfigListeners, GrayListeners, ListenerCount, ListenerCounts,
 };

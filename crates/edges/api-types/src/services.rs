@@ -100,6 +100,9 @@ pub struct Service {
     pub changed_at: String,
     /// Instances by IP, port and cluster name.
     pub instances: Vec<Instance>,
+    /// Version of the threshold and the metadata, for the header `If-Match` of a write.
+    #[serde(default)]
+    pub etag: String,
 }
 
 /// Metadata key that marks an instance as copied by `trine migrate --follow`. Its value is the
@@ -185,6 +188,12 @@ pub struct InstanceUpdate {
     /// requests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<BTreeMap<Arc<str>, Arc<str>>>,
+    /// Like `metadata`, but the other keys of earlier requests stay. Must be the only field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub set_metadata: Option<BTreeMap<Arc<str>, Arc<str>>>,
+    /// Keys to remove from the metadata of earlier requests. Must be the only field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remove_metadata: Option<Vec<Arc<str>>>,
 }
 
 /// Response to a registration.
@@ -243,6 +252,7 @@ impl Service {
                     ..Instance::from(&**it)
                 })
                 .collect(),
+            etag: edge::Version::of_service(view.metadata.as_deref()).to_string(),
         }
     }
 }

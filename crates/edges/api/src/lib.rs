@@ -59,6 +59,7 @@
 
 mod all_nodes;
 mod auth;
+mod condition;
 mod content_diff;
 mod drain;
 mod event_data;

@@ -4,7 +4,7 @@
 use crate::problem::Problem;
 use base::NodeId;
 use edge::{NameRule, Views};
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, net::IpAddr, sync::Arc};
 
 pub(crate) const DEFAULT_GROUP: &str = "DEFAULT_GROUP";
 pub(crate) const DEFAULT_CLUSTER: &str = "DEFAULT";
@@ -53,6 +53,25 @@ pub(crate) fn cluster(text: &str) -> Result<Arc<str>, Problem> {
 
 pub(crate) fn ip(text: &str) -> Result<Arc<str>, Problem> {
     validate("address", text, &NameRule::IP)
+}
+
+/// Validates the address that selects a client for a gray version. SDKs can report a host name, but
+/// a mistyped IP address or one with a port would select nobody.
+pub(crate) fn client_address(text: &str) -> Result<(), Problem> {
+    ip(text)?;
+    let is_host_name = text.chars().all(|it| it.is_alphanumeric() || "._-".contains(it))
+        && !text.chars().all(|it| it.is_ascii_digit() || it == '.');
+    // Java reports an IPv6 address with its zone, or in brackets.
+    let bare = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
+    let bare = bare.split_once('%').map_or(bare, |(address, _zone)| address);
+    if is_host_name || bare.parse::<IpAddr>().is_ok() {
+        return Ok(());
+    }
+    Err(Problem::invalid(
+        format!("`{text:.80}` is not a valid address"),
+        "it must be the IP address or the host name of one client, without a port",
+        "correct it",
+    ))
 }
 
 /// Parses cluster names, separated by commas. An empty list selects all.

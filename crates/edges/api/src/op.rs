@@ -168,6 +168,19 @@ fn no_config(key: &ConfigKey) -> Problem {
     )
 }
 
+/// Like `no_config`, but names the gray versions that some clients still receive.
+fn missing_config(cx: &Context<'_>, key: &ConfigKey) -> Problem {
+    let Some(grays) = cx.views.grays(key) else { return no_config(key) };
+    let names: Vec<String> = grays.versions.keys().map(ToString::to_string).collect();
+    Problem::new(
+        404,
+        "not-found",
+        format!("there is no config {key}"),
+        format!("it has only gray versions, which their clients receive: {}", names.join(", ")),
+        "`trine config gray list` shows them, and `trine config gray delete` ends one",
+    )
+}
+
 fn no_namespace(id: &str) -> Problem {
     Problem::not_found(
         format!("there is no namespace {id}"),

@@ -90,16 +90,21 @@ fn omit_instead_of_null(schema: &mut Schema) {
 
 /// Parses the example request of a route. Returns the parsed request, and the parameters that the
 /// parser has read.
-fn parse_example(route: &Route, body: &'static str) -> Result<(Plan, Params), problem::Problem> {
+fn parse_example(
+    route: &Route,
+    body: &'static str,
+    headers: HeaderMap,
+) -> Result<(Plan, Params), problem::Problem> {
     let segments = parameters::in_path(route.path).map(|found| found.example.to_owned());
     let mut request = HttpRequest {
         call: CallId(1),
         segments: segments.collect(),
         params: Params::parse(route.description.query)?,
-        headers: HeaderMap::new(),
+        headers,
         body: Bytes::from_static(body.as_bytes()),
         uri: http::Uri::default(),
         node_only: true,
+        conditions: Vec::new(),
     };
     let plan = route.plan(&mut request)?;
     request.params.finish()?;
@@ -109,8 +114,8 @@ fn parse_example(route: &Route, body: &'static str) -> Result<(Plan, Params), pr
 fn operation(route: &Route, schemas: &mut SchemaGenerator) -> Value {
     let description = &route.description;
     let example = description.body.as_ref().map_or("", |body| body.example);
-    let (plan, params) =
-        parse_example(route, example).expect("a test parses the examples of all routes");
+    let (plan, params) = parse_example(route, example, HeaderMap::new())
+        .expect("a test parses the examples of all routes");
     let mut parameters: Vec<Value> =
         parameters::in_path(route.path).map(PathParameter::document).collect();
     parameters.extend(params.known().filter_map(|(name, required)| {
@@ -120,7 +125,9 @@ fn operation(route: &Route, schemas: &mut SchemaGenerator) -> Value {
     if route.can_ask_node() {
         parameters.extend(QueryParameter::find("node").map(|node| node.document(false, None)));
     }
-    if let Some((name, text)) = description.header {
+    let header = description.header.map(|(name, text)| (name, text.to_owned()));
+    let creates = |object| ("If-None-Match", format!("`*` fails if the {object} exists"));
+    for (name, text) in header.into_iter().chain(description.creates.map(creates)) {
         let schema = json!({ "type": "string" });
         parameters
             .push(json!({ "name": name, "in": "header", "description": text, "schema": schema }));
@@ -198,7 +205,7 @@ fn request_body(route: &Route) -> Value {
         }
         None => (json!({ "type": "string" }), Value::from(body.example)),
     };
-    let required = parse_example(route, "").is_err();
+    let required = parse_example(route, "", HeaderMap::new()).is_err();
     json!({ "required": required, "content": { body.media_type: { "schema": schema, "example": example } } })
 }
 

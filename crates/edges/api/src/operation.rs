@@ -6,7 +6,7 @@ use access::Principal;
 use api_types::WriteResult;
 use base::{Demand, Now};
 use bytes::Bytes;
-use edge::{CallId, NodeResponse, QuotaOwner, Requirement, Right, Views, ask::Failure};
+use edge::{CallId, Condition, NodeResponse, QuotaOwner, Requirement, Right, Views, ask::Failure};
 use http::HeaderMap;
 use serde::{Serialize, de::DeserializeOwned};
 use std::{fmt::Debug, sync::Arc};
@@ -34,6 +34,8 @@ pub(crate) struct HttpRequest {
     /// Whether only this node answers: the client has sent `node=`, or another node has forwarded
     /// the read.
     pub(crate) node_only: bool,
+    /// The conditions that the parser has taken.
+    pub(crate) conditions: Vec<Condition>,
 }
 
 impl HttpRequest {
@@ -86,6 +88,7 @@ pub(crate) struct Plan {
     pub(crate) requirement: Requirement,
     pub(crate) start: Start,
     pub(crate) review: Option<ReviewChoice>,
+    pub(crate) conditions: Vec<Condition>,
 }
 
 /// First step of an operation.
@@ -102,7 +105,8 @@ impl Plan {
         right: Right,
         start: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
     ) -> Self {
-        Self { requirement: Requirement::new(right), start: Start(Box::new(start)), review: None }
+        let (requirement, start) = (Requirement::new(right), Start(Box::new(start)));
+        Self { requirement, start, review: None, conditions: Vec::new() }
     }
 
     /// Requires views with this consistency.

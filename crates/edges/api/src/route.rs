@@ -76,20 +76,25 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("List the users with their roles")
         .returns::<List<User>>(),
     route(Method::PUT, "/v1/users/{}", op::accounts::user_put::parse)
+        .if_match("`etag` of the user, in double quotes")
+        .creates("user")
         .summary("Create a user, or set its password")
         .body::<UserUpdate>(r#"{"password": "new secret"}"#)
         .returns::<RevocationResult>(),
     route(Method::DELETE, "/v1/users/{}", op::accounts::user_put::parse_delete)
+        .if_match("`etag` of the user, in double quotes")
         .summary("Delete a user")
         .returns::<RevocationResult>(),
     route(Method::GET, "/v1/tokens", op::accounts::api_tokens::list)
         .summary("List the API tokens")
         .returns::<List<ApiToken>>(),
     route(Method::POST, "/v1/tokens", op::accounts::api_tokens::create)
+        .creates("token")
         .summary("Create an API token")
         .body::<ApiTokenOptions>(r#"{"name": "deploy", "role": "developer", "ttl_s": 86400}"#)
         .returns::<NewApiToken>(),
     route(Method::DELETE, "/v1/tokens/{}", op::accounts::api_tokens::revoke)
+        .if_match("`etag` of the token, in double quotes")
         .summary("Revoke an API token")
         .returns::<RevocationResult>(),
     route(Method::POST, "/v1/logout", op::accounts::revocation::logout)
@@ -121,19 +126,25 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("List the roles with their users and permissions")
         .returns::<List<Role>>(),
     route(Method::DELETE, "/v1/roles/{}", op::accounts::role_change::delete)
+        .if_match("`etag` of the role, in double quotes")
         .summary("Delete a role with its permissions")
         .returns::<RevocationResult>(),
     route(Method::PUT, "/v1/roles/{}/users/{}", op::accounts::role_change::grant)
+        .if_match("`etag` of the role, in double quotes")
+        .creates("role")
         .summary("Give a role to a user")
         .returns::<WriteResult>(),
     route(Method::DELETE, "/v1/roles/{}/users/{}", op::accounts::role_change::revoke)
+        .if_match("`etag` of the role, in double quotes")
         .summary("Take a role from a user")
         .returns::<RevocationResult>(),
     route(Method::PUT, "/v1/roles/{}/permissions", op::accounts::role_change::permit)
+        .if_match("`etag` of the role, in double quotes")
         .summary("Give a permission to a role")
         .query("resource=public:*:*&action=rw")
         .returns::<WriteResult>(),
     route(Method::DELETE, "/v1/roles/{}/permissions", op::accounts::role_change::forbid)
+        .if_match("`etag` of the role, in double quotes")
         .summary("Take a permission from a role")
         .query("resource=public:*:*&action=rw")
         .returns::<RevocationResult>(),
@@ -239,10 +250,13 @@ pub(crate) static ROUTES: &[Route] = &[
         .returns::<Service>()
         .streams::<Service>(),
     route(Method::PUT, "/v1/services/{}", op::services::put::parse)
+        .if_match("`etag` of the service, in double quotes")
+        .creates("service")
         .summary("Create an empty service, or change the settings of a service")
         .body::<ServiceUpdate>(r#"{"protect_threshold": 0.3}"#)
         .returns::<WriteResult>(),
     route(Method::DELETE, "/v1/services/{}", op::services::delete::parse)
+        .if_match("`etag` of the service, in double quotes")
         .summary("Delete a service without instances")
         .returns::<WriteResult>(),
     route(Method::GET, "/v1/services/{}/history", op::history::of_service)
@@ -351,6 +365,9 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::GET, "/v1/deleted-configs", op::configs::deleted::parse)
         .summary("List the deleted configs that can be restored")
         .returns::<List<api_types::DeletedConfig>>(),
+    route(Method::GET, "/v1/gray-versions", op::configs::gray_list::parse)
+        .summary("List the gray versions of a namespace, also those without a config")
+        .returns::<List<api_types::GraySummary>>(),
     route(Method::GET, "/v1/config-retention", op::configs::retention::get)
         .summary("Show the limits and the size of the config history")
         .returns::<ConfigRetention>(),
@@ -367,16 +384,19 @@ pub(crate) static ROUTES: &[Route] = &[
         .returns::<Config>()
         .streams::<Config>(),
     route(Method::PUT, "/v1/configs/{}", op::configs::put::parse)
+        .creates("config")
         .reviewable()
         .summary("Publish a config")
         .text_body("a: 1")
-        .header("If-Match", "md5 of the content to replace, in double quotes")
+        .if_match("`revision` or `md5` of the version to replace, in double quotes")
         .returns::<WriteResult>(),
     route(Method::DELETE, "/v1/configs/{}", op::configs::delete::parse)
+        .if_match("`revision` of the config, in double quotes")
         .reviewable()
         .summary("Delete a config")
         .returns::<WriteResult>(),
     route(Method::PUT, "/v1/configs/{}/own-keys", op::configs::own_keys::parse)
+        .if_match("`revision` of the config, in double quotes")
         .reviewable()
         .summary("Replace the keys of a config that belong to its environment")
         .body::<api_types::OwnKeysUpdate>(r#"{"own_keys": ["database.url"]}"#)
@@ -398,19 +418,22 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("List the gray versions of a config")
         .returns::<List<GrayVersion>>(),
     route(Method::PUT, "/v1/configs/{}/gray/{}", op::configs::gray::put)
+        .creates("gray version")
         .bypassable()
         .summary("Publish a content for some clients only")
         .body::<GrayUpdate>(r#"{"content": "a: 2", "ips": ["10.0.0.7"]}"#)
-        .header("If-Match", "md5 of the content to replace, in double quotes")
+        .if_match("`revision` or `md5` of the version to replace, in double quotes")
         .returns::<WriteResult>(),
     route(Method::DELETE, "/v1/configs/{}/gray/{}", op::configs::gray::delete)
+        .if_match("`revision` of the gray version, in double quotes")
         .bypassable()
         .summary("Delete a gray version")
         .returns::<WriteResult>(),
     route(Method::POST, "/v1/configs/{}/gray/{}/publish", op::configs::gray::publish)
+        .creates("config")
         .bypassable()
         .summary("Publish the content of a gray version to all clients")
-        .header("If-Match", "md5 of the formal content to replace, in double quotes")
+        .if_match("`revision` or `md5` of the formal version, in double quotes")
         .returns::<WriteResult>(),
     route(Method::GET, "/v1/configs/{}/rollout", op::configs::rollout::get)
         .summary("Show the running rollout of a config, or the result of the last one")
@@ -421,9 +444,10 @@ pub(crate) static ROUTES: &[Route] = &[
         .body::<RolloutStart>(
             r#"{"content": "a: 2", "steps": [10, 50, 100], "interval_ms": 300000, "guard": {"service": "web", "max_unhealthy": 0}}"#,
         )
-        .header("If-Match", "md5 of the formal content to replace, in double quotes")
+        .if_match("`revision` or `md5` of the formal version, in double quotes")
         .returns::<WriteResult>(),
     route(Method::DELETE, "/v1/configs/{}/rollout", op::configs::rollout::stop)
+        .if_match("`revision` of the rollout, in double quotes")
         .summary("Roll back the running rollout of a config")
         .returns::<WriteResult>(),
     route(Method::GET, "/v1/change-requests", op::change_requests::list)
@@ -462,6 +486,7 @@ pub(crate) static ROUTES: &[Route] = &[
         .body::<Renewal>(r#"{"token": 41}"#)
         .returns::<Grant>(),
     route(Method::DELETE, "/v1/locks/{}", op::locks::delete::parse)
+        .if_match("`token` of the lock, in double quotes")
         .summary("Release a lock")
         .query("token=41")
         .returns::<WriteResult>(),
@@ -559,20 +584,26 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Show a namespace")
         .returns::<Namespace>(),
     route(Method::PUT, "/v1/namespaces/{}", op::namespaces::put::parse)
+        .if_match("`etag` of the namespace, in double quotes")
+        .creates("namespace")
         .summary("Create a namespace, or change its name and description")
         .body::<NamespaceUpdate>(r#"{"name": "Team"}"#)
         .returns::<WriteResult>(),
     route(Method::DELETE, "/v1/namespaces/{}", op::namespaces::delete::parse)
+        .if_match("`etag` of the namespace, in double quotes")
         .summary("Delete a namespace, but not its services and configs")
         .returns::<WriteResult>(),
     route(Method::PUT, "/v1/namespaces/{}/consistency", op::namespaces::consistency::parse)
+        .if_match("`etag` of the namespace, in double quotes")
         .summary("Set the lowest consistency at which SDKs read the configs of a namespace")
         .body::<NamespaceConsistency>(r#"{"consistency": "auto(2s,50ms)"}"#)
         .returns::<WriteResult>(),
     route(Method::PUT, "/v1/namespaces/{}/protection", op::namespaces::protection::protect)
+        .if_match("`etag` of the namespace, in double quotes")
         .summary("Require a review for changes of the namespace's configs")
         .returns::<WriteResult>(),
     route(Method::DELETE, "/v1/namespaces/{}/protection", op::namespaces::protection::unprotect)
+        .if_match("`etag` of the namespace, in double quotes")
         .summary("End the protection of a namespace")
         .query("reason=retired")
         .returns::<WriteResult>(),

@@ -7,6 +7,7 @@ mod tasks;
 use crate::{
     ConsoleFacts, Input, Output,
     auth::{self, Identity},
+    condition,
     op::node::node_read,
     operation::{Api, Context, Done, HttpRequest, HttpResponse, Next, Plan, Start, Step, relay},
     params::Params,
@@ -16,11 +17,11 @@ use crate::{
     stream::Stream,
 };
 use access::{Action, Authorization, DeniedRequest, Principal};
-use base::{Consistency, Duration, Freshness, Instant, Limit, LogIndex, Now, RequestId};
+use base::{Consistency, Demand, Duration, Freshness, Instant, Limit, LogIndex, Now, RequestId};
 use bytes::Bytes;
 use edge::{
-    Admission, CallId, Caller, Edge, INDEX_HEADER, Login, NodePhase, NodeRead, NotAdmitted,
-    Notification, Requirement, Right, SessionEvent, Suspended, Unavailable, Views,
+    Admission, CallId, Caller, Condition, Edge, INDEX_HEADER, Login, NodePhase, NodeRead,
+    NotAdmitted, Notification, Requirement, Right, SessionEvent, Suspended, Unavailable, Views,
     ask::{self, Ask},
 };
 use http::{HeaderMap, Request, Response, header};
@@ -113,6 +114,8 @@ pub(crate) struct Call {
     authorization: Option<Authorization>,
     pub(crate) requirement: Requirement,
     review: Option<ReviewChoice>,
+    /// The conditions for the call's first write, until that is sent.
+    conditions: Vec<Condition>,
     pub(crate) freshness: Option<Freshness>,
 
     /// Log index that the client has seen so far.
@@ -290,11 +293,24 @@ impl Session {
             }
             None => {
                 let (headers, uri) = (head.headers, head.uri);
-                let mut request =
-                    HttpRequest { call, segments, params, headers, body, uri, node_only };
+                let conditions = Vec::new();
+                let mut request = HttpRequest {
+                    call,
+                    segments,
+                    params,
+                    headers,
+                    body,
+                    uri,
+                    node_only,
+                    conditions,
+                };
                 let plan = route.plan(&mut request)?;
                 request.params.finish()?;
-                plan
+                if plan.conditions.is_empty() || condition::are_logged(views) {
+                    plan
+                } else {
+                    plan.with_consistency(Demand::AtLeast(Consistency::Linearizable))
+                }
             }
         };
 
@@ -307,6 +323,7 @@ impl Session {
             authorization: authorization.filter(|_| !head.method.is_safe()),
             requirement: plan.requirement,
             review: plan.review,
+            conditions: plan.conditions,
             freshness: None,
             seen,
             may_write: !head.method.is_safe(),
@@ -354,9 +371,10 @@ impl Session {
                     let views = views.freshness(now, Consistency::Stale, LogIndex(0));
                     call.freshness = views.map(|views| Freshness { level, staleness, ..views });
                 }
-                self.run(views, call, |cx| {
-                    review::accepted(cx.views, &reply)
-                        .unwrap_or_else(|| operation.resume(cx, reply))
+                self.run(views, call, |cx| match &reply {
+                    edge::Reply::Unmet(unmet) => Err(condition::problem(unmet)),
+                    _ => review::accepted(cx.views, &reply)
+                        .unwrap_or_else(|| operation.resume(cx, reply)),
                 });
             }
         }
@@ -414,7 +432,7 @@ impl Session {
             Some(choice) => next.and_then(|step| choice.add_to(views, principal.name(), step)),
             None => next,
         };
-        match next {
+        match next.map(|step| condition::add_to(step, &mut call.conditions)) {
             Ok(Step::Ask(request, operation)) => {
                 if let edge::Request::Naming(naming::Request::Subscribe { service, .. }) = &request
                 {

@@ -36,6 +36,7 @@ impl Request {
             Self::Cluster(request) => of_cluster(request)?,
             Self::Shards(request) => of_shards(request)?,
             Self::Host(request) => of_host(request, right)?,
+            Self::Conditional { write, .. } => return write.audit_event(actor, address, right),
             Self::Backup => Event::new(Category::Backup, "backup.save", "cluster"),
             Self::Rebalance { .. } => Event::new(Category::Cluster, "cluster.rebalance", "clients"),
             Self::Lock(_)

@@ -35,6 +35,7 @@ mod backup;
 mod cache;
 mod cache_rights;
 mod client;
+mod condition;
 mod config_archive;
 mod config_transfer;
 mod disagreement;
@@ -72,6 +73,7 @@ pub use client::{
     CallId, ConnectedClient, HostPort, HttpRegistration, Login, MoveClients, QuotaOwner,
     ServiceInstances, login_nonce,
 };
+pub use condition::{CONDITIONS_PROTOCOL, Condition, Object, Unmet, Version};
 pub use config_archive::{
     ArchiveFile, ArchiveFormat, ArchivedConfigs, EXPORT_BYTES_MAX, EXPORT_CONFIGS_MAX, ExportError,
     InvalidMetadata, Unrecognized, archived_configs, check_importable, config_files,

@@ -2,7 +2,7 @@
 
 use crate::{
     AnonymousClient, Backup, BackupRefusal, CacheReply, ConnectedClient, Disagreement,
-    IdentityError, IdentityReply, JobResult, LoadMinute, NodeResponse, Status, limits,
+    IdentityError, IdentityReply, JobResult, LoadMinute, NodeResponse, Status, Unmet, limits,
 };
 use archive::{Archive, ArchiveError};
 use base::{Freshness, Limit, NodeId};
@@ -76,6 +76,8 @@ pub enum Reply {
     Status(Box<Status>),
     /// Reply of the host.
     Host(HostReply),
+    /// Reply to `Conditional`, if nothing was written because of a condition.
+    Unmet(Box<Unmet>),
     /// Reply to any request that the node could not process.
     Unavailable(Unavailable),
 }
@@ -215,6 +217,7 @@ impl Reply {
             | Self::Audit(_)
             | Self::Webhooks(_)
             | Self::Status(_)
+            | Self::Unmet(_)
             | Self::Host(_) => None,
         }
     }

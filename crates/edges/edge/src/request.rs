@@ -1,7 +1,8 @@
 //! Requests of sessions.
 
 use crate::{
-    Backup, CacheRequest, IdentityRequest, Job, MoveClients, NodeRead, Password, QuotaOwner,
+    Backup, CacheRequest, Condition, IdentityRequest, Job, MoveClients, NodeRead, Password,
+    QuotaOwner,
 };
 use base::{ConnectionId, Demand, HybridTime, NodeId};
 use bytes::Bytes;
@@ -22,6 +23,14 @@ pub enum Request {
     Lock(lock::Request),
     /// Request about the shards of the cache.
     Shards(shards::Request),
+    /// A write to the log that takes effect only if all conditions hold. Otherwise the reply is
+    /// `Unmet`.
+    Conditional {
+        /// The conditions.
+        conditions: Vec<Condition>,
+        /// A request to a plane.
+        write: Box<Request>,
+    },
     /// Searches the audit log.
     Audit(audit::Request),
     /// Replies once the views are as fresh as demanded, or as fresh as they can be in time.
@@ -104,6 +113,12 @@ pub enum RequestKind {
 }
 
 impl Request {
+    /// The request without its conditions.
+    #[must_use]
+    pub fn unconditional(&self) -> &Self {
+        if let Self::Conditional { write, .. } = self { write } else { self }
+    }
+
     /// The kind of this request.
     #[must_use]
     pub fn kind(&self) -> RequestKind {
@@ -115,6 +130,7 @@ impl Request {
             Self::Naming(_) | Self::Config(_) | Self::Access(_) | Self::Lock(_) => {
                 RequestKind::Plane
             }
+            Self::Conditional { write, .. } => write.kind(),
             Self::Cluster(_) | Self::Shards(_) => RequestKind::Membership,
             Self::Audit(_) | Self::Fresh(_) | Self::Backup => RequestKind::Read,
             Self::Explain { .. }

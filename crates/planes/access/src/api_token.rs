@@ -114,7 +114,9 @@ impl View {
     }
 }
 
-pub(crate) fn user_of(name: &str) -> Arc<str> {
+/// Name of the user that stands for an API token.
+#[must_use]
+pub fn user_of(name: &str) -> Arc<str> {
     format!("{USER_PREFIX}{name}").into()
 }
 

@@ -96,7 +96,7 @@ impl View {
     }
 
     /// Names of the users who have the given role.
-    pub(crate) fn holders(&self, role: &str) -> impl Iterator<Item = &Arc<str>> {
+    pub fn holders(&self, role: &str) -> impl Iterator<Item = &Arc<str>> {
         self.roles.iter().filter(move |(_, roles)| roles.contains(role)).map(|(user, _)| user)
     }
 }

@@ -96,7 +96,7 @@ mod token_key;
 
 pub use access::{Access, Settings};
 pub use allow::{CachePermissions, Denied};
-pub use api_token::ApiToken;
+pub use api_token::{ApiToken, user_of as user_of_api_token};
 pub use apply::{NAMESPACES_MAX, PERMISSIONS_MAX, ROLES_MAX, USERS_MAX};
 pub use authorization::Authorization;
 pub use cache_user::{CacheUser, NO_PASSWORD};

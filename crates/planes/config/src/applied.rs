@@ -24,6 +24,8 @@ pub struct ChangedConfig {
 pub enum ChangeKind {
     Published,
     Removed,
+    /// The config was removed together with these gray versions.
+    RemovedWithGrays(Vec<GrayName>),
     Described,
     GrayPublished(GrayName),
     GrayRemoved(GrayName),

@@ -122,6 +122,7 @@ impl Config {
         match action {
             Action::Publish(changes) => self.apply_changes(changes, by),
             Action::Remove { key } => self.apply_remove(&key, by),
+            Action::RemoveWithGrays { key } => self.apply_remove_with_grays(&key, by),
             Action::Describe { key, details } => self.apply_describe(key, details, by),
             Action::PublishGray { key, rule, to, cas_md5 } => {
                 let replaced = self.gray(&key, &rule.name()).map(|gray| &gray.entry);

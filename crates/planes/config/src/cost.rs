@@ -35,7 +35,9 @@ impl Config {
                 .iter()
                 .map(|it| if it.to.is_some() { details(&it.key) } else { formal(&it.key) })
                 .sum(),
-            Action::Remove { key } | Action::Describe { key, .. } => formal(key),
+            Action::Remove { key }
+            | Action::RemoveWithGrays { key }
+            | Action::Describe { key, .. } => formal(key),
             Action::RemoveGray { key, name } | Action::PromoteGray { key, name, .. } => {
                 self.copied_of_gray(key, name)
             }

@@ -14,6 +14,7 @@ use crate::{
     format::rows,
     patch::without_effect,
 };
+use base::{Deferred, Row};
 use journal::Kind;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -26,6 +27,13 @@ pub const GRAY_VERSIONS_MAX: usize = 10;
 
 pub(crate) fn has_key(entry: &Entry) -> bool {
     !entry.details.encrypted_data_key.is_empty()
+}
+
+impl Grays {
+    /// The versions that users have published. That of a rollout changes only with the rollout.
+    pub fn without_rollout(&self) -> impl Iterator<Item = &Arc<Gray>> {
+        self.versions.iter().filter(|(name, _)| **name != GrayName::Rollout).map(|(_, gray)| gray)
+    }
 }
 
 impl Config {
@@ -67,8 +75,14 @@ impl Config {
         if is_encrypted && is_plain { Err(Refusal::GrayKeyMissing) } else { Ok(()) }
     }
 
-    pub(crate) fn gray(&self, key: &ConfigKey, name: &GrayName) -> Option<&Arc<Gray>> {
+    #[must_use]
+    pub fn gray(&self, key: &ConfigKey, name: &GrayName) -> Option<&Arc<Gray>> {
         self.grays.get(key)?.versions.get(name)
+    }
+
+    /// See [`Grays::without_rollout`].
+    pub fn grays_without_rollout(&self, key: &ConfigKey) -> impl Iterator<Item = &Arc<Gray>> {
+        self.grays.get(key).into_iter().flat_map(|grays| grays.without_rollout())
     }
 
     pub(crate) fn apply_publish_gray(
@@ -146,6 +160,37 @@ impl Config {
         self.record_history(row, content, &mut rows);
         Applied::new(Outcome::Removed { existed: true }, rows)
             .with(ChangeKind::GrayRemoved(name.clone()).of(key))
+    }
+
+    /// The history allows one row per config and revision, so it shows only the removal of the
+    /// formal version, which a revert undoes. It keeps the rows that published the gray versions.
+    pub(crate) fn apply_remove_with_grays(&mut self, key: &ConfigKey, by: &Publication) -> Applied {
+        let names: Vec<_> = self.grays_without_rollout(key).map(|gray| gray.rule.name()).collect();
+        // The formal version goes first, so that no client of a gray version receives it.
+        let mut applied = self.apply_remove(key, by);
+        if names.is_empty() || applied.changes.is_empty() {
+            return applied;
+        }
+        for name in &names {
+            self.drop_gray(key, name, by, &mut applied.rows);
+        }
+        self.publish_grays(key);
+        applied.reported_as(ChangeKind::RemovedWithGrays(names))
+    }
+
+    /// Removes a gray version without a history row. Readers see that after `publish_grays`.
+    pub(crate) fn drop_gray(
+        &mut self,
+        key: &ConfigKey,
+        name: &GrayName,
+        by: &Publication,
+        rows: &mut Vec<Deferred<Row>>,
+    ) {
+        let removed =
+            Kind::GrayRemoved { version: name.to_string().into(), revision: by.revision.0 };
+        self.outputs.push_back(Output::Event(removed, subject(key)));
+        self.take_gray(key, name);
+        rows.push(rows::no_gray(key, name));
     }
 
     /// Stores a gray version. Readers see it after `publish_grays`.

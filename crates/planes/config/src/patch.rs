@@ -5,11 +5,9 @@
 
 use crate::{
     Applied, ChangeKind, Config, ConfigKey, Content, Details, Entry, Gray, GrayName, GrayRule,
-    Outcome, Output, OwnKeys, OwnKeysPatch, Refusal, StampedChange, StampedContent,
-    apply::Publication, check, config::subject, format::rows,
+    Outcome, OwnKeys, OwnKeysPatch, Refusal, StampedChange, StampedContent, apply::Publication,
+    check,
 };
-use base::Revision;
-use journal::Kind;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
@@ -190,12 +188,9 @@ impl Config {
         let change = StampedChange { patch, ..StampedChange::new(key.clone(), cas_md5, to) };
         let mut applied = self.apply_changes(vec![change], by);
         match applied.outcome {
-            Outcome::Published(Revision(revision)) => {
-                let removed = Kind::GrayRemoved { version: name.to_string().into(), revision };
-                self.outputs.push_back(Output::Event(removed, subject(&key)));
-                self.take_gray(&key, &name);
+            Outcome::Published(_) => {
+                self.drop_gray(&key, &name, by, &mut applied.rows);
                 self.publish_grays(&key);
-                applied.rows.push(rows::no_gray(&key, &name));
             }
             Outcome::Unchanged => {
                 applied = self.apply_remove_gray(&key, &name, by);

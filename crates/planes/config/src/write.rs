@@ -40,6 +40,8 @@ pub enum Action {
     Publish(Vec<StampedChange>),
     /// Remove a config. The outcome tells whether it existed.
     Remove { key: ConfigKey },
+    /// Remove a config and its gray versions. If the config does not exist, they stay.
+    RemoveWithGrays { key: ConfigKey },
     /// Change some details of an existing config, and keep its content.
     Describe { key: ConfigKey, details: Box<DetailsPatch> },
     /// Publish a gray version. Without a data key, this acts as `PatchGray` if the config may be
@@ -83,7 +85,7 @@ impl Write {
         use ChangeKind as Kind;
         match &self.action {
             Action::Publish(changes) => changes.iter().map(|it| it.kind().of(&it.key)).collect(),
-            Action::Remove { key } => vec![Kind::Removed.of(key)],
+            Action::Remove { key } | Action::RemoveWithGrays { key } => vec![Kind::Removed.of(key)],
             Action::Describe { key, .. } => vec![Kind::Described.of(key)],
             Action::PublishGray { key, rule, .. } => vec![Kind::GrayPublished(rule.name()).of(key)],
             Action::PatchGray { patch, .. } => {
@@ -113,6 +115,7 @@ impl Write {
         match &self.action {
             Action::Publish(changes) => changes.iter().all(|change| change.to.is_none()),
             Action::Remove { .. }
+            | Action::RemoveWithGrays { .. }
             | Action::RemoveGray { .. }
             | Action::StopRollout { .. }
             | Action::Purge { .. } => true,

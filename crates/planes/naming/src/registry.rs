@@ -169,6 +169,12 @@ impl Naming {
         self.views.get(key).filter(|service| service.is_listed).map(|service| &service.view)
     }
 
+    /// The settings of a service in the replicated state, if it has any.
+    #[must_use]
+    pub fn stored_settings(&self, key: &ServiceKey) -> Option<&crate::ServiceMetadata> {
+        self.replicated.state().get(key)?.metadata.as_deref()
+    }
+
     /// Whether a warm-start snapshot is still being restored. Until then services may look smaller
     /// than they are, nothing is pushed, and the node should not report that it is ready.
     #[must_use]

@@ -3,6 +3,7 @@
 use crate::{auditing::AuditedRequest, planes::Command};
 use access::Authorization;
 use base::{HybridTime, NodeId, ProposalId};
+use edge::{CONDITIONS_PROTOCOL, Condition};
 use serde::{Deserialize, Serialize};
 
 /// Origin of an entry. It lets a node recognize its own proposals in the log, whichever leader
@@ -33,4 +34,18 @@ pub(crate) struct Requester {
     pub(crate) authorization: Option<Authorization>,
     /// Becomes a record of the audit log when the entry is applied.
     pub(crate) audit: Option<AuditedRequest>,
+    /// What must hold when the entry is applied. [`crate::format`] stores them after the requester.
+    #[serde(skip)]
+    pub(crate) conditions: Vec<Condition>,
+}
+
+impl Requester {
+    /// Protocol version of an entry with this requester, if its command has the given one.
+    pub(crate) fn protocol_with(&self, command_protocol: u16) -> u16 {
+        if self.conditions.is_empty() {
+            command_protocol
+        } else {
+            command_protocol.max(CONDITIONS_PROTOCOL)
+        }
+    }
 }

@@ -1,4 +1,5 @@
-//! The bytes of a log entry: a version, the origin, the command, and the requester if there is one.
+//! The bytes of a log entry: a version, the origin, the command, and the requester and its
+//! conditions if there are any.
 
 use crate::{
     command::{Entry, Origin, Requester},
@@ -102,8 +103,14 @@ impl LoggedEntry<'_> {
 
     fn decode_fields(bytes: &[u8]) -> postcard::Result<Self> {
         let ((origin, command), rest) = postcard::take_from_bytes(bytes)?;
-        let requester = if rest.is_empty() { Cow::default() } else { postcard::from_bytes(rest)? };
-        Ok(Self { origin, command, requester })
+        let (mut requester, rest) = match rest {
+            [] => (Requester::default(), rest),
+            _ => postcard::take_from_bytes(rest)?,
+        };
+        if !rest.is_empty() {
+            requester.conditions = postcard::from_bytes(rest)?;
+        }
+        Ok(Self { origin, command, requester: Cow::Owned(requester) })
     }
 
     pub(crate) fn into_entry(self) -> Result<Entry, String> {
@@ -123,6 +130,7 @@ impl LoggedEntry<'_> {
             LoggedCommand::Audit(it) => plain(Command::Audit(it.into_owned())),
             LoggedCommand::Webhooks(it) => plain(Command::Webhooks(it.into_owned())),
         };
+        let protocol = self.requester.protocol_with(protocol);
         Ok(Entry { origin: self.origin, protocol, command, requester: self.requester.into_owned() })
     }
 }
@@ -130,10 +138,16 @@ impl LoggedEntry<'_> {
 impl Serialize for LoggedEntry<'_> {
     fn serialize<S: serde::Serializer>(&self, output: S) -> Result<S::Ok, S::Error> {
         let Self { origin, command, requester } = self;
-        if **requester == Requester::default() {
-            (origin, command).serialize(output)
-        } else {
-            (origin, command, requester).serialize(output)
+        match &**requester {
+            Requester { authorization: None, audit: None, conditions } if conditions.is_empty() => {
+                (origin, command).serialize(output)
+            }
+            Requester { conditions, .. } if conditions.is_empty() => {
+                (origin, command, requester).serialize(output)
+            }
+            Requester { conditions, .. } => {
+                (origin, command, requester, conditions).serialize(output)
+            }
         }
     }
 }

@@ -89,6 +89,7 @@ mod command;
 mod commit;
 mod commit_index;
 mod computation;
+mod conditions;
 mod disk_health;
 mod disk_job;
 mod disk_latency;
@@ -179,6 +180,7 @@ pub struct Node {
     /// Connections reported by `Input::Opened`.
     clients: BTreeSet<ConnectionId>,
     authorizations: authorization::Authorizations,
+    conditions: conditions::OpenConditions,
     audited: AuditedRequests,
     proposals: Proposals,
     reads: Reads,
@@ -489,6 +491,7 @@ impl Node {
     fn reply(&mut self, to: ConnectionId, id: RequestId, reply: Reply) {
         let waiter = Waiter { to, id };
         self.authorizations.take(waiter);
+        self.conditions.take(waiter);
         if let Some(request) = self.audited.release(waiter, &reply) {
             return self.step_shards(shards::Input::Request { from: to, id, request });
         }

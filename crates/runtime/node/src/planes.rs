@@ -266,7 +266,8 @@ impl Node {
         let rows = self.planes.membership.use_protocol(entry.protocol);
         self.applied.add_rows::<::membership::Cluster>(rows);
         let topic = Topic::of(&entry.command);
-        let (reply, changes) = match self.denial_of(&entry) {
+        let unmet = || self.planes.first_unmet(&entry.requester.conditions).map(Reply::Unmet);
+        let (reply, changes) = match self.denial_of(&entry).or_else(unmet) {
             None => entry.command.apply(&mut self.planes, &mut self.applied, index),
             denial => (denial, Vec::new()),
         };

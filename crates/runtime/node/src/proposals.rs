@@ -267,7 +267,8 @@ impl Proposals {
     /// Encodes the command under the new id of the attempt (invariant 4).
     fn attempt(&mut self, now: Instant, attempt: Attempt, command: Command, requester: Requester) {
         let origin = Origin { node: self.me, generation: self.generation, proposal: attempt.id };
-        let entry = Entry { origin, protocol: command.protocol(), command, requester };
+        let protocol = requester.protocol_with(command.protocol());
+        let entry = Entry { origin, protocol, command, requester };
         if entry.is_large() {
             self.outputs.push_back(Output::Encode(Box::new(LargeWrite { attempt, entry })));
         } else {

@@ -23,6 +23,7 @@ impl Node {
         authorization: Option<access::Authorization>,
         audit: Option<Box<audit::Event>>,
     ) {
+        let request = self.conditions.begin(waiter, request);
         // Some clients repeat their whole instance in each heartbeat.
         if let Some(event) = audit
             && !matches!(&request, Request::Naming(it) if self.planes.naming.is_renewal(it))
@@ -88,6 +89,7 @@ impl Node {
                 let clock = self.clock_high_water();
                 self.outbox.disk(DiskJob::OpenBackup { to: from, id, clock });
             }
+            Request::Conditional { .. } => unreachable!("the conditions were taken on arrival"),
             Request::Host(_) => unreachable!("the host carries these out"),
         }
     }
@@ -117,9 +119,13 @@ impl Node {
         if self.audited.exceeds_record(waiter) {
             return self.reply(to, id, Reply::Unavailable(Unavailable::TooLarge));
         }
+        let conditions = match self.planes.conditions_to_log(self.conditions.take(waiter)) {
+            Ok(conditions) => conditions,
+            Err(unmet) => return self.reply(to, id, Reply::Unmet(unmet)),
+        };
         let authorization = self.authorizations.take(waiter);
         let audit = self.audited.take(self.now.unix_ms, waiter, &command);
-        let requester = Requester { authorization, audit };
+        let requester = Requester { authorization, audit, conditions };
         self.step_proposals(proposals::Input::Write(waiter, command, requester));
     }
 

@@ -116,6 +116,7 @@ impl Node {
             proposals: Proposals::new(id, generation, settings.proposals_max, entry_bytes_max),
             audited: AuditedRequests::default(),
             authorizations: crate::authorization::Authorizations::default(),
+            conditions: crate::conditions::OpenConditions::default(),
             backlog: Backlog::default(),
             commit_index: crate::commit_index::CommitIndexTimers::default(),
             reads: Reads::new(now.instant, applied),

@@ -119,6 +119,7 @@ fn replied(reply: &Reply) -> String {
             format!("{clients} clients move, {} silent", silent.len())
         }
         Reply::Status(status) => format!("ready={} term={}", status.ready, status.term),
+        Reply::Unmet(unmet) => format!("{unmet:?}"),
         Reply::Host(_) => unreachable!("the host makes these"),
         Reply::Unavailable(why) => format!("{why:?}"),
     }

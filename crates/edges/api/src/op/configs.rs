@@ -10,6 +10,7 @@ pub(crate) mod diff;
 pub(crate) mod effect;
 pub(crate) mod get;
 pub(crate) mod gray;
+pub(crate) mod gray_list;
 pub(crate) mod history;
 pub(crate) mod list;
 pub(crate) mod listener_counts;

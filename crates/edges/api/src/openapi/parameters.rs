@@ -118,6 +118,10 @@ const QUERY: &[QueryParameter] = &[
         "Whether to release a lock that another client holds, or to remove a node although other voters do not answer",
     ),
     text("from", "Id of the source namespace"),
+    number(
+        "gray_revision",
+        "Revision that the gray version must have. For the deletion of a config: the greatest revision of its gray versions, or 0 for none",
+    ),
     text("group", "Group. The default is `DEFAULT_GROUP`, and for lists all groups"),
     text(
         "in",
@@ -179,6 +183,7 @@ const QUERY: &[QueryParameter] = &[
     ),
     number("first_slot", "First slot of the snapshot. The default is 0"),
     number("last_slot", "Last slot of the snapshot. The default is 16383"),
+    flag("stop_gray", "Whether to delete the gray versions together with the config"),
     text("store", "Store that lists the next part: the `next_store` of an earlier one"),
     text("tags", "Tags, separated by commas. Unchanged if absent"),
     text("text", "Text to search for, ignoring case"),
@@ -196,6 +201,7 @@ const QUERY: &[QueryParameter] = &[
         "watch",
         "Whether to keep the response open, and to send the state again after each change",
     ),
+    flag("without_config", "Whether to list only the gray versions whose config does not exist"),
 ];
 
 /// Path parameters for the `{}` placeholders of a path, in order. Skips a placeholder whose

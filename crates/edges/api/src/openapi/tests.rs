@@ -7,6 +7,7 @@ use super::{
     parse_example,
 };
 use crate::route::{ROUTES, Route};
+use http::{HeaderMap, header};
 use std::path::Path;
 
 /// Lists the missing parts of a route's description, and how to add them.
@@ -24,7 +25,7 @@ fn missing(route: &Route) -> Vec<String> {
         return missing;
     }
     let example = description.body.as_ref().map_or("", |body| body.example);
-    match parse_example(route, example) {
+    match parse_example(route, example, HeaderMap::new()) {
         Ok((_, params)) => {
             let query: Vec<&str> = params.known().map(|(name, _)| name).collect();
             if query.contains(&"watch") && description.events.is_none() {
@@ -58,6 +59,27 @@ fn every_route_is_described() {
     });
     let all: Vec<String> = all.collect();
     assert!(all.is_empty(), "{}", all.join("\n"));
+}
+
+/// A write must either describe a condition and pass it on, or refuse it.
+#[test]
+fn no_write_ignores_a_condition() {
+    for route in ROUTES.iter().filter(|route| !route.method.is_safe()) {
+        let description = &route.description;
+        let example = description.body.as_ref().map_or("", |body| body.example);
+        for (name, value, is_described) in [
+            (header::IF_MATCH, "\"7\"", description.header.is_some()),
+            (header::IF_NONE_MATCH, "*", description.creates.is_some()),
+        ] {
+            // The registry has a command for this creation.
+            let is_command = name == header::IF_NONE_MATCH && route.path == "/v1/services/{}";
+            let headers = HeaderMap::from_iter([(name, value.parse().expect("plain"))]);
+            let taken =
+                parse_example(route, example, headers).map(|(plan, _)| plan.conditions.len());
+            let expected = is_described.then_some(usize::from(!is_command));
+            assert_eq!(taken.ok(), expected, "{} {} with {value}", route.method, route.path);
+        }
+    }
 }
 
 #[test]

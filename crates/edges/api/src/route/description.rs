@@ -60,6 +60,8 @@ pub(crate) struct Description {
     pub(crate) query: &'static str,
     /// Header that the route reads, and its meaning.
     pub(crate) header: Option<(&'static str, &'static str)>,
+    /// What must not exist for a request with `If-None-Match: *`.
+    pub(crate) creates: Option<&'static str>,
     pub(crate) body: Option<Body>,
     /// Type of the response. `None` if the route only streams events or a file.
     pub(crate) response: Option<SchemaOf>,
@@ -100,6 +102,7 @@ pub(super) const fn route(
         summary: "",
         query: "",
         header: None,
+        creates: None,
         body: None,
         response: None,
         response_media_type: "application/json",
@@ -138,7 +141,11 @@ impl Route {
 
     /// Parses a request for this route.
     pub(crate) fn plan(&self, request: &mut HttpRequest) -> Result<Plan, Problem> {
-        let plan = (self.parse)(request)?;
+        let mut plan = (self.parse)(request)?;
+        if !self.method.is_safe() {
+            request.refuse_other_conditions()?;
+        }
+        plan.conditions = std::mem::take(&mut request.conditions);
         Ok(match self.review.take(&mut request.params)? {
             None => plan,
             review => Plan { review, ..plan }.with_consistency(crate::review::CONSISTENCY),
@@ -185,6 +192,17 @@ impl Route {
     /// Describes a header that the route reads.
     pub(super) const fn header(mut self, name: &'static str, text: &'static str) -> Self {
         self.description.header = Some((name, text));
+        self
+    }
+
+    /// Describes the version that the route accepts in `If-Match`.
+    pub(super) const fn if_match(self, text: &'static str) -> Self {
+        self.header("If-Match", text)
+    }
+
+    /// Names the object that must not exist if a request has `If-None-Match: *`.
+    pub(super) const fn creates(mut self, object: &'static str) -> Self {
+        self.description.creates = Some(object);
         self
     }
 

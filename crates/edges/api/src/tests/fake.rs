@@ -137,6 +137,10 @@ impl Fake {
         self.grays = Some(Arc::new(config::Grays { key: key(), versions }));
     }
 
+    pub(super) fn remove_grays(&mut self) {
+        self.grays = None;
+    }
+
     /// Sets the config `app`, and returns its md5.
     pub(super) fn put_config(&mut self, revision: u64, content: &str) -> Arc<str> {
         let md5: Arc<str> = config::md5_hex(content).into();

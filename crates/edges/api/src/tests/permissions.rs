@@ -55,6 +55,7 @@ fn success(request: &Request) -> &'static str {
         Request::Lock(lock::Request::Acquire { .. }) => "granted",
         Request::Lock(lock::Request::Renew { .. }) => "renewed",
         Request::Lock(lock::Request::Release { .. }) => "released",
+        Request::Conditional { write, .. } => success(write),
         Request::Fresh(_) => "fresh",
         Request::Explain { .. } => "events",
         Request::Journal { .. } => "recorded",

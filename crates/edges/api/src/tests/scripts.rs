@@ -81,6 +81,7 @@ impl Conversation {
         let (seen, body) = split_header(body, "seen=");
         let (last_id, body) = split_header(body, "last-id=");
         let (if_match, body) = split_header(body, "if-match=");
+        let (if_none_match, body) = split_header(body, "if-none-match=");
         let mut request = http::Request::builder().method(method).uri(path);
         match user {
             "-" => {}
@@ -101,6 +102,9 @@ impl Conversation {
         }
         if let Some(tag) = if_match {
             request = request.header("if-match", tag);
+        }
+        if let Some(tag) = if_none_match {
+            request = request.header("if-none-match", tag);
         }
         let request = request.body(Bytes::copy_from_slice(body.as_bytes())).expect("well-formed");
         self.step(Input::Http { call: call_id(call), forwarded: None, request });
@@ -461,6 +465,12 @@ impl Conversation {
             "cannot lead" => refused(membership::Refusal::CannotLead(NodeId(3))),
             "leader silent" => refused(membership::Refusal::TimedOut),
             "ttl" => refused(membership::Refusal::TtlTooLong),
+            "name taken" => unmet(0, 7),
+            "other version" => unmet(7, 8),
+            "no version" => unmet(7, 0),
+            "service exists" => edge::Reply::Naming(naming::Reply::Refused(
+                naming::Refusal::ServiceExists("g@@web".to_owned()),
+            )),
             "no leader" => edge::Reply::Unavailable(Unavailable::NoLeader),
             "unknown" => edge::Reply::Unavailable(Unavailable::OutcomeUnknown),
             other => panic!("unknown answer {other}"),
@@ -483,6 +493,11 @@ impl Subject for Conversation {
                     view.names.grant(NodeId(node), &Arc::from(*name), &view.removed);
                 }
             }
+            ["protocol", version] => {
+                let view = self.views.cluster.as_mut().map(Arc::make_mut).expect("a cluster");
+                view.protocol = version.parse().expect("a number");
+            }
+            ["no", "grays"] => self.views.remove_grays(),
             ["joint"] => {
                 self.views.cluster.as_mut().map(Arc::make_mut).expect("a cluster").is_joint = true;
             }
@@ -585,6 +600,12 @@ fn responses(responses: &[(u64, &str)], silent: &[u64]) -> edge::Reply {
         responses: responses.iter().map(response).collect(),
         silent: silent.iter().copied().map(NodeId).collect(),
     }
+}
+
+fn unmet(wanted: u64, current: u64) -> edge::Reply {
+    let condition =
+        edge::Condition { object: edge::Object::Config(key()), version: edge::Version(wanted) };
+    edge::Reply::Unmet(Box::new(edge::Unmet { condition, current: edge::Version(current) }))
 }
 
 fn serving(name: &str) -> String {
@@ -714,6 +735,7 @@ testkit::scripts! {
         cache_explain
         cache_shards
         cluster
+        conditions
         config
         config_archive
         config_at

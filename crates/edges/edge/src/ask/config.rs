@@ -53,6 +53,9 @@ requests! {
     /// The answer tells whether the config existed.
     Remove { key: ConfigKey, author: Author } [Request::write(Action::Remove { key }, author)]
         -> bool { Reply::Outcome(Outcome::Removed { existed }) => existed }
+    /// The answer tells whether the config existed.
+    RemoveWithGrays { key: ConfigKey, author: Author } [Request::write(Action::RemoveWithGrays { key }, author)]
+        -> bool { Reply::Outcome(Outcome::Removed { existed }) => existed }
     /// The answer tells whether the version existed.
     RemoveGray { key: ConfigKey, name: GrayName, author: Author }
         [Request::write(Action::RemoveGray { key, name }, author)]

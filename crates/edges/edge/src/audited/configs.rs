@@ -73,6 +73,9 @@ fn of_changes(changes: &[ChangedConfig]) -> Event {
     match kind {
         Kind::Published => event("config.publish"),
         Kind::Removed => event("config.remove"),
+        Kind::RemovedWithGrays(versions) => {
+            event("config.remove").with(format_args!("gray versions: {}", list(versions.iter())))
+        }
         Kind::Described => event("config.describe"),
         Kind::GrayPublished(version) => event("config.gray.publish").with(version),
         Kind::GrayRemoved(version) => event("config.gray.remove").with(version),

@@ -28,6 +28,7 @@ impl Reply {
                 Outcome::Unknown
             }
             Self::Unavailable(_)
+            | Self::Unmet(_)
             | Self::Config(config::Reply::Refused(_))
             | Self::Access(access::Reply::Refused(_))
             | Self::Naming(naming::Reply::Refused(_) | naming::Reply::Beat { known: false, .. })

@@ -39,6 +39,9 @@ fn without_fields<Inner>(layout: Layout<Inner>) -> Decoded<Command> {
             with(plain(action, author, at_ms), Field::Note(note))?
         }
         Layout::Remove { key, author, at_ms } => plain(Action::Remove { key }, author, at_ms),
+        Layout::RemoveWithGrays { key, author, at_ms } => {
+            plain(Action::RemoveWithGrays { key }, author, at_ms)
+        }
         Layout::PublishGray { key, rule, content, md5, cas_md5, details, author, at_ms } => {
             let to = StampedContent { content, md5, details };
             plain(Action::PublishGray { key, rule, to, cas_md5 }, author, at_ms)

@@ -85,6 +85,7 @@ fn plain<Inner>(action: Action, author: Author, at_ms: u64) -> Layout<Inner> {
             Layout::Publish { changes, author, at_ms, note: Arc::default() }
         }
         Action::Remove { key } => Layout::Remove { key, author, at_ms },
+        Action::RemoveWithGrays { key } => Layout::RemoveWithGrays { key, author, at_ms },
         Action::Describe { key, details } => Layout::Describe { key, details, author, at_ms },
         Action::PublishGray { key, rule, to, cas_md5 } => {
             let StampedContent { content, md5, details } = to;

@@ -83,6 +83,11 @@ pub enum Layout<Inner> {
         author: Author,
         at_ms: u64,
     },
+    RemoveWithGrays {
+        key: ConfigKey,
+        author: Author,
+        at_ms: u64,
+    },
 }
 
 /// A field of a write. It is left out while it has its default.
@@ -170,7 +175,11 @@ impl LoggedCommand {
     #[must_use]
     pub fn protocol(&self) -> u16 {
         match self {
-            Self::WithFields { fields, .. } => fields.iter().map(Field::protocol).fold(5, u16::max),
+            Self::WithFields { command, fields } => {
+                let first = if matches!(**command, Layout::RemoveWithGrays { .. }) { 7 } else { 5 };
+                fields.iter().map(Field::protocol).fold(first, u16::max)
+            }
+            Self::RemoveWithGrays { .. } => 7,
             Self::UpsertGray { .. } => 5,
             Self::Review(_) | Self::RetiredAnnotated => 4,
             Self::History(_) => 3,

@@ -79,6 +79,7 @@ impl Gate<'_> {
             Action::PublishGray { .. }
             | Action::PatchGray { .. }
             | Action::RemoveGray { .. }
+            | Action::RemoveWithGrays { .. }
             | Action::PromoteGray { .. }
             | Action::RecordPast(_) => self.direct_write(key, ReviewRefusal::BypassRequired),
             Action::Purge { .. } => self.purge(key),

@@ -102,6 +102,29 @@ fn promote() -> Request {
 }
 
 #[test]
+fn removal_with_grays_leaves_a_revertible_history() {
+    let remove_all =
+        || Request::write(Action::RemoveWithGrays { key: key("app") }, Author::default());
+    let mut node = Node::new();
+    node.run(beta("b"));
+    assert_eq!(node.run(remove_all()), Outcome::Removed { existed: false });
+    assert_eq!(node.config.current_versions(&key("app")).count(), 1);
+    node.run(publish("app", &large("a"), None));
+    node.run(publish_gray("app", GrayRule::Tag("blue".into()), "t", None));
+    node.run(start_rollout("app", "r", &[50, 100], None));
+    let command = proposed(&mut node.config, Now::START, remove_all());
+    assert_eq!(command.protocol(), 7);
+    assert_eq!(node.apply(command.into_logged()), Outcome::Removed { existed: true });
+    assert_eq!(node.config.current_versions(&key("app")).count(), 0);
+    assert_eq!(node.config.contents_bytes(), 0);
+    assert_eq!(node.history(), "batra");
+    let query = crate::ChangeQuery::of(Revision(6));
+    let Ok(Reply::Changes(page)) = node.config.changes(query) else { panic!("no page") };
+    let undo = crate::plan_revert(&page.changes, |_| false).expect("it can be reverted");
+    assert_eq!(undo.iter().map(|it| it.restores).collect::<Vec<_>>(), [Some(Revision(6))]);
+}
+
+#[test]
 fn each_content_is_written_once() {
     let mut node = Node::new();
     for request in [publish("app", &large("a"), None), describe("why"), beta("b"), promote()] {

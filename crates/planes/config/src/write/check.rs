@@ -30,9 +30,10 @@ impl Config {
     fn check_action(&self, action: &mut Action, now_ms: u64) -> Result<(), Refusal> {
         match action {
             Action::Publish(changes) => self.check_changes(changes),
-            Action::Remove { key } | Action::StopRollout { key } | Action::Purge { key } => {
-                check::key(key)
-            }
+            Action::Remove { key }
+            | Action::RemoveWithGrays { key }
+            | Action::StopRollout { key }
+            | Action::Purge { key } => check::key(key),
             Action::Describe { key, details } => {
                 check::key(key)?;
                 details.normalize()

@@ -87,7 +87,7 @@ impl RequestRouter {
     /// A node without `auth = on` lets anybody write configs, so it names no user for such a write.
     /// The config plane then rejects the write if its namespace is protected.
     fn vouches_for_user(&self, request: &Request) -> bool {
-        let Request::Config(request) = request else { return true };
+        let Request::Config(request) = request.unconditional() else { return true };
         if self.views.requires_login() {
             return true;
         }

@@ -1,5 +1,6 @@
 //! Several nodes with simulated disks and links.
 
+mod conditions;
 mod locks;
 mod queries;
 mod rollouts;

@@ -2,6 +2,7 @@
 
 use crate::{
     PeerMessage, PeerPayload,
+    command::Requester,
     format::{LoggedCommand, LoggedEntry},
 };
 use base::HybridTime;
@@ -13,7 +14,7 @@ const DIRECTORY: &str = env!("CARGO_MANIFEST_DIR");
 /// A config write without its list of fields is no valid entry, but its record fixes the layout.
 fn protocol_of(logged: &LoggedEntry<'_>) -> u16 {
     match &logged.command {
-        LoggedCommand::Config(layout) => layout.protocol(),
+        LoggedCommand::Config(layout) => logged.requester.protocol_with(layout.protocol()),
         _ => logged.clone().into_entry().expect("a command").protocol,
     }
 }
@@ -29,6 +30,11 @@ fn log_entries_keep_their_encoding() {
     let entry = |(origin, command)| LoggedEntry { origin, command, requester: Cow::default() };
     let mut entries: Vec<_> = samples().into_iter().map(entry).collect();
     entries.push(LoggedEntry { requester: samples().remove(0), ..entries[0].clone() });
+    for condition in samples() {
+        let requester =
+            Cow::Owned(Requester { conditions: vec![condition], ..Requester::default() });
+        entries.push(LoggedEntry { requester, ..entries[0].clone() });
+    }
     format.check(DIRECTORY, &entries);
 }
 

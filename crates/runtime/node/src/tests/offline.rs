@@ -30,7 +30,7 @@ fn audited_publish(content: &str) -> Vec<u8> {
     let event = Event::new(Category::Config, "config.publish", config_key("a"));
     audited.begin(0, waiter, Box::new(event));
     let audit = audited.take(0, waiter, &command);
-    encode(command, Requester { authorization: None, audit })
+    encode(command, Requester { audit, ..Requester::default() })
 }
 
 #[test]

@@ -220,7 +220,7 @@ async fn accounts(client: &Client, inventory: &mut Inventory) -> Result<(), Fail
         let password_fingerprint = Some(password_fingerprint);
         inventory.users.insert(name, migrate::User { password_hash: None, password_fingerprint });
     }
-    for Role { name, users, permissions } in pages(client, &["v1", "roles"], &[]).await? {
+    for Role { name, users, permissions, .. } in pages(client, &["v1", "roles"], &[]).await? {
         let grants = users.into_iter().map(|user| Grant { user, role: Arc::clone(&name) });
         inventory.grants.extend(grants);
         inventory.permissions.extend(permissions.into_iter().map(|permission| {

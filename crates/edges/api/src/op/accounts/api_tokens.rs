@@ -8,7 +8,7 @@ use crate::{
 };
 use access::{Action, Change, Outcome, Principal, Resource};
 use api_types::{ApiToken, ApiTokenOptions, List, NewApiToken, rfc3339};
-use edge::{Right, ask};
+use edge::{Object, Right, Version, ask};
 use std::sync::Arc;
 
 /// Longest lifetime of a token that expires: ten years.
@@ -22,6 +22,7 @@ pub(crate) fn list(request: &mut HttpRequest) -> Result<Plan, Problem> {
             role: role.cloned(),
             created_at: rfc3339(token.created_ms),
             expires_at: token.expires_ms.map(rfc3339),
+            etag: Version::of_api_token(access, name).to_string(),
         });
         json(&List { count: tokens().count(), offset, items: items.collect() })
     })
@@ -36,6 +37,7 @@ pub(crate) fn create(request: &mut HttpRequest) -> Result<Plan, Problem> {
             "choose another lifetime, or omit it for a token that never expires",
         ));
     }
+    request.if_none_match(Object::ApiToken(Arc::clone(&options.name)))?;
     Ok(Plan::new(Right::To(Action::Write, Resource::Accounts), |_| {
         Step::ask(ask::host::NewId {}, |cx, secret| store(cx, options, &secret))
     }))
@@ -74,6 +76,7 @@ pub(crate) fn revoke(request: &mut HttpRequest) -> Result<Plan, Problem> {
             "pass only the name: `deploy` for the token `trine_deploy.SECRET`",
         ));
     }
+    request.if_match(Object::ApiToken(Arc::clone(&name)))?;
     let missing = Problem::not_found(
         format!("there is no token {name}"),
         "`trine token list` lists all tokens",

@@ -8,23 +8,25 @@ use crate::{
     problem::Problem,
 };
 use access::{Change, Permission};
+use edge::Object;
 use std::sync::Arc;
 
 const ADVICE: &str = "`trine role list` lists all roles";
 
 pub(crate) fn grant(request: &mut HttpRequest) -> Result<Plan, Problem> {
-    let (role, user) = (request.segment(0).into(), request.segment(1).into());
+    let (role, user) = (role(request)?, request.segment(1).into());
+    request.if_none_match(Object::Role(Arc::clone(&role)))?;
     Ok(add(Change::Grant { user, role }))
 }
 
 pub(crate) fn revoke(request: &mut HttpRequest) -> Result<Plan, Problem> {
-    let (role, user) = (request.segment(0).into(), request.segment(1).into());
+    let (role, user) = (role(request)?, request.segment(1).into());
     let missing = Problem::not_found(format!("{user} does not have the role {role}"), ADVICE);
     Ok(remove(Change::Revoke { user: Some(user), role }, missing))
 }
 
 pub(crate) fn delete(request: &mut HttpRequest) -> Result<Plan, Problem> {
-    let role: Arc<str> = request.segment(0).into();
+    let role = role(request)?;
     let missing = Problem::not_found(format!("there is no role {role}"), ADVICE);
     Ok(remove(Change::Revoke { user: None, role }, missing))
 }
@@ -40,8 +42,15 @@ pub(crate) fn forbid(request: &mut HttpRequest) -> Result<Plan, Problem> {
     Ok(remove(Change::Forbid { role, permission }, missing))
 }
 
+/// Reads the name of the role, and the version that it must have.
+fn role(request: &mut HttpRequest) -> Result<Arc<str>, Problem> {
+    let role: Arc<str> = request.segment(0).into();
+    request.if_match(Object::Role(Arc::clone(&role)))?;
+    Ok(role)
+}
+
 fn permission(request: &mut HttpRequest) -> Result<(Arc<str>, Permission), Problem> {
     let resource = request.params.required("resource", "a pattern such as `public:*:*`")?.into();
     let action = request.params.required("action", "`r`, `w` or `rw`")?.into();
-    Ok((request.segment(0).into(), Permission { resource, action }))
+    Ok((role(request)?, Permission { resource, action }))
 }

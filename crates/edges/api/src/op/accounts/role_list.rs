@@ -6,6 +6,7 @@ use crate::{
     problem::Problem,
 };
 use api_types::{List, Role};
+use edge::Version;
 use std::{collections::BTreeMap, sync::Arc};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -13,7 +14,10 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         let mut roles = roles(access);
         roles.retain(|name, _| name.contains(contains));
         let count = roles.len();
-        json(&List { count, offset, items: roles.into_values().skip(offset).take(limit).collect() })
+        let tagged =
+            |role: Role| Role { etag: Version::of_role(access, &role.name).to_string(), ..role };
+        let items = roles.into_values().skip(offset).take(limit).map(tagged).collect();
+        json(&List { count, offset, items })
     })
 }
 

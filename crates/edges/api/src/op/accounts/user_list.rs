@@ -7,7 +7,7 @@ use crate::{
 use access::{Action, Resource};
 use api_types::{List, User};
 use base::Consistency;
-use edge::Right;
+use edge::{Right, Version};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     parse_list(request, |access, contains, (offset, limit)| {
@@ -19,6 +19,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
             password_fingerprint: access::password_fingerprint(
                 access.password_hash(name).unwrap_or_default(),
             ),
+            etag: Version::of_user(access, name).to_string(),
         };
         let items = names().skip(offset).take(limit).map(user).collect();
         json(&List { count: names().count(), offset, items })

@@ -9,7 +9,7 @@ use crate::{
 use access::{Action, Change, Resource};
 use api_types::UserUpdate;
 use base::{Consistency, Demand};
-use edge::{Password, Right};
+use edge::{Object, Password, Right};
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -26,7 +26,9 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
             ));
         }
     };
-    let name = request.segment(0).into();
+    let name: Arc<str> = request.segment(0).into();
+    request.if_none_match(Object::User(Arc::clone(&name)))?;
+    request.if_match(Object::User(Arc::clone(&name)))?;
     let right = Right::To(Action::Write, Resource::Accounts);
     // The view tells whether to create or to change the user, so it must be current.
     Ok(Plan::new(right, move |cx| put(cx, name, credential, keep_tokens))
@@ -35,6 +37,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
 
 pub(crate) fn parse_delete(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let name: Arc<str> = request.segment(0).into();
+    request.if_match(Object::User(Arc::clone(&name)))?;
     let missing =
         Problem::not_found(format!("there is no user {name}"), "`trine user list` lists all users");
     Ok(account_change::remove(Change::RemoveUser { name }, missing))

@@ -1,23 +1,54 @@
-//! DELETE /v1/configs/{data_id}: removes a config.
+//! DELETE /v1/configs/{data_id}: removes a config. With `stop_gray=true`, also its gray versions,
+//! which their clients would otherwise keep receiving.
 
-use super::put::refuse_conditions;
 use crate::{
-    op::{config_right, no_config},
-    operation::{HttpRequest, Plan, Step, written},
+    condition,
+    op::{config_right, missing_config},
+    operation::{Context, HttpRequest, Next, Plan, Step, written},
     problem::Problem,
 };
 use access::Action;
-use edge::ask;
-use http::header::{IF_MATCH, IF_NONE_MATCH};
+use base::{Consistency, Demand};
+use config::ConfigKey;
+use edge::{Object, ask};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let data_id = request.segment(0).to_owned();
     let key = request.params.config(&data_id)?;
-    refuse_conditions(&request.headers, &[IF_MATCH, IF_NONE_MATCH])?;
-    Ok(Plan::new(config_right(Action::Write, &key), |cx| {
-        Step::ask(
-            ask::config::Remove { key: key.clone(), author: cx.author() },
-            move |_, existed| if existed { written(true) } else { Err(no_config(&key)) },
-        )
-    }))
+    let stops_gray = request.params.take_as("stop_gray", "`true` or `false`")?.unwrap_or(false);
+    request.if_match(Object::Config(key.clone()))?;
+    request.gray_revision(Object::Grays(key.clone()))?;
+    let right = config_right(Action::Write, &key);
+    if !stops_gray {
+        return Ok(Plan::new(right, |cx| remove(cx, key)));
+    }
+    let plan = Plan::new(right, |cx| {
+        if !condition::are_logged(cx.views) {
+            return remove_one_by_one(cx, key);
+        }
+        let remove = ask::config::RemoveWithGrays { key: key.clone(), author: cx.author() };
+        Step::ask(remove, move |cx, existed| respond(cx, &key, existed))
+    });
+    Ok(plan.with_consistency(Demand::AtLeast(Consistency::Linearizable)))
+}
+
+fn remove(cx: &Context<'_>, key: ConfigKey) -> Next {
+    let remove = ask::config::Remove { key: key.clone(), author: cx.author() };
+    Step::ask(remove, move |cx, existed| respond(cx, &key, existed))
+}
+
+/// Uses the commands that the previous release can read. The config goes last, so that the client
+/// can repeat a request that has failed halfway.
+fn remove_one_by_one(cx: &Context<'_>, key: ConfigKey) -> Next {
+    let grays = cx.views.grays(&key).filter(|_| cx.views.config(&key).is_some());
+    let Some(gray) = grays.as_ref().and_then(|grays| grays.without_rollout().next()) else {
+        return remove(cx, key);
+    };
+    let (name, author) = (gray.rule.name(), cx.author());
+    let remove = ask::config::RemoveGray { key: key.clone(), name, author };
+    Step::ask(remove, |cx, _| remove_one_by_one(cx, key))
+}
+
+fn respond(cx: &Context<'_>, key: &ConfigKey, existed: bool) -> Next {
+    if existed { written(true) } else { Err(missing_config(cx, key)) }
 }

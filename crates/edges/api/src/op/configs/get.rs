@@ -2,7 +2,7 @@
 //! after each change. With `at=`, returns the content that was valid at this time.
 
 use crate::{
-    op::{config_right, no_config},
+    op::{config_right, missing_config},
     operation::{Context, Done, HttpRequest, HttpResponse, JSON, Next, Plan, Step, stream},
     past::cannot_be_watched,
     problem::Problem,
@@ -44,7 +44,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
 fn get(cx: &Context<'_>, key: &ConfigKey) -> Next {
     let Some(entry) = cx.views.config(key) else {
         return Err(if cx.views.is_caught_up() {
-            no_config(key)
+            missing_config(cx, key)
         } else {
             Problem::unavailable(Unavailable::Starting)
         });

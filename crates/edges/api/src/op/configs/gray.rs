@@ -1,14 +1,13 @@
 //! Gray versions of a config: contents that only some clients see.
 //!
 //! * GET /v1/configs/{data_id}/gray: returns all of them.
-//! * PUT /v1/configs/{data_id}/gray/{name}: publishes one. With `If-Match`, only if its current
-//!   content has this md5.
+//! * PUT /v1/configs/{data_id}/gray/{name}: publishes one.
 //! * DELETE /v1/configs/{data_id}/gray/{name}: removes one.
 //! * POST /v1/configs/{data_id}/gray/{name}/publish: makes its content the formal version for all
 //!   clients.
 
 use super::{
-    put::{self, cas_conflict, refuse_conditions, required_md5},
+    put::{self, cas_conflict},
     validation::{Draft, Validation},
 };
 use crate::{
@@ -21,11 +20,13 @@ use access::Action;
 use api_types::{GrayUpdate, GrayVersion, List};
 use base::Consistency;
 use config::{ConfigKey, Content, GrayName, GrayPatch, GrayRule};
-use edge::ask::{
-    self,
-    config::{NotPublished, WithNote},
+use edge::{
+    Object,
+    ask::{
+        self,
+        config::{NotPublished, WithNote},
+    },
 };
-use http::header::{IF_MATCH, IF_NONE_MATCH};
 use std::sync::Arc;
 
 pub(crate) fn list(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -40,7 +41,7 @@ pub(crate) fn put(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (key, name) = parse_version(request)?;
     let GrayUpdate { content, ips, encrypted_data_key } = request.json()?;
     for ip in ips.iter().flatten() {
-        names::ip(ip)?;
+        names::client_address(ip)?;
     }
     if ips.is_some() && name != GrayName::Beta {
         return Err(Problem::invalid(
@@ -49,7 +50,9 @@ pub(crate) fn put(request: &mut HttpRequest) -> Result<Plan, Problem> {
             "leave out `ips`, or publish the version `beta`",
         ));
     }
-    let cas_md5 = required_md5(&request.headers)?;
+    let version = Object::Gray(key.clone(), name.clone());
+    request.if_none_match(version.clone())?;
+    let cas_md5 = request.if_match_or_md5(version)?;
     let right = config_right(Action::Write, &key);
     let rule = match &name {
         GrayName::Tag(tag) => Some(GrayRule::Tag(Arc::clone(tag))),
@@ -70,7 +73,7 @@ pub(crate) fn put(request: &mut HttpRequest) -> Result<Plan, Problem> {
 
 pub(crate) fn delete(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (key, name) = parse_version(request)?;
-    refuse_conditions(&request.headers, &[IF_MATCH, IF_NONE_MATCH])?;
+    request.if_match(Object::Gray(key.clone(), name.clone()))?;
     Ok(Plan::new(config_right(Action::Write, &key), |cx| {
         let remove =
             ask::config::RemoveGray { key: key.clone(), name: name.clone(), author: cx.author() };
@@ -83,7 +86,9 @@ pub(crate) fn delete(request: &mut HttpRequest) -> Result<Plan, Problem> {
 
 pub(crate) fn publish(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (key, name) = parse_version(request)?;
-    let cas_md5 = required_md5(&request.headers)?;
+    request.gray_revision(Object::Gray(key.clone(), name.clone()))?;
+    request.if_none_match(Object::Config(key.clone()))?;
+    let cas_md5 = request.if_match_or_md5(Object::Config(key.clone()))?;
     let right = config_right(Action::Write, &key);
     let note = request.params.note();
     Ok(Plan::new(right, |cx| {
@@ -125,10 +130,7 @@ fn no_version(key: &ConfigKey, name: &GrayName) -> Problem {
 
 fn versions(cx: &Context<'_>, key: &ConfigKey) -> Next {
     let grays = cx.views.grays(key);
-    let versions = grays.iter().flat_map(|grays| grays.versions.values());
-    // The gray version that belongs to a rollout is left out, because these routes cannot
-    // change it.
-    let versions = versions.filter(|gray| gray.rule.name() != GrayName::Rollout);
+    let versions = grays.iter().flat_map(|grays| grays.without_rollout());
     let items: Vec<GrayVersion> = versions.map(|gray| GrayVersion::from(&**gray)).collect();
     json(&List { count: items.len(), offset: 0, items })
 }

@@ -12,14 +12,16 @@ use access::Action;
 use api_types::OwnKeysUpdate;
 use base::{Consistency, Demand};
 use config::{Content, DetailsPatch, OwnKeysPatch, Patch};
-use edge::ask::config::{PatchMany, WithNote};
-use http::header::{IF_MATCH, IF_NONE_MATCH};
+use edge::{
+    Object,
+    ask::config::{PatchMany, WithNote},
+};
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let data_id = request.segment(0).to_owned();
     let key = request.params.config(&data_id)?;
-    put::refuse_conditions(&request.headers, &[IF_MATCH, IF_NONE_MATCH])?;
+    request.if_match(Object::Config(key.clone()))?;
     let note = request.params.note();
     let OwnKeysUpdate { own_keys, cas_own_keys } = request.json()?;
     let own_keys = Some(OwnKeysPatch::new(own_keys, cas_own_keys));

@@ -1,5 +1,5 @@
-//! PUT /v1/configs/{data_id}: publishes the body as content. With `If-Match: "md5"`, only if the
-//! current content has this md5. Omitted details, such as type and description, stay unchanged.
+//! PUT /v1/configs/{data_id}: publishes the body as content. Omitted details, such as type and
+//! description, stay unchanged.
 
 use super::validation::{Draft, Validation};
 use crate::{
@@ -10,10 +10,9 @@ use crate::{
 use access::Action;
 use api_types::WriteResult;
 use config::{CONTENT_TYPES, ConfigKey, Conflict, DetailsPatch, Patch, RolloutRefusal};
-use edge::ask::config::{NotPublished, PatchMany, Published, WithNote};
-use http::{
-    HeaderMap,
-    header::{IF_MATCH, IF_NONE_MATCH},
+use edge::{
+    Object,
+    ask::config::{NotPublished, PatchMany, Published, WithNote},
 };
 use std::sync::Arc;
 
@@ -33,7 +32,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         ..DetailsPatch::default()
     };
     check_type(&details)?;
-    let cas_md5 = required_md5(&request.headers)?;
+    request.if_none_match(Object::Config(key.clone()))?;
+    let cas_md5 = request.if_match_or_md5(Object::Config(key.clone()))?;
     let content = std::str::from_utf8(&request.body).map_err(|error| {
         Problem::invalid(
             "nothing was published",
@@ -46,38 +46,6 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let validation = Validation::parse(&mut request.params)?;
     let note = request.params.note();
     Ok(Plan::new(right, move |cx| publish(cx, vec![Patch { key, cas_md5, to }], validation, note)))
-}
-
-pub(crate) fn required_md5(headers: &HeaderMap) -> Result<Option<Arc<str>>, Problem> {
-    refuse_conditions(headers, &[IF_NONE_MATCH])?;
-    let Some(value) = headers.get(IF_MATCH) else { return Ok(None) };
-    let tag = value.to_str().ok().and_then(|tag| tag.strip_prefix('"')?.strip_suffix('"'));
-    match tag {
-        Some(md5) if md5.len() == 32 && md5.bytes().all(|b| b.is_ascii_hexdigit()) => {
-            Ok(Some(md5.to_ascii_lowercase().into()))
-        }
-        _ => Err(Problem::invalid(
-            "the header If-Match is invalid",
-            "it must be an md5 in double quotes, like the header ETag of a read",
-            "read the config and send its ETag",
-        )),
-    }
-}
-
-/// Rejects conditional headers that this route does not evaluate, so that no client relies on a
-/// condition that is ignored.
-pub(crate) fn refuse_conditions(
-    headers: &HeaderMap,
-    names: &[http::HeaderName],
-) -> Result<(), Problem> {
-    match names.iter().find(|name| headers.contains_key(*name)) {
-        None => Ok(()),
-        Some(name) => Err(Problem::invalid(
-            format!("the condition {name} is not supported here"),
-            "this route would ignore it",
-            "leave it out",
-        )),
-    }
 }
 
 /// Rejects unknown content types, because they are probably misspelt.

@@ -1,14 +1,10 @@
 //! Rollout of a config in steps.
 //!
 //! * GET /v1/configs/{data_id}/rollout: returns the running rollout, or the last one.
-//! * POST /v1/configs/{data_id}/rollout: starts one. With `If-Match`, only if the formal content
-//!   has this md5.
+//! * POST /v1/configs/{data_id}/rollout: starts one.
 //! * DELETE /v1/configs/{data_id}/rollout: rolls back the running one.
 
-use super::{
-    put::{refuse_conditions, required_md5},
-    validation::{Draft, Validation},
-};
+use super::validation::{Draft, Validation};
 use crate::{
     auth, names,
     op::{config_right, no_service, service_right},
@@ -18,9 +14,11 @@ use crate::{
 use access::Action;
 use api_types::{Rollout, RolloutStart};
 use base::Consistency;
-use config::{ConfigKey, GuardedService, RolloutGuard, RolloutPlan};
-use edge::ask::{self, config::WithNote};
-use http::header::{IF_MATCH, IF_NONE_MATCH};
+use config::{ConfigKey, GrayName, GuardedService, RolloutGuard, RolloutPlan};
+use edge::{
+    Object,
+    ask::{self, config::WithNote},
+};
 use naming::ServiceKey;
 use std::sync::Arc;
 
@@ -43,7 +41,7 @@ pub(crate) fn start(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let guard = guard.transpose()?;
     let validation = Validation::parse(&mut request.params)?;
     let note = request.params.note();
-    let cas_md5 = required_md5(&request.headers)?;
+    let cas_md5 = request.if_match_or_md5(Object::Config(key.clone()))?;
     let right = config_right(Action::Write, &key);
     Ok(Plan::new(right, move |cx| {
         let guard = guard
@@ -65,7 +63,7 @@ pub(crate) fn start(request: &mut HttpRequest) -> Result<Plan, Problem> {
 pub(crate) fn stop(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let data_id = request.segment(0).to_owned();
     let key = request.params.config(&data_id)?;
-    refuse_conditions(&request.headers, &[IF_MATCH, IF_NONE_MATCH])?;
+    request.if_match(Object::Gray(key.clone(), GrayName::Rollout))?;
     Ok(Plan::new(config_right(Action::Write, &key), |cx| {
         let stop = ask::config::StopRollout { key: key.clone(), author: cx.author() };
         Step::ask(stop, move |_, was_running| {

@@ -7,7 +7,7 @@ use crate::{
     problem::Problem,
 };
 use access::Action;
-use edge::ask;
+use edge::{Object, ask};
 use lock::Token;
 use std::sync::Arc;
 
@@ -22,6 +22,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
             "send the token of your grant; `force=true` takes the lock from its holder",
         ));
     }
+    request.if_match(Object::Lock(Arc::clone(&key)))?;
     Ok(Plan::new(lock_right(Action::Write, &key), move |_| {
         Step::ask(ask::lock::Release { key: Arc::clone(&key), token }, move |_, released| {
             released.map_err(|why| not_held(&key, why))?;

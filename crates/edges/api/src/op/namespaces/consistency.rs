@@ -9,11 +9,12 @@ use crate::{
 use access::{Action, Change, ConfigConsistency, Outcome, Resource};
 use api_types::NamespaceConsistency;
 use base::Demand;
-use edge::{Right, ask};
+use edge::{Object, Right, ask};
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let id = names::namespace(request.segment(0))?;
+    request.if_match(Object::Namespace(Arc::clone(&id)))?;
     let NamespaceConsistency { consistency } = request.json()?;
     let consistency = (consistency != "default").then(|| setting(&consistency)).transpose()?;
     let change = Change::SetConfigConsistency { id: Arc::clone(&id), consistency };

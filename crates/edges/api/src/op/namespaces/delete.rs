@@ -12,11 +12,12 @@ use crate::{
 };
 use access::{Action, Change, Outcome, Protection, Resource};
 use base::{Consistency, Demand};
-use edge::{Right, ask};
+use edge::{Object, Right, ask};
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let id = names::namespace(request.segment(0))?;
+    request.if_match(Object::Namespace(Arc::clone(&id)))?;
     put::refuse_public(&id)?;
     let force = request.params.take_as("force", "`true` or `false`")?.unwrap_or(false);
     let reason = request.params.take("reason").map(Arc::from);

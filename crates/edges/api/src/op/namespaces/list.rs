@@ -9,7 +9,7 @@ use crate::{
 use access::{Action, PUBLIC_NAMESPACE, Resource};
 use api_types::{List, Namespace};
 use base::Consistency;
-use edge::{Right, Views};
+use edge::{Right, Version, Views};
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -41,6 +41,7 @@ pub(crate) fn all(views: &dyn Views) -> Vec<Namespace> {
         Namespace {
             consistency: setting.map(|it| it.demand().to_string()),
             protected: access.is_protected(&namespace.id),
+            etag: Version::of_namespace(&access, &namespace.id).to_string(),
             ..namespace
         }
     };
@@ -56,6 +57,7 @@ fn public() -> Namespace {
         implicit: false,
         protected: false,
         consistency: None,
+        etag: String::new(),
     }
 }
 
@@ -63,5 +65,5 @@ fn describe(id: Arc<str>, known: Option<access::Namespace>) -> Namespace {
     let implicit = known.is_none();
     let (name, description) =
         known.map_or_else(|| (id.clone(), Arc::default()), |it| (it.name, it.description));
-    Namespace { id, name, description, implicit, protected: false, consistency: None }
+    Namespace { id, name, description, implicit, ..public() }
 }

@@ -10,7 +10,7 @@ use crate::{
 };
 use access::{Action, Change, Outcome, Protection, Resource};
 use config::ReviewRefusal;
-use edge::{Login, Right, ask};
+use edge::{Login, Object, Right, ask};
 use std::sync::Arc;
 
 pub(crate) fn protect(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -22,8 +22,9 @@ pub(crate) fn unprotect(request: &mut HttpRequest) -> Result<Plan, Problem> {
     plan(request, Protection::Unprotect { reason })
 }
 
-fn plan(request: &HttpRequest, protection: Protection) -> Result<Plan, Problem> {
+fn plan(request: &mut HttpRequest, protection: Protection) -> Result<Plan, Problem> {
     let id = names::namespace(request.segment(0))?;
+    request.if_match(Object::Namespace(Arc::clone(&id)))?;
     Ok(Plan::new(Right::To(Action::Write, Resource::Namespaces), |cx| set(cx, id, protection))
         .with_consistency(review::CONSISTENCY))
 }

@@ -9,12 +9,14 @@ use crate::{
 use access::{Action, Change, Namespace, Outcome, PUBLIC_NAMESPACE, Resource};
 use api_types::NamespaceUpdate;
 use base::{Consistency, Demand};
-use edge::{Right, ask};
+use edge::{Object, Right, ask};
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let id = names::namespace(request.segment(0))?;
     refuse_public(&id)?;
+    request.if_none_match(Object::Namespace(Arc::clone(&id)))?;
+    request.if_match(Object::Namespace(Arc::clone(&id)))?;
     let update =
         if request.body.is_empty() { NamespaceUpdate::default() } else { request.json()? };
     let right = Right::To(Action::Write, Resource::Namespaces);

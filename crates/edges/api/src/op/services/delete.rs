@@ -6,11 +6,12 @@ use crate::{
     problem::Problem,
 };
 use access::Action;
-use edge::ask;
+use edge::{Object, ask};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let name = request.segment(0).to_owned();
     let key = request.params.service(&name)?;
+    request.if_match(Object::Service(key.clone()))?;
     Ok(Plan::new(service_right(Action::Write, &key), |_| {
         Step::ask(ask::naming::RemoveService { service: key }, |_, ()| written(true))
     }))

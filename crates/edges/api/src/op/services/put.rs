@@ -1,14 +1,17 @@
 //! PUT /v1/services/{name}: creates an empty service, or changes the settings of a service.
 
 use crate::{
-    names,
+    condition, names,
     op::service_right,
     operation::{HttpRequest, Next, Plan, Step, written},
     problem::Problem,
 };
 use access::Action;
 use api_types::ServiceUpdate;
-use edge::ask::{self, Failure};
+use edge::{
+    Object,
+    ask::{self, Failure},
+};
 use naming::{Refusal, ServiceKey, ServiceMetadata};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -28,7 +31,33 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         }
         metadata.as_ref().map_or(Ok(()), names::metadata)?;
     }
-    Ok(Plan::new(service_right(Action::Write, &key), |_| put(key, update)))
+    request.if_match(Object::Service(key.clone()))?;
+    let right = service_right(Action::Write, &key);
+    Ok(if request.creates_only()? {
+        Plan::new(right, |_| create(key, update.unwrap_or_default()))
+    } else {
+        Plan::new(right, |_| put(key, update))
+    })
+}
+
+/// The registry decides whether the service exists, because it also knows the ephemeral instances.
+fn create(service: ServiceKey, update: ServiceUpdate) -> Next {
+    let metadata = ServiceMetadata {
+        protect_threshold: update.protect_threshold.unwrap_or_default(),
+        metadata: update.metadata.unwrap_or_default(),
+        ..ServiceMetadata::default()
+    };
+    let object = Object::Service(service.clone());
+    Step::try_ask(
+        ask::naming::CreateService { service, metadata },
+        move |cx, created| match created {
+            Ok(()) => written(true),
+            Err(Failure::Naming(Refusal::ServiceExists(_))) => {
+                Err(condition::already_exists(&object))
+            }
+            Err(failure) => Err(crate::op::problem(cx, failure)),
+        },
+    )
 }
 
 /// Without an update, an existing service stays unchanged.

@@ -288,6 +288,7 @@ fn node_without_auth_takes_no_part_in_reviews() {
         "PUT /v1/configs/app?request=why new",
         "PUT /v1/configs/app?bypass=why new",
         "POST /v1/change-requests/1/approve",
+        "DELETE /v1/configs/app?gray_revision=0&bypass=why",
         "DELETE /v1/configs/app/rollout",
         "DELETE /v1/configs/app/history?bypass=why",
     ] {

@@ -139,6 +139,11 @@ impl Failure {
         &self.problem.code
     }
 
+    /// Whether the node is too old for a parameter of the request.
+    pub(crate) fn is_unknown_parameter(&self) -> bool {
+        self.problem.status == 400 && self.problem.what.starts_with("unknown parameter")
+    }
+
     pub(crate) fn location(&self) -> &str {
         &self.problem.location
     }

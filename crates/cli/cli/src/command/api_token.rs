@@ -1,6 +1,7 @@
 //! `trine token create|list|revoke`.
 
 use super::{
+    condition::{self, Seen},
     revocation::{self, Consent},
     service,
 };
@@ -61,8 +62,10 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             service::print_remaining(&list);
         }
         Verb::Revoke { name, consent } => {
+            let seen = Seen::by_person(client, "token", &name).await?;
             consent.obtain(client, &[("user", &format!("token:{name}"))]).await?;
             let call = Call::new(Method::DELETE, &["v1", "tokens", &name]);
+            let call = condition::unless_changed(client, seen, call).await?;
             revocation::send(client, call, "revoked", "there was nothing to revoke").await?;
         }
     }

@@ -1,11 +1,12 @@
 //! `trine config`: commands for configs.
 
 use super::{
+    condition::{self, CreateOption, RevisionOption},
     config_apply::{self, ApplyArgs},
     config_archive::{self, ExportArgs, ImportArgs},
     config_changes, config_compare,
     config_content::content,
-    config_gray, config_listeners,
+    config_delete, config_gray, config_listeners,
     config_options::{PublishOptions, SyntaxOption},
     config_own_keys, config_plan, config_promote, config_retention, config_rollback,
     config_rollout,
@@ -26,7 +27,7 @@ use api_types::{
     Config, ConfigChange, ConfigHistory, ConfigSummary, List, RolloutChange, WriteResult,
 };
 use clap::Subcommand;
-use http::{Method, header};
+use http::Method;
 use std::path::PathBuf;
 
 /// Commands for configs.
@@ -109,13 +110,8 @@ pub(crate) enum Verb {
     Changes(config_changes::ListArgs),
     /// Undo a whole publish or change request in one step, unless a config has changed since
     Revert(config_changes::RevertArgs),
-    /// Remove a config
-    Delete {
-        #[command(flatten)]
-        config: ConfigArgs,
-        #[command(flatten)]
-        review: ReviewOptions,
-    },
+    /// Remove a config and its gray versions
+    Delete(config_delete::Args),
     /// Remove the past versions of a config permanently, for example after a leaked password
     Purge {
         #[command(flatten)]
@@ -190,8 +186,12 @@ pub(crate) struct PublishArgs {
     #[arg(long, value_name = "TYPE")]
     r#type: Option<String>,
     /// Publish only if the current content has this md5
-    #[arg(long, value_parser = md5, value_name = "MD5")]
+    #[arg(long, value_parser = md5, value_name = "MD5", conflicts_with_all = ["if_revision", "create"])]
     if_md5: Option<String>,
+    #[command(flatten)]
+    revision: RevisionOption,
+    #[command(flatten)]
+    create: CreateOption,
     /// Description; default: unchanged
     #[arg(long, value_name = "TEXT")]
     description: Option<String>,
@@ -217,7 +217,7 @@ impl Verb {
             Self::Get { config, .. }
             | Self::History { config, .. }
             | Self::Rollback { config, .. }
-            | Self::Delete { config, .. }
+            | Self::Delete(config_delete::Args { config, .. })
             | Self::OwnKeys(config_own_keys::Args { config, .. })
             | Self::Rollout(
                 config_rollout::Verb::Start { config, .. }
@@ -285,7 +285,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         }
         Verb::Changes(args) => config_changes::list(client, format, args).await,
         Verb::Revert(args) => config_changes::revert(client, format, args).await,
-        Verb::Delete { config, review } => delete(client, format, &config, &review).await,
+        Verb::Delete(args) => config_delete::run(client, format, &args).await,
         Verb::Purge { config, bypass } => {
             config_retention::purge(client, format, &config, &bypass).await
         }
@@ -312,6 +312,7 @@ async fn list(client: &Client, format: Format, args: ListArgs) -> Result<(), Fai
     let list: List<ConfigSummary> = client.call(call).await?;
     output::write(format, &list, || config_rows(&list));
     service::print_remaining(&list);
+    config_gray::warn_of_missing_configs(client, &namespace, &page).await;
     Ok(())
 }
 
@@ -336,22 +337,11 @@ async fn put(
         .with("encrypted_data_key", publish.encrypted_data_key)
         .body(content);
     if let Some(md5) = publish.if_md5 {
-        call = call.header(header::IF_MATCH, format!("\"{md5}\""));
+        call = condition::if_match(call, md5);
     }
+    let call = publish.create.add_to(publish.revision.add_to(call));
     if let Some(written) = publish.review.send(client, publish.options.add_to(call)).await? {
         print_published(format, &written);
-    }
-    Ok(())
-}
-
-async fn delete(
-    client: &Client,
-    format: Format,
-    config: &ConfigArgs,
-    review: &ReviewOptions,
-) -> Result<(), Failure> {
-    if let Some(written) = review.send(client, config.call(Method::DELETE, &[])).await? {
-        service::print_write_result(format, &written, "removed", "there was nothing to remove");
     }
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! `trine config gray list|put|delete|publish`.
 
 use super::{
+    condition::{CreateOption, RevisionOption},
     config::{ConfigArgs, print_published},
     config_content::text_content,
     config_options::{NoteOption, PublishOptions},
@@ -10,10 +11,11 @@ use super::{
 };
 use crate::{
     client::{Call, Client},
+    options::{ListOptions, NamespaceOption, ScopeOptions},
     output::{self, Format, Rows},
     problem::Failure,
 };
-use api_types::{GrayUpdate, GrayVersion, List, WriteResult};
+use api_types::{GraySummary, GrayUpdate, GrayVersion, List, WriteResult};
 use clap::Subcommand;
 use http::Method;
 use std::{path::PathBuf, sync::Arc};
@@ -21,8 +23,8 @@ use std::{path::PathBuf, sync::Arc};
 /// Commands for gray versions of configs.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
-    /// Show the gray versions of a config
-    List(ConfigArgs),
+    /// Show the gray versions of a config, or of a whole namespace
+    List(ListArgs),
     /// Publish content that only some clients receive
     Put {
         #[command(flatten)]
@@ -41,6 +43,8 @@ pub(crate) enum Verb {
         #[arg(long, value_name = "KEY")]
         encrypted_data_key: Option<Arc<str>>,
         #[command(flatten)]
+        create: CreateOption,
+        #[command(flatten)]
         options: PublishOptions,
     },
     /// Remove a gray version; its clients then get the same content as all others
@@ -52,6 +56,17 @@ pub(crate) enum Verb {
         #[command(flatten)]
         note: NoteOption,
     },
+}
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct ListArgs {
+    /// Data id of the config; default: all configs, also those that have only gray versions
+    #[arg(value_name = "DATA_ID", conflicts_with_all = ["contains", "offset", "limit"])]
+    name: Option<String>,
+    #[command(flatten)]
+    namespace: NamespaceOption,
+    #[command(flatten)]
+    page: ListOptions,
 }
 
 /// Arguments that identify a gray version.
@@ -66,6 +81,8 @@ pub(crate) struct VersionArgs {
     #[arg(long = "name", id = "gray_name", conflicts_with = "tag", value_name = "NAME")]
     name: Option<String>,
     #[command(flatten)]
+    revision: RevisionOption,
+    #[command(flatten)]
     bypass: BypassOption,
 }
 
@@ -79,29 +96,76 @@ impl VersionArgs {
 
 pub(super) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(), Failure> {
     match verb {
-        Verb::List(config) => {
+        Verb::List(ListArgs { name: None, namespace, page }) => {
+            let list: List<GraySummary> = client.call(list_call(&namespace, &page)).await?;
+            output::write(format, &list, || summary_rows(&list));
+            service::print_remaining(&list);
+        }
+        Verb::List(ListArgs { name: Some(name), namespace, page }) => {
+            let group = page.group.unwrap_or_else(|| "DEFAULT_GROUP".to_owned());
+            let config = ConfigArgs { name, scope: ScopeOptions { namespace, group } };
             let list: List<GrayVersion> = client.call(config.call(Method::GET, &["gray"])).await?;
             output::write(format, &list, || rows(&list));
         }
-        Verb::Put { version, file, content: text, ips, encrypted_data_key, options } => {
+        Verb::Put { version, file, content: text, ips, encrypted_data_key, create, options } => {
             known_namespace::require(client, &version.config.scope.namespace.namespace).await?;
             let content = text_content(text, file.as_deref())?;
             let update = GrayUpdate { content: content.into(), ips, encrypted_data_key };
-            let written: WriteResult =
-                client.call(options.add_to(version.call(Method::PUT, &[])).json(&update)).await?;
+            let call = create.add_to(version.revision.add_to(version.call(Method::PUT, &[])));
+            let written: WriteResult = client.call(options.add_to(call).json(&update)).await?;
             print_published(format, &written);
         }
         Verb::Delete(version) => {
-            let written: WriteResult = client.call(version.call(Method::DELETE, &[])).await?;
+            let call = version.revision.add_to(version.call(Method::DELETE, &[]));
+            let written: WriteResult = client.call(call).await?;
             service::print_write_result(format, &written, "removed", "there was nothing to remove");
         }
         Verb::Publish { version, note } => {
-            let written: WriteResult =
-                client.call(note.add_to(version.call(Method::POST, &["publish"]))).await?;
+            let call = version.call(Method::POST, &["publish"]);
+            let call = call.with("gray_revision", version.revision.if_revision);
+            let written: WriteResult = client.call(note.add_to(call)).await?;
             print_published(format, &written);
         }
     }
     Ok(())
+}
+
+fn list_call(namespace: &NamespaceOption, page: &ListOptions) -> Call {
+    Call::get(&["v1", "gray-versions"]).query(page.query(namespace))
+}
+
+/// Points to the gray versions that a list of configs cannot show.
+pub(super) async fn warn_of_missing_configs(
+    client: &Client,
+    namespace: &NamespaceOption,
+    page: &ListOptions,
+) {
+    let call = list_call(namespace, page).with("without_config", Some(true));
+    // The list of configs is valid without this, and a node of 0.4.0 lacks the route.
+    let found = client.call::<List<GraySummary>>(call.with("consistency", Some("stale"))).await;
+    if let Ok(List { count: count @ 1.., .. }) = found {
+        output::message(&format!(
+            "warning: clients still receive {count} gray version(s) whose config does not exist: see `trine config gray list`"
+        ));
+    }
+}
+
+fn summary_rows(list: &List<GraySummary>) -> Rows {
+    let mut rows =
+        Rows::new(&["GROUP", "DATA ID", "VERSION", "CONFIG", "REVISION", "MODIFIED", "USER"])
+            .with_optional(&["USER", "MODIFIED"]);
+    for version in &list.items {
+        rows.push([
+            version.group.to_string(),
+            version.data_id.to_string(),
+            version.name.clone(),
+            if version.has_config { "exists" } else { "missing" }.to_owned(),
+            version.revision.to_string(),
+            version.modified_at.clone(),
+            version.modified_by.to_string(),
+        ]);
+    }
+    rows
 }
 
 fn rows(list: &List<GrayVersion>) -> Rows {

@@ -1,6 +1,9 @@
 //! `trine ns list|get|put|consistency|protect|unprotect|delete|watch|history`.
 
-use super::{events, service, watch};
+use super::{
+    condition::{self, CreateOption},
+    events, service, watch,
+};
 use crate::{
     client::{Call, Client},
     options::ConsistencyOption,
@@ -44,6 +47,8 @@ pub(crate) enum Verb {
         /// Description of its purpose
         #[arg(long, value_name = "TEXT")]
         description: Option<String>,
+        #[command(flatten)]
+        create: CreateOption,
     },
     /// Set the lowest consistency at which SDKs read the configs of a namespace
     Consistency {
@@ -104,13 +109,16 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let namespace: Namespace = client.call(call).await?;
             output::write(format, &namespace, || rows(std::slice::from_ref(&namespace)));
         }
-        Verb::Put { id, name, description } => {
+        Verb::Put { id, name, description, create } => {
+            if create.create {
+                require_absent(client, &id).await?;
+            }
             let text = NamespaceUpdate {
                 name: name.map(Into::into),
                 description: description.map(Into::into),
             };
             let call = Call::new(Method::PUT, &["v1", "namespaces", &id]).json(&text);
-            let written: WriteResult = client.call(call).await?;
+            let written: WriteResult = client.call(create.add_to(call)).await?;
             service::print_write_result(format, &written, "saved", "nothing to change");
         }
         Verb::Consistency { id, level } => {
@@ -146,6 +154,15 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         }
     }
     Ok(())
+}
+
+/// A node of 0.4.0 ignores `If-None-Match` here.
+async fn require_absent(client: &Client, id: &str) -> Result<(), Failure> {
+    let found: Option<Namespace> = client.find(Call::get(&["v1", "namespaces", id])).await?;
+    match found {
+        Some(it) if !it.implicit => Err(condition::already_exists("namespace", id)),
+        Some(_) | None => Ok(()),
+    }
 }
 
 async fn protect(client: &Client, format: Format, id: &str) -> Result<(), Failure> {

@@ -1,6 +1,7 @@
 //! `trine permission list|grant|revoke`.
 
 use super::{
+    condition::{self, Seen},
     revocation::{self, Consent},
     service,
 };
@@ -85,11 +86,12 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         }
         Verb::Revoke { permission, consent } => {
             let PermissionOfRole { role, resource, action } = permission;
+            let seen = Seen::by_person(client, "role", role).await?;
             consent.obtain_for_role(client, role).await?;
             consent
                 .obtain(client, &[("role", role), ("resource", resource), ("action", action)])
                 .await?;
-            permission.call(Method::DELETE)
+            condition::unless_changed(client, seen, permission.call(Method::DELETE)).await?
         }
     };
     revocation::send(client, call, "changed", "nothing to change").await?;

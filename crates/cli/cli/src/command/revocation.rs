@@ -1,16 +1,16 @@
 //! The common steps of all commands that take access away: show the consequences first, and name
 //! the nodes that lag behind.
 
+use super::condition;
 use crate::{
     client::{Call, Client},
     output,
     problem::{Exit, Failure},
 };
-use api_types::{List, Registrations, RevocationResult, Role};
+use api_types::{Registrations, RevocationResult};
 use std::{
     collections::BTreeSet,
     io::{self, IsTerminal},
-    sync::Arc,
 };
 
 pub(crate) const SDK_WARNING: &str =
@@ -90,19 +90,10 @@ impl Consent {
     }
 }
 
-async fn holders_of(client: &Client, role: &str) -> Result<Vec<Arc<str>>, Failure> {
-    let mut offset = 0;
-    loop {
-        let call = Call::get(&["v1", "roles"]).with("contains", Some(role));
-        let page: List<Role> = client.call(call.with("offset", Some(offset))).await?;
-        if page.items.is_empty() {
-            return Ok(Vec::new());
-        }
-        offset += page.items.len();
-        if let Some(found) = page.items.into_iter().find(|found| *found.name == *role) {
-            return Ok(found.users);
-        }
-    }
+async fn holders_of(client: &Client, role: &str) -> Result<Vec<String>, Failure> {
+    let role = condition::find(client, "roles", role).await?.unwrap_or_default();
+    let users = role["users"].as_array().into_iter().flatten();
+    Ok(users.filter_map(|user| user.as_str().map(str::to_owned)).collect())
 }
 
 pub(super) fn is_confirmed() -> bool {

@@ -1,6 +1,7 @@
 //! `trine role list|grant|revoke|delete`.
 
 use super::{
+    condition::{self, Seen},
     revocation::{self, Consent},
     service,
 };
@@ -66,9 +67,11 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             pair.call(Method::DELETE)
         }
         Verb::Delete { role, consent } => {
+            let seen = Seen::by_person(client, "role", role).await?;
             consent.obtain_for_role(client, role).await?;
             consent.obtain(client, &[("role", role)]).await?;
-            Call::new(Method::DELETE, &["v1", "roles", role])
+            let call = Call::new(Method::DELETE, &["v1", "roles", role]);
+            condition::unless_changed(client, seen, call).await?
         }
     };
     revocation::send(client, call, "changed", "nothing to change").await?;

@@ -1,6 +1,7 @@
 //! `trine user list|anonymous|instances|put|delete|password`. `reset` has its own module.
 
 use super::{
+    condition::{self, CreateOption, Seen},
     password,
     revocation::{self, Consent},
     service, user_reset,
@@ -40,6 +41,8 @@ pub(crate) enum Verb {
         /// Keep existing logins valid, for a planned rotation
         #[arg(long)]
         keep_tokens: bool,
+        #[command(flatten)]
+        create: CreateOption,
         #[command(flatten)]
         consent: Consent,
     },
@@ -91,20 +94,24 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             }
             output::require_answers(&found.silent)?;
         }
-        Verb::Put { name, password_file, keep_tokens, consent } => {
+        Verb::Put { name, password_file, keep_tokens, create, consent } => {
+            let seen = before_put(client, &name, &create).await?;
             if !keep_tokens {
                 consent.obtain(client, &[("user", &name)]).await?;
             }
             let prompt = format!("new password of {name}");
             let password = password::read_new(password_file.as_deref(), &prompt)?;
             let call = Call::new(Method::PUT, &["v1", "users", &name]);
+            let call = condition::unless_changed(client, seen, create.add_to(call)).await?;
             let update = UserUpdate { password: Some(password), password_hash: None, keep_tokens };
             revocation::send(client, call.json(&update), "saved", "nothing to change").await?;
         }
         Verb::Reset(args) => user_reset::run(&args).await?,
         Verb::Delete { name, consent } => {
+            let seen = Seen::by_person(client, "user", &name).await?;
             consent.obtain(client, &[("user", &name)]).await?;
             let call = Call::new(Method::DELETE, &["v1", "users", &name]);
+            let call = condition::unless_changed(client, seen, call).await?;
             revocation::send(client, call, "removed", "there was nothing to remove").await?;
         }
         Verb::Password { old_password_file, password_file, keep_tokens, consent } => {
@@ -122,6 +129,27 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         }
     }
     Ok(())
+}
+
+/// Tells a person that the user exists, before they type a password.
+async fn before_put<'a>(
+    client: &Client,
+    name: &'a str,
+    create: &CreateOption,
+) -> Result<Option<Seen<'a>>, Failure> {
+    if create.create {
+        let seen = Seen::read(client, "user", name).await?;
+        return if seen.exists() {
+            Err(condition::already_exists("user", name))
+        } else {
+            Ok(Some(seen))
+        };
+    }
+    let seen = Seen::by_person(client, "user", name).await?;
+    if seen.as_ref().is_some_and(Seen::exists) {
+        output::message(&format!("note: the user {name} exists, so this replaces its password"));
+    }
+    Ok(seen)
 }
 
 fn rows(users: &[User]) -> Rows {

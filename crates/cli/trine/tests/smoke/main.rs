@@ -3,6 +3,7 @@
 #![allow(missing_docs, clippy::disallowed_methods)] // real processes need real time
 
 mod audit_log;
+mod conditions;
 mod config_archives;
 mod environments;
 mod half_close;

@@ -34,6 +34,10 @@ pub(crate) enum WriteResult<T> {
 }
 
 impl ReviewOptions {
+    pub(crate) fn is_request(&self) -> bool {
+        self.request.is_some()
+    }
+
     /// Appends a remark to the note of a request. A blank note is left for the server to reject.
     pub(crate) fn add_remark(&mut self, remark: &str) -> Result<(), Failure> {
         let Some(note) = self.request.as_mut().filter(|it| !it.trim().is_empty()) else {

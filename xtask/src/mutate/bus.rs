@@ -1,4 +1,4 @@
-//! Bugs of failovers on the cluster bus, which releases up to 0.3.0 had.
+//! Bugs of failovers on the cluster bus: at least one for each rule of the fence.
 
 use super::{Edit, Mutation, Test};
 
@@ -6,13 +6,73 @@ const RANDOM_FAULTS: Test = Test::Bus("main", "cluster_survives_random_faults");
 
 pub const MUTATIONS: &[Mutation] = &[
     Mutation {
-        name: "lease-despite-own-vote",
+        name: "lease-from-answer",
         edits: &[Edit {
             file: "crates/protocols/slots/src/bus/lease.rs",
-            text: "me.is_voter() && !self.may_be_replaced(me);",
-            replacement: "me.is_voter();",
+            text: "lease_ping = Some(ping);",
+            replacement: "lease_ping = Some(self.now.instant);",
+        }],
+        test: Test::Bus("fence", "late_answer_counts_from_its_ping"),
+        finding: "one lease:",
+    },
+    Mutation {
+        name: "lease-too-long",
+        edits: &[Edit {
+            file: "crates/protocols/slots/src/bus/lease.rs",
+            text: "start.after(lease_time(self.settings.node_timeout));",
+            replacement: "start.after(self.settings.node_timeout * 2);",
         }],
         test: RANDOM_FAULTS,
+        finding: "one lease:",
+    },
+    Mutation {
+        name: "lease-ignores-successor",
+        edits: &[Edit {
+            file: "crates/protocols/slots/src/bus/lease.rs",
+            text: " && !header.message_flags.all(MessageFlags::REPLACED)",
+            replacement: "",
+        }],
+        test: Test::Bus("fence", "answer_that_knows_a_successor_does_not_count"),
+        finding: "one lease:",
+    },
+    Mutation {
+        name: "rare-lease-pings",
+        edits: &[Edit {
+            file: "crates/protocols/slots/src/bus/lease.rs",
+            text: "since(ping) >= interval;",
+            replacement: "since(ping) >= interval * 5;",
+        }],
+        test: Test::Bus("fence", "interruption_below_the_node_timeout_costs_no_write"),
+        finding: "gap:",
+    },
+    Mutation {
+        name: "suspicion-during-lease",
+        edits: &[Edit {
+            file: "crates/protocols/slots/src/bus/tick.rs",
+            text: " && self.has_lease_expired(id)",
+            replacement: "",
+        }],
+        test: Test::Bus("fence", "voters_suspect_a_primary_only_after_its_lease"),
+        finding: "suspected with a lease",
+    },
+    Mutation {
+        name: "old-answers-after-promotion",
+        edits: &[Edit {
+            file: "crates/protocols/slots/src/bus/election.rs",
+            text: "self.restart_lease();",
+            replacement: "",
+        }],
+        test: Test::Bus("fence", "answers_from_before_a_promotion_do_not_count"),
+        finding: "lease without a new answer",
+    },
+    Mutation {
+        name: "old-answers-after-pause",
+        edits: &[Edit {
+            file: "crates/protocols/slots/src/bus/manual_failover.rs",
+            text: "self.restart_lease();",
+            replacement: "",
+        }],
+        test: Test::Bus("fence", "answers_from_before_the_end_of_a_pause_do_not_count"),
         finding: "one lease:",
     },
     Mutation {
@@ -24,82 +84,5 @@ pub const MUTATIONS: &[Mutation] = &[
         }],
         test: RANDOM_FAULTS,
         finding: "handover:",
-    },
-    Mutation {
-        name: "votes-outlive-attempt",
-        edits: &[Edit {
-            file: "crates/protocols/slots/src/bus/vote.rs",
-            text: "if is_manual {",
-            replacement: "if false {",
-        }],
-        test: Test::Bus("late_messages", "votes_of_failed_attempt_stop_writes_only_briefly"),
-        finding: "not within",
-    },
-    Mutation {
-        name: "replaced-voter-votes",
-        edits: &[
-            Edit {
-                file: "crates/protocols/slots/src/bus/vote.rs",
-                text: "if !(self.is_confirmed() || primary.id == self.id() && can_consent) {",
-                replacement: "if false {",
-            },
-            Edit {
-                file: "crates/protocols/slots/src/bus/vote.rs",
-                text: "has_rival || !self.has_confirmations()",
-                replacement: "false",
-            },
-        ],
-        test: Test::Bus("late_messages", "replaced_voter_elects_nobody"),
-        finding: "one lease:",
-    },
-    Mutation {
-        name: "new-voter-inherits-nothing",
-        edits: &[Edit {
-            file: "crates/protocols/slots/src/bus/election.rs",
-            text: "self.open_votes.inherit(&self.members, &confirmed, now);",
-            replacement: "",
-        }],
-        test: Test::Bus("late_messages", "new_voter_respects_votes_of_its_predecessor"),
-        finding: "one lease:",
-    },
-    Mutation {
-        name: "old-vote-counts",
-        edits: &[Edit {
-            file: "crates/protocols/slots/src/bus/election.rs",
-            text: "self.confirmed_voters().len() >= quorum",
-            replacement: "votes.len() >= quorum",
-        }],
-        test: Test::Bus("late_messages", "vote_of_replaced_voter_does_not_add_to_a_late_one"),
-        finding: "one lease:",
-    },
-    Mutation {
-        name: "new-voter-ignores-leases",
-        edits: &[Edit {
-            file: "crates/protocols/slots/src/bus/election.rs",
-            text: "self.knows_leases_since = self.now.instant;",
-            replacement: "",
-        }],
-        test: Test::Bus("late_messages", "new_voter_respects_leases_of_its_predecessor"),
-        finding: "one lease:",
-    },
-    Mutation {
-        name: "handover-without-primary",
-        edits: &[Edit {
-            file: "crates/protocols/slots/src/bus/election.rs",
-            text: "self.manual_failover.is_forced() ||",
-            replacement: "true ||",
-        }],
-        test: Test::Bus("late_messages", "planned_failover_needs_the_vote_of_its_primary"),
-        finding: "one lease:",
-    },
-    Mutation {
-        name: "contested-voter-confirms",
-        edits: &[Edit {
-            file: "crates/protocols/slots/src/bus/lease.rs",
-            text: "voter.contested.is_some_and(is_recent);",
-            replacement: "voter.contested.is_some_and(is_recent) && false;",
-        }],
-        test: Test::Bus("late_messages", "replaced_voters_do_not_confirm_each_other"),
-        finding: "one lease:",
     },
 ];

@@ -14,7 +14,6 @@ mod manual_failover;
 mod member;
 mod members;
 mod migration;
-mod open_votes;
 mod owner_changes;
 mod receive;
 mod restore;
@@ -31,6 +30,7 @@ mod vote;
 
 pub use command::{Command, CommandError, FailoverMode, Keys, SlotChange};
 pub use election::Candidacy;
+pub use lease::lease_time;
 pub use members::MEMBERS_LEN_MAX;
 pub use owner_changes::OwnerChange;
 pub use settings::Settings;
@@ -52,7 +52,6 @@ use journal::OwnerCause;
 use link::Link;
 use manual_failover::ManualFailover;
 use members::Members;
-use open_votes::OpenVotes;
 use owner_changes::OwnerChanges;
 use search::Search;
 use traffic::Traffic;
@@ -68,9 +67,6 @@ pub struct Bus {
     /// Time of the present call.
     now: Now,
     started: Instant,
-    /// Time of the start or the latest promotion. Before it, an earlier process or the predecessor
-    /// of this store may have extended leases.
-    knows_leases_since: Instant,
     members: Members,
     links: BTreeMap<LinkId, Link>,
     next_link: u64,
@@ -93,16 +89,10 @@ pub struct Bus {
     knows_own_ip: bool,
     availability: Availability,
     election: Election,
-    /// Time of the latest request for votes. Unlike `election`, it outlasts the attempt.
-    last_candidacy: Option<Instant>,
     manual_failover: ManualFailover,
-    open_votes: OpenVotes,
-    /// Number of voters that `strict_quorum` uses, and the latest time at which the cluster had at
-    /// least that many voters.
-    voters_len: (usize, Instant),
     /// Answers to pings before this time do not extend the write lease.
     lease_start: Instant,
-    /// Whether this store has replaced its primary, and delays writes until it has its first lease.
+    /// Whether this store delays writes until it has a lease.
     awaits_lease: bool,
     sealed: Option<u64>,
     /// Whether the bus has started beside a running store, whose clients are waiting.
@@ -151,7 +141,6 @@ impl Bus {
             settings,
             now,
             started: now.instant,
-            knows_leases_since: now.instant,
             members,
             links: BTreeMap::new(),
             next_link: 0,
@@ -167,10 +156,7 @@ impl Bus {
             knows_own_ip: false,
             availability: Availability::default(),
             election: Election::default(),
-            last_candidacy: None,
             manual_failover: ManualFailover::default(),
-            open_votes: OpenVotes::default(),
-            voters_len: (0, now.instant),
             lease_start: now.instant,
             awaits_lease: false,
             sealed: file.and_then(|file| file.sealed),
@@ -262,12 +248,9 @@ impl Bus {
             self.broadcast_pong(|_, _| true);
         }
         if self.changes.any {
-            self.count_voters();
             self.update_availability();
         }
-        if self.awaits_lease && self.write_lease().is_some() {
-            self.end_lease_wait();
-        }
+        self.check_lease_wait();
         let changes = core::mem::take(&mut self.changes);
         if changes.any {
             self.slot_map_version += 1;

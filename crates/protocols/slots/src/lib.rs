@@ -35,7 +35,7 @@
 //!
 //! 1. Each store suspects a primary that has not answered for a node timeout (`PFAIL`), and reports
 //!    the suspicion in its pings.
-//! 2. A store that has such reports from a majority declares the primary failed (`FAIL`).
+//! 2. A store with such reports from a majority of the voters declares the primary failed (`FAIL`).
 //! 3. The replica with the newest data increments the epoch and requests votes. A voter votes once
 //!    per epoch, and saves the vote before it answers.
 //! 4. With the votes of a majority, the replica claims the slots with the new epoch. All stores
@@ -46,13 +46,10 @@
 //! Other implementations ignore these additions. They are fully effective only if all voters run
 //! Trine.
 //!
-//! * **Write lease.** A primary acknowledges writes only while it holds a lease
-//!   ([`Bus::write_lease`]). The lease ends before another store can win the same slots. Redis has
-//!   no lease: a primary that is cut off continues to acknowledge writes for a while, and these
-//!   writes are lost later.
-//! * **Open votes.** A voter that does not know the result of an election extends no lease for its
-//!   slots, and the voter's successor inherits that. A store votes only while a majority confirms
-//!   it, and its vote counts only for that long. A planned failover needs the primary's vote.
+//! * **The fence.** A primary acknowledges writes only while it holds a lease
+//!   ([`Bus::write_lease`]), which the answers of a majority extend. Redis has no lease: a primary
+//!   that is frozen or cut off can still acknowledge writes after it has been replaced, and these
+//!   writes are lost later. `bus/lease.rs` has the four rules.
 //! * **Order of elections.** If several primaries fail, their replicas request votes one after
 //!   another. In Redis, simultaneous candidates split the votes.
 //! * **Introductions.** All members learn of a new store at once, and the new store receives the
@@ -61,21 +58,21 @@
 //! * **Slots always have an owner during a planned failover.** A store that sees a primary become a
 //!   replica assigns that primary's slots to the successor at once, as in Valkey 8. In Redis 7.0,
 //!   the cluster can be down for a moment.
-//! * **Majorities do not shrink** while roles change. In Redis, a candidate can win with two of
-//!   five votes when a voter becomes a replica during the election.
 //!
 //! # Invariants
 //!
 //! ```text
 //! slots:     no slot has two owners in one view; a replica owns none
 //! votes:     a voter votes for one candidate per epoch, also across restarts
-//! epochs:    an election has at most one winner; the current epoch never decreases, except by `CLUSTER RESET HARD`
-//! lease:     at most one store acknowledges writes for a slot (exceptions: `FAILOVER FORCE`, `TAKEOVER`, `BUMPEPOCH`,
-//!            and slots that an operator has assigned twice)
+//! epochs:    with unchanged voters, a primary has at most one successor per epoch; the current epoch never decreases,
+//!            except by `CLUSTER RESET HARD`
+//! fence:     with unchanged voters, a primary that stays silent from its first suspicion has no lease when its replica wins
+//! liveness:  a primary has a lease whenever a majority answers it and knows no successor
 //! order:     `Output::Save` precedes every message that depends on it
 //! ```
 //!
-//! `tests/simulation` checks these invariants after every event, with random faults.
+//! `tests/simulation` checks these invariants under random faults. Two primaries for one slot remain
+//! possible, as in Redis, because gossip agrees on no set of voters.
 //!
 //! # Limits
 //!
@@ -110,7 +107,7 @@ pub use bus::{
     Bus, Candidacy, ClusterInfo, Command, CommandError, FailoverMode, KeyAccess, Keys, KeysPresent,
     LinkDescription, LinkId, LogLevel, MEMBERS_LEN_MAX, MessageCount, Output, OwnerChange,
     ReplicaLogin, Route, Settings, Shard, ShardNode, SlotChange, SlotMap, SlotOwner, SlotRange,
-    StoreReport,
+    StoreReport, lease_time,
 };
 pub use key_slot::{SLOTS, hash_tag, slot};
 pub use message::{
@@ -120,6 +117,6 @@ pub use message::{
 pub use node_address::NodeAddress;
 pub use node_description::NodeDescription;
 pub use node_flags::NodeFlags;
-pub use nodes_file::{NodesFile, NodesFileError, NodesFileProblem, SavedVote};
+pub use nodes_file::{NodesFile, NodesFileError, NodesFileProblem};
 pub use slot_set::SlotSet;
 pub use store_id::StoreId;

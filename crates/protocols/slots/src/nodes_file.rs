@@ -19,25 +19,11 @@ pub struct NodesFile {
     pub current_epoch: u64,
     /// Epoch of its last vote.
     pub last_vote_epoch: u64,
-    /// Votes of the store in elections whose result it does not know. Redis ignores them when it
-    /// reads the file.
-    pub open_votes: Vec<SavedVote>,
     /// Stores whose claims the store acts on, beginning with itself. Empty in a file of another
     /// server. Redis ignores them.
     pub trusted: Vec<StoreId>,
     /// The label of [`crate::Bus::seal`]. Redis ignores it.
     pub sealed: Option<u64>,
-}
-
-/// A vote in the nodes file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SavedVote {
-    /// Primary that the candidate may have replaced.
-    pub primary: StoreId,
-    /// Store that received the vote.
-    pub candidate: StoreId,
-    /// Epoch of the election.
-    pub epoch: u64,
 }
 
 impl NodesFile {
@@ -132,7 +118,6 @@ impl NodesFile {
             match *name {
                 "currentEpoch" => self.current_epoch = line::epoch(value)?,
                 "lastVoteEpoch" => self.last_vote_epoch = line::epoch(value)?,
-                "openVote" => self.open_votes.push(line::vote(value)?),
                 "trusted" => self.trusted.push(line::parse_id(value)?),
                 "sealed" => self.sealed = Some(line::epoch(value)?),
                 _ => {}
@@ -150,9 +135,6 @@ impl fmt::Display for NodesFile {
             "vars currentEpoch {} lastVoteEpoch {}",
             self.current_epoch, self.last_vote_epoch
         )?;
-        for SavedVote { primary, candidate, epoch } in &self.open_votes {
-            write!(f, " openVote {primary}/{candidate}/{epoch}")?;
-        }
         self.trusted.iter().try_for_each(|id| write!(f, " trusted {id}"))?;
         self.sealed.iter().try_for_each(|label| write!(f, " sealed {label}"))?;
         writeln!(f)

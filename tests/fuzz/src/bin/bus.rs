@@ -208,7 +208,6 @@ impl Input<'_> {
                 pong_received: self.byte().into(),
                 address: self.address(),
                 flags: NodeFlags(self.byte().into()),
-                is_contested: self.byte() == u8::MAX,
             });
         }
         Gossip { entries, extensions: Vec::new() }

@@ -247,7 +247,7 @@ impl Cluster {
         }));
         self.stores.claims.entry(node).and_modify(|(_, known)| *known = until);
         let is_auto = self.setup.protocol == Protocol::Auto;
-        let full = Time(if is_auto { shards::LEASE } else { sim::NODE_TIMEOUT * 4 / 5 });
+        let full = Time(if is_auto { shards::LEASE } else { slots::lease_time(sim::NODE_TIMEOUT) });
         self.recorder.update(node, EventKind::Timer { until, full }, true);
     }
 

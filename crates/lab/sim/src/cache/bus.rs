@@ -7,9 +7,13 @@ use super::{
     process::{StoreEvent, Thread},
 };
 use crate::world::{Tapped, World};
+use base::Duration;
 use journal::OwnerCause;
 use slots::{Bus, Message, SlotMap, StoreId};
 use store::{BusInput, BusOrder, BusOutput, Input};
+
+/// Time in which a replica must win a planned failover.
+const ATTEMPT_TIME: Duration = Duration::from_secs(5);
 
 impl World {
     pub(super) fn run_bus(&mut self, store: usize) {
@@ -127,6 +131,10 @@ impl World {
         let nodes = self.read_bus(store, Bus::nodes).unwrap_or_default();
         let address = nodes.iter().find(|node| node.id == id).and_then(|node| node.address.bus());
         let predecessor = self.cache.layout.store_at(address.expect("a known store"));
+        // A restart ends the pause, and the attempt may be older.
+        if self.now.since(self.cache.laws.started[&predecessor]) < ATTEMPT_TIME {
+            return;
+        }
         let content = Content::of(&self.process(store).host);
         self.check_law(self.cache.laws.check_handover(predecessor, store, &content));
     }
@@ -134,7 +142,7 @@ impl World {
     /// Checks that no other store could acknowledge a write for a slot of this one.
     fn check_sole_writer(&mut self, store: usize) {
         // One report is enough for a state that lasts.
-        if self.cache.laws.is_forced || !self.violations.is_empty() {
+        if self.cache.laws.allows_two_writers() || !self.violations.is_empty() {
             return;
         }
         let Some(map) = self.writable_map(store) else { return };

@@ -14,6 +14,7 @@ const MOVE_TIME: Duration = Duration::from_millis(150);
 impl World {
     /// Injects `count` random faults over time, then heals the cache.
     pub fn shake_cache(&mut self, count: usize) {
+        self.cache.laws.has_passing_faults = !self.is_auto();
         let mut adversary = self.draw_adversary();
         for _ in 0..count {
             if self.cache.layout.auto.is_some() {

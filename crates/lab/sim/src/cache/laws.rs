@@ -12,6 +12,9 @@
 //!              `everysec` may take those of the second before the last one
 //! ```
 //!
+//! In the mode `manual`, `one lease` and `one writer` hold only for faults that last until the
+//! promotion. The simulation of the crate `slots` checks the exact conditions.
+//!
 //! The mode `auto` has two more:
 //!
 //! ```text
@@ -97,6 +100,9 @@ pub(super) struct Laws {
     /// Whether an operator has promoted a replica without pausing its primary. Both may then
     /// acknowledge writes.
     pub is_forced: bool,
+    /// Whether a primary of the mode `manual` may return in the middle of its failover. It may then
+    /// acknowledge writes beside its successor.
+    pub has_passing_faults: bool,
     /// All acknowledgements, by the number of their write.
     acknowledged: BTreeMap<u64, Acknowledgement>,
     /// Store that has acknowledged the latest write of each key, and when.
@@ -159,6 +165,10 @@ pub(super) fn is_same_shard(one: &str, other: &str) -> bool {
 }
 
 impl Laws {
+    pub fn allows_two_writers(&self) -> bool {
+        self.is_forced || self.has_passing_faults
+    }
+
     pub fn acknowledge(
         &mut self,
         time: Instant,
@@ -179,7 +189,7 @@ impl Laws {
             Some(version) => self.versions.insert(write.key, version) >= Some(version),
             None => self.promotions.get(&store) <= self.promotions.get(&previous),
         };
-        if previous != store && is_older && !self.is_forced {
+        if previous != store && is_older && !self.allows_two_writers() {
             return Err(format!(
                 "one writer: store {store} acknowledges {write:?}, although {previous} has replaced it"
             ));

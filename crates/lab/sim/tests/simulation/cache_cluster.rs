@@ -75,6 +75,42 @@ fn cache_keeps_its_laws_under_random_faults() {
     }
 }
 
+/// Each fault lasts until the promotion, so no two stores may ever be able to write one slot.
+#[test]
+fn lasting_faults_never_leave_two_writers() {
+    for seed in testkit::seeds(0..3) {
+        let mut world = start(seed, CacheLayout::default());
+        for primary in 0..3 {
+            let machine = Endpoint::Machine(primary);
+            match (seed as usize + primary) % 3 {
+                0 => world.stop_machine(primary, POWER_LOSS),
+                1 => world.suspend_store(primary, Suspension::BeforeConfirmation, NODE_TIMEOUT * 3),
+                _ => world.split_cache(|it| it == machine || it == Endpoint::CacheClient(0)),
+            }
+            await_promotion(&mut world, primary + 3);
+            world.heal_cache();
+        }
+        finish(world);
+    }
+}
+
+/// The candidate dies after it has requested votes, and stays down.
+#[test]
+fn primary_resumes_without_its_candidate() {
+    let mut world = start(6, CacheLayout::default());
+    world.command_store(3, "CLUSTER FAILOVER");
+    let is_candidate =
+        |world: &World| world.read_bus(3, |bus| bus.candidacy().is_some()) == Some(true);
+    assert!(world.run_until(seconds(5), is_candidate));
+    world.stop_machine(3, POWER_LOSS);
+    world.run(seconds(6));
+    let resumed = world.now();
+    world.run(seconds(3));
+    assert_eq!(world.writers_since(resumed), [0, 1, 2].into());
+    world.heal_cache();
+    assert_eq!(finish(world).lost, 0);
+}
+
 /// Suspends each primary for longer than its lease, so that its replica takes over in the middle of
 /// a turn.
 fn suspend_primaries(layout: CacheLayout) -> World {

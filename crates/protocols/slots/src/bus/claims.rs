@@ -45,17 +45,9 @@ impl Bus {
         if wanted.is_empty() {
             return self.leave_sub_replica();
         }
-        let mut taken = &wanted - &self.members.owned_slots();
-        for owner in self.members.iter() {
-            let contested = &wanted & &owner.slots;
-            if owner.config_epoch < epoch {
-                taken = &taken | &contested;
-            } else if !self.members[claimer].may_precede(owner) {
-                // A predecessor gets no unclaimed slots: they may have a new owner that this store
-                // has not heard of.
-                taken = &taken | &(&contested & &self.unclaimed);
-            }
-        }
+        let free = &(&wanted - &self.members.owned_slots()) | &(&wanted & &self.unclaimed);
+        let older = self.members.iter().filter(|owner| owner.config_epoch < epoch);
+        let taken = older.fold(free, |taken, owner| &taken | &(&wanted & &owner.slots));
         if !taken.is_empty() {
             self.transfer_slots(&taken, claimer, claimed.len());
         }
@@ -78,7 +70,6 @@ impl Bus {
         for (_, source) in self.importing.iter_mut().filter(|(slot, _)| taken.contains(**slot)) {
             *source = claimer;
         }
-        self.open_votes.follow_owners(&self.members);
         self.changed_durably();
         let replaced = !lost_by_shard.is_empty() && self.members[shard].slots.is_empty();
         let follows = self.settings.allow_replica_migration || claimed_len == lost_by_shard.len();

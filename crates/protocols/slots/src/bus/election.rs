@@ -1,14 +1,9 @@
 //! Elections: a replica replaces its failed primary if a majority of the voters agrees.
-//!
-//! A voter may itself be replaced after it has voted, and its successor does not know the vote. So
-//! a vote counts only while that cannot have happened. A planned failover needs no such limit,
-//! because it needs the vote of the old primary, which then has no lease whatever the others do.
 
-use super::member::Member;
 use super::{Bus, Output, OwnerCause};
 use crate::message::{Body, Header, Message, MessageFlags};
 use crate::{NodeFlags, StoreId};
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeSet;
 use alloc::format;
 use base::{Duration, Instant};
 use journal::FailoverObstacle;
@@ -24,9 +19,6 @@ const DELAY_PER_SHARD: Duration = Duration::from_millis(50);
 /// Minimum time that a candidate still waits for votes after it has seen a competing request. It
 /// doubles with each attempt, so that a slow network cannot prevent every election.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
-/// Time after which a planned failover requests votes again. With longer round trips, the pause
-/// alone would use up its time.
-const MANUAL_RETRY_DELAY: Duration = Duration::from_secs(2);
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 /// Interval at which Redis primaries ping their replicas over the replication connection.
 const REPLICATION_PING_INTERVAL: Duration = Duration::from_secs(10);
@@ -43,15 +35,8 @@ pub struct Election {
     retries: u32,
     /// Epoch of the election, once this store has requested votes.
     epoch: Option<u64>,
-    /// Time of the latest request for votes.
-    requested: Instant,
-    /// The stores that have voted. Each has the latest time since the request at which a majority
-    /// confirmed it, and it was not paused for a failover of its own.
-    votes: BTreeMap<StoreId, Option<Instant>>,
-    /// Whether the primary has voted in this epoch, even if its vote does not count.
-    has_consent: bool,
-    /// Number of votes needed to win, at the time of the request.
-    quorum: usize,
+    /// The voters that have voted in this epoch.
+    votes: BTreeSet<StoreId>,
 }
 
 impl Election {
@@ -83,12 +68,12 @@ impl Bus {
         let epoch = self.election.epoch?;
         self.replaceable_primary()?;
         let is_open = self.now.instant.since(self.election.start()?) <= self.election_timeout();
-        let (votes, quorum) = (self.election.votes.len(), self.election.quorum);
+        let (votes, quorum) = (self.election.votes.len(), self.members.quorum());
         is_open.then_some(Candidacy { epoch, votes, quorum })
     }
 
     /// Time in which an election must be won.
-    pub(super) fn election_timeout(&self) -> Duration {
+    fn election_timeout(&self) -> Duration {
         (self.settings.node_timeout * 2).max(TIMEOUT_MIN)
     }
 
@@ -112,77 +97,21 @@ impl Bus {
             return;
         }
         let epoch = self.election.epoch.unwrap_or_else(|| self.request_votes());
-        // A replaced voter's vote no longer keeps its successor from extending the lease.
-        self.election.votes.retain(|id, _| self.members.get(*id).is_some_and(Member::is_voter));
-        if self.has_won() {
+        if self.election.votes.len() >= self.members.quorum() {
             self.log(format!("election won epoch={epoch} primary={primary}"));
             let me = self.members.me_mut();
             me.config_epoch = me.config_epoch.max(epoch);
             let is_manual = self.manual_failover.can_start();
-            let confirmed = self.confirmed_voters();
             self.replace_primary(if is_manual {
                 OwnerCause::ManualFailover
             } else {
                 OwnerCause::Failover
             });
-            self.open_votes.inherit(&self.members, &confirmed, now);
-        } else if self.is_retry_due() {
+        } else if self.election.retry.is_some_and(|retry| retry <= now) {
             self.election.retry = None;
             self.election.retries += 1;
             self.election.votes.clear();
-            self.election.has_consent = false;
             self.request_votes();
-        }
-    }
-
-    fn has_won(&self) -> bool {
-        let votes = &self.election.votes;
-        let quorum = self.election.quorum.max(self.members.quorum());
-        if self.manual_failover.can_start() {
-            votes.len() >= quorum && (self.manual_failover.is_forced() || self.election.has_consent)
-        } else {
-            self.confirmed_voters().len() >= quorum
-        }
-    }
-
-    /// Whether the vote was split, or voters that have refused may now agree. A new voter, for
-    /// example, refuses for a node timeout.
-    fn is_retry_due(&self) -> bool {
-        let Election { retry, requested, .. } = self.election;
-        let age = self.now.instant.since(requested);
-        let is_refused = if self.manual_failover.can_start() {
-            age >= MANUAL_RETRY_DELAY
-        } else {
-            // A new request would discard votes that only wait for their renewal.
-            age >= self.election_timeout() / 2 && self.election.votes.len() < self.election.quorum
-        };
-        is_refused || retry.is_some_and(|retry| retry <= self.now.instant)
-    }
-
-    /// The stores that have voted, and that no replica can have replaced. A majority that confirms
-    /// a store elects no successor for at least another fifth of the node timeout.
-    fn confirmed_voters(&self) -> BTreeSet<StoreId> {
-        let is_recent = |time| self.now.instant.since(time) < self.settings.node_timeout / 5;
-        let votes = self.election.votes.iter();
-        votes.filter(|(_, time)| time.is_some_and(is_recent)).map(|(id, _)| *id).collect()
-    }
-
-    /// Whether this candidate has enough votes, and only lacks recent answers of their voters.
-    pub(super) fn needs_vote_renewal(&self, voter: StoreId) -> bool {
-        self.election.votes.contains_key(&voter)
-            && self.candidacy().is_some_and(|candidacy| candidacy.votes >= candidacy.quorum)
-            && self.is_ping_due(&self.members[voter], Duration::ZERO)
-    }
-
-    /// Renews a vote if the answer to the ping that was sent at time `ping` shows that the voter is
-    /// still confirmed.
-    pub(super) fn renew_vote(&mut self, voter: StoreId, ping: Instant, answer: &Header) {
-        if answer.is_of_confirmed_primary()
-            && ping >= self.election.requested
-            && let Some(time) = self.election.votes.get_mut(&voter)
-        {
-            *time = Some(ping);
-            self.changes.election = true;
         }
     }
 
@@ -268,12 +197,9 @@ impl Bus {
     fn request_votes(&mut self) -> u64 {
         self.current_epoch += 1;
         self.election.epoch = Some(self.current_epoch);
-        self.election.requested = self.now.instant;
-        self.last_candidacy = Some(self.now.instant);
-        self.election.quorum = self.strict_quorum();
         self.log(format!("election started epoch={}", self.current_epoch));
         let mut flags = MessageFlags::default();
-        // With this flag, voters ignore the write lease of the primary. The flag is set only if the
+        // With this flag, voters agree although the primary works. The flag is set only if the
         // primary has paused writes, or if the operator has accepted the risk with `FORCE`.
         flags.add_if(self.manual_failover.can_start(), MessageFlags::FORCE_ACK);
         let message = Message { header: self.header(flags), body: Body::FailoverAuthRequest };
@@ -285,11 +211,7 @@ impl Bus {
     pub(super) fn receive_vote(&mut self, voter: StoreId, header: &Header) {
         let current = self.election.epoch.is_some_and(|epoch| header.current_epoch >= epoch);
         if current && self.members[voter].is_voter() {
-            self.election.has_consent |= self.members.me().primary == Some(voter);
-            if !header.message_flags.all(MessageFlags::UNCONFIRMED) {
-                let time = header.is_of_confirmed_primary().then_some(self.election.requested);
-                self.election.votes.insert(voter, time);
-            }
+            self.election.votes.insert(voter);
             self.changes.election = true;
         }
     }
@@ -300,7 +222,6 @@ impl Bus {
         let (me, Some(primary)) = (me.id, me.primary) else { return };
         let slots = self.members[primary].slots.clone();
         self.members.promote(me);
-        self.knows_leases_since = self.now.instant;
         self.give_slots(&slots, me, cause);
         self.reset_manual_failover();
         self.begin_lease_wait();

@@ -1,5 +1,6 @@
 //! Failure detection: a store that does not answer is suspected (`PFAIL`). It has failed (`FAIL`)
-//! when a majority suspects it. As in Redis, the reports of primaries without slots count too.
+//! when a majority of the voters suspects it. As in Valkey, the reports of primaries without slots
+//! do not count. They could fail a primary whose lease a majority has just extended.
 
 use super::Bus;
 use crate::message::{Body, Message, MessageFlags};
@@ -7,7 +8,7 @@ use crate::{NodeFlags, StoreId};
 use alloc::format;
 
 impl Bus {
-    /// Adds the report that a primary suspects a store, or removes the report if `fails` is false.
+    /// Adds the report that a voter suspects a store, or removes the report if `fails` is false.
     pub(super) fn report_failure(&mut self, reporter: StoreId, id: StoreId, fails: bool) {
         let member = &mut self.members[id];
         if fails {
@@ -29,7 +30,7 @@ impl Bus {
     fn confirm_failure(&mut self, id: StoreId) {
         let (now, validity) = (self.now.instant, self.settings.node_timeout * 2);
         self.members[id].failure_reports.retain(|_, time| now.since(*time) <= validity);
-        let own_report = usize::from(self.members.me().is_primary());
+        let own_report = usize::from(self.members.me().is_voter());
         let suspected = self.members[id].flags.any(NodeFlags::PFAIL);
         if suspected && self.count_reports(id) + own_report >= self.members.quorum() {
             self.declare_failure(id);
@@ -43,7 +44,8 @@ impl Bus {
     pub(super) fn check_store_without_address(&mut self, id: StoreId) {
         let (now, member) = (self.now.instant, &mut self.members[id]);
         let since = *member.ping_sent.get_or_insert(now);
-        if !member.has_failed() && now.since(since) > self.settings.node_timeout {
+        let is_overdue = !member.has_failed() && now.since(since) > self.settings.node_timeout;
+        if is_overdue && self.has_lease_expired(id) {
             self.declare_failure(id);
         }
     }

@@ -38,13 +38,8 @@ impl Bus {
     }
 
     fn update_member(&mut self, sender: StoreId, entry: &GossipEntry) {
-        if entry.is_contested {
-            self.members[entry.id].contested = Some(self.now.instant);
-        }
         let fails = entry.flags.any(NodeFlags::FAILING);
-        if self.members[sender].is_primary() {
-            self.report_failure(sender, entry.id, fails);
-        }
+        self.report_failure(sender, entry.id, fails && self.members[sender].is_voter());
         if fails {
             return;
         }

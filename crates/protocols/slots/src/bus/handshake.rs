@@ -195,7 +195,6 @@ impl Bus {
         self.disconnect(inbound);
         self.migrating.retain(|_, other| *other != id);
         self.importing.retain(|_, other| *other != id);
-        self.open_votes.remove(id);
         if let Some(member) = self.members.remove(id) {
             self.unclaimed = &self.unclaimed - &member.slots;
         }

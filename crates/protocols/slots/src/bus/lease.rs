@@ -1,96 +1,70 @@
-//! The write lease of a primary, an addition to the protocol that other implementations do not
-//! notice.
+//! The fence: a primary acknowledges writes only while it holds a lease. Elections do not depend on
+//! it, and it never waits for a particular store.
 //!
-//! A primary acknowledges writes only while a majority of the voters has recently answered its
-//! pings. After answering, a voter does not vote for a replica of this primary for one node
-//! timeout. The lease is shorter than a node timeout, and starts when the ping was *sent*. A lease
-//! and an election both need a majority, so at least one voter takes part in both. The lease
-//! therefore ends before any replica can win.
+//! 1. The lease lasts while a majority of the voters has answered a ping that the primary *sent*
+//!    within the [`lease_time`].
+//! 2. An answer does not count if its sender knows a newer owner of the primary's slots.
+//! 3. Voters ping each other once per ping interval, and suspect a store only after it has been
+//!    silent for the lease time.
+//! 4. After a promotion, and after the pause of a planned failover, only new answers count.
 //!
-//! A primary counts towards its own majority, so it has no lease while it has an open vote for its
-//! own successor. It is not enough to leave the primary out of the count, because another voter of
-//! that election may have been replaced since.
+//! A lease and a failure both need a majority, so one voter takes part in both. That voter suspects
+//! the primary only when its last answer has expired. A primary that stays silent has therefore
+//! lost its lease before the election begins.
 //!
-//! Only voters that are *confirmed*, by a majority of their own, extend a lease. Unconfirmed voters
-//! do confirm each other, or a cluster could never start. Replaced voters must not keep each other
-//! confirmed that way. Every majority contains a witness of the first replacement among its
-//! members. So each answer lists the stores that its sender *contests*, and these count only if
-//! they are confirmed.
-//!
-//! All voters must implement the lease. It does not protect against `CLUSTER FAILOVER FORCE` and
-//! `TAKEOVER`.
+//! A primary that returns in the middle of the election can get a new lease, from voters that do
+//! not know the result yet. They cannot tell a winner that is cut off from a dead candidate, so to
+//! refuse would stop the shard where Redis recovers.
 
-use super::member::Member;
 use super::{Bus, Instant, LinkId, Output};
-use crate::message::{Body, Gossip, GossipEntry, Header, MessageFlags};
-use crate::{NodeFlags, StoreId};
+use crate::StoreId;
+use crate::message::{Body, Header, MessageFlags};
 use alloc::vec::Vec;
 use base::Duration;
 
-/// Maximum time for which a new primary delays writes while it waits for its first lease. If it has
-/// no lease by then, it refuses the writes.
-const FIRST_LEASE_WAIT: Duration = Duration::from_secs(1);
+/// Maximum time for which a primary delays writes while it waits for new answers. If it has no
+/// lease by then, it refuses the writes.
+const LEASE_WAIT: Duration = Duration::from_secs(1);
+
+/// Time between two pings from one voter to another.
+fn ping_interval(node_timeout: Duration) -> Duration {
+    node_timeout / 15
+}
+
+/// Time for which the answer to a ping counts for the write lease, from when the ping was sent.
+///
+/// The latest ping can be one interval old when an interruption begins. The lease includes that
+/// interval, so that it outlasts the interruptions that Redis tolerates.
+#[must_use]
+pub fn lease_time(node_timeout: Duration) -> Duration {
+    node_timeout + ping_interval(node_timeout)
+}
 
 impl Bus {
     /// Time until which this store may acknowledge writes for its slots, or `None` if it must not.
     #[must_use]
     pub fn write_lease(&self) -> Option<Instant> {
-        let me = self.members.me();
-        let is_owner = me.is_voter() && !self.may_be_replaced(me);
-        let end = self.lease_end(|voter| voter.lease_ping).filter(|_| is_owner)?;
-        Some(self.manual_failover.limit_lease(end))
-    }
-
-    /// End of the lease that a majority of the voters has granted. For each voter, `ping` returns
-    /// the send time of the latest ping whose answer counts.
-    fn lease_end(&self, ping: impl Fn(&Member) -> Option<Instant>) -> Option<Instant> {
+        if !self.members.me().is_voter() {
+            return None;
+        }
         let others = self.members.voters().filter(|voter| voter.id != self.id());
-        let others = others.filter(|voter| !self.may_be_replaced(voter));
-        let mut pings: Vec<Instant> = others.filter_map(ping).collect();
+        let mut pings: Vec<Instant> = others.filter_map(|voter| voter.lease_ping).collect();
         pings.sort_unstable_by(|a, b| b.cmp(a));
         // This store counts towards the majority, so it needs one answer fewer than the quorum.
-        let start = match self.strict_quorum() - 1 {
+        let start = match self.members.quorum() - 1 {
             0 => self.now.instant,
             needed => *pings.get(needed - 1)?,
         };
-        Some(start.after(self.settings.node_timeout * 4 / 5))
+        let end = start.after(lease_time(self.settings.node_timeout));
+        Some(self.manual_failover.limit_lease(end))
     }
 
-    /// Whether this store has an open vote for a successor of `voter`.
-    fn may_be_replaced(&self, voter: &Member) -> bool {
-        self.open_votes.may_replace(voter.id, voter.config_epoch, &voter.slots)
-    }
-
-    /// Records a voter's answer to the ping that was sent at time `ping`. The answer extends the
-    /// lease, unless it has the flag `REPLACED` or `UNCONFIRMED`, or the ping is older than
-    /// `lease_start`.
-    pub(super) fn extend_lease(&mut self, voter: StoreId, ping: Instant, header: &Header) {
-        let flags = header.message_flags;
-        // A replica knows nothing of the votes that it inherits with its promotion.
-        let is_primary = header.primary.is_none();
-        if is_primary && ping >= self.lease_start && !flags.all(MessageFlags::REPLACED) {
-            let voter = &mut self.members[voter];
-            voter.confirming_ping = Some(ping);
-            if !flags.all(MessageFlags::UNCONFIRMED) {
-                voter.lease_ping = Some(ping);
-            }
+    /// Records the answer to the ping that was sent at time `ping`. The answers of all stores are
+    /// kept, so that the lease has no gap when one of them becomes a voter.
+    pub(super) fn extend_lease(&mut self, sender: StoreId, ping: Instant, header: &Header) {
+        if ping >= self.lease_start && !header.message_flags.all(MessageFlags::REPLACED) {
+            self.members[sender].lease_ping = Some(ping);
         }
-    }
-
-    /// Counts the voters. A lower count takes effect only after a delay, because a voter that
-    /// becomes a replica is missing in the count until its successor is known.
-    pub(super) fn count_voters(&mut self) {
-        let (now, count) = (self.now.instant, self.members.voters().count());
-        let (previous, time) = self.voters_len;
-        if count >= previous || now.since(time) > self.settings.node_timeout * 2 {
-            self.voters_len = (count, now);
-        }
-    }
-
-    /// Majority of the voters, for elections and write leases. Unlike `Members::quorum`, it does
-    /// not shrink while roles change, because two stores must never both have a majority.
-    pub(super) fn strict_quorum(&self) -> usize {
-        self.voters_len.0 / 2 + 1
     }
 
     /// Ends the lease, and pings all voters for a new one. Answers to earlier pings no longer
@@ -98,7 +72,6 @@ impl Bus {
     pub(super) fn restart_lease(&mut self) {
         self.lease_start = self.now.instant;
         for member in self.members.iter_mut() {
-            member.confirming_ping = None;
             member.lease_ping = None;
         }
         for id in self.members.others() {
@@ -108,77 +81,44 @@ impl Bus {
         }
     }
 
-    /// Delays writes on a new primary until it has its first lease. Getting the lease takes a round
-    /// trip, and redirected clients can arrive sooner.
+    /// Delays writes until this primary has a lease. Getting it takes a round trip, and clients
+    /// can arrive sooner.
     pub(super) fn begin_lease_wait(&mut self) {
         self.awaits_lease = true;
-        self.output(Output::PauseWrites(self.now.instant.after(FIRST_LEASE_WAIT)));
+        self.output(Output::PauseWrites(self.now.instant.after(LEASE_WAIT)));
     }
 
-    pub(super) fn end_lease_wait(&mut self) {
-        if core::mem::take(&mut self.awaits_lease) {
+    /// Resumes writes if the lease has arrived, or if this store no longer needs one.
+    pub(super) fn check_lease_wait(&mut self) {
+        if self.awaits_lease && (self.write_lease().is_some() || !self.members.me().is_voter()) {
+            self.awaits_lease = false;
             self.output(Output::ResumeWrites);
         }
     }
 
-    /// Whether the write lease needs another ping to this member. Voters ping each other five times
-    /// per node timeout, because regular pings can be further apart than the lease lasts.
+    /// Whether the lease needs another ping to this member. It does not wait for the previous
+    /// answer, or the lease would have gaps at round trips that Redis tolerates.
     pub(super) fn needs_lease_ping(&self, id: StoreId) -> bool {
         let member = &self.members[id];
-        let voters = self.members.me().is_voter() && member.is_voter();
-        // A voter that has granted nothing may close its open vote, or be confirmed, at any moment.
-        let last_ping = member.link.and_then(|link| self.links[&link].last_ping);
-        let is_urgent = member.lease_ping < last_ping;
-        let interval = if is_urgent { Duration::ZERO } else { self.settings.node_timeout / 5 };
-        voters && self.is_ping_due(member, interval)
+        let link = member.link.map(|link| &self.links[&link]).filter(|link| link.open);
+        let interval = ping_interval(self.settings.node_timeout);
+        let is_old = |ping| self.now.instant.since(ping) >= interval;
+        let are_voters = self.members.me().is_voter() && member.is_voter();
+        are_voters && link.is_some_and(|link| link.last_ping.is_none_or(is_old))
     }
 
-    /// Answers a ping. The flags of the answer decide whether it extends the write lease of the
-    /// receiver.
-    pub(super) fn answer(&mut self, link: LinkId, sender: Option<StoreId>, header: &Header) {
+    /// Whether every lease that this store may have extended for a member has ended. Its previous
+    /// process may have answered until the start.
+    pub(super) fn has_lease_expired(&self, id: StoreId) -> bool {
+        let last_message = self.members[id].data_received.unwrap_or(self.started);
+        self.now.instant.since(last_message) > lease_time(self.settings.node_timeout)
+    }
+
+    /// Answers a ping, whose header is `header`.
+    pub(super) fn answer(&mut self, link: LinkId, header: &Header) {
         let mut flags = MessageFlags::default();
-        // A store that may have handed over is the only witness of that, and confirms nobody.
-        let replaced = self.may_be_replaced(self.members.me())
-            || sender.is_some_and(|sender| !self.confirms_owner(sender, header));
-        flags.add_if(replaced, MessageFlags::REPLACED);
-        flags.add_if(!self.is_confirmed(), MessageFlags::UNCONFIRMED);
-        let mut gossip = self.gossip();
-        if self.members.me().is_voter() && sender.is_some_and(|id| self.members[id].is_voter()) {
-            self.add_contested(&mut gossip);
-        }
+        flags.add_if(self.newer_owner(header.sender, header).is_some(), MessageFlags::REPLACED);
+        let gossip = self.gossip();
         self.send(Some(link), Body::Pong(gossip), flags);
-    }
-
-    /// Adds the stores that may still take themselves for voters, although they may be replaced.
-    fn add_contested(&self, gossip: &mut Gossip) {
-        let hidden = NodeFlags::MYSELF | NodeFlags::HANDSHAKE | NodeFlags::NO_ADDRESS;
-        let primaries = self.members.iter().filter(|it| it.is_primary() && !it.flags.any(hidden));
-        for member in primaries.filter(|it| it.slots.is_empty() || self.may_be_replaced(it)) {
-            gossip.entries.retain(|entry| entry.id != member.id);
-            gossip.entries.push(GossipEntry { is_contested: true, ..self.gossip_entry(member.id) });
-        }
-    }
-
-    /// Whether this store is sure that it still owns its slots.
-    pub(super) fn is_confirmed(&self) -> bool {
-        !self.may_be_replaced(self.members.me()) && self.has_confirmations()
-    }
-
-    /// Whether a majority has recently confirmed that this store still owns its slots.
-    pub(super) fn has_confirmations(&self) -> bool {
-        let is_recent = |time| self.now.instant.since(time) < self.settings.node_timeout;
-        let end = self.lease_end(|voter| {
-            let is_contested = voter.contested.is_some_and(is_recent);
-            if is_contested { voter.lease_ping } else { voter.confirming_ping }
-        });
-        end.is_some_and(|end| self.now.instant < end)
-    }
-
-    /// Whether the sender owns the slots that it claims, as far as this store knows.
-    fn confirms_owner(&self, sender: StoreId, header: &Header) -> bool {
-        let known = &self.members[sender];
-        let stale = !(&header.slots - &known.slots).is_empty();
-        let replaced = self.open_votes.may_replace(sender, header.config_epoch, &header.slots);
-        !known.flags.any(NodeFlags::PRIMARY) || !(stale || replaced)
     }
 }

@@ -2,15 +2,15 @@
 //! that nothing is lost.
 
 use super::{Bus, Election, LinkId, Output, StoreReport};
+use crate::StoreId;
 use crate::message::{Body, Header, MessageFlags};
-use crate::{SavedVote, StoreId};
 use alloc::format;
 use base::{Duration, Instant};
 
-/// Time in which a replica must win, counted from the command.
-pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
-/// Time for which the primary pauses writes. The replica must win within [`TIMEOUT`], which is
-/// shorter, so the two never accept writes at the same time.
+/// Time in which a replica must win, counted from the command. The primary waits as long for the
+/// result, counted from the request to pause.
+const TIMEOUT: Duration = Duration::from_secs(5);
+/// Time after which the store ends the pause by itself, if its bus has not.
 const PAUSE: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, Default)]
@@ -51,11 +51,6 @@ impl ManualFailover {
 
     pub fn can_start(&self) -> bool {
         self.is_active() && self.ready
-    }
-
-    /// Whether a failover that can start does so without the primary.
-    pub fn is_forced(&self) -> bool {
-        self.request.is_none()
     }
 
     /// Shortens a lease of the primary to the end of the attempt. The store ends its pause by
@@ -113,16 +108,10 @@ impl Bus {
         self.manual_failover.replica = Some(replica);
         let pause = self.now.instant.after(PAUSE);
         self.manual_failover.pause = Some(pause);
-        self.changed_durably();
+        // A new lease must not end this pause.
+        self.awaits_lease = false;
         self.output(Output::PauseWrites(pause));
         self.log(format!("writes paused for manual failover replica={replica}"));
-    }
-
-    /// The pause of this primary, as the nodes file keeps it. The replica may win while the primary
-    /// restarts, so the primary must then wait for the result as if it had voted.
-    pub(super) fn saved_pause(&self) -> Option<SavedVote> {
-        let candidate = self.members.get(self.manual_failover.replica?)?.id;
-        Some(SavedVote { primary: self.id(), candidate, epoch: self.current_epoch })
     }
 
     /// Whether the latest `StoreReport` confirms the pause, so that its offset is final. A report
@@ -201,14 +190,12 @@ impl Bus {
     /// because the primary had paused, so they must not count afterwards.
     pub(super) fn reset_manual_failover(&mut self) {
         self.election = Election::default();
-        self.end_lease_wait();
         let failover = core::mem::take(&mut self.manual_failover);
         if failover.replica.is_some() {
-            self.changed_durably();
-            self.output(Output::ResumeWrites);
             // The replica may already have won, so answers to earlier pings must not extend the
             // lease.
             self.restart_lease();
+            self.begin_lease_wait();
         }
     }
 }

@@ -48,23 +48,14 @@ pub struct Member {
     pub promoted: Option<Instant>,
     /// Time at which this store last gave slots to the member.
     pub gained_slots: Option<Instant>,
-    /// Send time of the latest `PING` whose answer showed that the member has no outdated claim: it
-    /// claimed no slots, or a majority confirmed its claim.
-    pub clearing_ping: Option<Instant>,
     /// Time at which this store last voted for a replica of this member, and that replica.
     pub voted: Option<(Instant, StoreId)>,
     /// Time since which this primary has had no working replica.
     pub orphaned: Option<Instant>,
     /// Primaries that suspect this member, with the times of their latest reports.
     pub failure_reports: BTreeMap<StoreId, Instant>,
-    /// Send time of the latest `PING` that this member answered without the flag `REPLACED`. Such
-    /// an answer confirms that this store still owns its slots.
-    pub confirming_ping: Option<Instant>,
-    /// As `confirming_ping`, but the answer also lacks the flag `UNCONFIRMED`: a majority confirms
-    /// that the member still owns its own slots. Only these answers extend the write lease.
+    /// Send time of the latest `PING` that this member answered without the flag `REPLACED`.
     pub lease_ping: Option<Instant>,
-    /// Time at which a voter last reported that this member may have been replaced.
-    pub contested: Option<Instant>,
 }
 
 impl Member {
@@ -94,13 +85,10 @@ impl Member {
             failed: None,
             promoted: None,
             gained_slots: None,
-            clearing_ping: None,
             voted: None,
             orphaned: None,
             failure_reports: BTreeMap::new(),
-            confirming_ping: None,
             lease_ping: None,
-            contested: None,
         }
     }
 
@@ -127,13 +115,5 @@ impl Member {
     /// Whether the member votes in elections: only primaries with slots do.
     pub fn is_voter(&self) -> bool {
         self.is_primary() && !self.slots.is_empty()
-    }
-
-    /// Whether the member may have owned slots before `owner`, and still claim them. Its role does
-    /// not matter, because this store may have missed a promotion.
-    pub fn may_precede(&self, owner: &Self) -> bool {
-        self.slots.is_empty()
-            && self.config_epoch <= owner.config_epoch
-            && self.clearing_ping <= owner.gained_slots
     }
 }

@@ -30,21 +30,10 @@ impl Bus {
             member.primary.is_some_and(|primary| replicas.get(&primary) == Some(&most))
         });
         let is_first = candidates.map(|member| member.id).min() == Some(self.id());
-        if let Some(target) = target.filter(|_| is_first && !self.may_have_open_votes(primary)) {
+        if let Some(target) = target.filter(|_| is_first) {
             self.log(format!("replica migrates to a primary without replicas primary={target}"));
             self.follow(target);
         }
-    }
-
-    /// Whether `primary` may need this store to close votes for it, which it cannot do from another
-    /// shard. A primary that a majority confirms closes them itself. That counts once every voter
-    /// has had the latest request, and earlier confirmations have expired.
-    fn may_have_open_votes(&self, primary: StoreId) -> bool {
-        let timeout = self.settings.node_timeout;
-        let settled = self.last_candidacy.map(|request| request.after(timeout));
-        let is_recent = |ping| self.now.instant.since(ping) < timeout;
-        !self.members[primary].clearing_ping.is_some_and(is_recent)
-            || self.members.voters().any(|voter| voter.clearing_ping < settled)
     }
 
     fn count_working_replicas(&self) -> BTreeMap<StoreId, usize> {

@@ -1,6 +1,5 @@
 //! Handles received messages.
 
-use super::member::Member;
 use super::traffic::Traffic;
 use super::{Bus, LinkId, Output};
 use crate::message::{Body, Gossip, Header, Message, MessageFlags, SlotUpdate};
@@ -93,7 +92,7 @@ impl Bus {
             self.trust_listed(sender, header, gossip);
         }
         if asks {
-            self.answer(link, sender, header);
+            self.answer(link, header);
             if let Some(sender) = sender {
                 self.send_members(link, sender);
             }
@@ -107,14 +106,8 @@ impl Bus {
         if let Some(ping) = ping {
             self.extend_lease(member, ping, header);
             self.receive_paused_offset(id, ping, header);
-            self.close_lost_votes(ping, header);
-            self.renew_vote(member, ping, header);
         }
         let member = &mut self.members[member];
-        let claims_nothing = header.primary.is_some() || header.slots.is_empty();
-        if claims_nothing || header.is_of_confirmed_primary() {
-            member.clearing_ping = member.clearing_ping.max(ping);
-        }
         member.pong_received = Some(self.now.instant);
         member.ping_sent = None;
         if member.flags.any(NodeFlags::PFAIL) {
@@ -147,9 +140,8 @@ impl Bus {
     fn update_role_and_slots(&mut self, sender: StoreId, header: &Header) {
         if let Some(successor) = header.primary.filter(|_| self.members[sender].is_voter()) {
             self.pass_on_slots(sender, successor, header);
-            if !self.release_slots(sender) {
-                return;
-            }
+            let rest = self.members[sender].slots.clone();
+            self.members.assign(&rest, None);
         }
         self.update_role(sender, header);
         self.compare_slots(sender, header);
@@ -190,21 +182,6 @@ impl Bus {
             self.unclaimed = &self.unclaimed | &(&self.members[successor].slots - &header.slots);
             self.transfer_slots(&moved, successor, header.slots.len());
         }
-    }
-
-    /// Frees the remaining slots of a primary that has become a replica, and returns `true`. While
-    /// a replaced primary might claim them, they only become unclaimed. Their entry is then this
-    /// store's last evidence against that claim, which must get no write lease.
-    fn release_slots(&mut self, sender: StoreId) -> bool {
-        let owner = &self.members[sender];
-        let rest = owner.slots.clone();
-        let is_rival = |other: &Member| other.id != self.id() && other.may_precede(owner);
-        if !rest.is_empty() && self.members.iter().any(is_rival) {
-            self.unclaimed = &self.unclaimed | &rest;
-            return false;
-        }
-        self.members.assign(&rest, None);
-        true
     }
 
     /// Makes another store a primary. Returns `false` if it already was a primary.

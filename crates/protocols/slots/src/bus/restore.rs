@@ -2,7 +2,7 @@
 
 use super::member::Member;
 use super::members::Members;
-use super::{Bus, Output, manual_failover};
+use super::{Bus, Output};
 use crate::{NodeAddress, NodeDescription, NodeFlags, NodesFile, SlotSet, StoreId};
 use base::Instant;
 
@@ -63,8 +63,6 @@ impl Bus {
             member.is_trusted =
                 member.id == shard || is_in_shard || file.trusted.contains(&member.id);
         }
-        let settled = self.now.instant.after(self.election_timeout().max(manual_failover::TIMEOUT));
-        self.open_votes.restore(&file.open_votes, &self.members, settled);
         self.follow_primary();
     }
 
@@ -79,7 +77,6 @@ impl Bus {
             nodes: members.map(|member| self.describe(member)).collect(),
             current_epoch: self.current_epoch,
             last_vote_epoch: self.last_vote_epoch,
-            open_votes: self.open_votes.saved().chain(self.saved_pause()).collect(),
             sealed: self.sealed,
         }
     }

@@ -158,7 +158,6 @@ impl Bus {
             pong_received: seconds(member.pong_received),
             address: member.address,
             flags: NodeFlags(member.flags.0 & GOSSIP_FLAGS),
-            is_contested: false,
         }
     }
 

@@ -11,8 +11,6 @@ const RANDOM_PING_TICKS: u64 = 10;
 /// Number of stores that are drawn for a random ping. The store whose latest pong is oldest
 /// receives the ping.
 const RANDOM_PING_CANDIDATES: usize = 5;
-/// Number of ticks between two warnings about a lasting condition.
-const WARNING_TICKS: u64 = 150;
 
 impl Bus {
     /// Does the work that is due. The host calls this method at [`Self::deadline`].
@@ -24,16 +22,12 @@ impl Bus {
         }
         self.ticks += 1;
         self.forgotten.retain(|_, end| now.instant < *end);
-        self.count_voters();
         self.connect_members();
         self.trust_logins();
         self.end_search();
         if self.ticks.is_multiple_of(RANDOM_PING_TICKS) {
             self.list_replicas();
             self.ping_random_member();
-        }
-        if self.ticks.is_multiple_of(WARNING_TICKS) {
-            self.warn_of_overdue_candidates();
         }
         for id in self.members.others() {
             self.check_member(id);
@@ -113,14 +107,13 @@ impl Bus {
             self.disconnect(link);
         } else if link_age.is_some() && !pending && age(member.pong_received) > timeout / 2
             || self.needs_lease_ping(id)
-            || self.needs_result_of(id)
-            || self.needs_vote_renewal(id)
             || self.needs_meet(id)
             || self.awaits_failover_by(id)
         {
-            return self.ping(id);
+            self.ping(id);
         }
-        if pending && silence > timeout && !self.members[id].flags.any(NodeFlags::FAILING) {
+        let is_silent = pending && silence > timeout && self.has_lease_expired(id);
+        if is_silent && !self.members[id].flags.any(NodeFlags::FAILING) {
             self.members[id].flags.set(NodeFlags::PFAIL, true);
             self.changed();
         }

@@ -83,9 +83,8 @@ impl GossipEntry {
         out.extend(self.ping_sent.to_be_bytes());
         out.extend(self.pong_received.to_be_bytes());
         put_ip(self.address.ip, out);
-        let reserved = if self.is_contested { Self::CONTESTED } else { 0 };
         let address = self.address;
-        for number in [address.port, address.bus_port, self.flags.0, address.plain_port, reserved] {
+        for number in [address.port, address.bus_port, self.flags.0, address.plain_port, 0] {
             out.extend(number.to_be_bytes());
         }
     }

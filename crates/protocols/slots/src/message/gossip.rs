@@ -27,9 +27,6 @@ pub struct GossipEntry {
     pub address: NodeAddress,
     /// Flags of the store, as the sender sees it.
     pub flags: NodeFlags,
-    /// Whether the sender knows of a successor of the store, or has voted for one. Only Trine uses
-    /// this bit of the reserved field; other implementations ignore it.
-    pub is_contested: bool,
 }
 
 impl Gossip {
@@ -50,16 +47,13 @@ impl Gossip {
 }
 
 impl GossipEntry {
-    /// The bit of `is_contested`.
-    pub(super) const CONTESTED: u16 = 1 << 15;
-
     fn decode(reader: &mut Reader<'_>) -> Result<Self, MessageError> {
         let id = reader.id()?;
         let (ping_sent, pong_received, ip) = (reader.u32()?, reader.u32()?, reader.ip()?);
         let (port, bus_port, flags) = (reader.u16()?, reader.u16()?, NodeFlags(reader.u16()?));
         let plain_port = reader.u16()?;
-        let is_contested = reader.u16()? & Self::CONTESTED != 0;
+        reader.take(2)?;
         let address = NodeAddress { ip, port, plain_port, bus_port };
-        Ok(Self { id, ping_sent, pong_received, address, flags, is_contested })
+        Ok(Self { id, ping_sent, pong_received, address, flags })
     }
 }

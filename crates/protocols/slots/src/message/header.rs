@@ -42,15 +42,11 @@ impl MessageFlags {
     /// Extensions follow the gossip entries. Some releases also set the flag only to announce that
     /// they understand extensions.
     pub const EXTENSIONS: Self = Self([4, 0, 0]);
-    /// Set in the answer to a ping if the receiver may have lost its slots to another store. The
+    /// Set in the answer to a ping if the sender knows a newer owner of the receiver's slots. The
     /// answer then does not extend the receiver's write lease. Only Trine uses this flag; other
     /// implementations ignore it.
     pub const REPLACED: Self = Self([0, 0, 128]);
-    /// Set in the answer to a ping if no majority has recently confirmed that the sender still owns
-    /// its slots. The sender may have been replaced, so the answer does not extend the receiver's
-    /// write lease. A vote with this flag is only the consent of the candidate's primary, and adds
-    /// to no majority. Only Trine uses this flag; other implementations ignore it.
-    pub const UNCONFIRMED: Self = Self([0, 0, 64]);
+    // Release 0.4.0 sends and obeys `[0, 0, 64]`, so that bit must not get a new meaning.
     /// Set in every heartbeat of Trine: a replica in the gossip may not have logged in to the
     /// sender.
     pub const CHECKS_REPLICAS: Self = Self([0, 0, 32]);
@@ -81,15 +77,6 @@ pub struct Shape {
 }
 
 impl Header {
-    /// Whether this answer or vote comes from a primary that no replica can replace soon. The
-    /// replica of a paused primary can win without regard to the lease.
-    pub(crate) fn is_of_confirmed_primary(&self) -> bool {
-        let flags = self.message_flags;
-        self.primary.is_none()
-            && !flags.all(MessageFlags::UNCONFIRMED)
-            && !flags.all(MessageFlags::PAUSED)
-    }
-
     pub(super) fn decode(reader: &mut Reader<'_>) -> Result<(Self, Shape), MessageError> {
         reader.take(8)?;
         let version = reader.u16()?;

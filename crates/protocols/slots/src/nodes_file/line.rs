@@ -1,6 +1,6 @@
 //! Parses the line of a store: id, address, flags, primary, times, epoch, link state, slots.
 
-use super::{NodesFileProblem as Problem, SavedVote};
+use super::NodesFileProblem as Problem;
 use crate::message::{EPOCH_MAX, is_valid_name};
 use crate::{NodeAddress, NodeDescription, NodeFlags, SLOTS, SlotSet, StoreId};
 use alloc::borrow::ToOwned;
@@ -41,16 +41,6 @@ pub fn number(text: &str) -> Result<u64, Problem> {
 
 pub fn epoch(text: &str) -> Result<u64, Problem> {
     number(text).and_then(|epoch| if epoch <= EPOCH_MAX { Ok(epoch) } else { Err(Problem::Number) })
-}
-
-pub fn vote(text: &str) -> Result<SavedVote, Problem> {
-    let mut parts = text.splitn(3, '/');
-    let mut part = || parts.next().ok_or(Problem::Variables);
-    Ok(SavedVote {
-        primary: parse_id(part()?)?,
-        candidate: parse_id(part()?)?,
-        epoch: epoch(part()?)?,
-    })
 }
 
 pub fn parse_id(text: &str) -> Result<StoreId, Problem> {

@@ -20,6 +20,14 @@ fn file_of_valkey_is_read() {
     assert_eq!(again, file);
 }
 
+/// Release 0.4.0 saved the votes whose result it did not know.
+#[test]
+fn open_votes_of_an_older_release_are_dropped() {
+    let id = "1".repeat(40);
+    let text = format!("{} openVote {id}/{id}/8\n", REDIS.trim_end());
+    assert_eq!(NodesFile::parse_saved(text.as_bytes()).unwrap().to_string(), REDIS);
+}
+
 #[test]
 fn invalid_lines_are_refused_with_their_number() {
     let id = "0123456789abcdef0123456789abcdef01234567";

@@ -2,8 +2,8 @@
 
 use base::{Duration, Now, Rng};
 use slots::{
-    Body, Bus, Gossip, Header, Message, MessageFlags, NodeAddress, NodeFlags, NodesFile, Output,
-    Settings, SlotSet, StoreId,
+    Body, Bus, Header, Message, MessageFlags, NodeAddress, NodeFlags, NodesFile, Output, Settings,
+    SlotSet, StoreId,
 };
 
 const ME: &str = "0000000000000000000000000000000000000001";
@@ -43,21 +43,14 @@ fn primary_header(primary: usize) -> Header {
     }
 }
 
-/// Opens the connections of a voter, and lets the other primaries answer its pings.
-fn confirm(bus: &mut Bus, now: Now) {
+/// Opens the connections of a voter.
+fn connect(bus: &mut Bus, now: Now) {
     let outputs: Vec<_> = std::iter::from_fn(|| bus.poll()).collect();
     let links = outputs.iter().filter_map(|output| match output {
         Output::Connect { link, .. } => Some(*link),
         _ => None,
     });
-    // The bus connects in the order of the ids, so the primaries come first.
-    for (index, link) in links.enumerate() {
-        bus.link_opened(now, link);
-        if index < PRIMARIES.len() {
-            let body = Body::Pong(Gossip { entries: Vec::new(), extensions: Vec::new() });
-            bus.receive(now, link, Message { header: primary_header(index), body });
-        }
-    }
+    links.for_each(|link| bus.link_opened(now, link));
     while bus.poll().is_some() {}
 }
 
@@ -69,7 +62,7 @@ fn request_vote(file: &str, candidate: usize) -> Vec<Output> {
     let mut bus = Bus::new(settings, Some(&file), Now::START, Rng::from_seed([0; 32]));
     let now = Now::START.after(Duration::from_millis(100));
     bus.tick(now);
-    confirm(&mut bus, now);
+    connect(&mut bus, now);
 
     let header = Header {
         current_epoch: 4,

@@ -171,7 +171,7 @@ fn real_server_starts_with_our_nodes_file() {
     let text = format!(
         "{me} 127.0.0.1:6379@16379 myself,master - 0 0 4 connected 0-100 200 [200->-{other}]\n\
          {other} 127.0.0.1:6380@16380 master - 0 0 3 connected 300\n\
-         vars currentEpoch 9 lastVoteEpoch 8 openVote {other}/{me}/8\n"
+         vars currentEpoch 9 lastVoteEpoch 8 trusted {me}\n"
     );
     let file = NodesFile::parse(text.as_bytes()).unwrap();
     assert_eq!(file.to_string(), text);

@@ -10,9 +10,11 @@
 //!
 //! TCP neither duplicates nor reorders, so only the operator repeats a request.
 
+use super::host::Host;
+use super::premises::Premises;
 use super::world::World;
 use base::{Duration, Rng};
-use slots::{Command, FailoverMode, HEADER_BYTES, MessageFlags, SLOTS, SlotSet};
+use slots::{Command, FailoverMode, HEADER_BYTES, MessageFlags, SLOTS, SlotChange, SlotSet};
 
 /// Longer than the pause of a planned failover, the longest time that does not depend on the node
 /// timeout.
@@ -79,6 +81,8 @@ enum Fault {
     HoldSide,
     Heal,
     PlannedFailover,
+    /// Moves up to two slots from one primary to another.
+    MoveSlots,
 }
 
 const FAULTS: [Fault; 13] = [
@@ -117,6 +121,12 @@ impl<'a> Adversary<'a> {
         let sets_traps = rng.below(3) > 0;
         world.log(format_args!("faults {faults:?} traps={sets_traps}"));
         Self { world, rng, faults, sets_traps, target: [0; 2] }
+    }
+
+    /// Makes about a third of the faults slot moves.
+    pub fn with_slot_moves(mut self) -> Self {
+        self.faults.extend(vec![Fault::MoveSlots; self.faults.len().div_ceil(2)]);
+        self
     }
 
     /// Causes some faults, then repairs everything and waits until the cluster works again. Returns
@@ -213,6 +223,7 @@ impl<'a> Adversary<'a> {
             Fault::Heal => world.heal(),
             Fault::PlannedFailover if bits.is_multiple_of(4) => world.try_failover(host),
             Fault::PlannedFailover => world.try_failover(self.target[0]),
+            Fault::MoveSlots => world.try_slot_moves(bits),
         }
     }
 
@@ -248,27 +259,85 @@ impl World {
         }
     }
 
-    /// Ends all faults, and waits until the stores agree and every slot can be written.
+    /// Moves slots between two running primaries, which `bits` selects.
+    fn try_slot_moves(&mut self, bits: u64) {
+        let is_ready =
+            |it: &Host| it.bus.is_some() && it.stopped_until.is_none() && it.following.is_none();
+        let mut primaries: Vec<usize> =
+            (0..self.hosts.len()).filter(|host| is_ready(&self.hosts[*host])).collect();
+        if primaries.len() < 2 {
+            return;
+        }
+        let from = primaries.remove(bits as usize % primaries.len());
+        let to = primaries[(bits >> 32) as usize % primaries.len()];
+        let slots: Vec<u16> = self.bus(from).shard_slots().iter().take(2).collect();
+        for slot in slots {
+            let result = self.move_slot(slot, from, to);
+            self.log(format_args!("move {slot} from {from} to {to} {result:?}"));
+        }
+    }
+
+    /// Ends all faults, and checks liveness: every slot can be written again, even before the dead
+    /// replicas return. Then waits until the stores agree.
     fn repair(&mut self) {
         self.log(format_args!("repair"));
         self.traps.clear();
         self.heal();
+        self.hosts.iter_mut().for_each(|host| host.store_hangs = false);
+        self.start_dead(|host| host.following.is_none());
+        self.await_repair(Self::takes_all_writes);
+        self.start_dead(|_| true);
+        // Failure reports and pauses outlast their cause. They must end before the premises do.
+        self.pass(ATTEMPT_TIME.max(self.node_timeout * 2));
+        self.await_repair(|world| world.takes_all_writes() && world.is_settled());
+        self.laws.premises = Premises::default();
+    }
+
+    fn start_dead(&mut self, filter: impl Fn(&Host) -> bool) {
         for host in 0..self.hosts.len() {
-            self.hosts[host].store_hangs = false;
-            if self.hosts[host].bus.is_none() {
+            if self.hosts[host].bus.is_none() && filter(&self.hosts[host]) {
                 self.start(host);
             }
         }
-        let limit = self.now.after(LONG_TIME * 2 + self.node_timeout * 8);
-        while !self.works() {
-            assert!(self.now < limit, "not repaired: {}", self.describe());
+    }
+
+    fn await_repair(&mut self, is_repaired: impl Fn(&Self) -> bool) {
+        let time = LONG_TIME * 2 + self.node_timeout * 8;
+        let mut limit = self.now.after(time);
+        while !is_repaired(self) {
+            if self.now >= limit {
+                assert!(self.assign_dropped_slots(), "liveness: not repaired: {}", self.describe());
+                limit = self.now.after(time);
+            }
             self.pass(self.node_timeout / 4);
         }
     }
 
-    fn works(&self) -> bool {
-        let writable = self.hosts.iter().filter_map(|host| host.writable_slots(self.now));
-        writable.map(SlotSet::len).sum::<usize>() == SLOTS && self.is_settled()
+    /// Does the work of `redis-cli --cluster fix`, and returns whether there was any. As in Redis,
+    /// both ends of a move give up the slot if an older claim of the source has the higher epoch.
+    fn assign_dropped_slots(&mut self) -> bool {
+        let is_primary = |host: &usize| self.hosts[*host].following.is_none();
+        let primaries: Vec<usize> = (0..self.hosts.len()).filter(is_primary).collect();
+        let claims = primaries.iter().map(|host| self.bus(*host).shard_slots());
+        let dropped = claims.fold(SlotSet::all(), |rest, slots| &rest - slots);
+        if dropped.is_empty() || !self.laws.premises.is_overruled {
+            return false;
+        }
+        let (host, id) = (primaries[0], self.id(primaries[0]));
+        for slot in dropped.iter() {
+            self.run(host, Command::SetSlot(slot, SlotChange::Node(id))).unwrap();
+        }
+        self.run(host, Command::BumpEpoch).unwrap();
+        true
+    }
+
+    /// Whether each slot has exactly one store that accepts its writes.
+    fn takes_all_writes(&self) -> bool {
+        let is_up = |host: &&Host| host.bus.as_ref().is_some_and(|bus| bus.info().cluster_ok);
+        let hosts = self.hosts.iter().filter(is_up);
+        let writable: Vec<_> = hosts.filter_map(|host| host.writable_slots(self.now)).collect();
+        let covered = writable.iter().fold(SlotSet::default(), |all, slots| &all | slots);
+        covered.len() == SLOTS && writable.into_iter().map(SlotSet::len).sum::<usize>() == SLOTS
     }
 
     pub fn log(&self, text: std::fmt::Arguments<'_>) {

@@ -22,6 +22,8 @@ pub struct Host {
     pub id: Option<StoreId>,
     /// Whether its last `CLUSTER FAILOVER` has bypassed the primary, and may lose writes.
     pub is_forced: bool,
+    /// Time of its last `CLUSTER FAILOVER`.
+    pub attempted: Instant,
     /// Number of process starts. It identifies events that were meant for an earlier process.
     pub generation: u64,
     pub boot: Instant,
@@ -64,9 +66,6 @@ pub struct Host {
     /// Slots for which the store has a lease, and the end of its lease in simulation
     /// time (not on the host's clock).
     pub lease: Option<(SlotSet, Instant)>,
-    /// Slots that the store migrates. They are exempt from the lease check, because the store
-    /// writes only keys that the next owner does not have yet.
-    migrating: SlotSet,
     rng: Rng,
 }
 
@@ -77,6 +76,7 @@ impl Host {
             bus: None,
             id: None,
             is_forced: false,
+            attempted: Instant::START,
             generation: 0,
             boot: Instant::START,
             stopped_until: None,
@@ -100,7 +100,6 @@ impl Host {
             log: Vec::new(),
             published: 0,
             lease: None,
-            migrating: SlotSet::default(),
             rng,
         }
     }
@@ -157,9 +156,7 @@ impl Host {
                 self.cached = Some(text);
             }
             Output::SlotMapChanged => {
-                let map = self.bus.as_ref().expect("the process runs").slot_map();
-                self.migrating = map.migrating.keys().copied().collect();
-                self.slot_map = Some(map);
+                self.slot_map = Some(self.bus.as_ref().expect("the process runs").slot_map());
             }
             Output::DeleteKeys(slots) => self.deleted = &self.deleted | &slots,
             Output::Follow { primary, .. } => {
@@ -201,8 +198,7 @@ impl Host {
         let bus = self.bus.as_ref().expect("the process runs");
         // A stranger takes slots without regard to leases.
         let lease = bus.write_lease().filter(|until| *until > clock && self.knows_password);
-        self.lease =
-            lease.map(|until| (bus.shard_slots() - &self.migrating, now.after(until.since(clock))));
+        self.lease = lease.map(|until| (bus.shard_slots().clone(), now.after(until.since(clock))));
     }
 
     /// Slots for which the store would acknowledge a write that arrives now. A stopped process

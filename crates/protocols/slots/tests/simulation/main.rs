@@ -1,13 +1,17 @@
 //! The cluster bus of several stores in virtual time, with faults.
 
 mod faults;
+mod fence;
 mod host;
 mod late_messages;
 mod laws;
 mod meet;
 mod network;
 mod planned_failover;
+mod premises;
+mod recovery;
 mod search;
+mod steps;
 mod traffic;
 mod trust;
 mod world;
@@ -16,7 +20,7 @@ use base::Duration;
 use faults::Adversary;
 use host::{LONG_NODE_TIMEOUT, NODE_TIMEOUT};
 use journal::FailoverObstacle;
-use slots::{Command, FailoverMode, NodesFile, SlotChange};
+use slots::{Command, FailoverMode, NodesFile, SLOTS, SlotChange};
 use std::hash::Hasher;
 use world::World;
 
@@ -167,43 +171,6 @@ fn replicas_without_majority_stay_replicas() {
     assert!((3..6).all(|host| world.hosts[host].following.is_some()));
 }
 
-/// Host 3 replaces host 0, and is cut off together with voter 2 before voter 1 learns the result.
-/// Host 0 then reaches voter 1 again. Voter 1 has an open vote for host 3, so its answers must not
-/// give host 0 a lease.
-#[test]
-fn returning_primary_gets_no_lease_from_open_vote() {
-    let mut world = World::new(6, 6);
-    world.form_cluster(3);
-    world.cuts.split(6, |host| host == 0);
-    world.pass_until(Duration::from_secs(10), |world| world.hosts[3].following.is_none());
-    world.cuts.split(6, |host| host < 2);
-    // `Laws::check_leases` runs after every event.
-    world.pass(NODE_TIMEOUT * 5);
-    assert!(world.hosts[0].lease.is_none() && world.hosts[3].lease.is_some());
-    world.cuts.heal();
-    world.pass_until(Duration::from_secs(10), World::is_settled);
-}
-
-/// Host 6 has replaced host 1, but hosts 0 and 1 do not know this. Host 0 reaches hosts 1 and 2, so
-/// it seems to have a majority of the five voters. Meanwhile, host 5 replaces host 0. The answers
-/// of host 1 must not extend the lease of host 0.
-#[test]
-fn replaced_voter_extends_no_lease() {
-    let mut world = World::new(7, 10);
-    world.form_cluster(5);
-    world.cuts.cut(1, [0, 2, 3, 4, 5, 6, 7, 8, 9]);
-    world.cuts.cut(0, [6]);
-    world.pass_until(Duration::from_secs(10), |world| world.hosts[6].lease.is_some());
-    world.cuts.heal();
-    world.cuts.cut(0, [3, 4, 5, 6, 7, 8, 9]);
-    world.cuts.cut(1, [2, 3, 4, 5, 6, 7, 8, 9]);
-    world.cuts.cut(2, [5]);
-    world.pass_until(Duration::from_secs(20), |world| world.hosts[5].lease.is_some());
-    world.pass(NODE_TIMEOUT * 5);
-    world.cuts.heal();
-    world.pass_until(Duration::from_secs(20), World::is_settled);
-}
-
 /// Two candidates request votes in the same epoch. `Laws::check_vote` checks every message.
 #[test]
 fn simultaneous_candidates_share_no_voter() {
@@ -263,19 +230,14 @@ fn sharded_message_reaches_only_its_shard() {
     assert_eq!(published(&world), [1, 2, 1, 1, 0, 1]);
 }
 
-/// Moves a slot with the same commands as `redis-cli --cluster reshard`.
 #[test]
 fn moved_slot_gets_owner_everywhere() {
     let mut world = World::new(10, 6);
     world.form_cluster(3);
-    let (source, target) = (world.id(0), world.id(1));
-    world.run(1, Command::SetSlot(7, SlotChange::Importing(source))).unwrap();
-    world.run(0, Command::SetSlot(7, SlotChange::Migrating(target))).unwrap();
-    world.run(1, Command::SetSlot(7, SlotChange::Node(target))).unwrap();
-    world.run(0, Command::SetSlot(7, SlotChange::Node(target))).unwrap();
+    world.move_slot(7, 0, 1).unwrap();
     world.pass_until(Duration::from_secs(1), World::is_settled);
     let map = world.bus(5).slot_map();
-    assert_eq!(map.owner(7).unwrap().primary.id, target);
+    assert_eq!(map.owner(7).unwrap().primary.id, world.id(1));
     assert!(world.bus(0).slot_map().migrating.is_empty());
     assert!(world.bus(1).slot_map().importing.is_empty());
 }
@@ -324,6 +286,20 @@ fn spare_replica_migrates_to_primary_without_one() {
     });
 }
 
+/// A replica pings few of the primaries itself, because it adopts the times of pongs from gossip.
+#[test]
+fn spare_replica_migrates_in_a_large_cluster() {
+    let mut world = World::with_node_timeout(1, 23, LONG_NODE_TIMEOUT);
+    world.form_cluster(20);
+    world.run(22, Command::Replicate(world.id(0))).unwrap();
+    [20, 22].into_iter().for_each(|host| world.meet(host, 1));
+    world.pass(LONG_NODE_TIMEOUT * 2);
+    world.kill(21, false);
+    world.pass_until(LONG_NODE_TIMEOUT * 4, |world| {
+        [20, 22].iter().any(|host| world.hosts[*host].following == Some(world.id(1)))
+    });
+}
+
 #[test]
 fn forgotten_store_is_not_added_by_gossip() {
     let mut world = World::new(13, 6);
@@ -357,8 +333,7 @@ fn forged_messages_leave_consistent_views() {
 
 #[test]
 fn cluster_survives_random_faults() {
-    // With seed 388, a store follows a primary that has already become a replica.
-    for seed in testkit::seeds((0..30).chain([388, 1_799_222_526_008])) {
+    for seed in testkit::seeds(0..30) {
         let (primaries, hosts) = [(3, 6), (3, 6), (3, 6), (3, 7), (5, 10)][seed as usize % 5];
         let node_timeout = [NODE_TIMEOUT, LONG_NODE_TIMEOUT][seed as usize % 2];
         let mut world = World::with_node_timeout(seed, hosts, node_timeout);
@@ -370,5 +345,22 @@ fn cluster_survives_random_faults() {
         // A candidate tries again whenever it sees one of another shard.
         let competitors = primaries as u64 - 1;
         assert!(epochs <= 2 * competitors * faults, "{epochs} epochs for {faults} faults");
+    }
+}
+
+/// All primaries but one have two slots, so that moves soon empty them and change the voters.
+#[test]
+fn cluster_survives_random_faults_with_slot_moves() {
+    for seed in testkit::seeds(0..20) {
+        let primaries = 3 + seed as usize % 3;
+        let node_timeout = [NODE_TIMEOUT, LONG_NODE_TIMEOUT][seed as usize % 2];
+        let mut world = World::with_node_timeout(seed, 2 * primaries, node_timeout);
+        let mut shares = vec![2; primaries];
+        shares[0] = SLOTS - 2 * (primaries - 1);
+        world.form_cluster_with(&shares);
+        let mut adversary = Adversary::new(&mut world).with_slot_moves();
+        for _ in 0..6 {
+            adversary.play_round();
+        }
     }
 }

@@ -1,17 +1,17 @@
-//! Measures the bus traffic of an idle cluster. Run it with:
+//! Measures the bus traffic of an idle cluster, with the default node timeout. Run it with:
 //!
 //! ```sh
 //! cargo xtask sim bus_bytes --ignored --nocapture
 //! ```
 
-use super::{host::NODE_TIMEOUT, world::World};
+use super::{host::LONG_NODE_TIMEOUT, world::World};
 
 #[test]
 #[ignore = "a measurement of some minutes"]
 fn bus_bytes_by_cluster_size() {
-    let time = NODE_TIMEOUT * 3;
+    let time = LONG_NODE_TIMEOUT * 2;
     for stores in [6, 20, 50, 100] {
-        let mut world = World::new(1, stores);
+        let mut world = World::with_node_timeout(1, stores, LONG_NODE_TIMEOUT);
         world.form_cluster(stores / 2);
         let before = world.bytes_sent;
         world.pass(time);

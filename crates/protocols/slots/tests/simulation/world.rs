@@ -4,10 +4,11 @@ use super::faults::Milestone;
 use super::host::{Host, NODE_TIMEOUT};
 use super::laws::Laws;
 use super::network::{Connection, End};
+use super::premises::Premises;
 use base::{Duration, Instant, Now, Rng};
 use slots::{
     Body, Bus, Command, CommandError, FailoverMode, Keys, LinkId, Message, Output, Publication,
-    ReplicaLogin, SlotSet, StoreId,
+    ReplicaLogin, SLOTS, SlotSet, StoreId,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash};
@@ -92,6 +93,7 @@ impl World {
 
     pub fn start(&mut self, host: usize) {
         self.hosts[host].start(self.now, self.node_timeout);
+        self.laws.premises.note_start(host, self.now);
         let generation = self.hosts[host].generation;
         self.schedule(Duration::ZERO, Event::Tick { host, generation });
         self.carry_out(host);
@@ -113,7 +115,9 @@ impl World {
     pub fn run(&mut self, host: usize, command: Command) -> Result<bool, CommandError> {
         if let Command::Failover(mode) = command {
             self.hosts[host].is_forced = mode != FailoverMode::Coordinated;
+            self.hosts[host].attempted = self.now;
         }
+        self.laws.premises.note_command(&command);
         let result = self.step(host, |bus, now| bus.run(now, command, Keys::default()));
         result.expect("the process runs")
     }
@@ -295,6 +299,9 @@ impl World {
                     }
                     if output == Output::Lead {
                         self.hosts[host].promoted = Some(self.now);
+                        self.laws.premises.promotions += 1;
+                    } else if output == Output::SlotMapChanged {
+                        self.laws.premises.note_suspicions(&self.hosts, host);
                     }
                     self.hosts[host].carry_out(output);
                 }
@@ -302,7 +309,7 @@ impl World {
         }
         self.hosts[host].note_lease(self.now);
         if !self.forge {
-            Laws::check_leases(&self.hosts, host, self.now);
+            self.laws.check_leases(&self.hosts, host, self.now);
         }
     }
 
@@ -421,6 +428,7 @@ impl World {
 
     fn deliver_frame(&mut self, index: usize, end: usize) {
         let receiver = self.connections[index].ends[end];
+        let sender = self.connections[index].ends[1 - end];
         let Some(mut frame) = self.connections[index].frames[end].receive() else { return };
         (self.now, &frame).hash(&mut self.trace);
         if self.forge {
@@ -428,6 +436,10 @@ impl World {
         }
         let Ok(message) = Message::decode(&frame) else { return };
         let link = receiver.link.expect("the connection is open");
+        if message.body == Body::ManualFailoverStart {
+            self.laws.premises.note_pause(receiver.host, self.now);
+        }
+        self.laws.premises.note_message(&self.hosts, sender.host, receiver.host, self.now);
         self.step(receiver.host, |bus, now| bus.receive(now, link, message));
     }
 
@@ -470,10 +482,17 @@ impl World {
     /// Forms a cluster of `primaries` primaries with equal shares of the slots. All remaining hosts
     /// become replicas.
     pub fn form_cluster(&mut self, primaries: usize) {
-        for host in 0..primaries {
-            let share = 16384 / primaries;
-            let end = if host + 1 == primaries { 16384 } else { (host + 1) * share };
-            let slots: SlotSet = (host * share..end).map(|slot| slot as u16).collect();
+        let mut shares = vec![SLOTS / primaries; primaries];
+        shares[primaries - 1] += SLOTS % primaries;
+        self.form_cluster_with(&shares);
+    }
+
+    /// Like `form_cluster`, with the given number of slots for each primary.
+    pub fn form_cluster_with(&mut self, shares: &[usize]) {
+        let primaries = shares.len();
+        let mut free = 0..SLOTS as u16;
+        for (host, share) in shares.iter().enumerate() {
+            let slots: SlotSet = free.by_ref().take(*share).collect();
             self.run(host, Command::AddSlots(slots)).unwrap();
             self.run(host, Command::SetConfigEpoch(host as u64 + 1)).unwrap();
         }
@@ -491,6 +510,7 @@ impl World {
         }
         self.pass_until(self.node_timeout * 5, World::is_settled);
         self.pass(self.node_timeout);
+        self.laws.premises = Premises::default();
     }
 
     /// Whether all running stores agree on roles and slots, and serve clients.

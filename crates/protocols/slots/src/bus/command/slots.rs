@@ -14,13 +14,7 @@ impl Bus {
         if let Some(slot) = (slots & &self.members.owned_slots()).iter().next() {
             return Err(CommandError::SlotBusy(slot));
         }
-        let me = self.id();
-        // The operator overrules an open election for these slots. With the old epoch, its votes
-        // would withhold the lease for all slots of this store.
-        if self.open_votes.may_replace(me, self.members.me().config_epoch, slots) {
-            self.bump_epoch();
-        }
-        self.assign(slots, Some(me));
+        self.assign(slots, Some(self.id()));
         Ok(())
     }
 

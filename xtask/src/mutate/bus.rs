@@ -82,7 +82,7 @@ pub const MUTATIONS: &[Mutation] = &[
             text: "self.ping(sender);",
             replacement: "self.manual_failover.primary_offset = Some(header.offset); self.changes.election = true;",
         }],
-        test: RANDOM_FAULTS,
+        test: Test::Bus("late_messages", "repeated_failover_ignores_offset_of_first_attempt"),
         finding: "handover:",
     },
 ];

@@ -14,8 +14,8 @@ from launcher import Process, reserve_port, trine_command
 
 NODE_TIMEOUT_MS = 2000
 STEP_SECONDS_MAX = 60
-TRINE = f"server --data . --auth off --cache-cluster manual --cache-node-timeout {NODE_TIMEOUT_MS}ms"
-STOCK = f"--cluster-enabled yes --cluster-node-timeout {NODE_TIMEOUT_MS} --appendonly yes"
+TRINE = "server --data . --auth off --cache-cluster manual"
+STOCK = "--cluster-enabled yes --appendonly yes"
 
 
 class Node(Process):
@@ -24,14 +24,14 @@ class Node(Process):
     It listens on `host`. `prefix` precedes its command, and `options` follow.
     """
 
-    def __init__(self, binary, scratch, host="127.0.0.1", prefix=(), options=()):
+    def __init__(self, binary, scratch, host="127.0.0.1", prefix=(), options=(), timeout_ms=NODE_TIMEOUT_MS):
         # The second port is for nodes with two stores.
         self.host, self.port = host, reserve_port(2)
         self.is_trine = binary is None
         if self.is_trine:
-            command = trine_command(*TRINE.split(), "--listen-redis", self.address)
+            command = trine_command(*TRINE.split(), "--cache-node-timeout", f"{timeout_ms}ms", "--listen-redis", self.address)
         else:
-            command = [binary, *STOCK.split(), "--bind", host, "--port", str(self.port)]
+            command = [binary, *STOCK.split(), "--cluster-node-timeout", str(timeout_ms), "--bind", host, "--port", str(self.port)]
         super().__init__(tempfile.mkdtemp(dir=scratch), [*prefix, *command, *options])
 
     @property

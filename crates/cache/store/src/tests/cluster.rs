@@ -255,6 +255,9 @@ fn transaction_notices_slot_that_moves_during_script() {
     assert_eq!(cluster.replies(0), format!(":7 -MOVED {slot} 127.0.0.1:2"));
 }
 
+/// With the default node timeout, a lease lasts 16 s.
+const PAST_THE_LEASE: Duration = Duration::from_secs(17);
+
 /// A store that is partitioned from the cluster must not confirm writes, because another store may
 /// replace it.
 #[test]
@@ -263,7 +266,7 @@ fn writes_without_lease_are_refused() {
     assert_eq!(cluster.ask(0, &format!("set {MINE} 1")), "+OK");
     let importing = format!("cluster setslot {} importing {}", slots::slot(b"foo"), IDS[1]);
     assert_eq!(cluster.ask(0, &importing), "+OK");
-    cluster.now = cluster.now.after(Duration::from_secs(13));
+    cluster.now = cluster.now.after(PAST_THE_LEASE);
     let down = "-CLUSTERDOWN The cluster is down";
     assert_eq!(cluster.ask(0, &format!("set {MINE} 2")), down);
     assert_eq!(cluster.ask(0, "flushall"), down);
@@ -276,9 +279,7 @@ fn writes_without_lease_are_refused() {
     let TestStore { clients, client, .. } = &mut cluster.stores[0];
     clients.begin_turn(cluster.now);
     clients.receive(*client, format!("set {MINE} 4\r\n").as_bytes());
-    clients.confirm_writes(
-        clients.may_acknowledge(cluster.now.after(Duration::from_secs(13)).instant),
-    );
+    clients.confirm_writes(clients.may_acknowledge(cluster.now.after(PAST_THE_LEASE).instant));
     assert_eq!(clients.take_output(), Some((*client, &b""[..])), "the connection is closed");
 }
 
@@ -313,7 +314,7 @@ fn slow_script_is_confirmed_only_with_lease() {
     assert_eq!(cluster.ask(0, &format!("eval '{slow} return 7' 1 {MINE}")), "");
     let TestStore { clients, client, .. } = &mut cluster.stores[0];
     clients.confirm_writes(clients.may_acknowledge(cluster.now.instant));
-    let later = cluster.now.after(Duration::from_secs(13));
+    let later = cluster.now.after(PAST_THE_LEASE);
     clients.begin_turn(later);
     clients.confirm_writes(clients.may_acknowledge(later.instant));
     assert_eq!(clients.take_output(), Some((*client, &b""[..])), "the connection is closed");

@@ -71,8 +71,8 @@
 //! order:     `Output::Save` precedes every message that depends on it
 //! ```
 //!
-//! `tests/simulation` checks these invariants under random faults. Two primaries for one slot remain
-//! possible, as in Redis, because gossip agrees on no set of voters.
+//! `tests/simulation` checks these invariants under random faults. Two primaries for one slot
+//! remain possible, as in Redis, because gossip agrees on no set of voters.
 //!
 //! # Limits
 //!

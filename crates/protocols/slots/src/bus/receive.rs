@@ -214,12 +214,30 @@ impl Bus {
 
     fn receive_update(&mut self, update: &SlotUpdate) {
         let known = self.members.get(update.owner).filter(|owner| owner.id != self.id());
-        if known.is_none_or(|owner| owner.config_epoch >= update.config_epoch) {
+        let Some(owner) = known.filter(|owner| owner.config_epoch <= update.config_epoch) else {
             return;
+        };
+        if owner.config_epoch == update.config_epoch {
+            return self.yield_moved_slots(update);
         }
         self.promote(update.owner);
         self.members[update.owner].config_epoch = update.config_epoch;
         self.changed_durably();
         self.apply_claims(update.owner, update.config_epoch, &update.slots);
+    }
+
+    /// Handles an `UPDATE` whose epoch is already known: the target of a move keeps its epoch if
+    /// that is the highest. While this store claims a moved slot, it gets no lease for the others.
+    ///
+    /// An owner that this store hears makes its own claims. The `UPDATE` may be older than those.
+    fn yield_moved_slots(&mut self, update: &SlotUpdate) {
+        let me = self.members.me();
+        let moved = &update.slots & &me.slots;
+        let is_old = |time| self.now.instant.since(time) > self.settings.node_timeout / 2;
+        let is_silent = self.members[update.owner].data_received.is_none_or(is_old);
+        if is_silent && update.config_epoch > me.config_epoch && !moved.is_empty() {
+            self.promote(update.owner);
+            self.transfer_slots(&moved, update.owner, update.slots.len());
+        }
     }
 }

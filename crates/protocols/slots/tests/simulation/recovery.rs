@@ -5,7 +5,7 @@ use super::host::LONG_NODE_TIMEOUT;
 use super::steps::{cluster, cluster_with_spare_replica, seconds};
 use super::world::World;
 use base::Duration;
-use slots::{Command, SLOTS, SlotSet};
+use slots::{Command, SLOTS, SlotChange, SlotSet};
 
 /// No other store can know whether the candidate has won.
 #[test]
@@ -80,6 +80,43 @@ fn emptied_primaries_interrupt_no_writes() {
     }
     world.pass_writable(LONG_NODE_TIMEOUT * 3, 0);
     assert_eq!(world.bus(0).info().size, 1);
+}
+
+/// Host 2 has the highest epoch, so it takes the slot without a new one. The source misses the end
+/// of the move, and only the others can tell it.
+#[test]
+fn source_that_misses_a_move_keeps_its_other_slots() {
+    for loses_power in [false, true] {
+        let mut world = cluster();
+        let (source, target) = (world.id(0), world.id(2));
+        world.run(2, Command::SetSlot(0, SlotChange::Importing(source))).unwrap();
+        world.run(0, Command::SetSlot(0, SlotChange::Migrating(target))).unwrap();
+        world.cuts.cut(0, [2, 5]);
+        world.run(2, Command::SetSlot(0, SlotChange::Node(target))).unwrap();
+        if loses_power {
+            world.kill(0, true);
+            world.pass(seconds(10));
+            world.start(0);
+            world.pass_until(seconds(3), |world| world.can_write(0));
+        }
+        world.pass_writable(LONG_NODE_TIMEOUT * 3, 0);
+        assert!(world.lists_owner(0, 0, 2));
+        world.heal_and_settle();
+    }
+}
+
+/// Host 1 still lists host 2 as the owner, and says so to host 0, whose epoch is lower.
+#[test]
+fn outdated_update_takes_no_reassigned_slot() {
+    let mut world = cluster();
+    let slots = SlotSet::from_iter([16383]);
+    world.cuts.hold(2, 1);
+    world.run(2, Command::DelSlots(slots.clone())).unwrap();
+    world.run(0, Command::DelSlots(slots.clone())).unwrap();
+    world.run(0, Command::AddSlots(slots)).unwrap();
+    world.pass(seconds(3));
+    assert!(world.lists_owner(0, 16383, 0));
+    world.heal_and_settle();
 }
 
 #[test]

@@ -11,7 +11,6 @@
 //! TCP neither duplicates nor reorders, so only the operator repeats a request.
 
 use super::host::Host;
-use super::premises::Premises;
 use super::world::World;
 use base::{Duration, Rng};
 use slots::{Command, FailoverMode, HEADER_BYTES, MessageFlags, SLOTS, SlotChange, SlotSet};
@@ -290,7 +289,7 @@ impl World {
         // Failure reports and pauses outlast their cause. They must end before the premises do.
         self.pass(ATTEMPT_TIME.max(self.node_timeout * 2));
         self.await_repair(|world| world.takes_all_writes() && world.is_settled());
-        self.laws.premises = Premises::default();
+        self.laws.premises.reset();
     }
 
     fn start_dead(&mut self, filter: impl Fn(&Host) -> bool) {

@@ -82,6 +82,27 @@ fn primary_without_slots_completes_no_majority() {
     assert!(suspects(&world, 1, 0) && suspects(&world, 3, 0) && !suspects(&world, 2, 0));
 }
 
+/// The limit of the fence: host 0 never reaches two of the four other voters at once. But the last
+/// answer of host 4 still counts when host 1, which has reported the failure, answers again.
+#[test]
+fn return_to_one_voter_of_five_can_renew_a_lease() {
+    let mut world = World::with_node_timeout(1, 10, LONG_NODE_TIMEOUT);
+    world.form_cluster(5);
+    world.cuts.cut(0, (1..10).filter(|host| *host != 4));
+    world.pass(seconds(14));
+    world.cuts.cut(0, [4]);
+    world.pass_until(seconds(5), |world| (1..4).all(|voter| suspects(world, voter, 0)));
+    world.hosts[5].stopped_until = Some(world.now.after(seconds(3)));
+    world.pass(seconds(1));
+    world.heal();
+    world.cuts.cut(0, 2..10);
+    world.pass_until(seconds(2), |world| world.can_write(0));
+    world.cuts.cut(0, [1]);
+    world.pass_until(seconds(8), |world| world.can_write(5) && world.bus(0).info().cluster_ok);
+    assert!(world.can_write(0));
+    world.heal_and_settle();
+}
+
 /// A new connection takes up to a second here.
 #[test]
 fn interruption_below_the_node_timeout_costs_no_write() {

@@ -52,10 +52,10 @@ impl Laws {
         let Some(slots) = hosts[changed].writable_slots(now) else { return };
         for (index, other) in hosts.iter().enumerate().filter(|(index, _)| *index != changed) {
             if let Some(others) = other.writable_slots(now) {
+                let replaced =
+                    if other.promoted < hosts[changed].promoted { index } else { changed };
                 assert!(
-                    slots.is_disjoint(others)
-                        || self.premises.excuse(changed)
-                        || self.premises.excuse(index),
+                    slots.is_disjoint(others) || self.premises.excuse(replaced),
                     "one lease: at {now}, hosts {changed} and {index} can both write {}",
                     slots & others
                 );

@@ -20,12 +20,20 @@ pub struct Premises {
     suspicions: BTreeSet<(usize, usize)>,
     /// For each primary, the end of its first pause.
     pauses: BTreeMap<usize, Instant>,
-    /// Primaries that have reached a voter after its suspicion or after their pause, while that
-    /// voter knew no successor.
+    /// For a primary and a voter, the last message that arrived while the voter knew no successor.
+    contacts: BTreeMap<(usize, usize), Instant>,
+    /// Primaries that had such a contact after that voter's suspicion, or after their pause.
+    late: BTreeSet<usize>,
+    /// Late primaries whose recent contacts have added up to a majority.
     returned: BTreeSet<usize>,
 }
 
 impl Premises {
+    /// Begins a calm period. The contacts stay, because leases still rest on them.
+    pub fn reset(&mut self) {
+        *self = Self { contacts: std::mem::take(&mut self.contacts), ..Self::default() };
+    }
+
     /// Whether `host` may be able to write beside its successor.
     pub fn excuse(&self, host: usize) -> bool {
         self.have_voters_changed() || self.returned.contains(&host)
@@ -44,8 +52,12 @@ impl Premises {
         );
     }
 
-    pub fn note_pause(&mut self, host: usize, now: Instant) {
+    pub fn note_pause(&mut self, hosts: &[Host], host: usize, now: Instant) {
         self.pauses.entry(host).or_insert(now.after(PAUSE));
+        // The only voter is its own majority, so it returns without any contact.
+        if hosts[host].bus.as_ref().is_some_and(|bus| bus.info().size == 1) {
+            self.returned.insert(host);
+        }
     }
 
     /// A restart ends a pause.
@@ -61,14 +73,33 @@ impl Premises {
         }
     }
 
-    pub fn note_message(&mut self, hosts: &[Host], from: usize, to: usize, now: Instant) {
-        let is_late = self.suspicions.contains(&(to, from))
-            || self.pauses.get(&from).is_some_and(|end| *end <= now);
-        if !is_late || self.excuse(from) || hosts[to].following.is_some() {
+    pub fn note_message(
+        &mut self,
+        hosts: &[Host],
+        (from, to): (usize, usize),
+        now: Instant,
+        node_timeout: Duration,
+    ) {
+        if hosts[from].following.is_some() || hosts[to].following.is_some() {
             return;
         }
-        let mut nodes = hosts[to].bus.iter().flat_map(slots::Bus::nodes);
-        if nodes.any(|node| Some(node.id) == hosts[from].id && !node.slots.is_empty()) {
+        let nodes = hosts[to].bus.iter().flat_map(slots::Bus::nodes);
+        let voters: Vec<_> = nodes.filter(|it| !it.slots.is_empty()).map(|it| it.id).collect();
+        if !hosts[from].id.is_some_and(|id| voters.contains(&id)) {
+            return;
+        }
+        self.contacts.insert((from, to), now);
+        let pause_end = self.pauses.get(&from).filter(|end| **end <= now);
+        if pause_end.is_some() || self.suspicions.contains(&(to, from)) {
+            self.late.insert(from);
+        }
+        let is_recent = |time: &&Instant| {
+            now.since(**time) <= slots::lease_time(node_timeout)
+                && pause_end.is_none_or(|end| end <= *time)
+        };
+        let times = (0..hosts.len()).filter_map(|voter| self.contacts.get(&(from, voter)));
+        // The primary itself completes the majority.
+        if self.late.contains(&from) && times.filter(is_recent).count() >= voters.len() / 2 {
             self.returned.insert(from);
         }
     }

@@ -4,7 +4,6 @@ use super::faults::Milestone;
 use super::host::{Host, NODE_TIMEOUT};
 use super::laws::Laws;
 use super::network::{Connection, End};
-use super::premises::Premises;
 use base::{Duration, Instant, Now, Rng};
 use slots::{
     Body, Bus, Command, CommandError, FailoverMode, Keys, LinkId, Message, Output, Publication,
@@ -437,9 +436,10 @@ impl World {
         let Ok(message) = Message::decode(&frame) else { return };
         let link = receiver.link.expect("the connection is open");
         if message.body == Body::ManualFailoverStart {
-            self.laws.premises.note_pause(receiver.host, self.now);
+            self.laws.premises.note_pause(&self.hosts, receiver.host, self.now);
         }
-        self.laws.premises.note_message(&self.hosts, sender.host, receiver.host, self.now);
+        let direction = (sender.host, receiver.host);
+        self.laws.premises.note_message(&self.hosts, direction, self.now, self.node_timeout);
         self.step(receiver.host, |bus, now| bus.receive(now, link, message));
     }
 
@@ -510,7 +510,7 @@ impl World {
         }
         self.pass_until(self.node_timeout * 5, World::is_settled);
         self.pass(self.node_timeout);
-        self.laws.premises = Premises::default();
+        self.laws.premises.reset();
     }
 
     /// Whether all running stores agree on roles and slots, and serve clients.

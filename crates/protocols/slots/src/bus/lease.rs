@@ -10,11 +10,13 @@
 //!
 //! A lease and a failure both need a majority, so one voter takes part in both. That voter suspects
 //! the primary only when its last answer has expired. A primary that stays silent has therefore
-//! lost its lease before the election begins.
+//! lost its lease before the election begins. This assumes that no store takes over the address of
+//! another, because [`Bus::check_store_without_address`] declares that failure without a majority.
 //!
 //! A primary that returns in the middle of the election can get a new lease, from voters that do
 //! not know the result yet. They cannot tell a winner that is cut off from a dead candidate, so to
-//! refuse would stop the shard where Redis recovers.
+//! refuse would stop the shard where Redis recovers. One such voter can be enough, because the
+//! earlier answers of a minority may still count.
 
 use super::{Bus, Instant, LinkId, Output};
 use crate::StoreId;

@@ -46,8 +46,11 @@ pub struct Member {
     /// Whether this is the node that answers.
     #[serde(rename = "self")]
     pub is_self: bool,
-    /// Whether the answering node has a link to this member. Always true for itself.
+    /// Whether the answering node has a working link to this member. Always true for itself.
     pub linked: bool,
+    /// Running nodes to which this member has no working link. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub broken_links: Vec<String>,
     /// Whether the node runs the cache.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cache: bool,
@@ -64,7 +67,8 @@ pub struct Member {
     /// milliseconds. Absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lag_ms: Option<u64>,
-    /// Round-trip time from the answering node to this member, in microseconds. Absent if unknown.
+    /// Round-trip time from the answering node to this member, in microseconds. Absent if unknown,
+    /// or if the link is down.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub round_trip_us: Option<u64>,
     /// Number of log entries that the member still lacks. The leader knows it for all members,
@@ -202,7 +206,7 @@ impl Cluster {
             }
         }
         for (node, round_trip) in &status.round_trips {
-            if let Some(member) = self.member(*node) {
+            if let Some(member) = self.member(*node).filter(|member| member.linked) {
                 member.round_trip_us = u64::try_from(round_trip.as_micros()).ok();
             }
         }
@@ -246,6 +250,7 @@ impl Member {
             Role::Learner => "learner",
             Role::None => "none",
         };
+        let broken = || view.members.iter().filter(|other| member.has_broken_link_to(other));
         Self {
             node: view.names.of(member.node),
             id: member.node.to_string(),
@@ -253,7 +258,8 @@ impl Member {
             role: role.to_owned(),
             leader: member.is_leader,
             is_self: member.is_self,
-            linked: member.is_linked,
+            linked: member.is_self || member.is_linked && !broken().any(|other| other.is_self),
+            broken_links: view.names.of_all(broken().map(|other| &other.node)),
             cache: view.cache == Some(member.node),
             peer: member.peer.as_ref().map(text),
             api: member.api.as_ref().map(text),

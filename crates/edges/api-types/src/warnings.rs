@@ -168,23 +168,31 @@ impl Warning {
         found.extend(status.wrong_addresses.iter().map(|it| Self::of_address(status, it)));
         // Such a peer runs, although gossip may take it for down. A restart would not help.
         let is_explained = |node| status.wrong_addresses.iter().any(|it| it.node == node);
+        // Nodes compare their registries over their link. While that is silent, the lag grows even
+        // if the registries are equal.
+        let (silent, differing): (BTreeMap<_, _>, BTreeMap<_, _>) = (status.lags.iter().copied())
+            .filter(|(_, lag)| lag.as_millis() > LAG_MS_MAX)
+            .partition(|(node, _)| status.cluster.is_link_broken(status.node, *node));
         for member in
             status.cluster.members.iter().filter(|it| !it.is_self && !is_explained(it.node))
         {
+            // The loss of large packets has its own warning.
+            let is_silent = silent.contains_key(&member.node)
+                && !status.cluster.is_link_stalled(status.node, member.node);
             let node = names.of(member.node);
             if [State::Down, State::Left].contains(&member.state) {
                 let is_down = member.state == State::Down;
                 let text = format!("{node} {}", if is_down { "is down" } else { "was stopped" });
                 found.push(Self::new(Kind::NodeDown, vec![node], text, MEMBERS));
-            } else if !member.is_linked {
+            } else if !member.is_linked || is_silent {
                 let text = format!("{this} has no link to {node}");
                 found.push(Self::new(Kind::LinkDown, vec![this.clone(), node], text, MEMBERS));
             }
         }
         found.extend(Self::of_stalls(&status.cluster));
         found.extend(Self::of_formation(&this, &status.cluster));
-        for (node, lag) in status.lags.iter().filter(|(_, lag)| lag.as_millis() > LAG_MS_MAX) {
-            let node = names.of(*node);
+        for (node, lag) in differing {
+            let node = names.of(node);
             let text = format!("{this} and {node} differ for {} s", lag.as_secs());
             let pair = vec![this.clone(), node];
             found.push(Self::new(Kind::RegistryDiffers, pair, text, "trine cluster verify"));

@@ -8,6 +8,7 @@ mod fake_provider;
 mod fake_review;
 mod fake_shards;
 mod limits;
+mod links;
 mod permissions;
 mod scrape;
 mod scripts;

@@ -80,7 +80,8 @@ pub struct Member {
     pub is_self: bool,
     /// Whether the member is the Raft leader, as far as the local node knows.
     pub is_leader: bool,
-    /// Whether the local node has a link to the member. Always true for the local node itself.
+    /// Whether the local node has an open link to the member. Always true for the local node
+    /// itself. An open link need not work, see [`Self::has_broken_link_to`].
     pub is_linked: bool,
     /// Live voters from which the member receives nothing, according to its gossip record.
     pub unreachable: Vec<NodeId>,
@@ -88,6 +89,19 @@ pub struct Member {
     pub stalled: Vec<NodeId>,
     /// Its last [`crate::Input::Announce`].
     pub announcement: Vec<u8>,
+}
+
+impl Member {
+    /// Whether both nodes run, but messages do not pass between them in both directions. A link
+    /// that drops packets stays open for a while, and behind a proxy even for good.
+    #[must_use]
+    pub fn has_broken_link_to(&self, other: &Self) -> bool {
+        let misses = |one: &Self, peer: &Self| {
+            one.unreachable.contains(&peer.node) || one.is_self && !peer.is_linked
+        };
+        let both_run = self.state.is_present() && other.state.is_present();
+        both_run && (misses(self, other) || misses(other, self))
+    }
 }
 
 /// Role of a node in Raft.
@@ -185,6 +199,23 @@ impl View {
     #[must_use]
     pub fn token_key(&self, id: TokenId, now_ms: u64) -> Option<&Secret> {
         self.tokens.get(&id).filter(|token| now_ms < token.expires_ms).map(|token| &token.key)
+    }
+
+    /// Whether two members run, but have no working link.
+    #[must_use]
+    pub fn is_link_broken(&self, a: NodeId, b: NodeId) -> bool {
+        self.member(a).zip(self.member(b)).is_some_and(|(a, b)| a.has_broken_link_to(b))
+    }
+
+    /// Whether large packets are lost between two members, in either direction.
+    #[must_use]
+    pub fn is_link_stalled(&self, a: NodeId, b: NodeId) -> bool {
+        let stalls = |from, to| self.member(to).is_some_and(|it| it.stalled.contains(&from));
+        stalls(a, b) || stalls(b, a)
+    }
+
+    fn member(&self, node: NodeId) -> Option<&Member> {
+        self.members.iter().find(|member| member.node == node)
     }
 
     /// The leader, as far as this node knows.

@@ -404,7 +404,7 @@ fn member_rows(members: &[Member]) -> Rows {
             member.node.clone(),
             member.state.clone(),
             role(member),
-            link(member).to_owned(),
+            links(member),
             text(&member.peer),
             text(&member.api),
             text(&member.clients.map(|count| count.to_string())),
@@ -489,6 +489,14 @@ pub(super) fn link(member: &Member) -> &'static str {
     }
 }
 
+/// Like [`link`], but names the other nodes that a linked member does not reach.
+fn links(member: &Member) -> String {
+    if member.is_self || !member.linked || member.broken_links.is_empty() {
+        return link(member).to_owned();
+    }
+    format!("down to {}", member.broken_links.join(", "))
+}
+
 /// Maximum delay of registry data from this member.
 pub(super) fn lag(member: &Member) -> String {
     member.lag_ms.map_or_else(|| "-".to_owned(), |ms| format!("{ms} ms"))
@@ -512,6 +520,7 @@ pub(super) mod tests {
             leader: false,
             is_self: false,
             linked: true,
+            broken_links: Vec::new(),
             cache: false,
             peer: Some("10.0.0.2:7848".to_owned()),
             api: None,
@@ -641,6 +650,15 @@ pub(super) mod tests {
         assert!(of(&[member("n1"), linked("n2"), linked("n3")]).contains("trine cluster warnings"));
         let learner = Member { role: "learner".to_owned(), ..down("n4") };
         assert_eq!(advice(&[member("n1"), learner]), None, "a learner has no vote");
+    }
+
+    #[test]
+    fn member_row_shows_a_broken_link_between_others() {
+        let broken = Member { broken_links: vec!["n3".to_owned()], ..member("n1") };
+        let own = Member { is_self: true, ..broken.clone() };
+        let unlinked = Member { linked: false, ..broken.clone() };
+        let shown = [broken, own, unlinked, member("n2")].map(|member| links(&member));
+        assert_eq!(shown, ["down to n3", "self", "down", "up"]);
     }
 
     #[test]

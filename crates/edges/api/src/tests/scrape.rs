@@ -79,12 +79,24 @@ fn registry_of_a_node_that_is_down_may_differ() {
     let found = |state| {
         let mut cluster = fake::three_nodes();
         cluster.members[1].state = state;
+        cluster.members[1].is_linked = true;
         let lags = vec![(NodeId(2), Duration::from_secs(60))];
         let status = edge::Status { cluster: cluster.into(), lags, ..status() };
         series(&Fake::new(), &status, CacheStatus::default(), "registry-differs")
     };
     assert_eq!(found(membership::State::Alive), ["registry-differs n1, n2"]);
     assert_eq!(found(membership::State::Down), [""; 0]);
+}
+
+#[test]
+fn silent_link_is_down_and_no_registry_difference() {
+    let mut cluster = fake::three_nodes();
+    cluster.members[1].is_linked = true;
+    cluster.members[1].unreachable = vec![NodeId(1)];
+    let lags = vec![(NodeId(2), Duration::from_secs(60))];
+    let status = edge::Status { cluster: cluster.into(), lags, ..status() };
+    let found = series(&Fake::new(), &status, CacheStatus::default(), "link-down registry-differs");
+    assert_eq!(found, ["link-down n1, n2"]);
 }
 
 #[test]

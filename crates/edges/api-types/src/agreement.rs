@@ -20,7 +20,8 @@ pub struct Agreement {
     /// Each member, with the periods in which it differed from the main group. The main group is a
     /// large set of nodes that all listed the same instances.
     pub nodes: Vec<NodeAgreement>,
-    /// Pairs of nodes that differed.
+    /// Pairs of nodes that differed. Two nodes without a link cannot compare their lists, and count
+    /// as equal only while a third node matches both.
     pub pairs: Vec<PairAgreement>,
     /// Nodes that did not answer. Their differences are still included as far as the other nodes
     /// have recorded them.
@@ -76,6 +77,10 @@ type Pair = (String, String);
 /// differ.
 const START_TOLERANCE_MS: u64 = 5_000;
 
+/// Time after its start in which a node reports no difference, even with a node that is down.
+const UNRECORDED_MS: u64 =
+    (edge::DISAGREEMENT_GRACE.as_millis() + edge::DISAGREEMENT_MIN.as_millis()) as u64;
+
 impl Agreement {
     /// Agreement of `node` with its `peers`, from its own records.
     pub fn of_node(
@@ -129,8 +134,9 @@ impl Agreement {
         mut pairs: BTreeMap<Pair, Vec<Period>>,
         silent: Vec<String>,
     ) -> Self {
-        pairs.retain(|_, periods| !periods.is_empty());
         pairs.values_mut().for_each(unite);
+        remove_indirect_matches(&mut pairs, members, period);
+        pairs.retain(|_, periods| !periods.is_empty());
         let nodes = differing(members, &pairs, period);
         let has_ended = nodes.values().flatten().all(|differed| differed.to_ms < u64::MAX);
         let node = |(node, periods): (&str, Vec<Period>)| NodeAgreement {
@@ -166,6 +172,43 @@ fn unite(periods: &mut Vec<Period>) {
         }
         overlaps
     });
+}
+
+/// Removes the times in which both nodes of a pair matched a third node. A node records the lack of
+/// a match, which is no difference if only the link of the pair is broken.
+fn remove_indirect_matches(
+    pairs: &mut BTreeMap<Pair, Vec<Period>>,
+    members: &Members,
+    period: Period,
+) {
+    let all: Vec<Pair> = pairs.keys().cloned().collect();
+    for (third, known_since) in members {
+        let Some(known_since) = *known_since else { continue };
+        let is_new = known_since > period.from_ms.saturating_add(START_TOLERANCE_MS);
+        let unrecorded = is_new.then(|| Period { from_ms: 0, to_ms: known_since + UNRECORDED_MS });
+        for pair in all.iter().filter(|(a, b)| a != third && b != third) {
+            let differed = [&pair.0, &pair.1].map(|node| pairs.get(&ordered(node, third)));
+            let mut unmatched: Vec<Period> =
+                differed.into_iter().flatten().flatten().copied().chain(unrecorded).collect();
+            unite(&mut unmatched);
+            let remaining = intersect(&pairs[pair], &unmatched);
+            pairs.insert(pair.clone(), remaining);
+        }
+    }
+}
+
+/// The times that are in both lists. Each list must be sorted, and free of overlaps.
+fn intersect(periods: &[Period], others: &[Period]) -> Vec<Period> {
+    let mut common = Vec::new();
+    for one in periods {
+        let first = others.partition_point(|other| other.to_ms <= one.from_ms);
+        let overlapping = others[first..].iter().take_while(|other| other.from_ms < one.to_ms);
+        common.extend(overlapping.map(|other| Period {
+            from_ms: one.from_ms.max(other.from_ms),
+            to_ms: one.to_ms.min(other.to_ms),
+        }));
+    }
+    common
 }
 
 /// For each node, the periods in which it was not in the group that `agreeing_group` finds.
@@ -290,7 +333,7 @@ mod tests {
         let cut = [(3, 100, Some(139))];
         let parts = vec![part(1, &[2, 3], &cut), part(2, &[1, 3], &[(3, 101, Some(140))])];
         let merged = Agreement::of_parts(parts, vec!["n3".to_owned()]);
-        assert_eq!((shown(&merged).as_str(), merged.agree), ("n3 01:40-02:20", false));
+        assert_eq!((shown(&merged).as_str(), merged.agree), ("n3 01:41-02:19", false));
         assert_eq!((merged.nodes.len(), merged.silent), (3, vec!["n3".to_owned()]));
     }
 
@@ -304,12 +347,29 @@ mod tests {
         assert_eq!(starts.collect::<Vec<_>>(), expected);
     }
 
+    /// The answers of n1 and n3, whose link is cut after a minute, merged with that of n2.
+    fn cut_with(third: Agreement) -> Agreement {
+        let [one, other] = [part(1, &[2, 3], &[(3, 60, None)]), part(3, &[1, 2], &[(1, 61, None)])];
+        Agreement::of_parts(vec![one, other, third], Vec::new())
+    }
+
     #[test]
-    fn cut_between_two_of_three_nodes_concerns_one() {
-        let parts = vec![part(1, &[2, 3], &[(3, 60, None)]), part(3, &[1, 2], &[(1, 61, None)])];
-        let merged = Agreement::of_parts(parts, Vec::new());
-        assert_eq!((shown(&merged).as_str(), merged.agree), ("n3 01:00-now", false));
+    fn nodes_without_a_link_agree_if_both_match_a_third() {
+        let merged = cut_with(part(2, &[1, 3], &[]));
+        assert_eq!((shown(&merged).as_str(), merged.agree), ("", true));
+        assert_eq!(merged.pairs, []);
+    }
+
+    #[test]
+    fn nodes_without_a_link_differ_while_the_third_does() {
+        let merged = cut_with(part(2, &[1, 3], &[(3, 100, Some(130)), (3, 200, None)]));
+        assert_eq!((shown(&merged).as_str(), merged.agree), ("n3 01:40-02:10 03:20-now", false));
         assert_eq!(merged.pairs[0].nodes, ["n1", "n3"]);
+    }
+
+    #[test]
+    fn restarted_third_node_counts_once_it_keeps_records() {
+        assert_eq!(shown(&cut_with(restarted(2, 120))), "n3 01:00-02:15");
     }
 
     #[test]

@@ -2,6 +2,11 @@
 
 use base::Duration;
 
+/// Minimum length of a disagreement. Shorter ones are part of normal operation, because
+/// registrations need some time to arrive.
+pub const DISAGREEMENT_MIN: Duration = Duration::from_secs(5);
+/// Time after the start of a node during which its registry may differ from the others.
+pub const DISAGREEMENT_GRACE: Duration = Duration::from_secs(10);
 /// Time for which a disagreement is kept after its end.
 pub const DISAGREEMENT_KEPT: Duration = Duration::from_secs(24 * 60 * 60);
 

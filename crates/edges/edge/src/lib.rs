@@ -81,7 +81,7 @@ pub use config_archive::{
 pub use config_transfer::{
     ConfigTransfer, TransferContent, TransferItem, TransferPolicy, UnpublishedConfig,
 };
-pub use disagreement::{DISAGREEMENT_KEPT, Disagreement};
+pub use disagreement::{DISAGREEMENT_GRACE, DISAGREEMENT_KEPT, DISAGREEMENT_MIN, Disagreement};
 pub use form::{NotUtf8, form_pairs};
 pub use freshness::{
     CONSISTENCY_HEADER, FRESHNESS_HEADERS, INDEX_HEADER, REASON_HEADER, add_freshness,

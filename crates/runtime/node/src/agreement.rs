@@ -5,17 +5,11 @@
 //! registrations of the other. The history begins with the start of the node.
 
 use base::{Duration, Instant, NodeId, Now};
-use edge::{DISAGREEMENT_KEPT, Disagreement};
+use edge::{DISAGREEMENT_GRACE, DISAGREEMENT_KEPT, DISAGREEMENT_MIN, Disagreement};
 use std::collections::{BTreeMap, VecDeque};
 
-/// Minimum length of a disagreement. Shorter ones are part of normal operation, because
-/// registrations need some time to arrive.
-const DISAGREEMENT_MIN: Duration = Duration::from_secs(5);
 /// Maximum number of disagreements per node. Older ones are dropped.
 const DISAGREEMENTS_MAX: usize = 1_000;
-
-/// Time after the start of a node during which its registry may differ from the others.
-const START_TIME: Duration = Duration::from_secs(10);
 
 /// Another member of the cluster.
 pub(crate) struct Member {
@@ -48,13 +42,13 @@ impl Agreements {
         Self { started, peers: BTreeMap::new() }
     }
 
-    /// Time from which a missing match counts, for a node that has never matched: [`START_TIME`]
-    /// after the later of the two nodes has started. `started_ms` is the start of the other node,
-    /// by its own wall clock.
+    /// Time from which a missing match counts, for a node that has never matched:
+    /// [`DISAGREEMENT_GRACE`] after the later of the two nodes has started. `started_ms` is the
+    /// start of the other node, by its own wall clock.
     fn due(&self, now: Now, started_ms: Option<u64>) -> Now {
         let own_age = now.instant.since(self.started.instant);
         let age = started_ms.map(|ms| Duration::from_millis(now.unix_ms.saturating_sub(ms)));
-        let age = age.map_or(own_age, |age| age.min(own_age)).saturating_sub(START_TIME);
+        let age = age.map_or(own_age, |age| age.min(own_age)).saturating_sub(DISAGREEMENT_GRACE);
         back(now, age)
     }
 

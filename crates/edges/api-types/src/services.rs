@@ -22,6 +22,10 @@ pub struct ServiceSummary {
     pub instances: usize,
     /// Number of healthy instances, without fallbacks.
     pub healthy: usize,
+    /// Number of healthy instances that are enabled and have a weight above 0. Absent in the
+    /// response of a node of 0.4.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub serving: Option<usize>,
     /// Version of the view, in milliseconds of the hybrid clock.
     pub version: u64,
     /// Time of the last change, on the hybrid clock. That clock can be up to a minute ahead after
@@ -61,6 +65,9 @@ pub struct ServiceStates {
     pub all: usize,
     /// Services with an unhealthy instance.
     pub unhealthy: usize,
+    /// Services that have instances, none of which is serving.
+    #[serde(default)]
+    pub not_serving: usize,
     /// Services without instances.
     pub empty: usize,
 }
@@ -223,6 +230,7 @@ impl ServiceSummary {
             name: Arc::clone(&view.key.name),
             instances: view.instances.len(),
             healthy: view.instances.healthy_len(),
+            serving: Some(view.instances.serving_len()),
             version: view.version,
             changed_at: rfc3339(view.version.min(now_ms)),
             callers: 0,
@@ -278,16 +286,34 @@ mod tests {
     use super::*;
     use naming::{InstanceList, ServiceKey};
 
+    fn view(instances: InstanceList) -> ServiceView {
+        let key = ServiceKey { namespace: "public".into(), group: "g".into(), name: "web".into() };
+        ServiceView { key, version: 9_000, instances, protect_threshold: 0.0, metadata: None }
+    }
+
+    #[test]
+    fn disabled_or_weightless_instance_is_not_serving() {
+        let states = [(true, true, 1.0), (true, false, 1.0), (true, true, 0.0), (false, true, 1.0)];
+        let instances = (1..).zip(states).map(|(port, (healthy, enabled, weight))| {
+            Arc::new(naming::Instance {
+                ip: "10.0.0.1".into(),
+                port,
+                cluster_name: "DEFAULT".into(),
+                weight,
+                healthy,
+                enabled,
+                ephemeral: true,
+                metadata: Arc::default(),
+                instance_id: None,
+            })
+        });
+        let summary = ServiceSummary::of(&view(instances.collect()), 0);
+        assert_eq!((summary.instances, summary.healthy, summary.serving), (4, 3, Some(1)));
+    }
+
     #[test]
     fn version_ahead_of_the_wall_clock_is_no_future_change() {
-        let key = ServiceKey { namespace: "public".into(), group: "g".into(), name: "web".into() };
-        let view = ServiceView {
-            key,
-            version: 9_000,
-            instances: InstanceList::default(),
-            protect_threshold: 0.0,
-            metadata: None,
-        };
+        let view = view(InstanceList::default());
         for (now_ms, changed_ms) in [(1_000, 1_000), (20_000, 9_000)] {
             assert_eq!(Service::of(&view, &[], now_ms).changed_at, rfc3339(changed_ms));
             assert_eq!(ServiceSummary::of(&view, now_ms).changed_at, rfc3339(changed_ms));

@@ -103,6 +103,12 @@ impl InstanceList {
         self.iter().filter(|instance| self.is_known_healthy(instance)).count()
     }
 
+    /// Number of instances that [take traffic](Instance::takes_traffic), without fallbacks.
+    #[must_use]
+    pub fn serving_len(&self) -> usize {
+        self.iter().filter(|it| it.takes_traffic() && !self.is_fallback(it)).count()
+    }
+
     /// Returns whether the mark has changed.
     pub(crate) fn mark_fallback(
         &mut self,

@@ -18,9 +18,9 @@ pub(crate) enum Verb {
     List {
         #[command(flatten)]
         options: NamespacedListOptions,
-        /// Show only services with an unhealthy instance, without instances, or with a different
-        /// list on another node
-        #[arg(long, value_parser = ["unhealthy", "empty", "differs"])]
+        /// Show only services with an unhealthy instance, with none that takes traffic, without
+        /// instances, or with a different list on another node
+        #[arg(long, value_parser = ["unhealthy", "not-serving", "empty", "differs"])]
         state: Option<String>,
         /// Order: by name, newest change first, or most instances first
         #[arg(long, value_parser = ["name", "changed", "instances"])]
@@ -170,14 +170,15 @@ pub(super) fn view(event: &crate::client::Event) -> Result<Service, Failure> {
 }
 
 fn service_rows(list: &List<ServiceSummary>) -> Rows {
-    let mut rows = Rows::new(&["GROUP", "SERVICE", "INSTANCES", "HEALTHY", "CALLERS", "CHANGED"])
-        .with_optional(&["CHANGED"]);
+    let heading = &["GROUP", "SERVICE", "INSTANCES", "HEALTHY", "SERVING", "CALLERS", "CHANGED"];
+    let mut rows = Rows::new(heading).with_optional(&["CHANGED"]);
     for line in &list.items {
         rows.push([
             line.group.to_string(),
             line.name.to_string(),
             line.instances.to_string(),
             line.healthy.to_string(),
+            serving(line),
             line.callers.to_string(),
             line.changed_at.clone(),
         ]);
@@ -186,7 +187,7 @@ fn service_rows(list: &List<ServiceSummary>) -> Rows {
 }
 
 fn rows_with_namespace(list: &List<ServiceSummary>) -> Rows {
-    let mut rows = Rows::new(&["NAMESPACE", "GROUP", "SERVICE", "INSTANCES", "HEALTHY"]);
+    let mut rows = Rows::new(&["NAMESPACE", "GROUP", "SERVICE", "INSTANCES", "HEALTHY", "SERVING"]);
     for line in &list.items {
         rows.push([
             line.namespace.to_string(),
@@ -194,9 +195,14 @@ fn rows_with_namespace(list: &List<ServiceSummary>) -> Rows {
             line.name.to_string(),
             line.instances.to_string(),
             line.healthy.to_string(),
+            serving(line),
         ]);
     }
     rows
+}
+
+fn serving(service: &ServiceSummary) -> String {
+    service.serving.map_or_else(|| "-".to_owned(), |count| count.to_string())
 }
 
 /// Rows for services that are not the same on all nodes, and the nodes that differ.

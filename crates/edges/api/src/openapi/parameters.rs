@@ -173,8 +173,8 @@ const QUERY: &[QueryParameter] = &[
     ),
     text(
         "state",
-        "Only services in this state: `unhealthy` if they have an unhealthy instance, `empty`, or `differs` if another node \
-         lists other instances",
+        "Only services in this state: `unhealthy` if they have an unhealthy instance, `not-serving` if none of their \
+         instances takes traffic, `empty`, or `differs` if another node lists other instances",
     ),
     number("snapshot", "Random number that names the snapshot"),
     number(

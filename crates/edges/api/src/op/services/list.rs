@@ -13,7 +13,7 @@ use access::Resource;
 use api_types::{List, ServiceList, ServiceStates, ServiceSummary, SubscriberCounts};
 use base::Consistency;
 use edge::{Right, Views, ask};
-use naming::{ServiceKey, ServiceView};
+use naming::{InstanceList, ServiceKey, ServiceView};
 use std::{cell::Cell, cmp::Reverse, str::FromStr, sync::Arc};
 
 /// Maximum size of the service names in one request for subscriber counts, in bytes.
@@ -26,7 +26,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let namespace = params.namespace_or_all()?;
     let filter = params.filter()?;
     let page = params.page()?;
-    let state = params.take_as("state", "`unhealthy`, `empty` or `differs`")?;
+    let state = params.take_as("state", "`unhealthy`, `not-serving`, `empty` or `differs`")?;
     let order = params.take_as("sort", "`name`, `changed` or `instances`")?;
     let consistency = params.consistency(Consistency::Stale)?;
     let resource = Resource::Service {
@@ -62,11 +62,13 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     Ok(plan.with_consistency(consistency))
 }
 
-/// State of a service.
+/// State of a service. It can be in several.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     /// It has an unhealthy instance.
     Unhealthy,
+    /// It has instances, but none of them takes traffic.
+    NotServing,
     /// It has no instances.
     Empty,
     /// Its instance list differs on another node.
@@ -74,12 +76,14 @@ enum State {
 }
 
 impl State {
-    /// State of a service, from the list of this node.
-    fn of(view: &ServiceView) -> Option<Self> {
-        if view.instances.is_empty() {
-            return Some(Self::Empty);
+    /// Whether the list of this node shows the state.
+    fn applies_to(self, instances: &InstanceList) -> bool {
+        match self {
+            Self::Unhealthy => instances.healthy_len() < instances.len(),
+            Self::NotServing => !instances.is_empty() && instances.serving_len() == 0,
+            Self::Empty => instances.is_empty(),
+            Self::Differs => false,
         }
-        (view.instances.healthy_len() < view.instances.len()).then_some(Self::Unhealthy)
     }
 }
 
@@ -89,6 +93,7 @@ impl FromStr for State {
     fn from_str(text: &str) -> Result<Self, ()> {
         match text {
             "unhealthy" => Ok(Self::Unhealthy),
+            "not-serving" => Ok(Self::NotServing),
             "empty" => Ok(Self::Empty),
             "differs" => Ok(Self::Differs),
             _ => Err(()),
@@ -147,12 +152,14 @@ impl Selection {
             {
                 return false;
             }
-            let (state, mut counts) = (State::of(view), states.get());
+            let is_in = |state: State| state.applies_to(&view.instances);
+            let mut counts = states.get();
             counts.all += 1;
-            counts.unhealthy += usize::from(state == Some(State::Unhealthy));
-            counts.empty += usize::from(state == Some(State::Empty));
+            counts.unhealthy += usize::from(is_in(State::Unhealthy));
+            counts.not_serving += usize::from(is_in(State::NotServing));
+            counts.empty += usize::from(is_in(State::Empty));
             states.set(counts);
-            self.state.is_none() || self.state == state
+            self.state.is_none_or(is_in)
         };
         let (offset, limit) = self.page;
         let is_sorted = self.order == Order::Name && differing.is_none();

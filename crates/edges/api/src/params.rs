@@ -188,10 +188,12 @@ impl Params {
     /// Takes the filter of a list: `group` and `contains`.
     pub(crate) fn filter(&mut self) -> Result<crate::filter::Filter, Problem> {
         let group = self.take("group").map(|group| names::group(&group)).transpose()?;
-        Ok(crate::filter::Filter {
-            group,
-            contains: self.take("contains").unwrap_or_default().into(),
-        })
+        Ok(crate::filter::Filter { group, contains: self.contains() })
+    }
+
+    /// Takes `contains`, a part of a name. People paste it, so white space around it is dropped.
+    pub(crate) fn contains(&mut self) -> crate::search::Needle {
+        crate::search::Needle::new(self.take("contains").unwrap_or_default().trim())
     }
 
     /// Takes the page of a list: `offset` and `limit`.

@@ -47,14 +47,15 @@ pub(crate) struct Needle {
 }
 
 impl Needle {
-    fn new(text: &str) -> Self {
+    pub(crate) fn new(text: &str) -> Self {
         let has_case = |c: char| c.is_lowercase() || c.is_uppercase();
         let needs_unicode = text.chars().any(|c| !c.is_ascii() && has_case(c));
         Self { folded: Finder::new(&fold(text, needs_unicode)).into_owned(), needs_unicode }
     }
 
     pub(crate) fn is_in(&self, text: &str) -> bool {
-        self.folded.find(fold(text, self.needs_unicode).as_bytes()).is_some()
+        self.folded.needle().is_empty()
+            || self.folded.find(fold(text, self.needs_unicode).as_bytes()).is_some()
     }
 
     /// Number of characters before the first match.

@@ -157,8 +157,13 @@ pub trait Views {
 
     /// A lock, if a client holds it.
     fn lock(&self, key: &str) -> Option<Arc<lock::View>>;
-    /// Held locks whose key contains this text, ordered by key.
-    fn locks(&self, contains: &str, offset: usize, limit: usize) -> Page<Arc<lock::View>>;
+    /// Held locks whose key matches, ordered by key.
+    fn locks(
+        &self,
+        matches: &dyn Fn(&str) -> bool,
+        offset: usize,
+        limit: usize,
+    ) -> Page<Arc<lock::View>>;
 
     /// Users, roles, permissions, namespaces.
     fn access(&self) -> Arc<access::View>;

@@ -450,9 +450,14 @@ impl Views for ViewStore {
         read(&self.planes.locks).get(key).cloned()
     }
 
-    fn locks(&self, contains: &str, offset: usize, limit: usize) -> Page<Arc<lock::View>> {
+    fn locks(
+        &self,
+        matches: &dyn Fn(&str) -> bool,
+        offset: usize,
+        limit: usize,
+    ) -> Page<Arc<lock::View>> {
         let locks = read(&self.planes.locks);
-        let matching = locks.iter().filter(|(key, _)| key.contains(contains)).map(|(_, view)| view);
+        let matching = locks.iter().filter(|(key, _)| matches(key)).map(|(_, view)| view);
         page(matching, offset, limit)
     }
 

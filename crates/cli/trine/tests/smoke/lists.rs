@@ -82,3 +82,31 @@ fn rollback_of_a_deletion_restores_the_own_keys() {
     server.run("config rollback app");
     assert_eq!(server.json("config own-keys app"), serde_json::json!(["a"]));
 }
+
+#[test]
+fn search_in_lists_ignores_case() {
+    let server = Server::logged_in();
+    for name in ["Orders", "stock"] {
+        server.run(&format!("service put {name}"));
+        server.run(&format!("config put {name} --content a"));
+        run_with(&server, &format!("user put {name}"), PASSWORD);
+    }
+    for (list, name) in [("service", "name"), ("config", "data_id"), ("user", "name")] {
+        let found = server.json(&format!("{list} list --contains oRD"));
+        assert_eq!((&found["count"], &found["items"][0][name]), (&1.into(), &"Orders".into()));
+    }
+}
+
+#[test]
+fn service_with_only_disabled_instances_is_not_serving() {
+    let server = Server::logged_in();
+    server.run("service put empty");
+    for service in ["off", "on"] {
+        server.run(&format!("instance put {service} 127.0.0.2:80 --once"));
+    }
+    server.run("instance disable off 127.0.0.2:80");
+    let list = server.json("service list --state not-serving");
+    assert_eq!((&list["count"], &list["states"]["not_serving"]), (&1.into(), &1.into()));
+    let table = server.run("service list");
+    assert!(table.contains("off\t1\t1\t0\t") && table.contains("on\t1\t1\t1\t"), "{table}");
+}

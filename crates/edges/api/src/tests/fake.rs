@@ -512,9 +512,13 @@ impl Views for Fake {
         self.lock.clone().filter(|view| &*view.key == key)
     }
 
-    fn locks(&self, contains: &str, offset: usize, limit: usize) -> Page<Arc<lock::View>> {
-        let all: Vec<_> =
-            self.lock.iter().filter(|view| view.key.contains(contains)).cloned().collect();
+    fn locks(
+        &self,
+        matches: &dyn Fn(&str) -> bool,
+        offset: usize,
+        limit: usize,
+    ) -> Page<Arc<lock::View>> {
+        let all: Vec<_> = self.lock.iter().filter(|view| matches(&view.key)).cloned().collect();
         Page { count: all.len(), items: all.into_iter().skip(offset).take(limit).collect() }
     }
 

@@ -16,7 +16,7 @@ const TTL_S_MAX: u64 = 3650 * 86_400;
 
 pub(crate) fn list(request: &mut HttpRequest) -> Result<Plan, Problem> {
     parse_list(request, |access, contains, (offset, limit)| {
-        let tokens = || access.api_tokens().filter(|(name, ..)| name.contains(contains));
+        let tokens = || access.api_tokens().filter(|(name, ..)| contains.is_in(name));
         let items = tokens().skip(offset).take(limit).map(|(name, role, token)| ApiToken {
             name: name.into(),
             role: role.cloned(),

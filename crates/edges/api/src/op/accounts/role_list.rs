@@ -12,7 +12,7 @@ use std::{collections::BTreeMap, sync::Arc};
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     parse_list(request, |access, contains, (offset, limit)| {
         let mut roles = roles(access);
-        roles.retain(|name, _| name.contains(contains));
+        roles.retain(|name, _| contains.is_in(name));
         let count = roles.len();
         let tagged =
             |role: Role| Role { etag: Version::of_role(access, &role.name).to_string(), ..role };

@@ -3,6 +3,7 @@
 use crate::{
     operation::{HttpRequest, Next, Plan, json},
     problem::Problem,
+    search::Needle,
 };
 use access::{Action, Resource};
 use api_types::{List, User};
@@ -11,7 +12,7 @@ use edge::{Right, Version};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     parse_list(request, |access, contains, (offset, limit)| {
-        let names = || access.user_names().filter(|name| name.contains(contains));
+        let names = || access.user_names().filter(|name| contains.is_in(name));
         let user = |name: &std::sync::Arc<str>| User {
             name: name.clone(),
             provider: access.provider_of(name).map(|provider| provider.label().into()),
@@ -30,9 +31,9 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
 /// contain, and the page.
 pub(crate) fn parse_list(
     request: &mut HttpRequest,
-    list: fn(&access::View, &str, (usize, usize)) -> Next,
+    list: fn(&access::View, &Needle, (usize, usize)) -> Next,
 ) -> Result<Plan, Problem> {
-    let contains = request.params.take("contains").unwrap_or_default();
+    let contains = request.params.contains();
     let page = request.params.page()?;
     let consistency = request.params.consistency(Consistency::Linearizable)?;
     let right = Right::To(Action::Read, Resource::Accounts);

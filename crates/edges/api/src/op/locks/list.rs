@@ -11,11 +11,11 @@ use base::Consistency;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let params = &mut request.params;
-    let contains = params.take("contains").unwrap_or_default();
+    let contains = params.contains();
     let (offset, limit) = params.page()?;
     let consistency = params.consistency(Consistency::Linearizable)?;
     let plan = Plan::new(lock_right(Action::Read, "*"), move |cx| {
-        let page = cx.views.locks(&contains, offset, limit);
+        let page = cx.views.locks(&|key| contains.is_in(key), offset, limit);
         let items = page.items.iter().map(|view| Lock::from(&**view)).collect();
         json(&List { count: page.count, offset, items })
     });

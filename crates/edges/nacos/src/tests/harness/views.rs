@@ -116,7 +116,7 @@ impl Views for TestViews {
     fn lock(&self, _: &str) -> Option<Arc<lock::View>> {
         None
     }
-    fn locks(&self, _: &str, _: usize, _: usize) -> Page<Arc<lock::View>> {
+    fn locks(&self, _: &dyn Fn(&str) -> bool, _: usize, _: usize) -> Page<Arc<lock::View>> {
         Page { count: 0, items: Vec::new() }
     }
     fn service(&self, key: &ServiceKey) -> Option<Arc<ServiceView>> {

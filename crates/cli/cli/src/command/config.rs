@@ -92,8 +92,8 @@ pub(crate) enum Verb {
     /// unhealthy
     #[command(subcommand)]
     Rollout(config_rollout::Verb),
-    /// Publish an earlier content again, as a new revision; also restores the content of a deleted
-    /// config
+    /// Publish an earlier version again, with its details, as a new revision; also restores a
+    /// deleted config
     Rollback {
         #[command(flatten)]
         config: ConfigArgs,

@@ -5,7 +5,7 @@ use crate::client::Call;
 #[derive(clap::Args, Debug)]
 pub(crate) struct PublishOptions {
     #[command(flatten)]
-    note: NoteOption,
+    pub(super) note: NoteOption,
     #[command(flatten)]
     syntax: SyntaxOption,
 }

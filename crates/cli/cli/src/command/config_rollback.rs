@@ -1,4 +1,4 @@
-//! `trine config rollback`: publishes an earlier content again, as a new revision.
+//! `trine config rollback`: publishes an earlier version again, as a new revision.
 
 use super::{
     config::{ConfigArgs, read_revision},
@@ -10,9 +10,13 @@ use crate::{
     output,
     problem::{Exit, Failure},
 };
-use api_types::{ConfigChange, ConfigHistory, ConfigSummary, PlannedChange, WriteResult};
+use api_types::{
+    ChangeSetDetails, Config, ConfigChange, ConfigHistory, ConfigSummary, PlannedChange,
+    WriteResult,
+};
 use http::Method;
 use serde_json::json;
+use std::{collections::BTreeSet, sync::Arc};
 
 const NOT_PUBLISHED: &str = "nothing was published";
 const SEE_HISTORY: &str = "run `trine config history DATA_ID` to list its revisions";
@@ -24,15 +28,16 @@ pub(super) async fn run(
     options: &PublishOptions,
     review: &ReviewOptions,
 ) -> Result<(), Failure> {
-    let current: Option<ConfigSummary> = client.find(fresh_read(config, &[])).await?;
+    let current: Option<Config> = client.find(fresh_read(config, &[])).await?;
+    let summary = current.as_ref().map(|current| &current.summary);
     if to.is_none()
-        && let Some(current) = &current
+        && let Some(current) = summary
     {
         require_no_newer_gray(client, config, current).await?;
     }
     let revision = match to {
         Some(revision) => revision,
-        None => previous_revision(client, config, current.as_ref()).await?,
+        None => previous_revision(client, config, summary).await?,
     };
     let earlier = read_revision(client, fresh_read(config, &["history"]), revision).await?;
     if let Some(gray) = &earlier.gray {
@@ -41,37 +46,88 @@ pub(super) async fn run(
         );
         return Err(Failure::usage(NOT_PUBLISHED, why, SEE_HISTORY));
     }
-    if is_current(&earlier, current.as_ref()) {
+    let change = restoration(config, &earlier, current.as_ref());
+    let details = changed_details(&change);
+    if is_current(&earlier, summary) && details.is_empty() {
         let text = format!("the config already has the content of revision {revision}");
         output::result(&json!({ "changed": false, "restored": revision }), &text);
         return Ok(());
     }
-    // Without its marks, a restored config would get the values of the next promotion's source.
-    let own_keys = Some(earlier.own_keys).filter(|keys| current.is_none() && !keys.is_empty());
-    let change = PlannedChange {
-        namespace: Some(config.scope.namespace.namespace.as_str().into()),
-        group: Some(config.scope.group.as_str().into()),
-        data_id: config.name.as_str().into(),
-        content: earlier.content,
-        remove: false,
-        content_type: config::type_by_ending(&config.name)
-            .filter(|_| current.is_none())
-            .map(Into::into),
-        // A publish since the first read must not be undone unseen.
-        cas_md5: Some(current.map(|current| current.md5).unwrap_or_default()),
-        description: None,
-        tags: None,
-        app: None,
-        own_keys,
-        cas_own_keys: None,
-        encrypted_data_key: Some(earlier.encrypted_data_key),
+    let reverts = current.is_none() && is_revertible_deletion(client, &earlier).await?;
+    let call = if reverts {
+        let path = ["v1", "config-changes", &revision.to_string(), "revert"];
+        options.note.add_to(Call::new(Method::POST, &path))
+    } else {
+        options.add_to(Call::new(Method::POST, &["v1", "configs"])).json(&[change])
     };
-    let call = options.add_to(Call::new(Method::POST, &["v1", "configs"])).json(&[change]);
     let Some(written) = review.send::<WriteResult>(client, call).await? else { return Ok(()) };
     let result =
         json!({ "changed": written.changed, "revision": written.revision, "restored": revision });
-    output::result(&result, &format!("published the content of revision {revision} again"));
+    let mut text = format!("published the content of revision {revision} again");
+    if !details.is_empty() {
+        text += &format!(", with its {}", details.join(", "));
+    }
+    output::result(&result, &text);
+    if earlier.description.is_none() && !reverts {
+        output::message(
+            "note: description, tags and application were not restored, because the node runs 0.4.0",
+        );
+    }
     Ok(())
+}
+
+/// The change from `current` to `earlier`. It names only the details that differ, and applies only
+/// to the content that was read, so it undoes no other change unseen.
+fn restoration(
+    config: &ConfigArgs,
+    earlier: &ConfigChange,
+    current: Option<&Config>,
+) -> PlannedChange {
+    let detail = |earlier: Option<&Arc<str>>, of: fn(&ConfigSummary) -> &str| {
+        let present = current.map_or("", |current| of(&current.summary));
+        earlier.filter(|earlier| ***earlier != *present).cloned()
+    };
+    // Newer marks stay: without its mark, a key gets the value of the next promotion's source.
+    let marked = current.map_or(&[][..], |current| &current.own_keys);
+    let own_keys: BTreeSet<_> = marked.iter().chain(&earlier.own_keys).cloned().collect();
+    let adds_marks = own_keys.len() > marked.len();
+    PlannedChange {
+        namespace: Some(config.scope.namespace.namespace.as_str().into()),
+        group: Some(config.scope.group.as_str().into()),
+        data_id: config.name.as_str().into(),
+        content: earlier.content.clone(),
+        remove: false,
+        content_type: detail(Some(&earlier.content_type), |it| &it.content_type),
+        cas_md5: Some(current.map(|current| current.summary.md5.clone()).unwrap_or_default()),
+        description: detail(earlier.description.as_ref(), |it| &it.description),
+        tags: detail(earlier.tags.as_ref(), |it| &it.tags),
+        app: detail(earlier.app.as_ref(), |it| &it.app),
+        own_keys: adds_marks.then(|| own_keys.into_iter().collect()),
+        cas_own_keys: (adds_marks && current.is_some()).then(|| marked.to_vec()),
+        encrypted_data_key: Some(earlier.encrypted_data_key.clone()),
+    }
+}
+
+fn changed_details(change: &PlannedChange) -> Vec<&'static str> {
+    let details = [
+        ("type", change.content_type.is_some()),
+        ("description", change.description.is_some()),
+        ("tags", change.tags.is_some()),
+        ("application", change.app.is_some()),
+        ("own keys", change.own_keys.is_some()),
+    ];
+    details.into_iter().filter_map(|(name, is_changed)| is_changed.then_some(name)).collect()
+}
+
+/// Whether a change has deleted this config alone, and the server can revert that. A revert also
+/// restores the attributes that only Nacos's API has, such as `schema`.
+async fn is_revertible_deletion(client: &Client, change: &ConfigChange) -> Result<bool, Failure> {
+    if change.operation != "delete" {
+        return Ok(false);
+    }
+    let call = Call::get(&["v1", "config-changes", &change.revision.to_string()]);
+    let changes: Option<ChangeSetDetails> = client.find(call).await?;
+    Ok(changes.is_some_and(|it| it.revert_refusal.is_none() && it.summary.configs.len() == 1))
 }
 
 fn fresh_read(config: &ConfigArgs, subpath: &[&str]) -> Call {

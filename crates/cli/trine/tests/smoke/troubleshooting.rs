@@ -20,12 +20,12 @@ fn rollback_skips_gray_versions_and_equal_contents() {
     server.run("config gray put app --tag blue --content gray --encrypted-data-key k");
     let gray = server.json("config history app")["changes"][0]["revision"].clone();
     server.run("config put app --content three --encrypted-data-key k3");
-    server.run("config put app --content three --encrypted-data-key k3 --description kept");
+    server.run("config put app --content three --encrypted-data-key k3 --description later");
     server.run("config rollback app");
     let config = server.json("config get app");
     assert_eq!(
         ["content", "encrypted_data_key", "description"].map(|it| config[it].clone()),
-        ["two", "k2", "kept"]
+        ["two", "k2", ""]
     );
     server.fails(2, &format!("config rollback app --to {gray}"));
     server.fails(3, "config rollback app --to 99999");
@@ -35,6 +35,34 @@ fn rollback_skips_gray_versions_and_equal_contents() {
     server.run("config delete app");
     server.run("config rollback app");
     assert_eq!(server.run("config get app"), "one");
+}
+
+#[test]
+fn rollback_restores_all_details_and_keeps_newer_marks() {
+    let server = Server::logged_in();
+    let shown = || {
+        let config = server.json("config get app");
+        ["content", "type", "description", "tags", "app", "own_keys"].map(|it| config[it].clone())
+    };
+    server.run("config put app --content a=1 --type properties --description d --tags t --app p");
+    server.run("config own-keys app --add a");
+    let mut good = shown();
+    let revision = server.json("config get app")["revision"].clone();
+    for rollback in
+        ["config rollback app".to_owned(), format!("config rollback app --to {revision}")]
+    {
+        server.run("config delete app");
+        server.run(&rollback);
+        assert_eq!(shown(), good, "{rollback}");
+    }
+    server.run("config put app --content a=1 --description other");
+    server.run(&format!("config rollback app --to {revision}"));
+    assert_eq!(shown(), good);
+    server.run("config put app --content b=2 --type text --description e --tags u --app q");
+    server.run("config own-keys app --remove a --add b");
+    server.run("config rollback app");
+    good[5] = serde_json::json!(["a", "b"]);
+    assert_eq!(shown(), good);
 }
 
 #[test]

@@ -81,6 +81,7 @@ pub struct Cluster {
     pub(crate) succession: Succession,
     pub(crate) transfers: Vec<Transfer>,
     pub(crate) roll_calls: Vec<RollCall>,
+    pub(crate) roll_calls_started: u64,
     pub(crate) tokens_ended_at: Option<Instant>,
     reconcile_at: Instant,
     pub(crate) leaving: Option<Leaving>,
@@ -148,6 +149,7 @@ impl Cluster {
             succession: Succession::default(),
             transfers: Vec::new(),
             roll_calls: Vec::new(),
+            roll_calls_started: 0,
             tokens_ended_at: None,
             reconcile_at: now.instant,
             leaving: None,
@@ -375,6 +377,8 @@ impl Cluster {
             Body::TransferLeader(next) => self.transfer_requested(next),
             Body::Removed => self.halt_as_removed(),
             Body::DuplicateIdentity { copy } => self.duplicate_reported(copy),
+            Body::RollCall(call) => self.send(from, Body::Present(call)),
+            Body::Present(call) => self.record_presence(from, generation, call),
         }
     }
 

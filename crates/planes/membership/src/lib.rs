@@ -19,7 +19,7 @@
 //! | `reach` | detect broken links between voters | each node publishes the voters that it does not hear |
 //! | `succession` | choose the node that should lead | one ranking by health, links and zone, with a back-off |
 //! | `replacement` | replace a node that lost its disk | the new id takes over the vote of the old id |
-//! | `roll_call` | remove a voter or finalize an upgrade, although a node may have just stopped | waits for a message from each of the others |
+//! | `roll_call` | remove a voter or finalize an upgrade, although a node may have just stopped | waits until each of the others has answered a call |
 //! | `cache_owner` | choose the one node that runs the cache | the first claim in the Raft log wins |
 //! | `replicated_state` | store join tokens, removed ids, protocol version and cache owner | applied from the Raft log |
 //! | `protocol` | keep members of different versions compatible | protocol versions; has its own essay |
@@ -46,6 +46,7 @@
 //! | `TransferLeader` | the node that received the request → the leader, and both → the successor | the request times out |
 //! | `Removed` | any member → a removed node | sent again in answer to its next message or link |
 //! | `DuplicateIdentity` | a node that sees two generations of one id → the later generation | sent again while both are active |
+//! | `RollCall`, `Present` | the node that got a removal or finalization ↔ each other member | called again every 250 ms; the request is refused after 3 s |
 //!
 //! # Adding a node
 //!
@@ -145,7 +146,7 @@ pub use label::{ClusterLabel, LabelClaim};
 pub use links::LINKS_MAX;
 pub use liveness::ANNOUNCEMENT_BYTES_MAX;
 pub use membership::VOTERS_MAX;
-pub use message::{Body, Forming, MESSAGE_BYTES_MAX, Message};
+pub use message::{Body, CallId, Forming, MESSAGE_BYTES_MAX, Message};
 pub use names::{NAME_CHARS_MAX, Names, check_name};
 pub use protocol::PROTOCOLS;
 pub use replicated_state::{PROTOCOLS_TABLE, REMOVED_MAX, TOKENS_MAX, finalized_protocol};

@@ -45,6 +45,20 @@ pub enum Body {
         /// stop.
         copy: HybridTime,
     },
+    /// Request to show that the receiver still runs.
+    RollCall(CallId),
+    /// Answer to a roll call.
+    Present(CallId),
+}
+
+/// Protocol version that introduced `Body::RollCall` and `Body::Present`.
+pub(crate) const ROLL_CALL_PROTOCOL: u16 = 7;
+
+/// Identifies a roll call among all that one node ever makes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CallId {
+    pub(crate) generation: HybridTime,
+    pub(crate) number: u64,
 }
 
 /// Bootstrap state of the sender.
@@ -65,6 +79,8 @@ pub(crate) enum Wire {
     TransferLeader(NodeId),
     Removed,
     DuplicateIdentity { copy: HybridTime },
+    RollCall(CallId),
+    Present(CallId),
 }
 
 impl Wire {
@@ -81,6 +97,8 @@ impl Wire {
             Self::TransferLeader(to) => Body::TransferLeader(to),
             Self::Removed => Body::Removed,
             Self::DuplicateIdentity { copy } => Body::DuplicateIdentity { copy },
+            Self::RollCall(call) => Body::RollCall(call),
+            Self::Present(call) => Body::Present(call),
         })
     }
 }
@@ -95,6 +113,8 @@ impl Message {
             Body::TransferLeader(to) => Wire::TransferLeader(*to),
             Body::Removed => Wire::Removed,
             Body::DuplicateIdentity { copy } => Wire::DuplicateIdentity { copy: *copy },
+            Body::RollCall(call) => Wire::RollCall(*call),
+            Body::Present(call) => Wire::Present(*call),
         };
         postcard::to_extend(&(self.generation, &self.address, body, self.sent_ms), vec![VERSION])
             .expect("a message is plain data and memory does not refuse it")
@@ -129,7 +149,23 @@ impl Message {
             | Body::Join { .. }
             | Body::TransferLeader(_)
             | Body::Removed
-            | Body::DuplicateIdentity { .. } => Lane::Urgent,
+            | Body::DuplicateIdentity { .. }
+            | Body::RollCall(_)
+            | Body::Present(_) => Lane::Urgent,
+        }
+    }
+
+    /// Protocol version that a node must read to receive this message.
+    #[must_use]
+    pub fn protocol(&self) -> u16 {
+        match &self.body {
+            Body::Gossip(_)
+            | Body::Forming(_)
+            | Body::Join { .. }
+            | Body::TransferLeader(_)
+            | Body::Removed
+            | Body::DuplicateIdentity { .. } => 5,
+            Body::RollCall(_) | Body::Present(_) => ROLL_CALL_PROTOCOL,
         }
     }
 }

@@ -57,8 +57,7 @@ pub enum Refusal {
     /// Fewer than a majority of the remaining voters are alive, so the cluster could not commit any
     /// more.
     NoMajority,
-    /// These remaining voters have sent nothing since the request. They may have crashed a moment
-    /// ago.
+    /// These remaining voters have not answered the roll call. They may have crashed a moment ago.
     Silent(Vec<NodeId>),
     /// The link between these remaining voters is broken.
     BrokenLink(NodeId, NodeId),

@@ -5,6 +5,7 @@ mod bytes;
 mod formats;
 mod members;
 mod protocol;
+mod roll_call;
 mod schedules;
 mod scripts;
 mod world;

@@ -14,8 +14,8 @@ impl PeerPayload {
     /// Protocol version that a node must read to receive the message.
     pub(crate) fn protocol(&self) -> u16 {
         match self {
+            Self::Cluster(message) => message.protocol(),
             Self::Consensus(_)
-            | Self::Cluster(_)
             | Self::Naming(_)
             | Self::Query(_)
             | Self::Proposal(_)

@@ -153,17 +153,19 @@ impl Endpoint {
 
     /// Keeps one task probing the primary that the map names. Never returns.
     async fn follow_map(self: &Arc<Self>) {
-        let mut prober = JoinSet::new();
+        let mut probers = JoinSet::new();
+        let replaced = watch::Sender::new(());
         let mut was_up = false;
         loop {
             let target = Target::of(&self.host.views.shards(), self.host.id());
             let mut has_changed = false;
             self.router.send_modify(|router| has_changed = router.follow(target));
             if has_changed {
-                prober.shutdown().await;
+                replaced.send_replace(());
+                while probers.try_join_next().is_some() {}
                 self.note_obstacle(if target.is_some() { NO_ANSWER } else { NO_PRIMARY });
                 if let Some(target) = target {
-                    spawn_in(&mut prober, self.clone().keep_probing(target));
+                    spawn_in(&mut probers, self.clone().keep_probing(target, replaced.subscribe()));
                 }
             }
             let is_up = self.is_up();
@@ -177,11 +179,15 @@ impl Endpoint {
         }
     }
 
-    async fn keep_probing(self: Arc<Self>, target: Target) {
+    /// Probes until the map names another primary. The last probe runs to its end, because on a
+    /// slow path its answer keeps the connections open for the former primary's last replies.
+    async fn keep_probing(self: Arc<Self>, target: Target, replaced: watch::Receiver<()>) {
+        let is_replaced = || replaced.has_changed().unwrap_or(true);
         let mut connection = None;
-        loop {
+        while !is_replaced() {
             match self.probe(target.store, &mut connection).await {
                 Ok(()) => self.router.send_modify(|it| it.confirm(self.clock.instant(), target)),
+                Err(_) if is_replaced() => return,
                 Err(declined) => {
                     self.note_obstacle(&declined.to_string());
                     if matches!(declined, Declined::Unreachable(_)) {

@@ -18,6 +18,7 @@ mod recover;
 mod registry;
 mod rotation;
 mod shards;
+mod slow_path;
 mod status;
 mod timeline;
 mod two_sites;

@@ -1,55 +1,14 @@
 //! Two nodes in the main site, and one that is 150 ms away.
 
-use super::{nodes::Cluster, status::leader};
+use super::{nodes::Cluster, slow_path::SlowPath, status::leader};
 use crate::harness::{http::exchange, redis::Connection, wait_until};
 use std::{
-    io::{self, Read, Write},
-    net::{Shutdown, SocketAddr, TcpListener, TcpStream},
-    sync::mpsc,
-    thread,
+    net::SocketAddr,
     time::{Duration, Instant},
 };
 
 const FAR: usize = 2;
 const ROUND_TRIP: Duration = Duration::from_millis(150);
-
-/// Copies a stream with a delay that does not limit its throughput.
-fn forward(mut source: TcpStream, mut sink: TcpStream, delay: Duration) {
-    let (sender, chunks) = mpsc::sync_channel(256);
-    thread::spawn(move || {
-        let mut buffer = vec![0; 64 << 10];
-        while let Ok(len @ 1..) = source.read(&mut buffer)
-            && sender.send((Instant::now() + delay, buffer[..len].to_vec())).is_ok()
-        {}
-    });
-    thread::spawn(move || {
-        for (due, chunk) in chunks {
-            thread::sleep(due.saturating_duration_since(Instant::now()));
-            if sink.write_all(&chunk).is_err() {
-                break;
-            }
-        }
-        sink.shutdown(Shutdown::Both)
-    });
-}
-
-/// Starts a relay, and returns its address. Each node sends on the links that it has dialed, so
-/// the way to the far node takes the whole round trip.
-fn start_relay(target: SocketAddr) -> SocketAddr {
-    let listener = TcpListener::bind((target.ip(), 0)).expect("a free port");
-    let address = listener.local_addr().expect("it is bound");
-    let connect = move |near: TcpStream| {
-        let far = TcpStream::connect(target)?;
-        near.set_nodelay(true)?;
-        far.set_nodelay(true)?;
-        forward(near.try_clone()?, far.try_clone()?, ROUND_TRIP);
-        forward(far, near, Duration::ZERO);
-        io::Result::Ok(())
-    };
-    // While the target is down, the near node sees a closed connection, and dials again.
-    thread::spawn(move || listener.incoming().map(|near| connect(near?)).for_each(drop));
-    address
-}
 
 struct Sites {
     cluster: Cluster,
@@ -64,7 +23,8 @@ impl Sites {
         let cache = "--cache-cluster single --cache-replicas 2";
         let cluster = Cluster::on_loopback(3).with_cache(cache);
         let mut peers = [0, 1, 2].map(|k| SocketAddr::new(cluster.api(k).ip(), 7848));
-        peers[FAR] = start_relay(peers[FAR]);
+        // Each node sends on the links that it has dialed, so this way takes the whole round trip.
+        peers[FAR] = SlowPath::start(peers[FAR], ROUND_TRIP).address;
         let mut sites = Self { cluster, peers, counter: 0 };
         sites.start(&[0, 1, FAR]);
         sites
@@ -73,7 +33,7 @@ impl Sites {
     fn start(&mut self, nodes: &[usize]) {
         let join = self.peers.map(|peer| peer.to_string()).join(",");
         for k in nodes.iter().copied() {
-            let zone = ["--zone main", "--cache-zone main", "--zone far"][k];
+            let zone = ["--zone main", "--zone main", "--zone far"][k];
             let flags = format!(
                 "--expect 3 --cluster-secret-file secret --join {join} --advertise {} {zone} --preferred-zone main",
                 self.peers[k]

@@ -1,7 +1,10 @@
 //! The primary endpoint.
 
 use super::{Cluster, Connection, await_sync, json, node_of, run, started};
-use crate::harness::{connect, http, wait_for, wait_until};
+use crate::{
+    cluster::slow_path::SlowPath,
+    harness::{connect, http, wait_for, wait_until},
+};
 use std::{
     io::{BufRead, BufReader, Read, Write},
     net::SocketAddr,
@@ -110,6 +113,39 @@ fn handover_and_stops_answer_every_executed_command() {
     cluster.start(spare);
     await_sync(&mut cluster);
     assert_all_answered(&mut cluster, &[0, 1, 2], spare, |it| it.terminate(primary));
+}
+
+/// The reply arrives over 5 s after the last probe that was answered before the handover.
+#[test]
+fn handover_on_a_slow_path_answers_the_last_write() {
+    let mut cluster = Cluster::on_loopback(3).with_cache(FLAGS);
+    let peer_port = |node| SocketAddr::new(cluster.api(node).ip(), 7848);
+    let paths = [0, 1, 2].map(|node| SlowPath::start(peer_port(node), Duration::ZERO));
+    let join = paths.each_ref().map(|path| path.address.to_string()).join(",");
+    let flags = paths.each_ref().map(|SlowPath { address, .. }| {
+        format!("--expect 3 --cluster-secret-file secret --join {join} --advertise {address}")
+    });
+    for (node, flags) in flags.iter().enumerate() {
+        cluster.start_with(node, flags);
+    }
+    cluster.wait_all_ready();
+    await_sync(&mut cluster);
+    let [primary, replica, spare] = roles(&cluster);
+    let mut observer = open(&cluster, replica);
+    assert_eq!(observer.ask("set n 0").as_deref(), Some("+OK"));
+    // After this restart, the newest connections to the primary are those of the spare's node.
+    cluster.terminate(spare);
+    let of_others = paths[primary].connections();
+    cluster.start_with(spare, &flags[spare]);
+    let mut client = open(&cluster, spare);
+    assert_eq!(client.ask("incr n").as_deref(), Some(":1"));
+
+    paths[primary].delay_answers(of_others, Duration::from_secs(3));
+    thread::sleep(Duration::from_millis(2_200));
+    client.send("incr n");
+    wait_until("the write has run", || observer.ask("incrby n 0").as_deref() == Some(":2"));
+    json(&cluster, replica, "cache failover 0");
+    assert_eq!(client.receive().as_deref(), Some(":2"));
 }
 
 #[test]

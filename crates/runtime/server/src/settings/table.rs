@@ -79,8 +79,6 @@ settings! {
     cache_acks: CacheAcks = "primary", flag "WHO", needs Shards;
     /// Choose what the cache evens out by moving slots
     cache_balance: CacheBalance = "load", flag "WHAT", needs Auto;
-    /// Use --zone instead; this is its former name
-    cache_zone: String, flag "NAME";
     /// Form one cache with the nodes that have the same name here
     cache_name: String = "default", flag "NAME", needs Shards;
     /// Give the places of a node to spare stores after it has been down for this time

@@ -22,14 +22,8 @@ impl Zone {
         let read = |setting, text: Option<&str>| {
             text.map(|text| label(setting, text, NAME_BYTES_MAX)).transpose()
         };
-        let name = read("zone", flags.zone.as_deref())?;
-        let former = read("cache-zone", flags.cache_zone.as_deref())?;
+        let name = read("zone", flags.zone.as_deref())?.unwrap_or_default();
         let preferred = read("preferred-zone", flags.preferred_zone.as_deref())?;
-        if name.is_some() && former.is_some() && name != former {
-            let problem = "it is the former name of --zone, which has another value: remove it";
-            return Err(SettingsError::Value { name: "cache-zone", problem: problem.to_owned() });
-        }
-        let name = name.or(former).unwrap_or_default();
         if preferred.is_some() && name.is_empty() {
             let problem = "the node cannot tell whether it is in that zone: add --zone".to_owned();
             return Err(SettingsError::Value { name: "preferred-zone", problem });
@@ -43,18 +37,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn zone_has_two_names_and_is_compared_with_the_preferred_one() {
+    fn zone_is_compared_with_the_preferred_one() {
         for (given, expected) in [
-            ([None, None, None], Ok(("", false))),
-            ([Some("a"), None, Some("a")], Ok(("a", true))),
-            ([Some("a"), Some("a"), Some("b")], Ok(("a", false))),
-            ([None, Some("a"), Some("a")], Ok(("a", true))),
-            ([Some("a"), Some("b"), None], Err("former name of --zone")),
-            ([None, None, Some("a")], Err("add --zone")),
-            ([Some(""), None, None], Err("it is no name")),
+            ([None, None], Ok(("", false))),
+            ([Some("a"), Some("a")], Ok(("a", true))),
+            ([Some("a"), Some("b")], Ok(("a", false))),
+            ([None, Some("a")], Err("add --zone")),
+            ([Some(""), None], Err("it is no name")),
         ] {
-            let [zone, cache_zone, preferred_zone] = given.map(|it| it.map(str::to_owned));
-            let flags = Flags { zone, cache_zone, preferred_zone, ..Flags::default() };
+            let [zone, preferred_zone] = given.map(|it| it.map(str::to_owned));
+            let flags = Flags { zone, preferred_zone, ..Flags::default() };
             match (Zone::resolve(&flags), expected) {
                 (Ok(zone), Ok(expected)) => assert_eq!((&*zone.name, zone.is_preferred), expected),
                 (Err(error), Err(text)) => assert!(error.to_string().contains(text), "{error}"),

@@ -91,7 +91,7 @@ fn source_killed_during_a_move_loses_no_key() {
 
 #[test]
 fn wrong_layout_serves_and_warns() {
-    let flags = "--cache-replicas 3 --cache-zone east --cache-acks replica";
+    let flags = "--cache-replicas 3 --zone east --cache-acks replica";
     for (nodes, warning) in [(2, "no-failover"), (3, "voters-in-one-zone")] {
         let mut cluster = Cluster::on_loopback(nodes).with_cache(flags).started();
         await_sync(&mut cluster);

@@ -119,8 +119,6 @@ pub struct PromotionPlan {
     pub changes: Vec<PlannedChange>,
     /// Whether keys differ, but none was chosen. `changes` is then empty.
     pub needs_choice: bool,
-    /// Always true. The `trine` command of 0.3.0 requires this field.
-    pub can_mark: bool,
     /// Names the keys of the source that the target will lack, secrets first, in at most 256
     /// characters. Append it to the note of a change request, whose reviewer sees only `changes`.
     #[serde(default, skip_serializing_if = "Option::is_none")]

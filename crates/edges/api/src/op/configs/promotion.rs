@@ -79,7 +79,6 @@ fn preview(
         configs: Vec::new(),
         changes: Vec::new(),
         needs_choice: false,
-        can_mark: true,
         remark: None,
     };
     let mut budget = Budget::default();

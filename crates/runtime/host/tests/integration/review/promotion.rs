@@ -48,8 +48,6 @@ fn preview_without_a_choice_lists_keys_and_cannot_be_published() {
     let body = json!({"from": "dev", "to": "public", "configs": configs});
     let plan = team.ok("ann", &format!("POST /v1/config-promotion {body}"));
     assert_eq!(plan["needs_choice"], true);
-    // The `trine` command of 0.3.0 cannot read a plan without this field.
-    assert_eq!(plan["can_mark"], true);
     for config in plan["configs"].as_array().expect("a list") {
         assert_eq!(column(&config["keys"], "selected"), json!([false]));
         assert_eq!(config["obstacle"], Value::Null);

@@ -30,23 +30,15 @@ of the running pod, so a copy of the manifests neither advertises nor calls the 
 {{ include "trine.name" . }}-nodes.$(POD_NAMESPACE).svc
 {{- end }}
 
-{{/* Not empty in `single` mode. After `--reuse-values` from a chart without `cache.mode`, that value is missing. */}}
+{{/* Not empty in `single` mode. */}}
 {{- define "trine.hasPrimaryEndpoint" -}}
-{{- if and .Values.cache.enabled (eq (.Values.cache.mode | default "auto") "single") }}true{{ end }}
+{{- if and .Values.cache.enabled (eq .Values.cache.mode "single") }}true{{ end }}
 {{- end }}
 
-{{/* This and the next templates repeat some defaults, which are missing after `--reuse-values` from 0.2.0. */}}
 {{- define "trine.container" -}}
 image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
 imagePullPolicy: {{ .Values.image.pullPolicy }}
-securityContext:
-  {{- with .Values.securityContext }}
-  {{- toYaml . | nindent 2 }}
-  {{- else }}
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities: { drop: [ALL] }
-  {{- end }}
+securityContext: {{- toYaml .Values.securityContext | nindent 2 }}
 {{- end }}
 
 {{/* Settings that the pods of the nodes share with those of the jobs. */}}
@@ -54,17 +46,7 @@ securityContext:
 automountServiceAccountToken: false
 # Kubernetes would add variables such as TRINE_PORT, which look like settings.
 enableServiceLinks: false
-securityContext:
-  {{- with .Values.podSecurityContext }}
-  {{- toYaml . | nindent 2 }}
-  {{- else }}
-  runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: { type: RuntimeDefault }
-  {{- end }}
+securityContext: {{- required "podSecurityContext is missing: upgrade with --reset-then-reuse-values" .Values.podSecurityContext | toYaml | nindent 2 }}
 {{- with .Values.imagePullSecrets }}
 imagePullSecrets: {{- toYaml . | nindent 2 }}
 {{- end }}
@@ -80,13 +62,7 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- end }}
 
 {{- define "trine.jobResources" -}}
-resources:
-  {{- with .Values.jobResources }}
-  {{- toYaml . | nindent 2 }}
-  {{- else }}
-  requests: { cpu: 50m, memory: 64Mi }
-  limits: { memory: 512Mi }
-  {{- end }}
+resources: {{- toYaml .Values.jobResources | nindent 2 }}
 {{- end }}
 
 {{- define "trine.dataClaim" -}}

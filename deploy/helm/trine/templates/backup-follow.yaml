@@ -1,5 +1,4 @@
-{{- /* After `helm upgrade --reuse-values` from 0.1.0, these values have no defaults. */}}
-{{- $follow := .Values.backup.follow | default dict }}
+{{- $follow := .Values.backup.follow }}
 {{- if $follow.enabled }}
 {{- $name := print (include "trine.name" .) "-backup-follow" }}
 apiVersion: apps/v1
@@ -28,7 +27,7 @@ spec:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
                   matchLabels: {{- include "trine.selector" . | nindent 20 }}
-      {{- $directory := print "/backups/" ($follow.directory | default "follow") }}
-      {{- $args := list $directory "--follow" (print "--interval=" ($follow.interval | default "1m")) }}
+      {{- $directory := print "/backups/" $follow.directory }}
+      {{- $args := list $directory "--follow" (print "--interval=" $follow.interval) }}
       {{- include "trine.backupPod" (dict "root" . "args" $args "claim" ($follow.claimName | default $name)) | nindent 6 }}
 {{- end }}

@@ -1,4 +1,4 @@
-{{- $import := .Values.import | default dict }}
+{{- $import := .Values.import }}
 {{- if ne (empty $import.file) (empty $import.volume) }}
 {{- fail "set both import.file and import.volume, or neither" }}
 {{- end }}

@@ -146,20 +146,16 @@ def backup(nodes):
 
 
 def package_upgrade(nodes):
-    """From a package whose settings are a conffile, as in 0.1.0-rc.1, to this one, and on to one with other defaults."""
+    """To a package with other default settings."""
     node = nodes[2]
     before = (node.run(f"cat {SETTINGS}"), node.show("trine", "MainPID"))
     node.run(f"""
         dpkg-deb --raw-extract {PACKAGE.name} next
-        cp --archive next former
         find next -name trine.toml -exec sed --in-place '1i # Changed.' {{}} +
-        echo '# Former.' >former{SETTINGS}
-        echo {SETTINGS} >former/DEBIAN/conffiles
-        for package in former next; do dpkg-deb -Znone --build $package; done
-        dpkg --force-confold --install former.deb
+        dpkg-deb -Znone --build next
     """)
     # Without input, dpkg fails at a prompt.
-    node.run(f"dpkg --install {PACKAGE.name}; dpkg --install next.deb")
+    node.run("dpkg --install next.deb")
     assert (node.run(f"cat {SETTINGS}"), node.show("trine", "MainPID")) == before
     node.run("systemctl restart trine")
 

@@ -458,6 +458,8 @@ struct TestClient {
     registered: Option<bool>,
     /// Node and number of the request that the client waits for.
     pending: Option<(usize, u64)>,
+    /// Whether the client has run, and no deregistration has succeeded since.
+    may_be_listed: bool,
     /// Time when the client last registered or stopped.
     since: Instant,
 }
@@ -478,6 +480,7 @@ impl RandomRun {
             next_beat: net.now.instant,
             registered: None,
             pending: None,
+            may_be_listed: false,
             since: net.now.instant,
         };
         let clients = (1..=8).map(test_client).collect();
@@ -545,6 +548,7 @@ impl RandomRun {
         match client.registered {
             None => {
                 client.registered = Some(false);
+                client.may_be_listed = true;
                 client.next_beat = self.net.now.instant;
             }
             Some(registered) => {
@@ -585,6 +589,7 @@ impl RandomRun {
                     let shown = super::scripts::show(&view.instances);
                     assert!(shown.contains(&key), "it does not read its own write: {shown}");
                 }
+                Reply::Done if client.registered.is_none() => client.may_be_listed = false,
                 Reply::Beat { known: false, .. } if client.registered.is_some() => {
                     assert!(self.cuts, "{number} beats, but is unknown");
                     client.registered = Some(false);
@@ -613,24 +618,26 @@ impl RandomRun {
         }
     }
 
+    /// The clients that meet a condition, as `Net::shown` names them.
+    fn numbers(&self, condition: fn(&TestClient) -> bool) -> Vec<String> {
+        let clients = self.clients.iter().filter(|client| condition(client));
+        clients.map(|client| client.instance.ip.trim_start_matches("10.0.0.").to_owned()).collect()
+    }
+
     /// Checks that all nodes list exactly the running clients, and that each registration is owned
-    /// by the responsible node. If none runs after a mass loss, a node lists only fallbacks (R6).
-    fn check(&self, seed: u64) {
-        let number =
-            |client: &TestClient| client.instance.ip.trim_start_matches("10.0.0.").to_owned();
-        let expected: Vec<String> = self
-            .clients
-            .iter()
-            .filter(|client| client.registered == Some(true))
-            .map(number)
-            .collect();
-        for index in 0..3 {
-            let (node, shown) = (&self.net.nodes[index], self.net.shown(index));
-            if expected.is_empty() && node.ephemeral.lost().lists_mass_loss() {
-                assert_eq!(shown.len(), node.lost_instances().count, "seed {seed}, n{}", index + 1);
-                continue;
+    /// by the responsible node. If none runs, those that have not deregistered may first stay as
+    /// fallbacks for an hour (R6).
+    fn check(&mut self, seed: u64) {
+        let expected = self.numbers(|client| client.registered == Some(true));
+        if expected.is_empty() {
+            let lost = self.numbers(|client| client.may_be_listed);
+            for shown in (0..3).map(|index| self.net.shown(index)) {
+                assert!(shown.iter().all(|it| lost.contains(it)), "seed {seed}: {shown:?}");
             }
-            assert_eq!(shown, expected, "seed {seed}, n{}", index + 1);
+            self.net.wait(Duration::from_secs(3_600));
+        }
+        for index in 0..3 {
+            assert_eq!(self.net.shown(index), expected, "seed {seed}, n{}", index + 1);
             for client in self.clients.iter().filter(|client| client.registered == Some(true)) {
                 let responsible = id(self.net.responsible(&client.instance));
                 let owner = self.net.owner(index, &client.instance);

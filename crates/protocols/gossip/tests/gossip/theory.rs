@@ -82,18 +82,16 @@ fn death_is_detected_before_orphans_expire() {
 fn updates_spread_in_logarithmic_time() {
     // Theory: 3 rounds of 200 ms for 10 nodes and 6 for 100 at the 99th percentile, and one more
     // with 30 % loss.
-    for (count, seeds, loss, rounds_max) in [(10, 20, 0, 5.0), (100, 3, 0, 8.0), (100, 3, 300, 9.0)]
+    // With that loss, 8.4 of a node's 12 copies arrive on average. So one run in fifty
+    // (100·e^−8.4) misses a node, which then waits for a full exchange.
+    for (count, seeds, loss, share, rounds_max) in
+        [(10, 20, 0, 1.0, 5.0), (100, 3, 0, 1.0, 8.0), (100, 20, 300, 0.8, 9.0)]
     {
-        // With 30 % loss, 8.4 of a node's 12 copies arrive on average. So one run in fifty
-        // (100·e^−8.4) misses a node, which then waits for a full exchange.
-        let misses_max = usize::from(loss > 0);
-        let mut misses = 0;
-        for seed in testkit::seeds(0..seeds) {
-            let rounds = seconds(spread(count, seed, lossy(loss))) / 0.2;
-            println!("{count} nodes, {loss} ‰ lost: {rounds:.1} rounds");
-            misses += usize::from(rounds >= rounds_max);
-            assert!(misses <= misses_max, "{count} nodes, seed {seed}: {rounds} rounds");
-        }
+        let rounds_of = |seed| seconds(spread(count, seed, lossy(loss))) / 0.2;
+        let mut rounds: Vec<f64> = testkit::seeds(0..seeds).map(rounds_of).collect();
+        let found = percentile(&mut rounds, share);
+        println!("{count} nodes, {loss} ‰ lost: {rounds:.1?} rounds");
+        assert!(found < rounds_max, "{count} nodes, {loss} ‰ lost: {rounds:.1?} rounds");
     }
 }
 

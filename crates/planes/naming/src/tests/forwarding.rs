@@ -458,7 +458,7 @@ struct TestClient {
     registered: Option<bool>,
     /// Node and number of the request that the client waits for.
     pending: Option<(usize, u64)>,
-    /// Whether the client has run, and no deregistration has succeeded since.
+    /// Whether the client has run, and no deregistration has surely succeeded since.
     may_be_listed: bool,
     /// Time when the client last registered or stopped.
     since: Instant,
@@ -589,7 +589,8 @@ impl RandomRun {
                     let shown = super::scripts::show(&view.instances);
                     assert!(shown.contains(&key), "it does not read its own write: {shown}");
                 }
-                Reply::Done if client.registered.is_none() => client.may_be_listed = false,
+                // In a partition, a deregistration can lose against an earlier beat.
+                Reply::Done if client.registered.is_none() => client.may_be_listed = self.cuts,
                 Reply::Beat { known: false, .. } if client.registered.is_some() => {
                     assert!(self.cuts, "{number} beats, but is unknown");
                     client.registered = Some(false);
@@ -632,7 +633,9 @@ impl RandomRun {
         if expected.is_empty() {
             let lost = self.numbers(|client| client.may_be_listed);
             for shown in (0..3).map(|index| self.net.shown(index)) {
-                assert!(shown.iter().all(|it| lost.contains(it)), "seed {seed}: {shown:?}");
+                let is_lost =
+                    |it: &String| lost.iter().any(|lost| lost == it.trim_end_matches('!'));
+                assert!(shown.iter().all(is_lost), "seed {seed}: {shown:?}");
             }
             self.net.wait(Duration::from_secs(3_600));
         }

@@ -42,9 +42,12 @@ impl SlowPath {
         self.answer_delays.lock().expect("no panic").len()
     }
 
-    /// Delays the answers on the present connections, except on the oldest `skipped`.
-    pub fn delay_answers(&self, skipped: usize, delay: Duration) {
+    /// Delays the answers on the present connections, except on the oldest `skipped`. Returns once
+    /// these connections have delivered nothing for `silence`.
+    pub fn delay_answers(&self, skipped: usize, delay: Duration, silence: Duration) {
+        assert!(silence < delay);
         self.answer_delays.lock().expect("no panic")[skipped..].fill(delay);
+        thread::sleep(silence);
     }
 }
 

@@ -140,8 +140,7 @@ fn handover_on_a_slow_path_answers_the_last_write() {
     let mut client = open(&cluster, spare);
     assert_eq!(client.ask("incr n").as_deref(), Some(":1"));
 
-    paths[primary].delay_answers(of_others, Duration::from_secs(3));
-    thread::sleep(Duration::from_millis(2_200));
+    paths[primary].delay_answers(of_others, Duration::from_secs(3), Duration::from_millis(2_200));
     client.send("incr n");
     wait_until("the write has run", || observer.ask("incrby n 0").as_deref() == Some(":2"));
     json(&cluster, replica, "cache failover 0");

@@ -16,8 +16,8 @@
 //! restore. Membership changes are left out, because the new log has only one member.
 
 use crate::{
-    Data, Error, codec::engine_of_log, log::records, paxos, raft, replica::FIRST_SNAPSHOT_INDEX,
-    zab,
+    Data, Error, Members, codec::engine_of_log, log::records, paxos, raft,
+    replica::FIRST_SNAPSHOT_INDEX, zab,
 };
 use base::{Engine, LogIndex, LogWrite, NodeId, RecoveredLog, Term};
 use std::collections::BTreeSet;
@@ -37,6 +37,8 @@ pub struct LogSummary {
     pub term: Term,
     /// Voters as of the last entry, committed or not.
     pub voters: BTreeSet<NodeId>,
+    /// Members without a vote, as of the same entry.
+    pub learners: BTreeSet<NodeId>,
     /// All nodes that were ever members according to this log.
     pub named: BTreeSet<NodeId>,
     /// The only voter, if the cluster had exactly one voter at the commit index and at every later
@@ -75,10 +77,24 @@ pub fn surviving_entries(recovered: RecoveredLog) -> Result<Vec<(LogIndex, Data)
 /// after `index`, with this node as the only voter.
 #[must_use]
 pub fn start_after(engine: Engine, index: LogIndex, me: NodeId) -> LogWrite {
+    start_with(engine, index, Members::of_voters(vec![me]))
+}
+
+impl LogSummary {
+    /// Creates the first write of a log that starts where this one ends, with the same members.
+    #[must_use]
+    pub fn continuation(&self) -> LogWrite {
+        let voters = Members::of_voters(self.voters.iter().copied().collect());
+        let members = Members { learners: self.learners.iter().copied().collect(), ..voters };
+        start_with(self.engine, self.last, members)
+    }
+}
+
+fn start_with(engine: Engine, index: LogIndex, members: Members) -> LogWrite {
     match engine {
-        Engine::Raft => raft::survivor::start_after(index, me),
-        Engine::Paxos => records::start_after::<paxos::HardState>(index, me),
-        Engine::Zab => records::start_after::<zab::HardState>(index, me),
+        Engine::Raft => raft::survivor::start_after(index, members),
+        Engine::Paxos => records::start_after::<paxos::HardState>(index, members),
+        Engine::Zab => records::start_after::<zab::HardState>(index, members),
     }
 }
 

@@ -10,7 +10,7 @@ use crate::{
     replica::{FIRST_SNAPSHOT_INDEX, Replica},
     writes::TermAndCommit,
 };
-use base::{LogIndex, LogWrite, NodeId, Now, RecoveredLog, Term};
+use base::{LogIndex, LogWrite, Now, RecoveredLog, Term};
 use serde::{Serialize, de::DeserializeOwned};
 
 /// State of an engine that must survive a crash, besides the log.
@@ -132,7 +132,7 @@ pub(crate) fn recover<H: HardState>(
 fn first_start<H: HardState>(settings: Settings, now: Now) -> (Replica, Log<H::Stamp>, H) {
     let is_founder = !settings.voters.is_empty();
     let (start, hard_state) = if is_founder {
-        beginning::<H>(FIRST_SNAPSHOT_INDEX, settings.voters.clone())
+        beginning::<H>(FIRST_SNAPSHOT_INDEX, Members::of_voters(settings.voters.clone()))
     } else {
         (Snapshot::default(), H::default())
     };
@@ -147,13 +147,13 @@ fn first_start<H: HardState>(settings: Settings, now: Now) -> (Replica, Log<H::S
 }
 
 /// The state of a new cluster, in term 1.
-fn beginning<H: HardState>(index: u64, voters: Vec<NodeId>) -> (Snapshot<H::Stamp>, H) {
-    let start = Snapshot { index, stamp: Stamp::new(1, 0), members: Members::of_voters(voters) };
+fn beginning<H: HardState>(index: u64, members: Members) -> (Snapshot<H::Stamp>, H) {
+    let start = Snapshot { index, stamp: Stamp::new(1, 0), members };
     (start, H::new(TermAndCommit { term: 1, commit: index }))
 }
 
-pub(crate) fn start_after<H: HardState>(index: LogIndex, me: NodeId) -> LogWrite {
-    let (start, hard_state) = beginning::<H>(index.0, vec![me]);
+pub(crate) fn start_after<H: HardState>(index: LogIndex, members: Members) -> LogWrite {
+    let (start, hard_state) = beginning::<H>(index.0, members);
     LogWrite {
         hard_state: Some(hard_state.record()),
         compact: Some((index, snapshot_record(&start, &[]))),
@@ -191,6 +191,7 @@ pub(crate) fn log_summary<H: HardState>(
         commit: LogIndex(log.commit),
         term: Term(hard_state.term_and_commit().term),
         voters: members.voters.into_iter().collect(),
+        learners: members.learners.into_iter().collect(),
         named,
         sole_voter,
     }))

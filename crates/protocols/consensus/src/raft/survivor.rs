@@ -33,6 +33,7 @@ pub(crate) fn log_summary(recovered: RecoveredLog) -> Result<Option<LogSummary>,
         commit: LogIndex(commit),
         term: Term(term),
         voters: members.voters.into_iter().collect(),
+        learners: members.learners.into_iter().chain(members.learners_next).collect(),
         named,
         sole_voter,
     }))
@@ -57,9 +58,13 @@ fn changed(mut members: Members, changes: &[MemberChange]) -> Members {
         members.voters_outgoing.clone_from(&members.voters);
     }
     for change in changes {
-        members.voters.retain(|voter| *voter != change.node());
-        if let MemberChange::AddVoter(node) = change {
-            members.voters.push(*node);
+        for list in [&mut members.voters, &mut members.learners, &mut members.learners_next] {
+            list.retain(|node| *node != change.node());
+        }
+        match *change {
+            MemberChange::AddVoter(node) => members.voters.push(node),
+            MemberChange::AddLearner(node) => members.learners.push(node),
+            MemberChange::Remove(_) => {}
         }
     }
     members
@@ -74,8 +79,7 @@ pub(crate) fn surviving_entries(recovered: RecoveredLog) -> Result<Vec<(LogIndex
     Ok(entries(&found.log).iter().filter_map(data).collect())
 }
 
-pub(crate) fn start_after(index: LogIndex, me: NodeId) -> LogWrite {
-    let members = Members { voters: vec![me], ..Members::default() };
+pub(crate) fn start_after(index: LogIndex, members: Members) -> LogWrite {
     let meta = SnapshotMeta { index: index.0, term: 1, members, checksum: Some(0) };
     LogWrite {
         hard_state: Some(encode(&HardState { term: 1, vote: 0, commit: index.0 })),

@@ -111,6 +111,18 @@ fn survivor_ignores_member_changes_in_log(engine: Engine) {
     assert_eq!(found.voters, ids(&[leader, mates[1], 4, 5]));
     assert_eq!((found.named, found.sole_voter), (ids(&[1, 2, 3, 4, 5]), None));
     assert_eq!(surviving_texts(&world, 5), ["agreed"]);
+
+    // A new log continues with the members at the end of the old one.
+    for (node, voters, learners) in
+        [(5, found.voters, ids(&[])), (4, ids(&[1, 2, 3]), ids(&[4, 5]))]
+    {
+        let old = log_summary(world.nodes[&node].disk.recovered.clone()).unwrap().unwrap();
+        let write = old.continuation();
+        let (hard_state, snapshot) = (write.hard_state, write.compact.map(|(_, it)| it));
+        let log = RecoveredLog { hard_state, snapshot, entries: Vec::new(), applied: old.last };
+        let new = log_summary(log).unwrap().unwrap();
+        assert_eq!((new.last, new.voters, new.learners), (old.last, voters, learners));
+    }
 }
 
 fn uncommitted_removal_does_not_make_sole_voter(engine: Engine) {

@@ -9,7 +9,7 @@ mod decode;
 mod encode;
 mod history;
 pub(crate) mod key_order;
-mod layout;
+pub mod layout;
 pub(crate) mod request_rows;
 pub(crate) mod rows;
 

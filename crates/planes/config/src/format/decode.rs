@@ -14,7 +14,7 @@ use crate::{
 /// The error describes a combination that no supported release writes.
 type Decoded<T> = Result<T, &'static str>;
 
-const OUTDATED_WRITE: &str = "a config write is older than protocol 5, and this build cannot apply it: start this node with the previous release until it has caught up";
+const OUTDATED_WRITE: &str = "a config write is older than protocol 5, and this build cannot apply it: stop the cluster, and run `trine data upgrade`";
 
 impl TryFrom<LoggedCommand> for Command {
     type Error = &'static str;

@@ -51,7 +51,7 @@ impl File {
             drop(Self::create(area, spec)?);
             area.rename(spec.fresh, spec.name)?;
         }
-        Self::open_checked(area, area.file(spec.name)?, spec)
+        Self::open_checked(area, area.file(spec.name)?, spec)?.refuse_older_format()
     }
 
     /// Creates an empty file under its temporary name. The caller renames it when its content is
@@ -77,8 +77,12 @@ impl File {
             if !file.was_repaired {
                 file.check()?;
             }
-            file.check_format()?;
-            Ok(file)
+            match file.format()? {
+                found if found > FORMAT_VERSION => {
+                    Err(Error::Version { file: file.name, found, known: FORMAT_VERSION })
+                }
+                _ => Ok(file),
+            }
         })
     }
 
@@ -109,17 +113,14 @@ impl File {
         }
     }
 
-    fn check_format(&self) -> Result<(), Error> {
-        let bytes = self.meta(FORMAT)?;
-        let found = bytes
-            .and_then(|bytes| bytes.try_into().ok())
-            .map(u32::from_le_bytes)
-            .ok_or(Error::corrupt(self.name, "format version"))?;
-        match found {
-            FORMAT_VERSION => Ok(()),
-            ..FORMAT_VERSION => Err(Error::Outdated),
-            _ => Err(Error::Version { file: self.name, found, known: FORMAT_VERSION }),
-        }
+    pub(crate) fn format(&self) -> Result<u32, Error> {
+        let bytes = self.meta(FORMAT)?.and_then(|bytes| bytes.try_into().ok());
+        bytes.map(u32::from_le_bytes).ok_or(Error::corrupt(self.name, "format version"))
+    }
+
+    /// An older format can be read, but not written.
+    pub(crate) fn refuse_older_format(self) -> Result<Self, Error> {
+        if self.format()? < FORMAT_VERSION { Err(Error::Outdated) } else { Ok(self) }
     }
 
     fn write_format(&self) -> Result<(), Error> {

@@ -8,7 +8,8 @@ use crate::{
 use base::{LogIndex, RecoveredLog};
 use std::sync::{Arc, OnceLock};
 
-pub(crate) const IDENTITY: &str = "identity";
+/// Name of the value with the identity of the node.
+pub const IDENTITY: &str = "identity";
 
 /// Names of the log in builds whose entries this build would misread, or apply by other rules.
 const OUTDATED_LOGS: [&str; 3] = ["raft.redb", "log.redb", "log-3.redb"];

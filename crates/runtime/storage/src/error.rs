@@ -68,14 +68,14 @@ pub enum Error {
     ///
     /// The node must stop. Nothing in the directory was changed.
     #[error(
-        "the data directory is older than a finalized 0.3.0, and was left unchanged. An upgrade cannot skip a release: run 0.3.0 on all nodes, run `trine cluster finalize-upgrade`, and wait until `trine status` on this node no longer asks for it. Then start this release again"
+        "the data directory is from an older release, and was left unchanged. `trine data upgrade` converts it"
     )]
     Outdated,
     /// The data directory was created by a restore that did not finish.
     ///
     /// The node must stop. The restore can be repeated.
     #[error(
-        "the data directory is incomplete, because a restore or an import was interrupted; run `trine backup restore` again, or start with --import again"
+        "the data directory is incomplete, because a restore, an upgrade or an import was interrupted; run `trine backup restore` or `trine data upgrade` again, or start with --import again"
     )]
     Unfinished,
     /// A backup cannot be restored here, because the data directory contains other files.

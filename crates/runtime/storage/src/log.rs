@@ -33,6 +33,28 @@ pub(crate) struct Log {
     failure: Option<Error>,
 }
 
+/// The whole content of a log.
+#[derive(Debug)]
+pub struct StoredLog {
+    /// See [`RecoveredLog::hard_state`].
+    pub hard_state: Option<Vec<u8>>,
+    /// See [`RecoveredLog::snapshot`].
+    pub snapshot: Option<Vec<u8>>,
+    /// Last compacted index, or 0.
+    pub compacted: u64,
+    /// The entries after that index.
+    pub entries: Vec<LogRecord>,
+    /// The named values, which include the [identity](crate::IDENTITY).
+    pub values: BTreeMap<String, Vec<u8>>,
+}
+
+impl StoredLog {
+    pub(crate) fn recovered(self, applied: u64) -> RecoveredLog {
+        let Self { hard_state, snapshot, entries, .. } = self;
+        RecoveredLog { hard_state, snapshot, entries, applied: LogIndex(applied) }
+    }
+}
+
 /// Everything except the entries.
 #[derive(Debug, Default)]
 struct State {
@@ -107,10 +129,7 @@ impl Log {
             Some(FILE) => {}
             Some(_) => return Err(Error::corrupt(FILE, "it is missing")),
         }
-        let (older, newer) = read_segments(area)?;
-        if newer.next() <= acknowledged {
-            return Err(Error::corrupt(newer.name, "an acknowledged write is missing"));
-        }
+        let (older, newer) = read_segments(area, acknowledged)?;
         let (state, entries) = replay(older.iter().chain([&newer]))?;
         let mut indexes = entries.iter().map(|(index, _)| index.0).zip(state.compacted + 1..);
         if let Some((index, _)) = indexes.find(|(index, expected)| index != expected) {
@@ -119,11 +138,12 @@ impl Log {
         Ok((Self { area: area.clone(), newer: newer.resume(area)?, state, failure: None }, entries))
     }
 
-    /// Reads an existing log, and changes no file.
-    pub(crate) fn read(area: &Area, applied: LogIndex) -> Result<RecoveredLog, Error> {
-        let (older, newer) = read_segments(area)?;
-        let (State { hard_state, snapshot, .. }, entries) = replay(older.iter().chain([&newer]))?;
-        Ok(RecoveredLog { hard_state, snapshot, entries, applied })
+    /// Reads an existing log with at least `acknowledged` groups, and changes no file.
+    pub(crate) fn read(area: &Area, acknowledged: u64) -> Result<StoredLog, Error> {
+        let (older, newer) = read_segments(area, acknowledged)?;
+        let (state, entries) = replay(older.iter().chain([&newer]))?;
+        let State { hard_state, snapshot, compacted, values, .. } = state;
+        Ok(StoredLog { hard_state, snapshot, compacted, entries, values })
     }
 
     /// Creates a log with the named `values` and the content of `write`, atomically.
@@ -210,8 +230,12 @@ impl Log {
     }
 }
 
-/// Reads the older and the newer segment, and checks that no group is missing between them.
-fn read_segments(area: &Area) -> Result<(Option<StoredSegment>, StoredSegment), Error> {
+/// Reads the older and the newer segment, and checks that none of the `acknowledged` groups is
+/// missing.
+fn read_segments(
+    area: &Area,
+    acknowledged: u64,
+) -> Result<(Option<StoredSegment>, StoredSegment), Error> {
     let [first, second] = LOG_FILES;
     let first = StoredSegment::read(area, first)?;
     let (older, newer) =
@@ -225,6 +249,9 @@ fn read_segments(area: &Area) -> Result<(Option<StoredSegment>, StoredSegment), 
             name,
             format_args!("it does not end before group {}", newer.first),
         ));
+    }
+    if newer.next() <= acknowledged {
+        return Err(Error::corrupt(newer.name, "an acknowledged write is missing"));
     }
     Ok((older, newer))
 }

@@ -7,7 +7,7 @@ use crate::{
     overlay::Overlay,
     tables::{self, Range, Tables},
 };
-use base::{LogIndex, RecoveredLog, Row};
+use base::{RecoveredLog, Row};
 
 /// The last checkpoint and the log of a disk that is not open yet.
 #[derive(Debug)]
@@ -50,6 +50,6 @@ impl Preview {
     /// # Errors
     /// [`Error::Version`], [`Error::Corrupt`], [`Error::Io`].
     pub fn log(&self) -> Result<RecoveredLog, Error> {
-        Log::read(&self.area, LogIndex(self.tables.applied()?))
+        Ok(Log::read(&self.area, 0)?.recovered(self.tables.applied()?))
     }
 }

@@ -24,7 +24,11 @@ pub(crate) fn seal(key: &[u8], value: &[u8]) -> Vec<u8> {
     sealed
 }
 
-pub(crate) fn unseal(file: &'static str, key: &[u8], sealed: &[u8]) -> Result<Vec<u8>, Error> {
+/// Returns the value of a record in `file`, without its checksum.
+///
+/// # Errors
+/// [`Error::Corrupt`].
+pub fn unseal(file: &'static str, key: &[u8], sealed: &[u8]) -> Result<Vec<u8>, Error> {
     match sealed.split_first_chunk() {
         Some((sum, value)) if *sum == checksum(key, value) => Ok(value.to_vec()),
         _ => {

@@ -114,7 +114,18 @@ impl Tables {
 
     /// Opens the tables in `raw`, and verifies their pages. Writes need [`Self::verify_rows`].
     pub(crate) fn preview(area: &Area, raw: Box<dyn RawFile>) -> Result<Self, Error> {
-        Self::of_file(area, File::open_checked(area, raw, SPEC)?)
+        Self::of_file(area, File::open_checked(area, raw, SPEC)?.refuse_older_format()?)
+    }
+
+    /// Opens the tables of any release in `raw` for reading, and verifies their pages and rows.
+    /// Also returns their format version.
+    pub(crate) fn of_any_release(area: &Area, raw: Box<dyn RawFile>) -> Result<(Self, u32), Error> {
+        let tables = Self::of_file(area, File::open_checked(area, raw, SPEC)?)?;
+        // A release without digests, after a rollback to it, has left that of earlier rows.
+        let stamp = digest_stamp(tables.generation, tables.applied()?);
+        let has_digest = tables.file.meta(DIGEST)?.is_some_and(|it| it.starts_with(&stamp));
+        let format = tables.file.format()?;
+        Ok((if has_digest { tables.verify_rows()? } else { tables }, format))
     }
 
     fn of_file(area: &Area, file: File) -> Result<Self, Error> {

@@ -32,7 +32,7 @@ pub(crate) fn first_reclaim_delay(node: base::NodeId) -> Duration {
 }
 
 /// Name under which the disk stores the upper bound of the issued hybrid times.
-const CLOCK_VALUE: &str = "clock";
+pub const CLOCK_VALUE: &str = "clock";
 
 mod log_worker;
 mod new_log;

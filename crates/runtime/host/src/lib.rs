@@ -92,9 +92,9 @@ pub use counters::{
 };
 pub use denials::{DenialLog, Denials};
 pub use disk::{
-    BackupSummary, DiskDone, DiskLane, DiskWorkers, IncomingSnapshotId, LogWorker, OpenedDisk,
-    OutgoingSnapshotId, QueuedJob, RecoverError, RestoreError, RestoredNode, SnapshotDone,
-    SnapshotJob, Survivor, TableWorker, restore_backup, verify_backup,
+    BackupSummary, CLOCK_VALUE, DiskDone, DiskLane, DiskWorkers, IncomingSnapshotId, LogWorker,
+    OpenedDisk, OutgoingSnapshotId, QueuedJob, RecoverError, RestoreError, RestoredNode,
+    SnapshotDone, SnapshotJob, Survivor, TableWorker, restore_backup, verify_backup,
 };
 pub use disk_jobs::DiskJobs;
 pub use driver::panic_text;
@@ -110,7 +110,9 @@ pub use links::{
     SNAPSHOTS_SENT_MAX, URGENT_BYTES_MAX, message_in_frame,
 };
 pub use naming::{Check, Checker};
-pub use node::{Halt, HaltKind, MemberNotice, Notice, consensus::ELECTION_TIMEOUT, disk_headroom};
+pub use node::{
+    BackupCounts, Halt, HaltKind, MemberNotice, Notice, consensus::ELECTION_TIMEOUT, disk_headroom,
+};
 pub use notices::Notices;
 pub use outbound::{Checks, Deliveries, OutboundCalls};
 pub use password_reset::PasswordReset;

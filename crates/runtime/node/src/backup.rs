@@ -67,6 +67,14 @@ impl BackupCheck {
         if let Some(row) = rows.iter().find(|row| !is_backed_up(row.table, &row.key)) {
             return Err(format!("state table {} does not belong to a backup", row.table));
         }
+        self.restore_of_node(rows)
+    }
+
+    /// Like [`Self::restore`], for all tables of a node.
+    ///
+    /// # Errors
+    /// As [`Self::restore`].
+    pub fn restore_of_node(&mut self, rows: Vec<Row>) -> Result<(), String> {
         let count = |table: u8| {
             let table = (config::Config::NUMBER, table);
             rows.iter().filter(|row| table_of(row.table) == table).count()
@@ -76,10 +84,10 @@ impl BackupCheck {
         self.state.restore(rows)
     }
 
-    /// Whether the rows, once complete, are [too old](crate::DataAge) for this build.
-    #[must_use]
-    pub fn is_outdated(&self) -> bool {
-        self.state.node.planes.is_outdated()
+    /// Returns the rows that a node needs besides, if all those so far are
+    /// [outdated](crate::DataAge). A newer backup stays as it is, for the previous release.
+    pub fn finalize_if_outdated(&mut self) -> Vec<Row> {
+        if self.state.node.planes.is_outdated() { self.state.finalize() } else { Vec::new() }
     }
 
     /// Checks that the rows do not contradict each other. Returns the number of items of each kind.

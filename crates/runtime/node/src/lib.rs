@@ -139,6 +139,7 @@ pub use queries::{
     ClientsQuery, Forwarded, NodeQuery, QUERIES_MAX, QueryId, QueryMessage, QueryReply,
     REPLY_TIMEOUT,
 };
+pub use report::Recording;
 pub use start::{NO_CLIENT, Recovered, Settings};
 pub use surface::{Halt, HaltKind, InitialSecrets, Input, Output, ReadStatus};
 

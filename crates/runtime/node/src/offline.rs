@@ -1,7 +1,9 @@
 //! The replicated state of a node that is not running.
 
-use crate::{Input, Node, Output, Recovered, Settings, command::Entry, planes::Command};
+use crate::{Input, Node, Output, Recording, Recovered, Settings, command::Entry, planes::Command};
 use base::{LogIndex, NodeId, Now, Rng, Row};
+use edge::Reply;
+use membership::{Cluster, PROTOCOLS};
 use std::collections::BTreeSet;
 
 /// The planes of a node without a disk, peers or clients. It receives all rows first, and then log
@@ -41,6 +43,14 @@ impl OfflineState {
         self.discard_outputs()
     }
 
+    /// Puts the newest protocol version in use, and returns the changed rows. The planes read the
+    /// rows of every release, so an [outdated](crate::DataAge) state needs nothing else.
+    pub fn finalize(&mut self) -> Vec<Row> {
+        let rows = self.node.planes.membership.use_protocol(PROTOCOLS.max);
+        self.node.applied.add_rows::<Cluster>(rows);
+        self.node.applied.take_rows()
+    }
+
     /// Ends the loading of rows.
     ///
     /// # Errors
@@ -55,10 +65,29 @@ impl OfflineState {
     /// # Errors
     /// If this build cannot read the entry.
     pub fn apply(&mut self, index: LogIndex, entry: &[u8]) -> Result<Vec<Row>, String> {
-        self.node.apply_entry(index, Entry::decode(entry)?);
+        self.apply_with_reply(index, entry, Recording::Changes).map(|(rows, _)| rows)
+    }
+
+    /// Like [`Self::apply`], and also returns the reply for the entry's client.
+    ///
+    /// # Errors
+    /// As [`Self::apply`].
+    pub fn apply_with_reply(
+        &mut self,
+        index: LogIndex,
+        entry: &[u8],
+        recording: Recording,
+    ) -> Result<(Vec<Row>, Option<Reply>), String> {
+        let reply = self.node.apply_and_record(index, Entry::decode(entry)?, recording);
         let rows = self.node.applied.take_rows();
         self.discard_outputs()?;
-        Ok(rows)
+        Ok((rows, reply))
+    }
+
+    /// The users, roles and permissions.
+    #[must_use]
+    pub fn access(&self) -> &access::View {
+        self.node.planes.access.view()
     }
 
     /// Permanently removes the nodes of a lost majority, and returns the changed rows.

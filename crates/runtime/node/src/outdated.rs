@@ -1,8 +1,8 @@
-//! Recognizes the data of a cluster that has not finalized its upgrade to the previous release.
+//! Recognizes the data of a cluster that is too old for a rolling upgrade to this build.
 //!
 //! This build applies entries as a cluster with `PROTOCOLS.min` does, and writes its formats.
-//! In an older cluster, it would diverge from the other members, and end their way back. So it
-//! refuses such data wherever it arrives: on the disk, in a backup, or from a leader.
+//! In an older cluster, it would diverge from the other members, and end their way back. So a
+//! node refuses such data, on its disk and from a leader. `trine data upgrade` converts it.
 //!
 //! A new cluster is also below that version, until the entry with its initial secrets. Therefore
 //! only data with a token key can be outdated.
@@ -14,7 +14,7 @@ use crate::{
     token_key_row,
 };
 use access::{Access, Change, TokenKeyRow};
-use base::Row;
+use base::{RecoveredLog, Row};
 use consensus::Data;
 use membership::{Cluster, PROTOCOLS, PROTOCOLS_TABLE, finalized_protocol};
 
@@ -28,16 +28,34 @@ pub enum DataAge {
 }
 
 impl DataAge {
-    /// The state tables that [`Self::of_rows`] needs. Both are small.
+    /// The state tables that [`Self::of_disk`] needs. Both are small.
     #[must_use]
     pub fn tables() -> [u8; 2] {
         [Cluster::table_on_disk(PROTOCOLS_TABLE), Access::table_on_disk(TokenKeyRow::TABLE)]
     }
 
+    /// Judges a disk by the rows of [`Self::tables`], and if necessary by its log.
+    ///
+    /// # Errors
+    /// Those of `log`.
+    pub fn of_disk<E>(
+        rows: &[Row],
+        log: impl FnOnce() -> Result<RecoveredLog, E>,
+    ) -> Result<Self, E> {
+        let age = Self::of_rows(rows);
+        // A node that has crashed before its first checkpoint has everything in its log. If that is
+        // blank, there is nothing to refuse, and if it is invalid, consensus says why.
+        if age == Self::Uninitialized
+            && let Ok(entries) = consensus::surviving_entries(log()?)
+        {
+            return Ok(Self::of_entries(entries.into_iter().map(|(_, data)| data)));
+        }
+        Ok(age)
+    }
+
     /// Judges a checkpoint. A finalization that is only in the log does not count, because the
     /// entries before it would have to be applied.
-    #[must_use]
-    pub fn of_rows(rows: &[Row]) -> Self {
+    pub(crate) fn of_rows(rows: &[Row]) -> Self {
         let is_finalization = |row: &Row| {
             let (plane, table) = table_of(row.table);
             plane == Cluster::NUMBER
@@ -53,8 +71,7 @@ impl DataAge {
     }
 
     /// Judges the log entries that follow an uninitialized checkpoint.
-    #[must_use]
-    pub fn of_entries(entries: impl Iterator<Item = Data>) -> Self {
+    pub(crate) fn of_entries(entries: impl Iterator<Item = Data>) -> Self {
         let first = entries.map_while(|data| Entry::decode(&data).ok()).find(|entry| {
             matches!(&entry.command, Command::Access(it) if matches!(it.change, Change::Initialize { .. }))
         });
@@ -77,7 +94,7 @@ impl Node {
     /// Stops a node that has started empty. It cannot have been ready, which needs a token key.
     pub(crate) fn refuse_outdated_cluster(&mut self) {
         self.halt(Halt::permanent(
-            "the cluster has not finalized its upgrade to 0.3.0, and an upgrade cannot skip a release: start this node with 0.3.0, run `trine cluster finalize-upgrade`, and then upgrade it".to_owned(),
+            "the cluster is too old for a rolling upgrade to this release: stop all its nodes, and convert them with `trine data upgrade`".to_owned(),
         ));
     }
 }

@@ -22,7 +22,7 @@ use crate::{
     auditing::AuditedRequest,
     command::{Entry, Origin},
     proposals,
-    report::{Report, Topic},
+    report::{Recording, Report, Topic},
     requests::Waiter,
 };
 use ::config::ChangedConfig;
@@ -261,6 +261,15 @@ impl Node {
 
     /// Applies a committed entry. Returns the reply for the client, unless the client has to wait.
     pub(crate) fn apply_entry(&mut self, index: LogIndex, entry: Entry) -> Option<Reply> {
+        self.apply_and_record(index, entry, Recording::Changes)
+    }
+
+    pub(crate) fn apply_and_record(
+        &mut self,
+        index: LogIndex,
+        entry: Entry,
+        recording: Recording,
+    ) -> Option<Reply> {
         let needs_backup = entry.command.needs_backup();
         let rows_before = self.applied.rows_len();
         let rows = self.planes.membership.use_protocol(entry.protocol);
@@ -274,7 +283,7 @@ impl Node {
         if needs_backup && self.applied.rows_len() > rows_before {
             self.note_unsaved_change(index);
         }
-        let report = Report { index, topic, reply: reply.as_ref(), changes };
+        let report = Report { index, topic, recording, reply: reply.as_ref(), changes };
         self.report_entry(entry.origin, entry.requester.audit, &report);
         reply
     }

@@ -44,10 +44,20 @@ impl Topic {
     }
 }
 
+/// What the audit record of a successful config write says.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Recording {
+    /// What the write has changed. A running node always records this.
+    Changes,
+    /// What its client has requested.
+    Request,
+}
+
 /// The result of the entry that was just applied.
 pub(crate) struct Report<'a> {
     pub(crate) index: LogIndex,
     pub(crate) topic: Topic,
+    pub(crate) recording: Recording,
     pub(crate) reply: Option<&'a Reply>,
     pub(crate) changes: Vec<ChangedConfig>,
 }
@@ -55,7 +65,9 @@ pub(crate) struct Report<'a> {
 impl Report<'_> {
     /// A successful write is recorded with its changes, and any other entry as it was attempted.
     pub(crate) fn record(&self, attempt: Record, access: &access::View) -> Record {
-        let (Topic::Write { bypass }, Outcome::Ok) = (&self.topic, attempt.outcome) else {
+        let (Topic::Write { bypass }, Outcome::Ok, Recording::Changes) =
+            (&self.topic, attempt.outcome, self.recording)
+        else {
             return attempt;
         };
         if self.changes.is_empty() {

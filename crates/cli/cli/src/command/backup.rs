@@ -1,6 +1,7 @@
 //! `trine backup create|record|unfollow|verify|restore|restore-keys`.
 
 mod age;
+mod counts;
 mod create;
 mod follow;
 mod keys;
@@ -11,6 +12,8 @@ mod rewrite;
 mod series;
 mod sink;
 mod target;
+
+pub(super) use counts::Counts;
 
 use super::recover::{random, start_advice};
 use crate::{
@@ -136,19 +139,6 @@ struct Report {
     counts: Option<Counts>,
     /// The new cluster, after a restore.
     restored: Option<Restored>,
-}
-
-#[derive(Debug, Serialize)]
-struct Counts {
-    configs: usize,
-    gray_versions: usize,
-    config_changes: usize,
-    users: usize,
-    api_tokens: usize,
-    namespaces: usize,
-    services: usize,
-    persistent_instances: usize,
-    locks: usize,
 }
 
 #[derive(Debug, Serialize)]
@@ -307,20 +297,8 @@ fn read_secret(path: &Path) -> Result<Secret, Failure> {
 
 impl Report {
     fn new(file: &Path, summary: &BackupSummary) -> Self {
-        let counts = summary.counts;
-        let counts = Counts {
-            configs: counts.configs,
-            gray_versions: counts.gray_versions,
-            config_changes: counts.config_changes,
-            users: counts.users,
-            api_tokens: counts.api_tokens,
-            namespaces: counts.namespaces,
-            services: counts.services,
-            persistent_instances: counts.persistent_instances,
-            locks: counts.locks,
-        };
         let report = Self::of_header(file, &summary.header, summary.keys.clone(), summary.bytes);
-        Self { counts: Some(counts), ..report }
+        Self { counts: Some(summary.counts.into()), ..report }
     }
 
     fn of_header(file: &Path, header: &BackupHeader, keys: Option<SavedKeys>, bytes: u64) -> Self {
@@ -350,16 +328,8 @@ impl Report {
         row("log index", self.index.to_string());
         row("written by", format!("Trine {}, format {}", self.version, self.format));
         row("size", format!("{} bytes", self.bytes));
-        if let Some(counts) = &self.counts {
-            row("configs", counts.configs.to_string());
-            row("gray versions", counts.gray_versions.to_string());
-            row("changes of configs", counts.config_changes.to_string());
-            row("users", counts.users.to_string());
-            row("API tokens", counts.api_tokens.to_string());
-            row("namespaces", counts.namespaces.to_string());
-            row("services", counts.services.to_string());
-            row("persistent instances", counts.persistent_instances.to_string());
-            row("locks", counts.locks.to_string());
+        for (field, count) in self.counts.iter().flat_map(Counts::named) {
+            row(field, count.to_string());
         }
         for (cache, keys) in &self.keys {
             row(&format!("keys of the cache {cache}"), keys.to_string());
@@ -451,11 +421,6 @@ fn failure(what: &str, place: &Path, why: &RestoreError) -> Failure {
             Exit::Failed,
             "newer-version",
             "use the version of Trine that wrote it, or a newer one",
-        ),
-        RestoreError::Outdated => (
-            Exit::Failed,
-            "older-version",
-            "restore it with 0.3.0, start that node, and run `trine cluster finalize-upgrade`; then upgrade the node, or take a new backup",
         ),
         RestoreError::Backup(storage::BackupError::Encrypted) => {
             (Exit::Failed, "encryption", "pass --identity with the file of its private key")

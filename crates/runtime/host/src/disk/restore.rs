@@ -57,8 +57,6 @@ pub enum RestoreError {
     /// The file is undamaged, but this version cannot restore its state.
     #[error("the state in the backup cannot be used: {0}")]
     State(String),
-    #[error("the backup is older than a finalized 0.3.0, and an upgrade cannot skip a release")]
-    Outdated,
     #[error("the backup was made with another cluster secret")]
     WrongSecret,
     #[error(transparent)]
@@ -174,9 +172,7 @@ impl<R: Read> BackupReader<R> {
             put(&rows)?;
             check.restore(rows).map_err(RestoreError::State)?;
         }
-        if check.is_outdated() {
-            return Err(RestoreError::Outdated);
-        }
+        put(&check.finalize_if_outdated())?;
         let counts = check.finish().map_err(RestoreError::State)?;
         Ok(BackupSummary {
             header,

@@ -113,8 +113,13 @@ fn restore_crash_leaves_complete_or_refused_disk() {
 }
 
 #[test]
-fn outdated_backup_is_refused() {
-    assert!(matches!(verify_backup(OUTDATED), Err(RestoreError::Outdated)));
+fn outdated_backup_becomes_a_supported_disk() {
+    let place = Location::Simulated(SimDisk::new(Rng::from_seed([1; 32])));
+    let rng = &mut Rng::from_seed([2; 32]);
+    let (summary, _) =
+        restore_backup(OUTDATED, None, place.clone(), Engine::Raft, NOW, rng).expect("restored");
+    assert_eq!(verify_backup(OUTDATED).expect("valid"), summary);
+    DiskWorkers::open(place).expect("not outdated");
 }
 
 #[test]

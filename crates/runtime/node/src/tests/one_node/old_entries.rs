@@ -14,7 +14,7 @@ const FINALIZE_V6: &[u8] = &[7, 1, 2, 3, 3, 11];
 /// An empty import of config history, as protocol 4 has written it.
 const OLD_CONFIG_WRITE: &[u8] = &[2, 1, 2, 3, 0, 5, 0];
 
-const REFUSAL: &str = "halt: the cluster has not finalized its upgrade to 0.3.0";
+const REFUSAL: &str = "halt: the cluster is too old for a rolling upgrade";
 
 fn rows_after(entries: &[&[u8]]) -> Vec<Row> {
     let mut state = OfflineState::default();

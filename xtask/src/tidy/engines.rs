@@ -24,8 +24,8 @@ const ENGINES: &[Engine] = &[
     },
     Engine {
         crates: &["redb"],
-        owners: &["storage"],
-        why: "only `storage` knows the database, so it can be replaced",
+        owners: &["storage", "upgrade"],
+        why: "only `storage` and the reader of old logs know the database, so it can be replaced",
     },
     Engine {
         crates: &["mlua", "corosensei"],

@@ -1,5 +1,5 @@
 //! Client commands. Most send requests to a running server. `init`, `cluster recover`,
-//! `user reset`, `backup verify` and `backup restore` work on local files instead.
+//! `user reset`, `data upgrade`, `backup verify` and `backup restore` work on local files instead.
 
 mod agreement;
 mod api_token;
@@ -34,6 +34,7 @@ mod config_rollout;
 mod config_secrets;
 mod connection;
 mod data_directory;
+mod data_upgrade;
 mod device_login;
 mod drain;
 mod events;
@@ -148,6 +149,9 @@ pub enum Command {
     /// Save the state of the cluster in a file, check such a file, and restore it
     #[command(subcommand)]
     Backup(backup::Verb),
+    /// Convert the data directory of an older release
+    #[command(subcommand)]
+    Data(data_upgrade::Verb),
     /// Explain the state of a service, instance, config, lock, or a key or slot of the cache
     #[command(subcommand)]
     Explain(explain::Target),
@@ -191,6 +195,7 @@ pub(crate) async fn run(
         // The commands from here to `Login` need no token, so an unreadable `--token-file` must not
         // stop them.
         Command::Completion(args) => completion::run(program(), &args),
+        Command::Data(data_upgrade::Verb::Upgrade(args)) => data_upgrade::run(format, &args),
         Command::Init(args) => init::run(&args),
         Command::Man(args) => man::run(program(), &args),
         Command::Openapi => {

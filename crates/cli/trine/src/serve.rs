@@ -389,7 +389,7 @@ fn with_advice(error: &StartError) -> String {
             "move the damaged directory, and delete it only after the node is ready again"
         }
         StartError::Host(host::StartError::Disk(storage::Error::Outdated)) => {
-            "start 0.3.0 with this directory; see docs/operate/upgrade.md"
+            "run `trine data upgrade --data DIR`; for a cluster, read docs/operate/upgrade.md first"
         }
         StartError::Host(host::StartError::Cluster(membership::Error::Engine {
             stored,

@@ -13,6 +13,7 @@ mod harness;
 mod hints;
 mod keys;
 mod lists;
+mod old_data;
 mod open_files;
 mod planes;
 mod reload;

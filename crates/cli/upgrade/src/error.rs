@@ -32,6 +32,10 @@ pub enum Error {
     NoSource(LogEnd),
     #[error("the log of this node ends at {own}, and that of the source already at {other}")]
     SourceBehind { own: LogEnd, other: LogEnd },
+    #[error("this node has accepted log entry {}, which a conversion from the source would lose", .0.0)]
+    SourceLacksSlot(LogIndex),
+    #[error("the source cannot be read: {0}")]
+    BadSource(Box<Self>),
     #[error("the source belongs to another cluster")]
     OtherCluster,
     #[error("this node was no member of its cluster any more")]
@@ -49,6 +53,16 @@ pub enum Error {
 impl Error {
     pub(crate) fn unreadable(path: &Path, why: impl fmt::Display) -> Self {
         Self::Unreadable { path: path.to_owned(), why: why.to_string() }
+    }
+
+    pub(crate) fn of_source(error: Self) -> Self {
+        Self::BadSource(Box::new(error))
+    }
+
+    /// Attributes the error to the source, if it is about that directory.
+    pub(crate) fn blame_source(self, source: &Path) -> Self {
+        let (Self::Unreadable { path, .. } | Self::Disk { path, .. }) = &self else { return self };
+        if path == source { Self::of_source(self) } else { self }
     }
 
     pub(crate) fn of_disk(path: &Path) -> impl Fn(storage::Error) -> Self + Copy {

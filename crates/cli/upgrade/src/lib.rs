@@ -19,7 +19,8 @@
 //!
 //! * No acknowledged write is lost, whichever source the operator chooses. A conversion is a vote
 //!   in the sense of Raft: a node refuses a source whose log is less complete than its own, and the
-//!   new cluster needs a majority of converted voters.
+//!   new cluster needs a majority of converted voters. Multi-Paxos compares each slot (`slots.rs`).
+//! * A conversion is repeated only while the node is still exactly its result.
 //! * Nodes with different results never connect, because the new cluster id is the result's hash.
 //! * After an interruption, the directory is the original, the result, or refused by every server.
 //! * Unknown data stops the conversion.
@@ -41,6 +42,7 @@ mod redb_log;
 mod refusals;
 mod replace;
 mod rows;
+mod slots;
 mod stored;
 
 pub use error::{Error, LogEnd};
@@ -89,8 +91,8 @@ pub fn upgrade(data: &Path, options: Options<'_>) -> Result<Option<Converted>, E
     let kept;
     let own = match directory.node()? {
         Some(own) if !own.is_outdated && options.source.is_none() => return Ok(None),
-        // The original lacks what the converted cluster has written since.
-        Some(own) if own.is_converted && own.has_had_a_leader() => return Ok(None),
+        // The original lacks what a leader, a recovery or a restore has written since.
+        Some(own) if own.is_converted && !own.is_as_converted()? => return Ok(None),
         Some(own) if !own.is_converted => own,
         Some(_) | None => {
             kept = Directory::open(&data.join(KEPT_FOLDER))?;
@@ -100,23 +102,26 @@ pub fn upgrade(data: &Path, options: Options<'_>) -> Result<Option<Converted>, E
     let converted = match options.source {
         None if own.members().count() > 1 => return Err(Error::NoSource(own.log_end())),
         Some(source) if !is_same_directory(source, data)? => {
-            let source = Directory::open_original(source)?;
-            let node = source.node()?.ok_or_else(|| Error::NoNode(source.path().to_owned()))?;
-            check_source(&own, &node)?;
-            convert::stage(data, &own, &node, options)?
+            let source = Directory::open_original(source).map_err(Error::of_source)?;
+            let no_node = || Error::NoNode(source.path().to_owned());
+            let node = source.node().and_then(|it| it.ok_or_else(no_node));
+            let node = node.map_err(Error::of_source)?;
+            check_source(&own, &node)
+                .and_then(|()| convert::stage(data, &own, &node, options))
+                .map_err(|error| error.blame_source(source.path()))?
         }
         None | Some(_) => {
             check_source(&own, &own)?;
             convert::stage(data, &own, &own, options)?
         }
     };
-    replace::install(data, own.path())?;
+    replace::install(data, own.path(), &replace::mark(converted.cluster, converted.index))?;
     Ok(Some(converted))
 }
 
-fn is_same_directory(one: &Path, other: &Path) -> Result<bool, Error> {
-    let resolve = |path: &Path| path.canonicalize().map_err(|_| Error::NoNode(path.to_owned()));
-    Ok(resolve(one)? == resolve(other)?)
+fn is_same_directory(source: &Path, data: &Path) -> Result<bool, Error> {
+    let resolve = |path: &Path| path.canonicalize().map_err(Error::of_io(path));
+    Ok(resolve(source).map_err(Error::of_source)? == resolve(data)?)
 }
 
 fn check_source(own: &StoredNode<'_>, source: &StoredNode<'_>) -> Result<(), Error> {
@@ -128,6 +133,9 @@ fn check_source(own: &StoredNode<'_>, source: &StoredNode<'_>) -> Result<(), Err
     }
     if source.members().all(|member| member != own.identity.node) {
         return Err(Error::NoMember);
+    }
+    if let Some(slot) = slots::first_lost(own, source)? {
+        return Err(Error::SourceLacksSlot(slot));
     }
     Ok(())
 }

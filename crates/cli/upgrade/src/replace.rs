@@ -4,16 +4,19 @@
 //! are never missing. The log goes first and comes last, because servers refuse tables without one.
 
 use crate::{Error, redb_log};
+use base::LogIndex;
+use membership::ClusterId;
 use std::{
     fs::{self, File},
-    io::{self, ErrorKind},
+    io::{self, ErrorKind, Write},
     path::{Path, PathBuf},
 };
 use storage::{LOG_FILES, StoppedDisk};
 
 /// Subfolder of a converted directory, with its original files.
 pub const KEPT_FOLDER: &str = "before-upgrade";
-/// An empty file in that folder. Until it exists, the folder only has copies of the files in use.
+/// A file in that folder, which names the result of the conversion. Until it exists, the folder
+/// only has copies of the files in use.
 const REPLACED_MARK: &str = "replaced";
 const STAGING_FOLDER: &str = "upgrade.new";
 
@@ -28,7 +31,7 @@ pub(crate) enum Step {
     /// Copy a file to [`KEPT_FOLDER`].
     Keep(&'static str),
     Remove(&'static str),
-    /// Create [`REPLACED_MARK`].
+    /// Write [`REPLACED_MARK`].
     Mark,
     /// Move a file out of the staging folder.
     Install(&'static str),
@@ -37,6 +40,16 @@ pub(crate) enum Step {
 /// Whether the original files of a directory have been replaced.
 pub(crate) fn is_replaced(data: &Path) -> bool {
     data.join(KEPT_FOLDER).join(REPLACED_MARK).exists()
+}
+
+/// Content of [`REPLACED_MARK`].
+pub(crate) fn mark(cluster: ClusterId, index: LogIndex) -> String {
+    format!("{cluster} {}\n", index.0)
+}
+
+pub(crate) fn has_mark(data: &Path, mark: &str) -> Result<bool, Error> {
+    let file = data.join(KEPT_FOLDER).join(REPLACED_MARK);
+    Ok(fs::read(&file).map_err(Error::of_io(&file))? == mark.as_bytes())
 }
 
 /// Creates the folder for the converted files, without those of an interrupted run.
@@ -53,9 +66,9 @@ pub(crate) fn remove_staging_folder(data: &Path) -> io::Result<()> {
 }
 
 /// `original` is `data`, or the kept folder of an earlier run.
-pub(crate) fn install(data: &Path, original: &Path) -> Result<(), Error> {
+pub(crate) fn install(data: &Path, original: &Path, mark: &str) -> Result<(), Error> {
     steps(original != data)
-        .try_for_each(|step| step.run(data))
+        .try_for_each(|step| step.run(data, mark))
         .and_then(|()| remove_staging_folder(data))
         .map_err(Error::of_io(data))
 }
@@ -68,11 +81,11 @@ pub(crate) fn steps(is_kept: bool) -> impl Iterator<Item = Step> {
 }
 
 impl Step {
-    pub(crate) fn run(self, data: &Path) -> io::Result<()> {
+    pub(crate) fn run(self, data: &Path, mark: &str) -> io::Result<()> {
         match self {
             Self::Keep(name) => keep(data, name)?,
             Self::Remove(name) => unless_missing(fs::remove_file(data.join(name)))?,
-            Self::Mark => mark_replaced(data)?,
+            Self::Mark => mark_replaced(data, mark)?,
             Self::Install(name) => {
                 fs::rename(data.join(STAGING_FOLDER).join(name), data.join(name))?
             }
@@ -97,11 +110,15 @@ fn keep(data: &Path, name: &str) -> io::Result<()> {
     files::sync_directory(&folder)
 }
 
-fn mark_replaced(data: &Path) -> io::Result<()> {
+fn mark_replaced(data: &Path, mark: &str) -> io::Result<()> {
     let folder = data.join(KEPT_FOLDER);
-    let mut options = files::private_options();
-    let mark = files::open_unlinked(&folder.join(REPLACED_MARK), options.write(true).create(true))?;
-    files::give_to_owner_of(data, &mark)?;
+    let path = folder.join(REPLACED_MARK);
+    // A run as root must not write through a link that the directory's owner has put here.
+    unless_missing(fs::remove_file(&path))?;
+    let mut file = files::private_options().write(true).create_new(true).open(path)?;
+    files::give_to_owner_of(data, &file)?;
+    file.write_all(mark.as_bytes())?;
+    file.sync_all()?;
     files::sync_directory(&folder)
 }
 

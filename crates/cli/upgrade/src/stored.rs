@@ -1,7 +1,7 @@
 //! Reads a data directory of any release, and changes none of its data.
 
 use crate::{Error, KEPT_FOLDER, LogEnd, era::Era, redb_log, replace};
-use base::{NodeId, RecoveredLog, Row, Term};
+use base::{NodeId, RecoveredLog, Row};
 use host::CLOCK_VALUE;
 use membership::{ClusterId, Identity};
 use node::{
@@ -167,8 +167,9 @@ impl StoredNode<'_> {
         LogEnd { term: self.summary.last_term, index: self.summary.last }
     }
 
-    /// A converted log begins in term 1, which has no leader.
-    pub(crate) fn has_had_a_leader(&self) -> bool {
-        self.summary.last_term > Term(1)
+    /// Whether a converted node still has exactly the state that the conversion gave it.
+    pub(crate) fn is_as_converted(&self) -> Result<bool, Error> {
+        let mark = replace::mark(self.cluster, self.summary.last);
+        Ok(self.log.entries.is_empty() && replace::has_mark(self.path(), &mark)?)
     }
 }

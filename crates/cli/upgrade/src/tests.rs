@@ -1,9 +1,10 @@
 //! The rules of a conversion. The smoke tests of `trine` compare the converted data.
 
 use super::*;
-use base::{LogWrite, Row};
+use base::{Engine, LogWrite, Now, Rng, Row};
+use node::consensus::{self, LogSummary};
 use std::{collections::BTreeMap, fs, path::PathBuf, process::Command};
-use storage::{Disk, Location};
+use storage::{Disk, Location, NewDisk, StoppedDisk};
 use tempfile::TempDir;
 
 fn unpack(release: &str) -> TempDir {
@@ -52,7 +53,7 @@ fn interruption_after_any_step_can_be_repeated() {
                 let node = directory.node().expect("readable").expect("complete");
                 convert::stage(&data, &node, &node, Options::default()).expect("converted");
             }
-            replace::steps(false).take(done).for_each(|step| step.run(&data).expect("room"));
+            replace::steps(false).take(done).for_each(|step| step.run(&data, "").expect("room"));
             let start = host::DiskWorkers::open(Location::Directory(data.clone())).err();
             assert!(start.is_some(), "a server starts after {done} steps");
 
@@ -104,9 +105,80 @@ fn source_that_lacks_writes_gets_no_majority() {
 fn wrong_or_missing_source_is_refused() {
     let folder = unpack("0.1.0");
     assert!(matches!(convert(&folder, "n1", "node"), Err(Error::OtherCluster)));
-    assert!(matches!(convert(&folder, "n1", "missing"), Err(Error::NoNode(_))));
+    assert!(matches!(convert(&folder, "n1", "missing"), Err(Error::BadSource(_))));
     let alone = upgrade(&folder.path().join("n1"), Options::default());
     assert!(matches!(alone, Err(Error::NoSource(_))));
+}
+
+#[test]
+fn damaged_source_is_blamed_instead_of_the_node() {
+    let folder = unpack("0.1.0");
+    let is_blamed = |source: &str| {
+        let error = convert(&folder, "n3", source).expect_err("damaged");
+        let path = folder.path().join(source).display().to_string();
+        matches!(error, Error::BadSource(_)) && error.to_string().contains(&path)
+    };
+    fs::create_dir(folder.path().join("empty")).expect("room");
+    fs::write(folder.path().join("n1").join(StoppedDisk::TABLES_FILE), "damaged").expect("room");
+    // This damage shows only during the conversion.
+    add_row_to_table(&folder.path().join("n2"), 255);
+    for source in ["missing", "empty", "n1", "n2"] {
+        assert!(is_blamed(source), "{source}");
+    }
+}
+
+/// Creates a node of Multi-Paxos, with a ballot for each slot after [`CHOSEN`]. 0 is a gap.
+fn create_acceptor(folder: &TempDir, name: &str, ballots: &[u64]) {
+    let directory = Directory::open(&folder.path().join("node")).expect("a recorded node");
+    let node = directory.node().expect("readable").expect("complete");
+    let data = folder.path().join(name);
+    fs::create_dir(&data).expect("room");
+    let mut disk = NewDisk::create(Location::Directory(data.clone())).expect("room");
+    node.read_rows(|rows| disk.put(&rows).map_err(Error::of_disk(&data))).expect("room");
+    let log = LogSummary { engine: Engine::Paxos, last: LogIndex(CHOSEN), ..node.summary.clone() };
+    let clock = (host::CLOCK_VALUE, &node.clock.to_be_bytes()[..]);
+    disk.finish(&node.identity.encode(), clock, &log.continuation()).expect("room");
+
+    let format = consensus::format_byte(Engine::Paxos);
+    let no_op = |(slot, ballot): (u64, &u64)| {
+        let record = postcard::to_allocvec(&(format, slot, ballot, ballot, 0_u8, 0_u8));
+        (LogIndex(slot), record.expect("plain data"))
+    };
+    let promise = postcard::to_allocvec(&(format, 9_u64, None::<NodeId>, CHOSEN));
+    let write = LogWrite {
+        entries: (CHOSEN + 1..).zip(ballots).map(no_op).collect(),
+        hard_state: Some(promise.expect("plain data")),
+        ..LogWrite::default()
+    };
+    open_disk(&data).log.append(&[write]).expect("room");
+}
+
+const CHOSEN: u64 = 1000;
+
+#[test]
+fn source_must_have_the_slots_after_a_gap() {
+    let folder = unpack("0.1.0");
+    let logs: [(_, &[u64]); 7] = [
+        ("idle", &[]),
+        ("short", &[2]),
+        ("whole", &[2, 2]),
+        ("gap", &[0, 2]),
+        ("rise", &[2, 3]),
+        ("newer", &[3]),
+        ("stale", &[2, 0, 2]),
+    ];
+    for (name, ballots) in logs {
+        create_acceptor(&folder, name, ballots);
+    }
+    for (node, source) in [("gap", "short"), ("gap", "gap"), ("rise", "short"), ("rise", "whole")] {
+        let refusal = convert(&folder, node, source);
+        let is_refused = matches!(refusal, Err(Error::SourceLacksSlot(it)) if it.0 == CHOSEN + 2);
+        assert!(is_refused, "{node} from {source}: {refusal:?}");
+    }
+    assert_eq!(cluster_after(&folder, "gap", "whole"), cluster_after(&folder, "short", "whole"));
+    cluster_after(&folder, "idle", "whole");
+    // What a deposed leader has left behind was never acknowledged.
+    cluster_after(&folder, "stale", "newer");
 }
 
 #[test]
@@ -117,17 +189,20 @@ fn running_node_is_refused() {
     assert!(matches!(refusal, Err(Error::Disk { error: storage::Error::InUse { .. }, .. })));
 }
 
+fn add_row_to_table(data: &Path, table: u8) {
+    let mut disk = open_disk(data);
+    let applied = disk.tables.checkpoint().expect("room");
+    let row = Row { table, key: vec![1], value: Some(vec![1]) };
+    disk.tables.apply_rows(applied, &[row]).expect("room");
+    disk.tables.checkpoint().expect("room");
+}
+
 #[test]
 fn unknown_table_stops_the_conversion() {
     for table in [0, 31, 255] {
         let folder = unpack("0.1.0");
         let data = folder.path().join("node");
-        let mut disk = open_disk(&data);
-        let applied = disk.tables.checkpoint().expect("room");
-        let row = Row { table, key: vec![1], value: Some(vec![1]) };
-        disk.tables.apply_rows(applied, &[row]).expect("room");
-        disk.tables.checkpoint().expect("room");
-        drop(disk);
+        add_row_to_table(&data, table);
         let before = files_in(&data);
         assert!(
             matches!(convert(&folder, "node", "node"), Err(Error::Unreadable { .. })),
@@ -160,6 +235,26 @@ fn later_writes_are_never_replaced_by_the_original() {
     assert!(convert(&folder, "node", "node").expect("current").is_none());
     fs::remove_file(data.join(storage::LOG_FILES[0])).expect("a log");
     assert!(matches!(convert(&folder, "node", "node"), Err(Error::Unreadable { .. })));
+
+    // A recovery and a restore also begin a log in term 1.
+    let is_left_alone = |node| {
+        let before = files_in(&folder.path().join(node));
+        convert(&folder, node, "n1").expect("current").is_none()
+            && files_in(&folder.path().join(node)) == before
+    };
+    cluster_after(&folder, "n2", "n1");
+    let survivor = host::Survivor::open(Location::Directory(folder.path().join("n2")));
+    let mut rng = Rng::from_seed([1; 32]);
+    survivor.expect("one of three").go_alone(Now::START, &mut rng).expect("room");
+    assert!(is_left_alone("n2"));
+
+    // A restore refuses the kept folder, but the operator can move that away and back.
+    cluster_after(&folder, "n3", "n1");
+    let (data, aside) = (folder.path().join("n3"), folder.path().join("aside"));
+    fs::rename(&data, &aside).expect("a folder");
+    create_acceptor(&unpack("0.4.0"), data.to_str().expect("UTF-8"), &[]);
+    fs::rename(aside.join(KEPT_FOLDER), data.join(KEPT_FOLDER)).expect("a folder");
+    assert!(is_left_alone("n3"));
 }
 
 #[test]

@@ -54,10 +54,14 @@ pub(crate) fn run(format: Format, args: &Args) -> Result<(), Failure> {
     let options =
         Options { source: args.from.as_deref(), drops_refused_writes: args.drop_refused_writes };
     let Some(converted) =
-        upgrade::upgrade(&args.data, options).map_err(|why| failure(&args.data, &why))?
+        upgrade::upgrade(&args.data, options).map_err(|why| failure(args, &why))?
     else {
-        let text = "nothing was changed: this release can use the directory as it is";
-        output::result(&serde_json::json!({ "changed": false }), text);
+        let mut text =
+            "nothing was changed: this release can use the directory as it is".to_owned();
+        if args.from.is_none() {
+            text += ". If another node of its cluster needs a conversion, all do: convert this one too, with --from";
+        }
+        output::result(&serde_json::json!({ "changed": false }), &text);
         return Ok(());
     };
     let report = report(&args.data, converted);
@@ -109,7 +113,7 @@ fn rows(report: &Report) -> Rows {
     rows
 }
 
-fn failure(data: &Path, error: &Error) -> Failure {
+fn failure(args: &Args, error: &Error) -> Failure {
     const EMPTY: &str =
         "empty its directory except for `cache*`, and let it join the converted cluster";
     let mut why = error.to_string();
@@ -129,6 +133,20 @@ fn failure(data: &Path, error: &Error) -> Failure {
             "conflict",
             &format!("convert all nodes from this one. If the others already serve, {EMPTY}"),
         ),
+        Error::SourceLacksSlot(_) => (
+            Exit::Conflict,
+            "conflict",
+            &format!(
+                "convert all nodes from one that has this entry. If none is accepted, run the old release until the logs have caught up, stop it gracefully, and repeat; docs/operate/upgrade.md says how. If the others already serve, {EMPTY}"
+            ),
+        ),
+        Error::BadSource(cause) => {
+            if matches!(**cause, Error::Disk { error: storage::Error::InUse { .. }, .. }) {
+                (Exit::Conflict, "in-use", "stop the server that uses the source")
+            } else {
+                (Exit::Failed, "disk", "check --from, or copy the source again")
+            }
+        }
         Error::OtherCluster => {
             (Exit::Conflict, "conflict", "pass a node of this cluster with --from")
         }
@@ -151,6 +169,7 @@ fn failure(data: &Path, error: &Error) -> Failure {
             (Exit::Failed, "disk", "convert the other nodes without this one, or restore a backup")
         }
     };
+    let source = args.from.as_ref().filter(|_| matches!(error, Error::BadSource(_)));
     Failure::new(exit, code, "the directory was not converted", why, next)
-        .at(data.display().to_string())
+        .at(source.unwrap_or(&args.data).display().to_string())
 }

@@ -57,9 +57,11 @@ def main() -> int:
         if f'alertname="{alert}"' not in RULE_TESTS.read_text():
             failures.append(f"no test lets {alert} fire")
     # The tests of the crate `api` check the runbooks of the warnings.
-    for runbook in re.findall(r"runbook_url: ([^{#\n]*\.md)", rules):
+    for runbook, anchor in re.findall(r"runbook_url: ([^{#\n]*\.md)#?(.*)", rules):
         if not (ROOT / runbook).is_file():
             failures.append(f"there is no page {runbook}")
+        elif anchor and f"\n## {anchor.replace('-', ' ')}\n" not in (ROOT / runbook).read_text().lower():
+            failures.append(f"{runbook} has no section {anchor}")
     for command in re.findall(r"command: trine (.*)", rules):
         if subprocess.run([trine_binary(), *command.split(), "--help"], capture_output=True).returncode != 0:
             failures.append(f"there is no command `trine {command}`")

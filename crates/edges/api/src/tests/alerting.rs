@@ -17,6 +17,17 @@ fn read(path: &str) -> String {
     fs::read_to_string(repository_path(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
+/// The page that a link in `docs` leads to, or only the section if the link has an anchor.
+fn read_runbook(link: &str) -> String {
+    let Some((page, anchor)) = link.split_once('#') else {
+        return read(&format!("docs/{link}"));
+    };
+    let text = read(&format!("docs/{page}"));
+    let heading = format!("{}\n", anchor.replace('-', " "));
+    let section = text.split("\n## ").find(|section| section.to_lowercase().starts_with(&heading));
+    section.unwrap_or_else(|| panic!("{page} has no section {anchor}")).to_owned()
+}
+
 /// All known kinds, each with its description.
 fn kinds() -> Vec<(WarningKind, String)> {
     let schema = schemars::schema_for!(WarningKind).to_value();
@@ -33,7 +44,7 @@ fn every_fault_has_a_rule_and_a_runbook_that_names_it() {
     let rules = read("deploy/prometheus/alerts.yaml");
     for (kind, _) in kinds() {
         let alerting = kind.alerting();
-        let runbook = read(&format!("docs/{}", alerting.runbook));
+        let runbook = read_runbook(alerting.runbook);
         let rule = match alerting.trigger {
             AlertTrigger::Gauge(delay, _) => format!("delay=\"{}\"", delay.label()),
             AlertTrigger::Rule(name) => format!("alert: {name}\n"),

@@ -38,8 +38,8 @@ tests:
     interval: 30s
     input_series:
       - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x400" }
-      - { series: 'trine_warnings{job="trine", instance="a", kind="data-loss", severity="critical", delay="0s", runbook="operate/runbooks/data-loss.md"}', values: "1x40" }
-      - { series: 'trine_warnings{job="trine", instance="b", kind="data-loss", severity="critical", delay="0s", runbook="operate/runbooks/data-loss.md"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="a", kind="data-loss", severity="critical", delay="0s", runbook="operate/runbooks/cache.md#a-shard-has-lost-writes"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="b", kind="data-loss", severity="critical", delay="0s", runbook="operate/runbooks/cache.md#a-shard-has-lost-writes"}', values: "1x40" }
       - { series: 'trine_warnings{job="trine", instance="a", kind="cache-full", severity="critical", delay="1m"}', values: "1x40" }
       - { series: 'trine_warnings{job="trine", instance="b", kind="cache-full", severity="critical", delay="1m"}', values: "1x40" }
       - { series: 'trine_warnings{job="trine", instance="a", kind="replicas-lacking", node="n2", severity="warning", delay="5m"}', values: "1x40" }
@@ -65,11 +65,11 @@ tests:
       - alertname: TrineNeedsAttention
         eval_time: 0s
         exp_alerts:
-          - exp_labels: { job: trine, kind: data-loss, severity: critical, delay: 0s, runbook: operate/runbooks/data-loss.md }
+          - exp_labels: { job: trine, kind: data-loss, severity: critical, delay: 0s, runbook: operate/runbooks/cache.md#a-shard-has-lost-writes }
             exp_annotations:
               summary: The cluster reports data-loss
               command: trine cluster warnings
-              runbook_url: docs/operate/runbooks/data-loss.md
+              runbook_url: docs/operate/runbooks/cache.md#a-shard-has-lost-writes
 
   - name: a dead node keeps its name, and explains its lost replica
     interval: 30s

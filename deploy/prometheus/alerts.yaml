@@ -63,7 +63,7 @@ groups:
             {{ if $value }}Changes of configs, users and locks are refused. Applications can still register and find services.
             {{- else }}All nodes are down, or Prometheus cannot find or scrape them.{{ end }}
           command: trine cluster members
-          runbook_url: docs/operate/runbooks/majority-lost.md
+          runbook_url: docs/operate/runbooks/nodes.md#quorum-loss
 
       # Its peers also miss a node that is partitioned, or that has left the discovery, as a pending pod does.
       # A partitioned node misses all others, so the report does not count against a node that serves.
@@ -81,7 +81,7 @@ groups:
           summary: "{{ $labels.node }} is down or unreachable"
           description: Its clients use the other nodes. Another loss may stop the writes of configs.
           command: trine cluster members
-          runbook_url: docs/operate/runbooks/node-lost.md
+          runbook_url: docs/operate/runbooks/nodes.md#a-node-is-down
 
       # By name, because a pod can return with another address.
       - alert: TrineNodeRestarts
@@ -95,7 +95,7 @@ groups:
           summary: "{{ $labels.node }} has restarted {{ $value }} times in 15 minutes"
           description: Each restart moves its clients, and can cause an election or a failover.
           command: journalctl -u trine
-          runbook_url: docs/operate/runbooks/node-lost.md#a-node-keeps-restarting
+          runbook_url: docs/operate/runbooks/nodes.md#a-node-keeps-restarting
 
       # An fsync that never returns is missing from the histogram.
       - alert: TrineFsyncSlow
@@ -109,7 +109,7 @@ groups:
           summary: The disk of {{ $labels.node }} takes {{ $value | humanizeDuration }} for an fsync
           description: Config changes and cache writes wait for it. A slower disk causes elections and failovers.
           command: iostat -x 1
-          runbook_url: docs/operate/runbooks/disk-full.md#the-disk-is-slow
+          runbook_url: docs/operate/runbooks/disk.md#the-disk-is-slow
 
       - alert: TrineClockWrong
         expr: >-
@@ -121,7 +121,7 @@ groups:
           summary: "{{ $labels.node }} receives times that are more than a day ahead"
           description: The clock of this node or of another one is wrong. Clients may keep old lists.
           command: journalctl -u trine --grep 'clocks differ'
-          runbook_url: docs/operate/runbooks/clock-wrong.md
+          runbook_url: docs/operate/runbooks/nodes.md#a-clock-is-wrong
 
       - alert: TrineLogLinesDropped
         expr: >-
@@ -133,7 +133,7 @@ groups:
           summary: "{{ $labels.node }} drops log lines"
           description: Its log collector is too slow. If trine_log_audit_lines_dropped_total has grown too, the collector lacks audit records.
           command: trine audit
-          runbook_url: docs/operate/runbooks/log-lines-dropped.md
+          runbook_url: docs/operate/runbooks/delays.md#log-lines-are-dropped
 
       # Limits of the server's capacity. The others count faulty or idle clients.
       - alert: TrineRefusesRequests
@@ -146,7 +146,7 @@ groups:
         annotations:
           summary: "{{ $labels.node }} refuses requests at the limit `{{ $labels.limit }}`"
           command: trine cluster load
-          runbook_url: docs/operate/runbooks/refused-requests.md
+          runbook_url: docs/operate/runbooks/limits.md#the-server-rejects-requests
 
       - alert: TrineFilesRunOut
         expr: >-
@@ -159,7 +159,7 @@ groups:
           summary: "{{ $labels.node }} uses {{ $value | humanizePercentage }} of its open files"
           description: Each client connection needs one. At the limit, new connections are refused.
           command: trine cluster members
-          runbook_url: docs/operate/runbooks/refused-requests.md
+          runbook_url: docs/operate/runbooks/limits.md#the-server-rejects-requests
 
       - alert: TrineLoginsFail
         expr: >-
@@ -172,7 +172,7 @@ groups:
           summary: Clients of {{ $labels.node }} log in with a wrong password
           description: An application has an old password, or somebody guesses passwords.
           command: journalctl -u trine --grep 'login refused'
-          runbook_url: docs/operate/runbooks/password-lost.md
+          runbook_url: docs/operate/runbooks/access.md#a-password-is-lost
 
       - alert: TrinePasswordGuessing
         expr: >-
@@ -184,7 +184,7 @@ groups:
           summary: Too many different passwords were wrong at {{ $labels.node }}
           description: The node delays that user's logins from the same address, and possibly from new ones. Tokens keep working.
           command: journalctl -u trine --grep 'login refused'
-          runbook_url: docs/operate/runbooks/password-guessing.md
+          runbook_url: docs/operate/runbooks/access.md#someone-is-guessing-passwords
 
       # Earlier than the warning for short-lived certificates. Lower the threshold if yours are renewed later than this.
       - alert: TrineCertificateExpiring
@@ -198,7 +198,7 @@ groups:
           summary: The certificate for {{ $labels.used_by }} on {{ $labels.node }} expires within 14 days
           description: After that, new TLS connections fail.
           command: journalctl -u trine --grep 'TLS certificate'
-          runbook_url: docs/operate/runbooks/certificate-expiring.md
+          runbook_url: docs/operate/runbooks/access.md#a-certificate-is-expiring
 
       # Also fires if no backup has ever been recorded.
       - alert: TrineBackupOverdue
@@ -210,7 +210,7 @@ groups:
           summary: No backup has been recorded for more than a day
           description: If the cluster is lost, so are all changes since the last backup.
           command: journalctl -u trine-backup
-          runbook_url: docs/operate/runbooks/backup-overdue.md
+          runbook_url: docs/operate/runbooks/delays.md#a-backup-is-overdue
 
       # An empty cluster knows neither the backup nor its token, so only Prometheus can remember that there was one.
       - alert: TrineBackupClusterReplaced
@@ -222,7 +222,7 @@ groups:
           summary: The cluster that had a continuous backup has been replaced by another one
           description: It may have started with empty disks. The backup keeps its files, and saves nothing of this cluster.
           command: journalctl -u trine-backup-follow
-          runbook_url: docs/operate/runbooks/backup-behind.md
+          runbook_url: docs/operate/runbooks/delays.md#the-continuous-backup-is-behind
 
       - alert: TrineCacheStuck
         expr: >-

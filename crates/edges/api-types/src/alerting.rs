@@ -76,106 +76,144 @@ impl WarningKind {
         let (severity, trigger, runbook) = match self {
             Self::CacheBlocked => (Critical, Unscraped, "operate/cache/monitor.md"),
             Self::CacheDiskFailing => {
-                (Critical, Gauge(AtOnce, Node), "operate/runbooks/disk-full.md")
+                (Critical, Gauge(AtOnce, Node), "operate/runbooks/disk.md#the-disk-is-full")
             }
             Self::CacheDown | Self::ShardDown | Self::ShardReadOnly => {
                 (Critical, Gauge(OneMinute, Cluster), "operate/runbooks/shard-down.md")
             }
             Self::CacheFull => {
-                (Critical, Gauge(OneMinute, Cluster), "operate/runbooks/cache-full.md")
+                (Critical, Gauge(OneMinute, Cluster), "operate/runbooks/cache.md#the-cache-is-full")
             }
             Self::CacheSilent | Self::OwnerDown | Self::SlotsUnassigned => {
                 (Critical, Unscraped, "operate/runbooks/shard-down.md")
             }
-            Self::CertificateExpired => {
-                (Critical, Gauge(OneMinute, Node), "operate/runbooks/certificate-expiring.md")
+            Self::CertificateExpired => (
+                Critical,
+                Gauge(OneMinute, Node),
+                "operate/runbooks/access.md#a-certificate-is-expiring",
+            ),
+            Self::DataLoss => (
+                Critical,
+                Gauge(AtOnce, Cluster),
+                "operate/runbooks/cache.md#a-shard-has-lost-writes",
+            ),
+            Self::DiskFull => {
+                (Critical, Gauge(OneMinute, Node), "operate/runbooks/disk.md#the-disk-is-full")
             }
-            Self::DataLoss => (Critical, Gauge(AtOnce, Cluster), "operate/runbooks/data-loss.md"),
-            Self::DiskFull => (Critical, Gauge(OneMinute, Node), "operate/runbooks/disk-full.md"),
-            Self::LargePacketsLost => {
-                (Critical, Gauge(OneMinute, Cluster), "operate/runbooks/large-packets-lost.md")
-            }
+            Self::LargePacketsLost => (
+                Critical,
+                Gauge(OneMinute, Cluster),
+                "operate/runbooks/nodes.md#large-packets-are-lost",
+            ),
             Self::LeaseMissing => {
                 (Critical, Gauge(OneMinute, Node), "operate/runbooks/shard-down.md")
             }
             Self::NoLeader => {
-                (Critical, Rule("TrineNoLeader"), "operate/runbooks/majority-lost.md")
+                (Critical, Rule("TrineNoLeader"), "operate/runbooks/nodes.md#quorum-loss")
             }
-            Self::StoreDamaged => {
-                (Critical, Gauge(OneMinute, Node), "operate/runbooks/replica-lost.md")
-            }
+            Self::StoreDamaged => (
+                Critical,
+                Gauge(OneMinute, Node),
+                "operate/runbooks/cache.md#a-store-is-damaged-or-out-of-sync",
+            ),
             Self::TablesDamaged => {
-                (Critical, Gauge(OneMinute, Node), "operate/runbooks/tables-damaged.md")
+                (Critical, Gauge(OneMinute, Node), "operate/runbooks/disk.md#tables-are-damaged")
             }
             Self::AddressWrong | Self::JoinIgnored | Self::MemberExpected | Self::NodeStarting => {
-                (Warning, Gauge(FiveMinutes, Node), "operate/runbooks/node-lost.md")
+                (Warning, Gauge(FiveMinutes, Node), "operate/runbooks/nodes.md#a-node-is-down")
             }
-            Self::BackupBehind => {
-                (Warning, Gauge(OneMinute, Cluster), "operate/runbooks/backup-behind.md")
-            }
+            Self::BackupBehind => (
+                Warning,
+                Gauge(OneMinute, Cluster),
+                "operate/runbooks/delays.md#the-continuous-backup-is-behind",
+            ),
             Self::CacheFileIgnored => (Warning, Unscraped, "operate/cache/migrate.md"),
             Self::CertificateExpiring => (
                 Warning,
                 Rule("TrineCertificateExpiring"),
-                "operate/runbooks/certificate-expiring.md",
+                "operate/runbooks/access.md#a-certificate-is-expiring",
             ),
             Self::ClientsLost => {
-                (Warning, Gauge(AtOnce, Cluster), "operate/runbooks/clients-lost.md")
+                (Warning, Gauge(AtOnce, Cluster), "operate/runbooks/services.md#providers-are-lost")
             }
             Self::ClockWrong => {
-                (Warning, Gauge(FiveMinutes, Node), "operate/runbooks/clock-wrong.md")
+                (Warning, Gauge(FiveMinutes, Node), "operate/runbooks/nodes.md#a-clock-is-wrong")
             }
-            Self::ConfigsUnknown => {
-                (Warning, Gauge(OneMinute, Cluster), "operate/runbooks/configs-unknown.md")
-            }
+            Self::ConfigsUnknown => (
+                Warning,
+                Gauge(OneMinute, Cluster),
+                "operate/runbooks/configs.md#applications-use-unknown-configs",
+            ),
             Self::DiskFilling => {
-                (Warning, Gauge(FiveMinutes, Node), "operate/runbooks/disk-full.md")
+                (Warning, Gauge(FiveMinutes, Node), "operate/runbooks/disk.md#the-disk-is-full")
             }
             Self::EvictionDiffers => (Warning, Unscraped, "operate/cache/monitor.md"),
-            Self::InstancesUnreachable => {
-                (Warning, Gauge(FiveMinutes, Node), "operate/runbooks/instances-unreachable.md")
-            }
+            Self::InstancesUnreachable => (
+                Warning,
+                Gauge(FiveMinutes, Node),
+                "operate/runbooks/services.md#health-checks-fail-on-one-node",
+            ),
             Self::KeyRefused | Self::OtherCluster | Self::OtherEngine => {
-                (Warning, Gauge(FiveMinutes, Cluster), "operate/runbooks/node-lost.md")
+                (Warning, Gauge(FiveMinutes, Cluster), "operate/runbooks/nodes.md#a-node-is-down")
             }
-            Self::LimitFilling => {
-                (Warning, Gauge(FiveMinutes, Cluster), "operate/runbooks/limit-filling.md")
-            }
-            Self::LinkDown => {
-                (Warning, Gauge(FiveMinutes, Pair), "operate/runbooks/wrong-lists.md")
-            }
-            Self::NoAnswer => (Warning, Unscraped, "operate/runbooks/node-lost.md"),
+            Self::LimitFilling => (
+                Warning,
+                Gauge(FiveMinutes, Cluster),
+                "operate/runbooks/limits.md#a-limit-is-filling-up",
+            ),
+            Self::LinkDown => (
+                Warning,
+                Gauge(FiveMinutes, Pair),
+                "operate/runbooks/services.md#clients-see-wrong-lists",
+            ),
+            Self::NoAnswer => (Warning, Unscraped, "operate/runbooks/nodes.md#a-node-is-down"),
             Self::NodeDown | Self::NodeIsolated => {
-                (Warning, Rule("TrineNodeDown"), "operate/runbooks/node-lost.md")
+                (Warning, Rule("TrineNodeDown"), "operate/runbooks/nodes.md#a-node-is-down")
             }
             Self::NodeLagging => {
-                (Warning, Gauge(OneMinute, Node), "operate/runbooks/node-lagging.md")
+                (Warning, Gauge(OneMinute, Node), "operate/runbooks/nodes.md#a-node-is-lagging")
             }
-            Self::PeerCertificateExpired => {
-                (Warning, Gauge(FiveMinutes, Cluster), "operate/runbooks/certificate-expiring.md")
+            Self::PeerCertificateExpired => (
+                Warning,
+                Gauge(FiveMinutes, Cluster),
+                "operate/runbooks/access.md#a-certificate-is-expiring",
+            ),
+            Self::ProviderDown => (
+                Warning,
+                Gauge(FiveMinutes, Cluster),
+                "operate/runbooks/access.md#an-identity-provider-is-down",
+            ),
+            Self::RegistryDiffers => (
+                Warning,
+                Gauge(OneMinute, Pair),
+                "operate/runbooks/services.md#clients-see-wrong-lists",
+            ),
+            Self::ReplicaLinkDown | Self::ReplicasLacking => (
+                Warning,
+                Gauge(FiveMinutes, Node),
+                "operate/runbooks/cache.md#a-store-is-damaged-or-out-of-sync",
+            ),
+            Self::SelfPreservation => (
+                Warning,
+                Gauge(OneMinute, Cluster),
+                "operate/runbooks/services.md#a-node-is-silent",
+            ),
+            Self::ServiceDisabled | Self::ServiceUnhealthy => (
+                Warning,
+                Gauge(OneMinute, Cluster),
+                "operate/runbooks/services.md#a-service-cannot-be-called",
+            ),
+            Self::StoreDown => {
+                (Warning, Unscraped, "operate/runbooks/cache.md#a-store-is-damaged-or-out-of-sync")
             }
-            Self::ProviderDown => {
-                (Warning, Gauge(FiveMinutes, Cluster), "operate/runbooks/provider-down.md")
-            }
-            Self::RegistryDiffers => {
-                (Warning, Gauge(OneMinute, Pair), "operate/runbooks/wrong-lists.md")
-            }
-            Self::ReplicaLinkDown | Self::ReplicasLacking => {
-                (Warning, Gauge(FiveMinutes, Node), "operate/runbooks/replica-lost.md")
-            }
-            Self::SelfPreservation => {
-                (Warning, Gauge(OneMinute, Cluster), "operate/runbooks/node-silent.md")
-            }
-            Self::ServiceDisabled | Self::ServiceUnhealthy => {
-                (Warning, Gauge(OneMinute, Cluster), "operate/runbooks/service-down.md")
-            }
-            Self::StoreDown => (Warning, Unscraped, "operate/runbooks/replica-lost.md"),
             Self::WebhookDropped => {
-                (Warning, Gauge(AtOnce, Cluster), "operate/runbooks/webhook-failing.md")
+                (Warning, Gauge(AtOnce, Cluster), "operate/runbooks/delays.md#a-webhook-is-failing")
             }
-            Self::WebhookFailing => {
-                (Warning, Gauge(FiveMinutes, Cluster), "operate/runbooks/webhook-failing.md")
-            }
+            Self::WebhookFailing => (
+                Warning,
+                Gauge(FiveMinutes, Cluster),
+                "operate/runbooks/delays.md#a-webhook-is-failing",
+            ),
             Self::Unknown(_) => (Warning, Unscraped, "operate/monitor.md"),
             Self::CacheAnonymous => (Info, Never, "operate/cache/security.md"),
             Self::CacheLoading => (Info, Never, "operate/runbooks/shard-down.md"),

@@ -161,7 +161,7 @@ impl Warning {
         if status.tables_damaged {
             let text = format!(
                 "the state tables of {this} are damaged: see \
-                 docs/operate/runbooks/tables-damaged.md"
+                 docs/operate/runbooks/disk.md#tables-are-damaged"
             );
             found.push(Self::new(Kind::TablesDamaged, vec![this.clone()], text, "trine health"));
         }
@@ -225,7 +225,7 @@ impl Warning {
         paths.sort_unstable();
         let text = format!(
             "small packets pass from {}, but large ones do not: check the MTU, see \
-             docs/operate/runbooks/large-packets-lost.md",
+             docs/operate/runbooks/nodes.md#large-packets-are-lost",
             paths.join(", ")
         );
         Some(Self::new(Kind::LargePacketsLost, nodes, text, MEMBERS))
@@ -246,7 +246,7 @@ impl Warning {
         }
         let place = namespace.as_ref().map(|id| format!(" in the namespace {id}"));
         let text = format!(
-            "{percent} % of the limit `{limit}` is used{}: see docs/operate/runbooks/limit-filling.md",
+            "{percent} % of the limit `{limit}` is used{}: see docs/operate/runbooks/limits.md#a-limit-is-filling-up",
             place.unwrap_or_default()
         );
         let mut warning = Self::new(Kind::LimitFilling, Vec::new(), text, command);
@@ -301,7 +301,7 @@ impl Warning {
         let age = humantime::format_duration(Duration::from_secs(age.as_secs()));
         let text = format!(
             "the continuous backup lacks a change that is {age} old: see \
-             docs/operate/runbooks/backup-behind.md"
+             docs/operate/runbooks/delays.md#the-continuous-backup-is-behind"
         );
         let command = "journalctl -u trine-backup-follow";
         Some(Self::new(Kind::BackupBehind, Vec::new(), text, command).with("age", age))

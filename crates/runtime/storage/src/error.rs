@@ -47,7 +47,7 @@ pub enum Error {
     /// The node continues, but must report it and give up the leadership. It cannot create
     /// snapshots or backups any more.
     #[error(
-        "tables.redb is damaged ({where_}), so this node provides no snapshots or backups. Keep it running until the other members are ready, and then replace it: see docs/operate/runbooks/tables-damaged.md"
+        "tables.redb is damaged ({where_}), so this node provides no snapshots or backups. Keep it running until the other members are ready, and then replace it: see docs/operate/runbooks/disk.md#tables-are-damaged"
     )]
     Damaged {
         /// Location of the damage, or the check that found it.

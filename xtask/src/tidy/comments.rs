@@ -5,7 +5,7 @@ use super::{Finding, workspace::Workspace};
 /// `max_width` in `rustfmt.toml`.
 const COLUMNS_MAX: usize = 100;
 /// The macro of this file takes the help of a setting from a single doc comment line.
-const SETTINGS: &str = "crates/runtime/server/src/settings/table.rs";
+const SETTINGS: &str = "crates/runtime/settings/src/table.rs";
 
 pub fn check(workspace: &Workspace) -> Vec<Finding> {
     let mut findings = Vec::new();

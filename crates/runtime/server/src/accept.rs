@@ -1,7 +1,8 @@
 //! Limits the number of accepted connections, and the rate of log lines about failed ones.
 
-use crate::{Limits, limits};
+use crate::Limits;
 use base::Limit;
+use settings::limits;
 use std::{
     collections::BTreeMap,
     net::IpAddr,

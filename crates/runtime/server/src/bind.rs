@@ -11,12 +11,14 @@ use crate::{
     resolver::Resolver,
     resp::{CacheListener, NodesFileInMemory},
     server::random_seed,
-    settings::cluster::{PEER_PORT, format_address},
-    settings::stores::StoreNumber,
     udp::Udp,
 };
 use edge::ListenerKind;
 use membership::{Address, Secret};
+use settings::{
+    cluster::{PEER_PORT, format_address},
+    stores::StoreNumber,
+};
 use socket2::{SockRef, TcpKeepalive};
 use std::{
     net::{Ipv6Addr, SocketAddr},
@@ -319,7 +321,7 @@ impl BoundServer {
                 .settings
                 .data
                 .as_deref()
-                .and_then(crate::settings::stores::last_written)
+                .and_then(settings::stores::last_written)
                 .is_some(),
         };
         Ok((cluster, store_address))

@@ -1,14 +1,13 @@
 //! Health checks of persistent instances, by TCP connection or HTTP request.
 
-use crate::{
-    clock::Clock, phase::Phase, settings::cluster::format_address, spawn::spawn_in, waker,
-};
+use crate::{clock::Clock, phase::Phase, spawn::spawn_in, waker};
 use bytes::Bytes;
 use host::{Check, Checker, Host};
 use http::{Request, header};
 use http_body_util::Empty;
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
+use settings::cluster::format_address;
 use std::sync::Arc;
 use tokio::{net::TcpStream, sync::watch, task::JoinSet};
 

@@ -11,7 +11,6 @@ mod long_query;
 pub(crate) mod origins;
 pub(crate) mod plain;
 mod protocol;
-pub(crate) mod proxies;
 pub(crate) mod rejection;
 pub(crate) mod request_body;
 mod request_log;

@@ -11,15 +11,13 @@ mod oidc;
 mod ring_verifier;
 mod warnings;
 
-use crate::{
-    StartError, clock::Clock, phase::Phase, settings::identity::IdentitySettings, spawn::spawn_in,
-    waker,
-};
+use crate::{StartError, clock::Clock, phase::Phase, spawn::spawn_in, waker};
 use access::Provider;
 use edge::{IdentityError, IdentityReply, IdentityRequest};
 use host::Host;
 use ldap::Directory;
 use oidc::OidcClient;
+use settings::identity::IdentitySettings;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tokio::{sync::watch, task::JoinSet};
 use tracing::Instrument;

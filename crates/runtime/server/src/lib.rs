@@ -1,4 +1,4 @@
-//! Runs a `Host` in the real world: provides sockets, files, threads, clocks and settings. The
+//! Runs a `Host` in the real world: provides sockets, files, threads and clocks. The
 //! crate `host` and the crates below it are not async.
 //!
 //! `http` serves HTTP/1, HTTP/2 and gRPC. `resp` serves Redis clients, `endpoint` relays them to
@@ -31,7 +31,6 @@ mod http;
 mod identity;
 mod known_addresses;
 mod lab;
-pub mod limits;
 mod listen;
 mod load_report;
 mod log;
@@ -51,7 +50,6 @@ mod purge;
 mod resolver;
 mod resp;
 mod server;
-mod settings;
 mod spawn;
 mod threads;
 mod tls;
@@ -60,14 +58,7 @@ mod waker;
 mod web_console;
 mod webhooks;
 
-pub use self::http::{
-    origins::Origin,
-    proxies::{ForwardedHeader, Proxies},
-};
-pub use self::tls::{
-    TlsError,
-    acceptor::{Plaintext, TlsSettings},
-};
+pub use self::tls::TlsError;
 pub use bind::{BoundServer, bind, bind_cluster};
 pub use check::check;
 pub use dialer::{DialFuture, Dialer, TcpDialer};
@@ -75,20 +66,14 @@ pub use edge::ListenerKind;
 pub use lab::{LabError, LabFuture, LabListener, LabNode, LabRequest, LabRoutes, RedisBalancer};
 pub use log_queue::{LineKind, LogQueue};
 pub use nacos_console::NacosConsoleError;
-pub use peer::PeerCertificates;
 pub use platform::raise_open_files_limit;
 pub use purge::set_purge_thread;
 pub use resp::NodesFileInMemory;
 pub use server::{RunningServer, SettingsSource, StartError, new_password, start};
 pub use settings::{
-    Auth, Flags, Listen, LogFormat, LogLevel, Settings, SettingsError,
-    bus::BusSettings,
-    cache::{CacheCluster, CacheMemory, CachePersist, CacheSettings},
-    cluster::{Advertise, ClusterSettings, ImportSettings},
-    identity::IdentitySettings,
-    limit_table::LimitFlags,
-    limits::Limits,
-    shards::{CacheAcks, CacheBalance, ShardSettings},
-    variables::misspelled_variables,
+    Advertise, Auth, BusSettings, CacheAcks, CacheBalance, CacheCluster, CacheMemory, CachePersist,
+    CacheSettings, ClusterSettings, Flags, ForwardedHeader, IdentitySettings, ImportSettings,
+    LimitFlags, Limits, Listen, LogFormat, LogLevel, Origin, PeerCertificates, Plaintext, Proxies,
+    Settings, SettingsError, ShardSettings, TlsSettings, misspelled_variables,
 };
 pub use threads::cores_used;

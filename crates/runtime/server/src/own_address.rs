@@ -6,16 +6,12 @@
 //! leads to the right address.
 
 use crate::{
-    Auth, Settings, StartError,
-    clock::Clock,
-    listen::has_family,
-    phase::Phase,
-    resolver::Resolver,
-    settings::cluster::{PEER_PORT, format_address},
+    Auth, Settings, StartError, clock::Clock, listen::has_family, phase::Phase, resolver::Resolver,
     spawn::spawn,
 };
 use host::Host;
 use membership::{Address, is_loopback};
+use settings::cluster::{PEER_PORT, format_address};
 use std::{
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket},
     sync::Arc,

@@ -57,16 +57,15 @@ pub(crate) mod stores;
 mod tls;
 
 use crate::{
-    Dialer, Limits, accept::ConnectionPermits, clock::Clock, endpoint::Gate, limits,
-    resolver::Resolver,
+    Dialer, Limits, accept::ConnectionPermits, clock::Clock, endpoint::Gate, resolver::Resolver,
 };
 use hello::NONCE_BYTES;
 use host::{Host, KeyName};
 use introduction::Refusal;
 pub(crate) use log::PeerLog;
 use membership::{LinkRefusal, Secret};
+use settings::limits;
 use std::{fmt, io, net::IpAddr, sync::Arc, time::Duration};
-pub use tls::PeerCertificates;
 pub(crate) use tls::Tls;
 use tokio::sync::watch;
 

@@ -22,7 +22,6 @@ mod store_thread;
 mod task;
 mod turn_meter;
 
-pub(crate) use bus::NODES_FILE;
 pub use bus::NodesFileInMemory;
 pub(crate) use metrics::CacheMetrics;
 pub(crate) use operators::pass_operator_requests;

@@ -1,20 +1,13 @@
 //! Posts events to the receivers of webhooks. The `webhook` plane decides what is sent, and when.
 
-mod body;
 mod response;
-mod signature;
 
-pub(crate) use body::Template;
-pub(crate) use signature::SigningKey;
-
-use crate::{
-    StartError, clock::Clock, phase::Phase, settings::webhooks::WebhookSettings, spawn::spawn_in,
-    waker,
-};
+use crate::{StartError, clock::Clock, phase::Phase, spawn::spawn_in, waker};
 use bytes::Bytes;
 use host::Host;
 use http::{Request, Response, header};
 use http_client::{Connection, Incoming};
+use settings::webhooks::WebhookSettings;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tls::TlsClient;
 use tokio::{
@@ -117,7 +110,9 @@ impl Receiver {
 
     fn request(&self, event: &Event, unix_s: u64) -> http::Result<Request<Bytes>> {
         let WebhookSettings { url, key, template, .. } = &self.settings;
-        let body = template.as_ref().map_or_else(|| body::standard(event), |it| it.render(event));
+        let body = template
+            .as_ref()
+            .map_or_else(|| settings::webhooks::body::standard(event), |it| it.render(event));
         let id = event.id();
         Request::post(&url[Position::BeforePath..Position::AfterQuery])
             .header(header::HOST, url.authority())

@@ -2,9 +2,10 @@
 
 use super::{Addresses, Declined, Duplex, Endpoint, Upstream, proxy, pump};
 use crate::{
-    Plaintext, limits,
+    Plaintext,
     resp::{NEEDS_TLS, TLS_HANDSHAKE, TOO_MANY_CLIENTS},
 };
+use settings::limits;
 use std::{
     io::{ErrorKind, Write},
     net::{IpAddr, SocketAddr},

@@ -5,7 +5,6 @@ use super::{Duplex, Upstream, pump};
 use crate::{
     accept::{ConnectionPermit, ConnectionPermits},
     clock::Clock,
-    limits,
     peer::{
         PeerError,
         stores::{LocalStores, socket_pair},
@@ -16,6 +15,7 @@ use crate::{
 use base::{Instant, Limit};
 use host::Host;
 use membership::Introduction;
+use settings::limits;
 use shards::StoreName;
 use std::{
     future::poll_fn,

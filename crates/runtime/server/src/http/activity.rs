@@ -1,10 +1,10 @@
 //! Tracks the requests of a connection, to decide when to close it for a timeout or for abuse.
 
 use super::response_body::ResponseBody;
-use crate::settings::limits::Limits;
 use base::Limit;
 use bytes::Bytes;
 use http_body::{Frame, SizeHint};
+use settings::limits::Limits;
 use std::{
     convert::Infallible,
     pin::Pin,
@@ -107,9 +107,9 @@ impl RequestTable {
     fn check(&self, limits: &Limits, now: Instant) -> Decision {
         if self.requests.is_empty() {
             let (timeout, limit) = if self.last_number == 0 {
-                (limits.head_timeout, crate::limits::HEAD_TIMEOUT)
+                (limits.head_timeout, settings::limits::HEAD_TIMEOUT)
             } else {
-                (limits.idle_timeout, crate::limits::IDLE_TIMEOUT)
+                (limits.idle_timeout, settings::limits::IDLE_TIMEOUT)
             };
             let deadline = self.idle_since + timeout;
             return if deadline <= now {
@@ -120,7 +120,7 @@ impl RequestTable {
         }
         let oldest_response = self.requests.iter().filter_map(|(_, since)| *since).min();
         match oldest_response.map(|since| since + limits.answer_timeout) {
-            Some(deadline) if deadline <= now => Decision::Close(crate::limits::ANSWER_TIMEOUT),
+            Some(deadline) if deadline <= now => Decision::Close(settings::limits::ANSWER_TIMEOUT),
             Some(deadline) => Decision::CheckAgain(deadline.min(now + limits.idle_timeout)),
             None => Decision::CheckAgain(now + limits.idle_timeout.min(limits.answer_timeout)),
         }
@@ -130,9 +130,9 @@ impl RequestTable {
 /// Reason for closing a connection, written to the journal.
 fn reason(limit: Limit) -> &'static str {
     match limit {
-        crate::limits::HEAD_TIMEOUT => "no request",
-        crate::limits::IDLE_TIMEOUT => "idle",
-        crate::limits::ANSWER_TIMEOUT => "reads no responses",
+        settings::limits::HEAD_TIMEOUT => "no request",
+        settings::limits::IDLE_TIMEOUT => "idle",
+        settings::limits::ANSWER_TIMEOUT => "reads no responses",
         other => other.label(),
     }
 }

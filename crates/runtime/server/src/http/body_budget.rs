@@ -4,8 +4,8 @@
 //! the memory of those who have. If a budget is full, the body that has made no progress for the
 //! longest time is dropped, not the new one. So bodies that stall keep nobody else from sending.
 
-use crate::{limits, settings::limits::Limits};
 use base::Limit;
+use settings::limits::{self, Limits};
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::IpAddr,

@@ -8,29 +8,25 @@ use super::{
     half_close::Patience,
     origins::OriginPolicy,
     plain,
-    proxies::Proxies,
     request_log::RequestLog,
     response_body::ResponseBody,
 };
 use crate::{
-    Auth, LabRoutes, Settings,
+    Auth, LabRoutes, Plaintext, Settings,
     clock::Clock,
     endpoint::Endpoint,
     metrics::{MetricsAccess, requests::RequestCounters},
     nacos_console::{self, NacosConsole},
     peer::PeerLog,
     resp::CacheMetrics,
-    settings::limits::Limits,
-    tls::{
-        acceptor::{ClientTls, Plaintext},
-        reload::Reload,
-    },
+    tls::{acceptor::ClientTls, reload::Reload},
 };
 use base::{Budget, Limit};
 use edge::{CallId, Login};
 use host::{Arrival, Host, Sending, TransportId};
 use http::{HeaderMap, HeaderValue, Request, Response, Version, header::DATE};
 use hyper::body::Incoming;
+use settings::{limits::Limits, proxies::Proxies};
 use std::{
     convert::Infallible,
     future::poll_fn,
@@ -200,7 +196,7 @@ impl HttpConnection {
 
     fn close_if_abusive(&self) {
         if self.activity.is_abusive(&self.shared.limits) {
-            self.shared.host.counters.reject(crate::limits::ABANDONED_REQUESTS);
+            self.shared.host.counters.reject(settings::limits::ABANDONED_REQUESTS);
             self.close.notify_one();
         }
     }

@@ -6,12 +6,10 @@
 use super::{
     body_budget::BodyShare,
     connection::HttpConnection,
-    proxies::REJECTION,
     request_body::{BodyError, BodyUsage, RequestBody},
     request_log::RequestLog,
     response_body::{Parts, ResponseBody, StreamBody},
 };
-use crate::limits;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use host::{Arrival, Sending, StreamId};
 use http::{
@@ -24,6 +22,7 @@ use prost::{
     Message,
     encoding::{self, WireType},
 };
+use settings::{limits, proxies::REJECTION};
 use std::{
     net::IpAddr,
     sync::{Arc, atomic::Ordering},

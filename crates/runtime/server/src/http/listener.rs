@@ -6,10 +6,10 @@ use super::{
 };
 use crate::{
     accept::{ACCEPT_BACKOFF, ConnectionPermits, FailureLog},
-    limits,
     phase::Phase,
     spawn::spawn_in,
 };
+use settings::limits;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{net::TcpListener, sync::watch, task::JoinSet};
 

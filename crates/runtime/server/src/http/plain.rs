@@ -6,7 +6,6 @@ use super::{
     connection::HttpConnection,
     half_close::Patience,
     long_query::{self, LongQuery},
-    proxies,
     rejection::Rejection,
     request_body::{BodyError, BodyUsage, RequestBody},
     request_log::RequestLog,
@@ -15,15 +14,14 @@ use super::{
 };
 use crate::{
     endpoint::{self, Endpoint},
-    lab, metrics, nacos_console,
-    settings::limits::Limits,
-    web_console,
+    lab, metrics, nacos_console, web_console,
 };
 use base::Limit;
 use bytes::Bytes;
 use host::{Arrival, Sending, StreamId};
 use http::{HeaderValue, Method, Request, Response, StatusCode, Version, header};
 use hyper::body::{Body as _, Incoming};
+use settings::{limits::Limits, proxies};
 use std::{net::IpAddr, sync::Arc};
 
 /// Extra bytes that a request body for Trine's own API may have, in addition to the size limit for
@@ -82,7 +80,7 @@ fn without_body(response: Response<ResponseBody>) -> Response<ResponseBody> {
 fn check_head(connection: &HttpConnection, request: &Request<Incoming>) -> Result<(), Rejection> {
     let head_bytes_max = connection.shared.limits.header_bytes_max as usize;
     if header_bytes(request) > head_bytes_max || request.headers().len() > FIELDS_MAX {
-        connection.shared.host.counters.reject(crate::limits::HEADER_SIZE);
+        connection.shared.host.counters.reject(settings::limits::HEADER_SIZE);
         return Err(Rejection::of_head(head_bytes_max, FIELDS_MAX));
     }
     if let Some(limit) = connection.shared.exceeded_limit

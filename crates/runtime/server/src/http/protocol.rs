@@ -10,7 +10,6 @@ use super::{
     long_query::LongQuery,
     socket::Socket,
 };
-use crate::settings::limits::Limits;
 use bytes::Bytes;
 use http::{Request, Response};
 use hyper::{
@@ -19,6 +18,7 @@ use hyper::{
     service::Service,
 };
 use hyper_util::rt::{TokioIo, TokioTimer};
+use settings::limits::Limits;
 use std::{
     convert::Infallible,
     future::Future,

@@ -155,7 +155,7 @@ impl BodyUsage {
                 chunk = chunk => Ok(chunk),
             }
         };
-        let too_slow = Err((crate::limits::BODY_TIMEOUT, BodyError::TooSlow));
+        let too_slow = Err((settings::limits::BODY_TIMEOUT, BodyError::TooSlow));
         let result = match self.deadline {
             None => arrival.await,
             Some(deadline) => tokio::time::timeout_at(deadline, arrival).await.unwrap_or(too_slow),
@@ -189,7 +189,7 @@ impl BodyUsage {
         self.deadline = self.deadline.map(|at| at + Duration::from_secs_f64(extension));
         room.of_connection.resize(bytes);
         let reserved = if body_budget.used() > body_budget.max() {
-            Err(crate::limits::CONNECTION_BODIES)
+            Err(settings::limits::CONNECTION_BODIES)
         } else {
             room.share.resize(self.sender, self.head_bytes + bytes, &shared.limits)
         };

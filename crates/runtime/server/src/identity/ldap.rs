@@ -8,10 +8,11 @@ mod connection;
 mod entry;
 
 use super::{Failure, TIMEOUT, warnings};
-use crate::{settings::identity::LdapSettings, spawn::spawn_in};
+use crate::spawn::spawn_in;
 use access::{ExternalUser, GroupRole, Provider};
 use connection::{Connection, Person, Server};
 use edge::IdentityError;
+use settings::identity::LdapSettings;
 use std::{
     sync::{
         Arc,

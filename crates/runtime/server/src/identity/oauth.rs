@@ -1,10 +1,10 @@
 //! Requests in which the node authenticates itself to the provider as an OAuth client (RFC 6749).
 
 use super::{Failure, https};
-use crate::settings::identity::OidcSettings;
 use base64::{Engine, engine::general_purpose::STANDARD};
 use http::StatusCode;
 use serde::{Deserialize, de::DeserializeOwned};
+use settings::identity::OidcSettings;
 use tls::TlsClient;
 use url::form_urlencoded;
 

@@ -15,11 +15,12 @@ use super::{
     oauth::{OauthError, OauthRequest, SecretIn},
     warnings,
 };
-use crate::{server::random_seed, settings::identity::OidcSettings};
+use crate::server::random_seed;
 use access::{ExternalUser, GroupRole, Provider};
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use edge::{CodeLogin, DeviceLogin, DeviceState, Password};
 use serde::{Deserialize, de::DeserializeOwned};
+use settings::identity::OidcSettings;
 use sha2::{Digest, Sha256};
 use tls::{TlsClient, TlsError};
 

@@ -5,8 +5,8 @@ use crate::{
     Limits, Proxies,
     accept::{ACCEPT_BACKOFF, ConnectionPermits},
     http::{
-        connection::SharedState, origins::OriginPolicy, plain::text_response, proxies,
-        rejection::Rejection, request_body::BodyError, response_body::ResponseBody,
+        connection::SharedState, origins::OriginPolicy, plain::text_response, rejection::Rejection,
+        request_body::BodyError, response_body::ResponseBody,
     },
     spawn::{spawn, spawn_in},
     web_console,
@@ -16,6 +16,7 @@ use http::{Request, Response, StatusCode, header, request};
 use http_body_util::{BodyExt, Either, LengthLimitError, Limited};
 use hyper::{body::Incoming, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
+use settings::proxies;
 use std::{
     convert::Infallible,
     error::Error,

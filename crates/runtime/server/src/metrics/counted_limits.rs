@@ -5,20 +5,20 @@ use base::Limit;
 /// The limits of all crates, in the order in which `/metrics` lists them. `cargo tidy` checks that
 /// none is missing.
 pub(crate) const COUNTED_LIMITS: &[Limit] = &[
-    crate::limits::CONNECTIONS,
-    crate::limits::CONNECTIONS_PER_ADDRESS,
-    crate::limits::HEAD_TIMEOUT,
-    crate::limits::HEADER_SIZE,
+    settings::limits::CONNECTIONS,
+    settings::limits::CONNECTIONS_PER_ADDRESS,
+    settings::limits::HEAD_TIMEOUT,
+    settings::limits::HEADER_SIZE,
     nacos::limits::REQUEST_BODY,
     nacos::limits::CONFIG_BODY,
-    crate::limits::GRPC_MESSAGE,
-    crate::limits::BODY_TIMEOUT,
-    crate::limits::CONNECTION_BODIES,
-    crate::limits::BODIES,
-    crate::limits::ANONYMOUS_BODIES,
-    crate::limits::ANSWER_TIMEOUT,
-    crate::limits::IDLE_TIMEOUT,
-    crate::limits::ABANDONED_REQUESTS,
+    settings::limits::GRPC_MESSAGE,
+    settings::limits::BODY_TIMEOUT,
+    settings::limits::CONNECTION_BODIES,
+    settings::limits::BODIES,
+    settings::limits::ANONYMOUS_BODIES,
+    settings::limits::ANSWER_TIMEOUT,
+    settings::limits::IDLE_TIMEOUT,
+    settings::limits::ABANDONED_REQUESTS,
     edge::limits::CALLS,
     host::limits::PUSH_BYTES,
     host::limits::PUSH_BYTES_ALL,
@@ -49,16 +49,16 @@ pub(crate) const COUNTED_LIMITS: &[Limit] = &[
     nacos::limits::SETUP_SIZE,
     api::limits::EVENT_STREAMS,
     host::limits::BACKUPS,
-    crate::limits::PEER_HANDSHAKES,
-    crate::limits::PEER_HANDSHAKE_TIMEOUT,
-    crate::limits::PEER_STALL,
-    crate::limits::PEER_FRAME,
-    crate::limits::STORE_CONNECTIONS,
-    crate::limits::PRIMARY_WAIT,
-    crate::limits::PRIMARY_SILENCE,
-    crate::limits::RELAY_SILENCE,
-    crate::limits::RELAY_STALL,
-    crate::limits::PROXY_HEADER,
+    settings::limits::PEER_HANDSHAKES,
+    settings::limits::PEER_HANDSHAKE_TIMEOUT,
+    settings::limits::PEER_STALL,
+    settings::limits::PEER_FRAME,
+    settings::limits::STORE_CONNECTIONS,
+    settings::limits::PRIMARY_WAIT,
+    settings::limits::PRIMARY_SILENCE,
+    settings::limits::RELAY_SILENCE,
+    settings::limits::RELAY_STALL,
+    settings::limits::PROXY_HEADER,
     host::limits::CACHE_PUBLISHED,
     store::limits::SCRIPT_TIME,
     store::limits::SCRIPT_MEMORY,
@@ -74,5 +74,21 @@ mod tests {
     fn limit_labels_are_unique() {
         let labels: BTreeSet<&str> = COUNTED_LIMITS.iter().map(|limit| limit.label()).collect();
         assert_eq!(labels.len(), COUNTED_LIMITS.len());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn counted_limits_are_documented() {
+        let document = include_str!("../../../../../docs/reference/limits.md");
+        for limit in COUNTED_LIMITS {
+            assert!(
+                document.contains(&format!("`{}`", limit.label())),
+                "{limit:?} is not mentioned"
+            );
+        }
     }
 }

@@ -38,7 +38,7 @@ pub(crate) fn write(page: &mut Page) {
     if let Ok(entries) = fs::read_dir("/proc/self/fd") {
         page.gauge("process_open_fds", "Open files and sockets").set(entries.count());
     }
-    if let Some(files) = crate::platform::open_files_limit() {
+    if let Some(files) = settings::open_files_limit() {
         page.gauge("process_max_fds", "Maximum number of open files and sockets").set(files);
     }
 }

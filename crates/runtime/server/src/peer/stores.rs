@@ -7,7 +7,6 @@
 
 use super::{PeerContext, PeerError, Step, hello::Purpose, introduction, links};
 use crate::{
-    limits,
     platform::{self, AsyncLocalStream, LocalStream},
     resp::{CacheMetrics, Mail, Mailbox},
 };
@@ -15,6 +14,7 @@ use base::NodeId;
 use edge::CacheStatus;
 use host::KeyName;
 use membership::Introduction;
+use settings::limits;
 use shards::StoreName;
 use std::{
     collections::BTreeMap,

@@ -28,7 +28,8 @@ use rustls::{
     sign::CertifiedKey,
     version::TLS13,
 };
-use std::{path::PathBuf, sync::Arc};
+use settings::PeerCertificates;
+use std::sync::Arc;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
@@ -42,17 +43,6 @@ const PKCS8_ED25519: [u8; 16] = [
 ];
 /// Size of the random seed of a key.
 pub(super) const SEED_BYTES: usize = 32;
-
-/// Certificate files for connections between nodes.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PeerCertificates {
-    /// PEM file with the certificate of this node and all intermediate certificates.
-    pub certificate: PathBuf,
-    /// PEM file with the private key of this node.
-    pub key: PathBuf,
-    /// PEM file with the trusted authority.
-    pub authority: PathBuf,
-}
 
 /// TLS configuration for all connections of a node, in both directions.
 #[derive(Clone)]

@@ -67,19 +67,10 @@ pub fn raise_open_files_limit() {
     }
 }
 
-/// The soft limit of open files, if there is one.
-pub(crate) fn open_files_limit() -> Option<u64> {
-    getrlimit(Resource::Nofile).current
-}
-
 /// Name, release and architecture of the operating system.
 pub(crate) fn system_name() -> String {
     let system = uname();
     [system.sysname(), system.release(), system.machine()].map(|it| it.to_string_lossy()).join(" ")
-}
-
-pub(crate) fn host_name() -> Option<String> {
-    uname().nodename().to_str().ok().map(str::to_owned)
 }
 
 /// ID of the user who runs this process.

@@ -55,16 +55,8 @@ pub(crate) fn thread_cpu() -> Duration {
 /// Does nothing, because Windows has no such limit for sockets.
 pub fn raise_open_files_limit() {}
 
-pub(crate) fn open_files_limit() -> Option<u64> {
-    None
-}
-
 pub(crate) fn system_name() -> String {
     format!("Windows {}", env::consts::ARCH)
-}
-
-pub(crate) fn host_name() -> Option<String> {
-    env::var("COMPUTERNAME").ok()
 }
 
 pub(crate) fn user() -> Option<u32> {

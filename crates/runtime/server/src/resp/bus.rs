@@ -3,7 +3,6 @@
 mod link;
 mod nodes_file;
 
-pub(crate) use nodes_file::NODES_FILE;
 pub(super) use nodes_file::NodesFileError;
 pub use nodes_file::NodesFileInMemory;
 

@@ -2,9 +2,8 @@
 //! rewrite their files at once.
 
 use super::Mailbox;
-use crate::{
-    CacheCluster, Settings, disk_capacity, phase::Phase, platform, settings::stores::StoreNumber,
-};
+use crate::{CacheCluster, Settings, disk_capacity, phase::Phase, platform};
+use settings::stores::StoreNumber;
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},

@@ -10,12 +10,10 @@ use super::{
     node_mail::NodeMail,
     store_thread::Requests,
 };
-use crate::{
-    BusSettings, peer::PeerContext, phase::Phase, settings::stores::StoreNumber, spawn::spawn_in,
-    waker,
-};
+use crate::{BusSettings, peer::PeerContext, phase::Phase, spawn::spawn_in, waker};
 use base::NodeId;
 use edge::{CacheReply, CacheRequest};
+use settings::stores::StoreNumber;
 use std::{net::SocketAddr, sync::Arc, task::Waker, time::Duration};
 use tokio::{
     sync::{

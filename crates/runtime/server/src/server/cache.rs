@@ -14,10 +14,10 @@ use crate::{
         disk_space::{Shares, StoreDirectories},
         pass_operator_requests,
     },
-    settings::stores::StoreNumber,
     spawn::spawn,
     tls::acceptor::ClientTls,
 };
+use settings::stores::StoreNumber;
 use shards::{Shard, StoreName};
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 use store::Facts;

@@ -3,12 +3,13 @@
 use super::shutdown::drain_in_batches;
 use crate::{
     Auth, Flags, LogLevel, Settings, check::log_uncovered_addresses, clock::Clock,
-    http::connection::SharedState, phase::Phase, resp::StoreSettings, settings::live, spawn::spawn,
+    http::connection::SharedState, phase::Phase, resp::StoreSettings, spawn::spawn,
     tls::reload::Reload, waker,
 };
 use base::Rng;
 use edge::Reloaded;
 use host::Host;
+use settings::live;
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 use tokio::sync::{Notify, watch};
 use tracing::Instrument;

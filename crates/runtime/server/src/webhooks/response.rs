@@ -3,12 +3,12 @@
 //! A 2xx status is not enough. DingTalk, WeCom and Feishu also return 200 when they reject a
 //! message, and put the error into the body.
 
-use super::body::shortened;
 use bytes::Bytes;
 use http::{HeaderMap, header, response::Parts};
 use http_body::Body;
 use http_body_util::BodyExt;
 use serde_json::Value;
+use settings::webhooks::body::shortened;
 use std::time::{Duration, UNIX_EPOCH};
 use tokio::time::{Instant, timeout_at};
 use url::Url;

@@ -1,9 +1,10 @@
 //! A connection to one server of the directory.
 
 use super::{Failure, entry};
-use crate::{settings::identity::LdapSettings, spawn::spawn_in};
+use crate::spawn::spawn_in;
 use edge::IdentityError;
 use ldap3::{Ldap, LdapConnAsync, LdapConnSettings, LdapError, Scope, SearchEntry};
+use settings::identity::LdapSettings;
 use std::sync::Arc;
 use tls::TlsClient;
 use tokio::task::JoinSet;

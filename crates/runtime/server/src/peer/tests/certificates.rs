@@ -1,8 +1,9 @@
 //! Tests with nodes that authenticate by certificates.
 
 use super::{soon, tls};
-use crate::peer::{PeerError, Tls, tls::PeerCertificates};
+use crate::peer::{PeerError, Tls};
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
+use settings::PeerCertificates;
 use std::fs;
 use tempfile::TempDir;
 use tokio::{io::duplex, join};

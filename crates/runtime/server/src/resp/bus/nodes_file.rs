@@ -1,6 +1,7 @@
 //! The nodes file of a store: its id, and what it knows of the cluster.
 
 use files::NewFile;
+use settings::stores::NODES_FILE;
 use slots::{NodesFile, NodesFileError as ContentError};
 use std::{
     io::{self, ErrorKind, Write as _},
@@ -9,8 +10,6 @@ use std::{
 };
 use tokio::sync::watch;
 
-/// File name within the directory of the store, the same as in Redis.
-pub(crate) const NODES_FILE: &str = "nodes.conf";
 /// An empty file that is created once the nodes file is durable. It distinguishes a lost nodes file
 /// from keys that come from another mode or from Redis.
 const MARKER_FILE: &str = "cluster-member";

@@ -7,10 +7,8 @@ use super::{
     setup::{PASSWORD, SHORT, Target, soon},
 };
 use serde_json::json;
-use server::{
-    Limits,
-    limits::{ANONYMOUS_BODIES, BODIES, HEADER_SIZE},
-};
+use server::Limits;
+use settings::limits::{ANONYMOUS_BODIES, BODIES, HEADER_SIZE};
 use std::time::Duration;
 use tokio::{io::AsyncWriteExt, net::TcpStream};
 
@@ -92,7 +90,7 @@ async fn slow_body_gets_408() {
         assert_eq!(read_response(&mut socket).await.expect("an answer").status, 408);
     }
     assert_eq!(target.config("big").await.status, 404);
-    assert!(target.rejected(server::limits::BODY_TIMEOUT).await >= 2);
+    assert!(target.rejected(settings::limits::BODY_TIMEOUT).await >= 2);
     target.check_and_stop().await;
 }
 
@@ -211,7 +209,7 @@ async fn client_that_reads_no_response_is_disconnected() {
     assert!(read_to_end(&mut socket).await.len() < 9 << 20, "it was cut off");
     // Either timeout can close the connection. The idle timeout applies if the rest of the response
     // fits into socket buffers.
-    let unread = target.rejected(server::limits::ANSWER_TIMEOUT).await;
-    assert!(unread + target.rejected(server::limits::IDLE_TIMEOUT).await >= 1);
+    let unread = target.rejected(settings::limits::ANSWER_TIMEOUT).await;
+    assert!(unread + target.rejected(settings::limits::IDLE_TIMEOUT).await >= 1);
     target.check_and_stop().await;
 }

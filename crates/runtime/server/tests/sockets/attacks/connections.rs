@@ -126,7 +126,7 @@ async fn surplus_connections_get_503() {
     assert_eq!(target.running.connections_open(), 20);
     drop(held);
     target.until_connections(0).await;
-    assert!(target.rejected(server::limits::CONNECTIONS).await >= 4);
+    assert!(target.rejected(settings::limits::CONNECTIONS).await >= 4);
     target.check_and_stop().await;
 }
 

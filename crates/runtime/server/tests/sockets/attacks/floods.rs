@@ -7,10 +7,8 @@ use super::{
     },
     setup::{SHORT, Target, soon},
 };
-use server::{
-    Limits,
-    limits::{ANONYMOUS_BODIES, HEADER_SIZE},
-};
+use server::Limits;
+use settings::limits::{ANONYMOUS_BODIES, HEADER_SIZE};
 use tokio::{io::AsyncWriteExt, net::TcpStream};
 
 const PROBE: &str = "/nacos/v1/console/health/liveness";
@@ -102,7 +100,7 @@ async fn many_abandoned_requests_end_connection() {
     assert!(stream > 200, "a client may give up some requests: {stream}");
     assert!(stream < 20_000, "and not any number: {stream}");
     drop(socket);
-    assert!(target.rejected(server::limits::ABANDONED_REQUESTS).await >= 1);
+    assert!(target.rejected(settings::limits::ABANDONED_REQUESTS).await >= 1);
     target.check_and_stop().await;
 }
 
@@ -250,7 +248,7 @@ async fn http2_preface_without_request_times_out() {
     let mut socket = connect(target.grpc).await;
     socket.write_all(PREFACE).await.expect("sent");
     read_to_end(&mut socket).await;
-    assert!(target.rejected(server::limits::HEAD_TIMEOUT).await >= 1);
+    assert!(target.rejected(settings::limits::HEAD_TIMEOUT).await >= 1);
     target.check_and_stop().await;
 }
 

@@ -48,7 +48,7 @@ async fn invalid_grpc_frame_ends_only_its_call() {
         let end = client.raw(UNARY, good.clone()).await;
         assert_eq!(end.json()["resultCode"], 200, "the connection lives");
     }
-    assert!(target.rejected(server::limits::GRPC_MESSAGE).await >= 8);
+    assert!(target.rejected(settings::limits::GRPC_MESSAGE).await >= 8);
     target.check_and_stop().await;
 }
 
@@ -97,7 +97,7 @@ async fn incomplete_messages_share_budget_of_connection() {
     let response = soon("a refusal", first).await.expect("an answer");
     assert_eq!(response.headers()["grpc-status"], "8");
     target.check_normal_client().await;
-    assert!(target.rejected(server::limits::CONNECTION_BODIES).await >= 1);
+    assert!(target.rejected(settings::limits::CONNECTION_BODIES).await >= 1);
     drop((calls, response));
     // The budget is free again: a large message is read completely, and fails only because it is
     // invalid.

@@ -31,7 +31,7 @@ async fn connections_per_address_are_limited() {
     assert!(answer.starts_with(b"HTTP/1.1 503 "), "{}", String::from_utf8_lossy(&answer));
     // Clients of other addresses can still connect.
     target.check_normal_client().await;
-    assert_eq!(target.rejected(server::limits::CONNECTIONS_PER_ADDRESS).await, 1);
+    assert_eq!(target.rejected(settings::limits::CONNECTIONS_PER_ADDRESS).await, 1);
     drop(held);
     target.check_and_stop().await;
 }

@@ -48,7 +48,7 @@ async fn silent_peer_connection_times_out() {
     let (target, peer) = Box::pin(target(limits)).await;
     let stream = TcpStream::connect(peer).await.expect("it listens");
     closed(stream).await;
-    assert_eq!(target.rejected(server::limits::PEER_HANDSHAKE_TIMEOUT).await, 1);
+    assert_eq!(target.rejected(settings::limits::PEER_HANDSHAKE_TIMEOUT).await, 1);
     target.check_and_stop().await;
 }
 
@@ -65,7 +65,7 @@ async fn surplus_peer_handshakes_close_oldest() {
     for old in waiting {
         closed(old).await;
     }
-    assert_eq!(target.rejected(server::limits::PEER_HANDSHAKES).await, 2);
+    assert_eq!(target.rejected(settings::limits::PEER_HANDSHAKES).await, 2);
     drop(young);
     target.check_and_stop().await;
 }

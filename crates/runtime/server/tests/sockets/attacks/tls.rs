@@ -84,7 +84,7 @@ async fn invalid_tls_handshakes_are_closed() {
     for socket in &mut silent {
         assert_eq!(read_to_end(socket).await, b"");
     }
-    assert_eq!(target.rejected(server::limits::HEAD_TIMEOUT).await, 6);
+    assert_eq!(target.rejected(settings::limits::HEAD_TIMEOUT).await, 6);
     target.check_and_stop().await;
 }
 

@@ -13,14 +13,13 @@
 //! | `shown` | description of the default for the help, if it is computed or reads better in words |
 //! | `needs` | mode of the cache without which the setting has no effect, and is refused |
 
-use super::{
-    Auth, LogFormat, LogLevel,
+use crate::{
+    Auth, ForwardedHeader, LogFormat, LogLevel, Plaintext,
     bus::Endpoint,
     cache::{CacheCluster, CachePersist},
     row::settings,
     shards::{CacheAcks, CacheBalance, CacheConsistency},
 };
-use crate::{ForwardedHeader, Plaintext};
 use base::Engine;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use keyspace::EvictionPolicy;

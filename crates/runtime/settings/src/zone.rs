@@ -1,6 +1,6 @@
 //! The zone of the node, and the preferred zone.
 
-use super::{Flags, SettingsError, shards::label};
+use crate::{Flags, SettingsError, shards::label};
 use std::sync::Arc;
 
 /// Longest name of a zone. It travels in the gossip record of a node with stores.

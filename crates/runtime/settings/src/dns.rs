@@ -1,6 +1,6 @@
 //! Settings of the DNS server.
 
-use super::{Flags, SettingsError, address, limit_table::parse_time};
+use crate::{Flags, SettingsError, address, limit_table::parse_time};
 use dns::Zone;
 use std::{
     net::{IpAddr, SocketAddr},

@@ -1,8 +1,7 @@
 //! Settings under `[limits]`. One table defines the flags, environment variables, file keys, checks
 //! and `docs/reference/limits.md`.
 
-use super::limits::DESCRIPTORS_RESERVED;
-use crate::{Limits, SettingsError};
+use crate::{Limits, SettingsError, limits::DESCRIPTORS_RESERVED};
 use base::Limit;
 use std::{collections::BTreeMap, ops::RangeInclusive, sync::LazyLock, time::Duration};
 

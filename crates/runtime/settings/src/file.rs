@@ -1,6 +1,6 @@
 //! The settings file, and suggestions for unknown keys.
 
-use super::{
+use crate::{
     Flags, SettingsError, limit_table,
     row::{Row, SECTIONS},
     table::ROWS,

@@ -12,7 +12,7 @@ mod properties;
 #[cfg(test)]
 mod tests;
 
-use super::{Auth, Flags, SettingsError, dns::DNS_PORT, limit_table};
+use crate::{Auth, Flags, SettingsError, dns::DNS_PORT, limit_table};
 use members::Member;
 use membership::Secret;
 use std::{

@@ -43,14 +43,14 @@ pub struct Proxies {
 }
 
 /// Response to a rejected forwarded request.
-pub(crate) const REJECTION: &str = "a proxy forwarded this request, and `trine dev` serves this machine alone, without a login: \
+pub const REJECTION: &str = "a proxy forwarded this request, and `trine dev` serves this machine alone, without a login: \
                                   nothing was done; `trine server --auth off` serves everybody";
 
 impl Proxies {
     /// Client address of a forwarded request. `None` without forwarding headers, or if `remote` is
     /// neither trusted nor loopback. For an untrusted proxy on loopback, returns the proxy's own
     /// address: the request then counts as forwarded, and not as local.
-    pub(crate) fn client(&self, remote: IpAddr, headers: &HeaderMap) -> Option<IpAddr> {
+    pub fn client(&self, remote: IpAddr, headers: &HeaderMap) -> Option<IpAddr> {
         let mut client = remote.to_canonical();
         let may_be_proxy = client.is_loopback() || self.trusts(client);
         if !may_be_proxy || !is_forwarded(headers) {
@@ -72,7 +72,7 @@ impl Proxies {
     }
 
     /// Whether to reject the request because it was forwarded.
-    pub(crate) fn rejects(&self, headers: &HeaderMap) -> bool {
+    pub fn rejects(&self, headers: &HeaderMap) -> bool {
         self.reject_forwarded && is_forwarded(headers)
     }
 

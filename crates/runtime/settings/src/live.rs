@@ -6,7 +6,7 @@ use edge::Reloaded;
 
 /// Consequence of a changed setting for a running server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Effect {
+pub enum Effect {
     /// A reload applies it to new connections, and asks all clients to connect again.
     Reconnect,
     /// A reload applies it to new connections.
@@ -20,10 +20,11 @@ pub(crate) enum Effect {
 }
 
 /// One setting, or several settings that are stored in the same field of `Settings`.
-pub(crate) struct SettingRow {
+pub struct SettingRow {
     /// Keys in the settings file.
-    pub(crate) name: &'static str,
-    pub(crate) effect: Effect,
+    pub name: &'static str,
+    /// What a reload does with a change.
+    pub effect: Effect,
     is_equal: fn(&Settings, &Settings) -> bool,
     copy: fn(&Settings, &mut Settings),
 }
@@ -40,7 +41,7 @@ macro_rules! rows {
 }
 
 /// All settings. The row of a whole field follows those of its parts, and stands for the rest.
-pub(crate) const ROWS: &[SettingRow] = rows! {
+pub const ROWS: &[SettingRow] = rows! {
     "auth" auth: Reconnect;
     "tls.plaintext" tls_plaintext: Reconnect;
     "allowed_origins" allowed_origins: NewConnections;
@@ -96,7 +97,7 @@ const DEPENDENT: &[(&str, &str)] =
 
 /// Copies the settings that need no restart from `new` to `current`. Returns which changes were
 /// applied and which need a restart.
-pub(crate) fn apply(new: &Settings, current: &mut Settings) -> Reloaded {
+pub fn apply(new: &Settings, current: &mut Settings) -> Reloaded {
     let mut reloaded = Reloaded::default();
     let mut changed = Vec::new();
     let mut compared = current.clone();
@@ -126,7 +127,7 @@ pub(crate) fn apply(new: &Settings, current: &mut Settings) -> Reloaded {
 
 /// Whether a setting that the reload has applied reaches existing clients only after they
 /// reconnect.
-pub(crate) fn needs_reconnect(reloaded: &Reloaded) -> bool {
+pub fn needs_reconnect(reloaded: &Reloaded) -> bool {
     let needs =
         |row: &SettingRow| row.effect == Effect::Reconnect && reloaded.applied.contains(&row.name);
     ROWS.iter().any(needs)
@@ -137,8 +138,7 @@ mod tests {
     use super::*;
     use crate::{
         Auth, CacheCluster, Flags, IdentitySettings, Limits, LogFormat, LogLevel, PeerCertificates,
-        Plaintext, TlsSettings,
-        settings::{cluster::Advertise, identity::tests::ldap_flags},
+        Plaintext, TlsSettings, cluster::Advertise, identity::tests::ldap_flags,
     };
     use keyspace::EvictionPolicy;
     use std::{fmt::Write, fs, path::Path, time::Duration};
@@ -151,7 +151,7 @@ mod tests {
         other.listen.api = None;
         other.nacos_console = Some(file());
         other.dns.ttl_s += 1;
-        other.webhooks = crate::settings::webhooks::tests::chat("").expect("valid");
+        other.webhooks = crate::webhooks::tests::chat("").expect("valid");
         *other.identity = IdentitySettings::resolve(&ldap_flags()).expect("valid");
         other.cache.cluster = CacheCluster::Single;
         other.cache_memory.bytes_max += 1;

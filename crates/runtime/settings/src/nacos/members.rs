@@ -1,7 +1,7 @@
 //! Members of a Nacos cluster, as a setting or the file `cluster.conf` lists them.
 
 use super::{PEER_PORT_OFFSET, invalid_file, names::port};
-use crate::{SettingsError, settings::cluster::host_and_port};
+use crate::{SettingsError, cluster::host_and_port};
 use std::{io::ErrorKind, path::Path};
 
 /// Name of the file with the members. Nacos keeps it beside `application.properties`.

@@ -1,7 +1,10 @@
 //! The sections `[webhooks.NAME]` of the settings file.
 
-use super::SettingsError;
-use crate::webhooks::{SigningKey, Template};
+pub mod body;
+mod signature;
+
+use self::{body::Template, signature::SigningKey};
+use crate::SettingsError;
 use serde::Deserialize;
 use std::{
     collections::BTreeMap,
@@ -32,13 +35,18 @@ pub struct WebhookSection {
 /// Checked settings of a webhook.
 #[derive(Clone, PartialEq, Eq)]
 pub struct WebhookSettings {
-    pub(crate) name: Arc<str>,
+    /// Name of its section in the file.
+    pub name: Arc<str>,
     /// Chat tools put a credential into it, so it is never shown.
-    pub(crate) url: Url,
-    pub(crate) key: SigningKey,
-    pub(crate) authority: Option<PathBuf>,
-    pub(crate) filter: Filter,
-    pub(crate) template: Option<Template>,
+    pub url: Url,
+    /// Signs each request.
+    pub key: SigningKey,
+    /// PEM file with the authority of the receiver.
+    pub authority: Option<PathBuf>,
+    /// Events that the receiver wants.
+    pub filter: Filter,
+    /// `None` for the standard body.
+    pub template: Option<Template>,
 }
 
 impl fmt::Debug for WebhookSettings {

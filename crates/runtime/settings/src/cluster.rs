@@ -1,8 +1,7 @@
 //! Settings for the connection to other nodes: their addresses, the credentials, and the advertised
 //! address.
 
-use super::zone::Zone;
-use crate::{Flags, PeerCertificates, SettingsError};
+use crate::{Flags, PeerCertificates, SettingsError, zone::Zone};
 use base::Engine;
 use membership::{Address, ClusterLabel, Founding, InitialData, JoinToken, Secret};
 use std::{
@@ -13,7 +12,7 @@ use std::{
 };
 
 /// Default port for connections between nodes.
-pub(crate) const PEER_PORT: u16 = 7848;
+pub const PEER_PORT: u16 = 7848;
 /// Maximum size of a secret file. A larger one is probably the wrong file.
 const SECRET_FILE_BYTES_MAX: usize = 64 * 1024;
 
@@ -289,7 +288,7 @@ pub(super) fn host_and_port(text: &str) -> Result<(String, Option<u16>), String>
 }
 
 /// Formats an address from host and port.
-pub(crate) fn format_address(host: &str, port: u16) -> String {
+pub fn format_address(host: &str, port: u16) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 

@@ -1,5 +1,4 @@
 use super::*;
-use crate::metrics::COUNTED_LIMITS;
 use std::{collections::BTreeSet, fs, path::Path};
 
 /// Start and end of the table in `docs/reference/limits.md`.
@@ -57,16 +56,6 @@ fn invalid_limit_value_is_explained() {
     ] {
         let error = with(flag, value).expect_err("wrong");
         assert!(error.contains(expected), "{flag}={value}: {error}");
-    }
-}
-
-#[test]
-fn counted_limits_are_documented() {
-    let set: BTreeSet<&str> =
-        LIMIT_SETTINGS.iter().flat_map(|row| row.counted_as).map(|limit| limit.label()).collect();
-    let document = fs::read_to_string(document()).expect("the document");
-    for limit in COUNTED_LIMITS.iter().filter(|limit| !set.contains(limit.label())) {
-        assert!(document.contains(&format!("`{}`", limit.label())), "{limit:?} is not mentioned");
     }
 }
 

@@ -1,6 +1,6 @@
 //! Settings for the cache as a member of a Redis Cluster.
 
-use super::{
+use crate::{
     Flags, SettingsError,
     cache::{CacheCluster, CacheSettings},
     cluster::ClusterSettings,
@@ -57,7 +57,7 @@ pub struct BusSettings {
 
 impl BusSettings {
     /// Settings for one store of the node. Each further store uses the next higher ports.
-    pub(crate) fn of_store(&self, store: StoreNumber) -> Self {
+    pub fn of_store(&self, store: StoreNumber) -> Self {
         Self {
             port: store.port(self.port),
             announced_port: self.announced_port.map(|port| store.port(port)),

@@ -1,6 +1,6 @@
 //! Several stores on one node: their ports and directories.
 
-use super::{
+use crate::{
     SettingsError,
     cache::{CacheCluster, CachePersist, CacheSettings},
 };
@@ -10,33 +10,37 @@ use std::{
     path::{Path, PathBuf},
 };
 
+/// File in the directory of a store that lists the nodes of its Redis Cluster.
+pub const NODES_FILE: &str = "nodes.conf";
+
 /// Maximum number of stores of a node. Each pair of stores keeps two connections.
 const STORES_MAX: u16 = 64;
 const SEE_MANUAL: &str = "See \"Change the cache's mode\" in the manual";
 
 /// Number of a store on its node, starting at 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct StoreNumber(u16);
+pub struct StoreNumber(u16);
 
 impl StoreNumber {
     /// Numbers of the stores of a node.
-    pub(crate) fn all(stores: u16) -> impl Iterator<Item = Self> {
+    pub fn all(stores: u16) -> impl Iterator<Item = Self> {
         (1..=stores).map(Self)
     }
 
-    pub(crate) fn get(self) -> u8 {
+    /// The number, from 1.
+    pub fn get(self) -> u8 {
         u8::try_from(self.0).expect("a node has few stores")
     }
 
     /// Port of this store, where `first` is the port of the first store. If `first` is 0, each
     /// store takes a free port.
-    pub(crate) fn port(self, first: u16) -> u16 {
+    pub fn port(self, first: u16) -> u16 {
         if first == 0 { 0 } else { first + (self.0 - 1) }
     }
 
     /// Directory for the keys and the nodes file of this store. The first store always uses
     /// `cache`, even if there are several.
-    pub(crate) fn directory(self, data: &Path) -> PathBuf {
+    pub fn directory(self, data: &Path) -> PathBuf {
         if self.0 == 1 { data.join("cache") } else { data.join(format!("cache-{self}")) }
     }
 }
@@ -83,7 +87,7 @@ fn check_files(cache: &CacheSettings, data: &Path) -> Result<(), SettingsError> 
     };
     for store in (1..=STORES_MAX).rev().map(StoreNumber) {
         let directory = store.directory(data);
-        let nodes_file = directory.join(crate::resp::NODES_FILE);
+        let nodes_file = directory.join(NODES_FILE);
         let path = directory.display();
         if store.0 > cache.stores && (nodes_file.exists() || aof::has_writes(&directory)) {
             return refuse(
@@ -127,7 +131,7 @@ pub(super) fn check_unused_directory(data: &Path) -> Result<(), SettingsError> {
 }
 
 /// The highest-numbered store whose files contain any write.
-pub(crate) fn last_written(data: &Path) -> Option<StoreNumber> {
+pub fn last_written(data: &Path) -> Option<StoreNumber> {
     (1..=STORES_MAX).map(StoreNumber).rfind(|store| aof::has_writes(&store.directory(data)))
 }
 

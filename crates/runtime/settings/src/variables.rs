@@ -3,7 +3,7 @@
 //! Not every unknown `TRINE_` variable is a mistake: the client commands have their own, and
 //! Kubernetes adds several for each service whose name begins with `trine`.
 
-use super::{Flags, row::SECTIONS};
+use crate::{Flags, row::SECTIONS};
 use clap::Args;
 
 const PREFIX: &str = "TRINE_";

@@ -1,6 +1,6 @@
 //! Settings of the registry's self-preservation.
 
-use super::{Flags, SettingsError, time};
+use crate::{Flags, SettingsError, time};
 use std::time::Duration;
 
 /// A shorter hold would end before instances expire anyway.

@@ -3,28 +3,47 @@
 //!
 //! Flags override environment variables, which override the file, which overrides the defaults.
 //! Unknown keys in the file are errors.
+#![forbid(unsafe_code)]
+#![allow(clippy::disallowed_methods)] // this crate reads the environment
 
-pub(crate) mod bus;
-pub(crate) mod cache;
-pub(crate) mod cluster;
+mod bus;
+mod cache;
+pub mod cluster;
 mod dns;
 mod file;
-pub(crate) mod identity;
-pub(crate) mod limit_table;
-pub(crate) mod limits;
-pub(crate) mod live;
+pub mod identity;
+mod limit_table;
+pub mod limits;
+pub mod live;
 mod nacos;
+mod origin;
+mod platform;
 mod preservation;
+pub mod proxies;
 mod row;
-pub(crate) mod shards;
-pub(crate) mod stores;
+mod shards;
+pub mod stores;
 mod table;
-pub(crate) mod variables;
-pub(crate) mod webhooks;
+mod tls;
+mod variables;
+pub mod webhooks;
 mod zone;
 
-use self::cache::{CacheMemory, CacheSettings};
-use crate::{ClusterSettings, IdentitySettings, Limits, Origin, Plaintext, Proxies, TlsSettings};
+pub use self::{
+    bus::BusSettings,
+    cache::{CacheCluster, CacheMemory, CachePersist, CacheSettings},
+    cluster::{Advertise, ClusterSettings, ImportSettings},
+    identity::IdentitySettings,
+    limit_table::LimitFlags,
+    limits::Limits,
+    origin::Origin,
+    platform::open_files_limit,
+    proxies::{ForwardedHeader, Proxies},
+    shards::{CacheAcks, CacheBalance, ShardSettings},
+    table::Flags,
+    tls::{PeerCertificates, Plaintext, TlsSettings},
+    variables::misspelled_variables,
+};
 use edge::Login;
 use serde::Deserialize;
 use std::{
@@ -34,7 +53,6 @@ use std::{
     str::FromStr,
     time::Duration,
 };
-pub use table::Flags;
 
 /// Offset from the API port to the gRPC port. SDKs compute the gRPC port this way.
 const GRPC_PORT_OFFSET: u16 = 1000;
@@ -59,7 +77,8 @@ pub enum Auth {
 }
 
 impl Auth {
-    pub(crate) fn login(self) -> Login {
+    /// The same choice, as the edges know it.
+    pub fn login(self) -> Login {
         match self {
             Self::On => Login::Required,
             Self::Off => Login::Open,

@@ -1,6 +1,9 @@
 //! Limits on the resources that clients can use, all in one place. The table in `limit_table`, and
 //! `docs/reference/limits.md`, list the response at each limit and its metric.
 
+mod counted;
+
+pub use counted::*;
 use std::time::Duration;
 
 /// File descriptors for the disk, the listeners, unauthenticated peer connections, and rejected
@@ -8,7 +11,7 @@ use std::time::Duration;
 const DESCRIPTORS_OF_SERVER: usize = 192;
 /// File descriptors that are not available for client connections. They are reserved for the server
 /// itself, for incoming and outgoing peer links, and for health checks.
-pub(crate) const DESCRIPTORS_RESERVED: u64 =
+pub const DESCRIPTORS_RESERVED: u64 =
     (DESCRIPTORS_OF_SERVER + 2 * host::INBOUNDS_LEN_MAX + naming::CHECKS_AT_ONCE_MAX) as u64;
 /// Assumed maximum of open files if the system does not report one.
 const CONNECTIONS_ASSUMED: u64 = 10_000;
@@ -202,7 +205,7 @@ impl Default for Limits {
 
 impl Limits {
     /// Limits that `Host` enforces.
-    pub(crate) fn for_host(&self) -> host::Limits {
+    pub fn for_host(&self) -> host::Limits {
         host::Limits {
             lane_len_max: self.lane_len_max,
             work_len_max: self.password_checks_max,
@@ -228,7 +231,8 @@ impl Limits {
         }
     }
 
-    pub(crate) fn for_nacos(&self) -> nacos::Limits {
+    /// Limits that the Nacos edge enforces.
+    pub fn for_nacos(&self) -> nacos::Limits {
         nacos::Limits {
             calls_max: self.calls_max,
             listened_keys_max: self.listeners_max,
@@ -241,7 +245,8 @@ impl Limits {
         }
     }
 
-    pub(crate) fn for_naming(&self) -> naming::Settings {
+    /// Limits that the registry enforces.
+    pub fn for_naming(&self) -> naming::Settings {
         naming::Settings {
             instances_max: self.all_instances_max,
             instances_bytes_max: self.all_instances_bytes_max,
@@ -261,5 +266,6 @@ fn connections_max() -> usize {
     let files = files.unwrap_or(CONNECTIONS_ASSUMED);
     let connections = files.saturating_sub(DESCRIPTORS_RESERVED).max(CONNECTIONS_MIN);
     // A semaphore counts the connections, so its maximum is an upper bound.
-    usize::try_from(connections).unwrap_or(usize::MAX).min(tokio::sync::Semaphore::MAX_PERMITS)
+    // The server counts connections with a semaphore, which holds no more.
+    usize::try_from(connections).unwrap_or(usize::MAX).min(usize::MAX >> 3)
 }

@@ -1,6 +1,6 @@
 //! Settings of the identity providers.
 
-use super::{Flags, SettingsError, parse_all, table::ROWS};
+use crate::{Flags, SettingsError, parse_all, table::ROWS};
 use access::GroupRole;
 use edge::Password;
 use std::path::{Path, PathBuf};
@@ -8,37 +8,41 @@ use url::Url;
 
 /// Providers that authenticate users in addition to the local ones.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(missing_docs, reason = "`table.rs` explains each setting")]
 pub struct IdentitySettings {
-    pub(crate) ldap: Option<LdapSettings>,
-    pub(crate) oidc: Option<OidcSettings>,
+    pub ldap: Option<LdapSettings>,
+    pub oidc: Option<OidcSettings>,
 }
 
+/// An LDAP directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct LdapSettings {
+#[expect(missing_docs, reason = "`table.rs` explains each setting")]
+pub struct LdapSettings {
     /// Servers of one directory. Never empty.
-    pub(crate) urls: Vec<Url>,
-    pub(crate) authority: Option<PathBuf>,
+    pub urls: Vec<Url>,
+    pub authority: Option<PathBuf>,
     /// DN and password for searches; `None` to search anonymously.
-    pub(crate) account: Option<(String, Password)>,
-    pub(crate) base_dn: String,
-    pub(crate) user_filter: String,
-    pub(crate) group_filter: String,
-    pub(crate) roles: Vec<GroupRole>,
+    pub account: Option<(String, Password)>,
+    pub base_dn: String,
+    pub user_filter: String,
+    pub group_filter: String,
+    pub roles: Vec<GroupRole>,
 }
 
-/// The URLs stay as they were written, because OIDC compares them as text.
+/// An OIDC provider. The URLs stay as they were written, because OIDC compares them as text.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct OidcSettings {
-    pub(crate) issuer: String,
-    pub(crate) authority: Option<PathBuf>,
-    pub(crate) client_id: String,
+#[expect(missing_docs, reason = "`table.rs` explains each setting")]
+pub struct OidcSettings {
+    pub issuer: String,
+    pub authority: Option<PathBuf>,
+    pub client_id: String,
     /// `None` for a public client.
-    pub(crate) client_secret: Option<Password>,
-    pub(crate) redirect_url: String,
-    pub(crate) scopes: String,
-    pub(crate) name_claim: String,
-    pub(crate) groups_claim: String,
-    pub(crate) roles: Vec<GroupRole>,
+    pub client_secret: Option<Password>,
+    pub redirect_url: String,
+    pub scopes: String,
+    pub name_claim: String,
+    pub groups_claim: String,
+    pub roles: Vec<GroupRole>,
 }
 
 impl IdentitySettings {

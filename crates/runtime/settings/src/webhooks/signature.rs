@@ -9,11 +9,11 @@ use std::{ops::RangeInclusive, str::FromStr};
 const KEY_BYTES: RangeInclusive<usize> = 24..=64;
 
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct SigningKey(Vec<u8>);
+pub struct SigningKey(Vec<u8>);
 
 impl SigningKey {
     /// Value of the header `webhook-signature`.
-    pub(super) fn sign(&self, id: &str, unix_s: u64, body: &str) -> String {
+    pub fn sign(&self, id: &str, unix_s: u64, body: &str) -> String {
         let key = hmac::Key::new(hmac::HMAC_SHA256, &self.0);
         let tag = hmac::sign(&key, format!("{id}.{unix_s}.{body}").as_bytes());
         format!("v1,{}", BASE64_STANDARD.encode(tag))

@@ -1,6 +1,6 @@
 //! Turns the rows of `table.rs` into flags, environment variables, keys of the file and defaults.
 
-use super::{Flags, table::ROWS};
+use crate::{Flags, table::ROWS};
 use serde::de::DeserializeOwned;
 
 /// Sections of the file. A setting belongs to the section that its name begins with.
@@ -61,7 +61,7 @@ macro_rules! settings {
         $name:ident: $type:ty $(= $default:tt)?
         $(, flag $value:literal)? $(, shown $shown:literal)? $(, needs $needs:ident)?;
     )*) => {
-        use super::{file::FileValue, row::{self, Needs, Row}};
+        use crate::{file::FileValue, row::{self, Needs, Row}};
 
         /// Unchecked settings from flags and environment variables. `None` means that a setting is
         /// missing.
@@ -83,10 +83,10 @@ macro_rules! settings {
             pub has_nacos_database: bool,
             /// The sections `[webhooks.NAME]`, which exist only in the file.
             #[arg(skip)]
-            pub webhooks: std::collections::BTreeMap<String, super::webhooks::WebhookSection>,
+            pub webhooks: std::collections::BTreeMap<String, crate::webhooks::WebhookSection>,
             /// Limits: see docs/reference/limits.md.
             #[command(flatten)]
-            pub limits: super::limit_table::LimitFlags,
+            pub limits: crate::limit_table::LimitFlags,
         }
 
         pub(super) const ROWS: &[Row] = &[$(Row {

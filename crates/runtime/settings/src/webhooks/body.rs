@@ -21,7 +21,7 @@ const FIELDS: [(&str, Field); 7] = [
 ];
 
 /// The body without a template, in the shape that Standard Webhooks recommends.
-pub(super) fn standard(event: &Event) -> String {
+pub fn standard(event: &Event) -> String {
     let data = json!({
         "actor": event.actor,
         "namespaces": event.namespaces,
@@ -68,14 +68,15 @@ impl Field {
 /// JSON with placeholders such as `{{actor}}`. All are inside strings, so no value can change its
 /// structure.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct Template {
+pub struct Template {
     /// Each placeholder, with the text before it.
     parts: Vec<(String, Field)>,
     end: String,
 }
 
 impl Template {
-    pub(super) fn render(&self, event: &Event) -> String {
+    /// The body for an event.
+    pub fn render(&self, event: &Event) -> String {
         let mut body = String::new();
         for (text, field) in &self.parts {
             let value = shortened(without_mentions(&field.of(event)), VALUE_BYTES_MAX);
@@ -121,7 +122,7 @@ fn without_mentions(value: &str) -> String {
 }
 
 /// Cuts a longer text to at most `bytes_max` bytes, including a final `…`.
-pub(super) fn shortened(mut text: String, bytes_max: usize) -> String {
+pub fn shortened(mut text: String, bytes_max: usize) -> String {
     if text.len() > bytes_max {
         let end = (0..=bytes_max - '…'.len_utf8()).rfind(|end| text.is_char_boundary(*end));
         text.truncate(end.expect("0 is a boundary"));

@@ -1,6 +1,6 @@
 //! Settings for the cache in the mode `auto`.
 
-use super::{
+use crate::{
     Flags, SettingsError,
     cache::{CacheCluster, CachePersist},
     time,

@@ -1,6 +1,6 @@
 //! Settings of the cache.
 
-use super::{
+use crate::{
     Flags, SettingsError,
     bus::BusSettings,
     cluster::ClusterSettings,
@@ -92,7 +92,7 @@ impl CacheMemory {
 
     /// Memory settings for one of `stores` stores, which get equal shares. The shares are fixed,
     /// because borrowing memory would make the stores wait for each other.
-    pub(crate) fn share(self, stores: u16) -> Self {
+    pub fn share(self, stores: u16) -> Self {
         Self { bytes_max: self.bytes_max / usize::from(stores), ..self }
     }
 }
@@ -108,7 +108,7 @@ pub(super) fn resolve_scripts(flags: &Flags) -> Result<store::ScriptSettings, Se
 /// # Errors
 /// If a value is not a network.
 pub(super) fn resolve_anonymous_from(flags: &Flags) -> Result<Vec<base::Network>, SettingsError> {
-    super::parse_all("cache-anonymous-from", flags.cache_anonymous_from.iter().flatten())
+    crate::parse_all("cache-anonymous-from", flags.cache_anonymous_from.iter().flatten())
 }
 
 /// # Errors
@@ -117,7 +117,7 @@ pub(super) fn resolve_proxy_protocol_from(
     flags: &Flags,
 ) -> Result<Vec<base::Network>, SettingsError> {
     let name = "cache-proxy-protocol-from";
-    let networks = super::parse_all(name, flags.cache_proxy_protocol_from.iter().flatten())?;
+    let networks = crate::parse_all(name, flags.cache_proxy_protocol_from.iter().flatten())?;
     if !networks.is_empty() && flags.listen_redis_primary().is_empty() {
         let problem = "only the primary endpoint reads the header: set --listen-redis-primary";
         return Err(SettingsError::Value { name, problem: problem.to_owned() });
@@ -173,7 +173,7 @@ impl Default for CacheSettings {
 
 impl CachePersist {
     /// `None` if the keys are only in memory.
-    pub(crate) fn policy(self) -> Option<store::Persist> {
+    pub fn policy(self) -> Option<store::Persist> {
         match self {
             Self::Never => None,
             Self::Everysec => Some(store::Persist::Everysec),
@@ -249,7 +249,7 @@ fn primary_endpoint(
     store: Option<SocketAddr>,
 ) -> Result<Option<SocketAddr>, SettingsError> {
     let name = "listen-redis-primary";
-    let Some(address) = super::address(name, &flags.listen_redis_primary())? else {
+    let Some(address) = crate::address(name, &flags.listen_redis_primary())? else {
         return Ok(None);
     };
     if flags.cache_cluster() != CacheCluster::Single || flags.replicas() == 0 {
@@ -300,7 +300,7 @@ impl CacheSettings {
         {
             return Err(no_effect("listen.redis", "single, auto or manual"));
         }
-        let listen = super::address("listen-redis", &flags.listen_redis())?;
+        let listen = crate::address("listen-redis", &flags.listen_redis())?;
         let has_data = data.is_some();
         let persist = match flags.cache_persist {
             Some(CachePersist::Everysec | CachePersist::Always) if !has_data => {

@@ -14,7 +14,7 @@ struct Engine {
 const ENGINES: &[Engine] = &[
     Engine {
         crates: &["tokio", "tokio-util", "tokio-stream", "tokio-rustls"],
-        owners: &["server", "tls", "cli", "trine", "migrate", "http-client", "bench"],
+        owners: &["server", "identity", "tls", "cli", "trine", "migrate", "http-client", "bench"],
         why: "crates below `server` are state machines, and must run under virtual time",
     },
     Engine {

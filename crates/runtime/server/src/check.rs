@@ -1,9 +1,7 @@
 //! Checks of the files that the settings name, for `trine server --check` and for the log.
 
 use crate::{
-    CacheCluster, Settings, StartError, TlsError,
-    identity::Providers,
-    memory_limit,
+    CacheCluster, Settings, StartError, TlsError, memory_limit,
     nacos_console::NacosConsole,
     open_files,
     own_address::{self, StoreAddress, advertised_host, api_host},
@@ -13,6 +11,7 @@ use crate::{
     tls::{Identity, acceptor::ClientTls},
     webhooks::Receivers,
 };
+use identity::Providers;
 use rustls::{client::verify_server_name, pki_types::ServerName, server::ParsedCertificate};
 use std::{
     path::Path,
@@ -35,7 +34,7 @@ pub async fn check(settings: &Settings) -> Result<Vec<String>, StartError> {
     if let Some(directory) = &settings.nacos_console {
         NacosConsole::load(directory)?;
     }
-    Providers::load(&settings.identity)?;
+    Providers::load(&settings.identity).map_err(StartError::ProviderTls)?;
     Receivers::load(&settings.webhooks)?;
     let mut warnings = uncovered_addresses(settings).await?;
     warnings.extend(marked_secrets(settings));

@@ -11,7 +11,6 @@ use crate::{
     clock::Clock,
     disk_capacity, health_checks,
     http::{connection::SharedState, listener::HttpListener, origins::OriginPolicy, starting},
-    identity::Providers,
     known_addresses::KnownAddressFile,
     load_report, log, machine_load,
     metrics::{self, MetricsAccess, requests::RequestCounters},
@@ -34,6 +33,7 @@ use base::Rng;
 use cache::StoreHandle;
 use edge::Login;
 use host::{Host, KeyName, Lifecycle, StartedHost};
+use identity::Providers;
 use reload::Reloader;
 pub use reload::SettingsSource;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
@@ -164,7 +164,8 @@ impl BoundServer {
         let (tls, client_tls) = (self.tls()?, self.client_tls()?);
         let listen_addresses = self.listen_addresses();
         let nacos_console = self.nacos_console()?;
-        let providers = Providers::load(&self.settings.identity)?;
+        let providers =
+            Providers::load(&self.settings.identity).map_err(StartError::ProviderTls)?;
         let receivers = Receivers::load(&self.settings.webhooks)?;
         let Self { settings, dialer, api, grpc, metrics, console, dns, peer, cache, .. } = self;
         metrics::record_start();
@@ -372,7 +373,7 @@ impl RunningServer {
         let notices = log::run_notices(host(), name, phase.clone()).instrument(self.span.clone());
         let denials = log::run_denials(host(), phase.clone()).instrument(self.span.clone());
         self.host.views.enable_providers(providers.configured());
-        let logins = Arc::new(providers).run(host(), self.clock, phase.clone());
+        let logins = crate::providers::run(Arc::new(providers), host(), self.clock, phase.clone());
         let udp = udp.map(|udp| spawn(udp.run(host(), self.clock, phase.clone())));
         let tasks = [
             spawn(run_timer(host(), self.clock, phase.clone())),

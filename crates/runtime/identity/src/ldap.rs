@@ -7,8 +7,7 @@
 mod connection;
 mod entry;
 
-use super::{Failure, TIMEOUT, warnings};
-use crate::spawn::spawn_in;
+use crate::{Failure, TIMEOUT, warnings};
 use access::{ExternalUser, GroupRole, Provider};
 use connection::{Connection, Person, Server};
 use edge::IdentityError;
@@ -99,7 +98,7 @@ impl Directory {
         loop {
             if let Some(index) = order.next() {
                 let search = Box::pin(find_at(Arc::clone(&self.servers[index]), Arc::clone(name)));
-                spawn_in(&mut searches, async move { (index, search.await) });
+                searches.spawn(async move { (index, search.await) });
             }
             let Ok(ended) = tokio::time::timeout(head_start, searches.join_next()).await else {
                 continue;

@@ -1,7 +1,6 @@
 //! A connection to one server of the directory.
 
 use super::{Failure, entry};
-use crate::spawn::spawn_in;
 use edge::IdentityError;
 use ldap3::{Ldap, LdapConnAsync, LdapConnSettings, LdapError, Scope, SearchEntry};
 use settings::identity::LdapSettings;
@@ -47,7 +46,7 @@ impl Server {
         let opened = Box::pin(LdapConnAsync::from_url_with_settings(options, &self.url));
         let (socket, mut ldap) = opened.await.map_err(self.failed("connect"))?;
         let mut driver = JoinSet::new();
-        spawn_in(&mut driver, socket.drive());
+        driver.spawn(socket.drive());
         if let Some((dn, secret)) = &self.settings.account {
             let bound = ldap.simple_bind(dn, &secret.0).await;
             bound

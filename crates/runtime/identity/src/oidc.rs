@@ -9,13 +9,12 @@
 //!
 //! Metadata and keys are fetched for each login, so the provider can rotate its keys at any time.
 
-use super::{
+use crate::{
     Failure, https,
     id_token::{self, Claims, Expected, KeySet},
     oauth::{OauthError, OauthRequest, SecretIn},
     warnings,
 };
-use crate::server::random_seed;
 use access::{ExternalUser, GroupRole, Provider};
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use edge::{CodeLogin, DeviceLogin, DeviceState, Password};
@@ -222,7 +221,8 @@ impl OidcClient {
 }
 
 fn new_secret() -> Result<String, Failure> {
-    let seed = random_seed().map_err(|error| Failure::Provider(error.to_string()))?;
+    let mut seed = [0; 32];
+    getrandom::fill(&mut seed).map_err(|error| Failure::Provider(error.to_string()))?;
     Ok(URL_SAFE_NO_PAD.encode(seed))
 }
 

@@ -1,6 +1,6 @@
 //! Log lines that tell an operator why an external login has failed.
 
-use super::Failure;
+use crate::Failure;
 use access::ExternalUser;
 use edge::IdentityError;
 use std::time::{Duration, Instant};
@@ -11,15 +11,16 @@ const PERIOD: Duration = Duration::from_secs(10);
 /// Maximum length of a text from the provider in the log.
 const TEXT_CHARS_MAX: usize = 2000;
 
+/// Limits the rate of these lines.
 #[derive(Default)]
-pub(super) struct Warnings {
+pub struct Warnings {
     rejected: Budget,
     unavailable: Budget,
 }
 
 impl Warnings {
     /// Logs the cause of a failure, and returns the error for the client.
-    pub(super) fn report(&mut self, provider: &str, failure: Failure) -> IdentityError {
+    pub fn report(&mut self, provider: &str, failure: Failure) -> IdentityError {
         match failure {
             Failure::Login(error) => error,
             Failure::Explained(error, cause) => {

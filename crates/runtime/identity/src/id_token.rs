@@ -4,7 +4,7 @@
 #[cfg(test)]
 mod tests;
 
-use super::ring_verifier;
+use crate::ring_verifier;
 use access::ExternalUser;
 use jsonwebtoken::{DecodingKey, Validation, errors::ErrorKind, jwk::Jwk};
 use serde::Deserialize;

@@ -1,6 +1,6 @@
 //! Requests in which the node authenticates itself to the provider as an OAuth client (RFC 6749).
 
-use super::{Failure, https};
+use crate::{Failure, https};
 use base64::{Engine, engine::general_purpose::STANDARD};
 use http::StatusCode;
 use serde::{Deserialize, de::DeserializeOwned};

@@ -1,6 +1,6 @@
 //! Requests to the endpoints of an OIDC provider. They always use TLS, and never follow redirects.
 
-use super::Failure;
+use crate::Failure;
 use bytes::Bytes;
 use http::{Method, Request, StatusCode, header};
 use http_client::Connection;

@@ -20,12 +20,11 @@ pub(crate) use pump::Duplex;
 pub(crate) use upstream::Upstream;
 
 use crate::{
-    accept::{ACCEPT_BACKOFF, FailureLog},
-    clock::Clock,
+    machine::clock::Clock,
+    net::accept::{ACCEPT_BACKOFF, FailureLog},
     peer::{PeerContext, relay::RemoteGate},
-    phase::Phase,
     resp::StoreSettings,
-    spawn::spawn_in,
+    tasks::{phase::Phase, spawn::spawn_in},
     tls::acceptor::ClientTls,
 };
 use host::Host;

@@ -1,6 +1,9 @@
 //! Health checks of persistent instances, by TCP connection or HTTP request.
 
-use crate::{clock::Clock, phase::Phase, spawn::spawn_in, waker};
+use crate::{
+    machine::clock::Clock,
+    tasks::{phase::Phase, spawn::spawn_in, waker},
+};
 use bytes::Bytes;
 use host::{Check, Checker, Host};
 use http::{Request, header};

@@ -10,10 +10,7 @@ mod listener;
 pub use balancer::RedisBalancer;
 pub use listener::{LabListener, LabNode};
 
-use crate::{
-    http::{connection::SharedState, response_body::ResponseBody},
-    web_console::respond,
-};
+use crate::http::{connection::SharedState, response_body::ResponseBody, web_console::respond};
 use access::{Denial, DeniedRequest};
 use api_types::Problem;
 use bytes::Bytes;

@@ -2,16 +2,17 @@
 //! of value. `node` is the name of the node that writes the line, and `member` that of another
 //! node. Lines also have `node_id` and `member_id`, because names can change.
 
+pub(crate) mod queue;
+
 use crate::{
     Settings,
-    log_queue::{self, AUDIT_EVENT, LineKind},
-    open_files,
-    phase::Phase,
-    platform, waker,
+    machine::{open_files, platform},
+    tasks::{phase::Phase, waker},
 };
 use base::NodeId;
 use edge::{Health, HealthState};
 use host::{AuditLines, Denials, Host, MemberNotice, Notice, Signal};
+use queue::{AUDIT_EVENT, LineKind};
 use shards::Cause;
 use std::{path::Path, sync::Arc, time::Duration};
 use tokio::sync::{Notify, watch};
@@ -36,7 +37,7 @@ pub(crate) fn accessible_to_others(directory: &Path) -> Option<u32> {
 /// Warns of problems with the data directory and the limits of the process. See
 /// [`log_permissions`] for `mode_before`.
 pub(crate) fn log_environment(settings: &Settings, mode_before: Option<u32>) {
-    if let Some(problem) = crate::own_address::exposure(settings) {
+    if let Some(problem) = crate::net::own_address::exposure(settings) {
         tracing::warn!(problem, "the node may be open to the internet");
     }
     if let Some(data) = &settings.data {
@@ -52,7 +53,7 @@ pub(crate) fn log_environment(settings: &Settings, mode_before: Option<u32>) {
 }
 
 pub(crate) fn log_memory_shortage(settings: &Settings) {
-    if let Some(problem) = crate::memory_limit::shortage(settings) {
+    if let Some(problem) = crate::machine::memory_limit::shortage(settings) {
         tracing::warn!(problem, "the memory limit is too low for the cache");
     }
 }
@@ -337,7 +338,7 @@ fn log_audit(lines: &AuditLines) {
         }
     }
     if lines.dropped > 0 {
-        log_queue::count_dropped(LineKind::Audit, lines.dropped);
+        queue::count_dropped(LineKind::Audit, lines.dropped);
         tracing::warn!(count = lines.dropped, "further audit lines suppressed");
     }
 }

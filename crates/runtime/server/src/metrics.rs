@@ -151,9 +151,9 @@ fn write_node(page: &mut Page, gauges: &Gauges) {
     )
     .set(gauges.disk_filling);
     page.counter("trine_log_lines_dropped", "Log lines that standard error did not accept in time")
-        .set(crate::log_queue::dropped_lines());
+        .set(crate::log::queue::dropped_lines());
     page.counter("trine_log_audit_lines_dropped", "Dropped log lines that were audit records")
-        .set(crate::log_queue::dropped_audit_lines());
+        .set(crate::log::queue::dropped_audit_lines());
 }
 
 fn write_requests(page: &mut Page, counters: &RequestCounters) {

@@ -3,10 +3,11 @@
 mod datagrams;
 
 use crate::{
-    accept::{ACCEPT_BACKOFF, ConnectionPermits},
-    listen,
-    phase::Phase,
-    spawn::spawn_in,
+    net::{
+        accept::{ACCEPT_BACKOFF, ConnectionPermits},
+        listen,
+    },
+    tasks::{phase::Phase, spawn::spawn_in},
 };
 use base::Rng;
 use datagrams::DatagramSocket;

@@ -57,7 +57,10 @@ pub(crate) mod stores;
 mod tls;
 
 use crate::{
-    Dialer, Limits, accept::ConnectionPermits, clock::Clock, endpoint::Gate, resolver::Resolver,
+    Dialer, Limits,
+    endpoint::Gate,
+    machine::clock::Clock,
+    net::{accept::ConnectionPermits, resolver::Resolver},
 };
 use hello::NONCE_BYTES;
 use host::{Host, KeyName};

@@ -29,7 +29,7 @@ pub(crate) use socket::TLS_HANDSHAKE;
 pub(crate) use store_thread::{CacheListener, FileSettings, StoreContext, StoreThread};
 pub(crate) use task::{CacheState, CacheTask, StoreAccess};
 
-use crate::{Auth, Plaintext, Settings, endpoint::Addresses, platform::LocalStream};
+use crate::{Auth, Plaintext, Settings, endpoint::Addresses, machine::platform::LocalStream};
 use edge::{CacheReply, CacheRequest};
 use keyspace::ClientId;
 use std::{

@@ -1,32 +1,33 @@
 //! Start and stop of a server.
 
+pub(crate) mod bind;
 mod cache;
+pub(crate) mod check;
 mod reload;
 mod shutdown;
 
 use crate::{
-    Auth, BoundServer, LabNode, Plaintext, Settings, TlsError,
-    accept::ConnectionPermits,
-    bind,
-    clock::Clock,
-    disk_capacity, health_checks,
-    http::{connection::SharedState, listener::HttpListener, origins::OriginPolicy, starting},
-    known_addresses::KnownAddressFile,
-    load_report, log, machine_load,
+    Auth, BoundServer, LabNode, Plaintext, Settings, TlsError, health_checks,
+    http::{
+        connection::SharedState,
+        listener::HttpListener,
+        nacos_console::{NacosConsole, NacosConsoleError},
+        origins::OriginPolicy,
+        starting,
+    },
+    log,
+    logins::{known_addresses::KnownAddressFile, password_reset},
+    machine::{clock::Clock, disk_capacity, load, load_report},
     metrics::{self, MetricsAccess, requests::RequestCounters},
-    nacos_console::{NacosConsole, NacosConsoleError},
     name_server::NameServer,
-    password_reset,
+    net::accept::ConnectionPermits,
     peer::{
         PeerContext, PeerLog, links,
         listener::{self, PeerListener},
     },
-    phase::Phase,
-    spawn::spawn,
-    threads::Threads,
+    tasks::{phase::Phase, spawn::spawn, threads::Threads, waker},
     tls::{acceptor::ClientTls, reload as tls_files},
     udp::Udp,
-    waker,
     webhooks::Receivers,
 };
 use base::Rng;
@@ -373,11 +374,12 @@ impl RunningServer {
         let notices = log::run_notices(host(), name, phase.clone()).instrument(self.span.clone());
         let denials = log::run_denials(host(), phase.clone()).instrument(self.span.clone());
         self.host.views.enable_providers(providers.configured());
-        let logins = crate::providers::run(Arc::new(providers), host(), self.clock, phase.clone());
+        let logins =
+            crate::logins::providers::run(Arc::new(providers), host(), self.clock, phase.clone());
         let udp = udp.map(|udp| spawn(udp.run(host(), self.clock, phase.clone())));
         let tasks = [
             spawn(run_timer(host(), self.clock, phase.clone())),
-            spawn(machine_load::run(host(), phase.clone())),
+            spawn(load::run(host(), phase.clone())),
             spawn(health_checks::run(host(), self.clock, phase.clone())),
             spawn(log::track_name(
                 host(),

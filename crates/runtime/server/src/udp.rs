@@ -1,6 +1,10 @@
 //! Socket for pushes to Nacos clients of version 1.x, and for their acknowledgements.
 
-use crate::{clock::Clock, listen, phase::Phase, waker};
+use crate::{
+    machine::clock::Clock,
+    net::listen,
+    tasks::{phase::Phase, waker},
+};
 use base::Duration;
 use bytes::Bytes;
 use host::{Datagram, Host};

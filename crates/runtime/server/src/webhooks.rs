@@ -2,7 +2,11 @@
 
 mod response;
 
-use crate::{StartError, clock::Clock, phase::Phase, spawn::spawn_in, waker};
+use crate::{
+    StartError,
+    machine::clock::Clock,
+    tasks::{phase::Phase, spawn::spawn_in, waker},
+};
 use bytes::Bytes;
 use host::Host;
 use http::{Request, Response, header};

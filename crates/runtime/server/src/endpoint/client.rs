@@ -36,7 +36,7 @@ impl Endpoint {
             return None;
         };
         let local = socket.local_addr().ok()?;
-        let [remote, local] = [remote, local].map(crate::listen::unmapped);
+        let [remote, local] = [remote, local].map(crate::net::listen::unmapped);
         // Small replies must be sent immediately.
         let _ = socket.set_nodelay(true);
         let endpoint = self.clone();

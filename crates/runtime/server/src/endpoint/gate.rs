@@ -3,14 +3,14 @@
 
 use super::{Duplex, Upstream, pump};
 use crate::{
-    accept::{ConnectionPermit, ConnectionPermits},
-    clock::Clock,
+    machine::clock::Clock,
+    net::accept::{ConnectionPermit, ConnectionPermits},
     peer::{
         PeerError,
         stores::{LocalStores, socket_pair},
     },
-    phase::Phase,
     resp::Mail,
+    tasks::phase::Phase,
 };
 use base::{Instant, Limit};
 use host::Host;

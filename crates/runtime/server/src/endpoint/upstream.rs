@@ -2,7 +2,7 @@
 
 use super::Duplex;
 use crate::{
-    platform::AsyncLocalStream,
+    machine::platform::AsyncLocalStream,
     resp::{Mail, Mailbox},
 };
 use keyspace::ClientId;

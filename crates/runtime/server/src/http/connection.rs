@@ -6,6 +6,7 @@ use super::{
     driver::{ConnectionError, Driver, LocalExecutor},
     grpc::{self, GrpcCall},
     half_close::Patience,
+    nacos_console::{self, NacosConsole},
     origins::OriginPolicy,
     plain,
     request_log::RequestLog,
@@ -13,10 +14,9 @@ use super::{
 };
 use crate::{
     Auth, LabRoutes, Plaintext, Settings,
-    clock::Clock,
     endpoint::Endpoint,
+    machine::clock::Clock,
     metrics::{MetricsAccess, requests::RequestCounters},
-    nacos_console::{self, NacosConsole},
     peer::PeerLog,
     resp::CacheMetrics,
     tls::{acceptor::ClientTls, reload::Reload},
@@ -163,7 +163,7 @@ impl HttpConnection {
         let (sender, receiver) = oneshot::channel();
         self.pending_calls().push((call, sender));
         let mut guard = CallGuard { connection: self, call, has_reply: false };
-        crate::threads::handle_input(bytes, || self.deliver(arrival(call)));
+        crate::tasks::threads::handle_input(bytes, || self.deliver(arrival(call)));
         let reply = receiver.await.ok();
         guard.has_reply = reply.is_some();
         reply
@@ -247,7 +247,7 @@ pub(super) async fn serve_until(
     end: impl Future<Output = ()>,
 ) {
     let (Ok(remote), Ok(local)) = (socket.peer_addr(), socket.local_addr()) else { return };
-    let [remote, local] = [remote, local].map(crate::listen::unmapped);
+    let [remote, local] = [remote, local].map(crate::net::listen::unmapped);
     // Small responses must be sent immediately.
     let _ = socket.set_nodelay(true);
     let (host, clock, limits) = (shared.host.clone(), shared.clock, shared.limits.clone());

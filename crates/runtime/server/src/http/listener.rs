@@ -5,9 +5,8 @@ use super::{
     reserve::Reserve,
 };
 use crate::{
-    accept::{ACCEPT_BACKOFF, ConnectionPermits, FailureLog},
-    phase::Phase,
-    spawn::spawn_in,
+    net::accept::{ACCEPT_BACKOFF, ConnectionPermits, FailureLog},
+    tasks::{phase::Phase, spawn::spawn_in},
 };
 use settings::limits;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
@@ -38,7 +37,7 @@ impl HttpListener {
     /// # Errors
     /// If the address is in use or does not belong to this machine.
     pub(crate) fn bind(address: SocketAddr) -> std::io::Result<Self> {
-        let socket = crate::listen::tcp(address)?;
+        let socket = crate::net::listen::tcp(address)?;
         let address = socket.local_addr()?;
         Ok(Self { socket, address, scope: ListenerScope::Everything })
     }

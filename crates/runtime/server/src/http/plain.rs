@@ -6,15 +6,17 @@ use super::{
     connection::HttpConnection,
     half_close::Patience,
     long_query::{self, LongQuery},
+    nacos_console,
     rejection::Rejection,
     request_body::{BodyError, BodyUsage, RequestBody},
     request_log::RequestLog,
     reserve,
     response_body::{Parts, ResponseBody, StreamBody},
+    web_console,
 };
 use crate::{
     endpoint::{self, Endpoint},
-    lab, metrics, nacos_console, web_console,
+    lab, metrics,
 };
 use base::Limit;
 use bytes::Bytes;

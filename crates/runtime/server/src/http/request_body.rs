@@ -5,7 +5,7 @@ use super::{
     body_budget::{BodyShare, Sender},
     connection::HttpConnection,
 };
-use crate::spawn::spawn;
+use crate::tasks::spawn::spawn;
 use base::{Limit, Reservation};
 use bytes::{Bytes, BytesMut};
 use edge::Login;

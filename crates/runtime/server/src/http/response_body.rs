@@ -1,7 +1,7 @@
 //! Response bodies: complete ones, gRPC messages with trailers, and streams.
 
 use super::{connection::HttpConnection, grpc};
-use crate::clock::Clock;
+use crate::machine::clock::Clock;
 use bytes::Bytes;
 use host::{Chunk, Host, StreamId, TransportId};
 use http::HeaderMap;

@@ -2,7 +2,7 @@
 //! gigabytes of history, a supervisor would otherwise kill the process during every start.
 
 use super::{listener::HttpListener, response_body::ResponseBody};
-use crate::{accept::ACCEPT_BACKOFF, spawn::spawn_in};
+use crate::{net::accept::ACCEPT_BACKOFF, tasks::spawn::spawn_in};
 use http::{HeaderValue, Request, Response, StatusCode, header};
 use hyper::{body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::TokioIo;

@@ -4,9 +4,9 @@
 use super::LabNode;
 use crate::{
     Limits,
-    accept::{ACCEPT_BACKOFF, ConnectionPermits},
+    net::accept::{ACCEPT_BACKOFF, ConnectionPermits},
     resp::TOO_MANY_CLIENTS,
-    spawn::spawn,
+    tasks::spawn::spawn,
 };
 use std::{convert::Infallible, io, net::SocketAddr};
 use store::endpoint::{PROBE_INTERVAL, WAIT_MAX, is_serving};
@@ -34,7 +34,7 @@ impl RedisBalancer {
     /// If the address is in use or does not belong to this machine.
     pub async fn bind(address: SocketAddr) -> io::Result<Self> {
         let socket = TcpListener::bind(address).await?;
-        crate::bind::configure_listener(&socket)?;
+        crate::server::bind::configure_listener(&socket)?;
         Ok(Self { address: socket.local_addr()?, socket })
     }
 

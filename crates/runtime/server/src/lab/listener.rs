@@ -3,13 +3,12 @@
 use super::{LabError, LabRoutes};
 use crate::{
     Limits, Proxies,
-    accept::{ACCEPT_BACKOFF, ConnectionPermits},
     http::{
         connection::SharedState, origins::OriginPolicy, plain::text_response, rejection::Rejection,
-        request_body::BodyError, response_body::ResponseBody,
+        request_body::BodyError, response_body::ResponseBody, web_console,
     },
-    spawn::{spawn, spawn_in},
-    web_console,
+    net::accept::{ACCEPT_BACKOFF, ConnectionPermits},
+    tasks::spawn::{spawn, spawn_in},
 };
 use bytes::Bytes;
 use http::{Request, Response, StatusCode, header, request};

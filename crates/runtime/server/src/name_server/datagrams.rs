@@ -3,7 +3,7 @@
 //! On a wildcard address, the system would choose the source by its routes. Resolvers discard such
 //! a reply if they have asked another address of the machine, such as a virtual IP.
 
-use crate::listen;
+use crate::net::listen;
 use quinn_udp::{RecvMeta, Transmit, UdpSocketState};
 use std::{
     io::{self, IoSliceMut},

@@ -8,7 +8,10 @@ use super::{
     introduction::{self, Refusal, Reply},
     label, proof, socket,
 };
-use crate::{dialer::connect_to_any, phase::Phase, spawn::spawn_in, waker};
+use crate::{
+    net::dialer::connect_to_any,
+    tasks::{phase::Phase, spawn::spawn_in, waker},
+};
 use base::Lane;
 use host::{Dial, KeyName, LinkId};
 use membership::{Address, Introduction, LabelClaim, LinkRefusal, Secret};

@@ -9,11 +9,11 @@ use super::{
     label, proof, relay, socket, stores,
 };
 use crate::{
-    accept::{ACCEPT_BACKOFF, FailureLog},
-    listen,
-    phase::Phase,
-    spawn::spawn_in,
-    waker,
+    net::{
+        accept::{ACCEPT_BACKOFF, FailureLog},
+        listen,
+    },
+    tasks::{phase::Phase, spawn::spawn_in, waker},
 };
 use base::Lane;
 use host::{AcceptError, BadFrame, FRAME_BYTES_MAX, Flow, InboundId, KeyName, Reading};
@@ -374,7 +374,7 @@ async fn receive_frames(peers: &PeerContext, id: InboundId, source: ReadHalf<Str
         let bytes = first.len() + reader.buffered_bytes();
         let frames = std::iter::once(first).chain(std::iter::from_fn(|| reader.next_buffered()));
         let deliver = || peers.host.peer_frames(peers.clock.now(), id, frames);
-        match crate::threads::handle_input(bytes, deliver) {
+        match crate::tasks::threads::handle_input(bytes, deliver) {
             Ok(Flow::Go) => {}
             Ok(Flow::Pause) => must_check = true,
             Err(BadFrame::Closed) => return PeerError::ClosedHere,

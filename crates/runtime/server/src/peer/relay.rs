@@ -20,8 +20,8 @@ use super::{
     stores,
 };
 use crate::{
-    accept::ConnectionPermit,
     endpoint::{Addresses, Declined, Duplex, Upstream},
+    net::accept::ConnectionPermit,
 };
 use base::NodeId;
 use membership::Introduction;

@@ -7,7 +7,7 @@
 
 use super::{PeerContext, PeerError, Step, hello::Purpose, introduction, links};
 use crate::{
-    platform::{self, AsyncLocalStream, LocalStream},
+    machine::platform::{self, AsyncLocalStream, LocalStream},
     resp::{CacheMetrics, Mail, Mailbox},
 };
 use base::NodeId;

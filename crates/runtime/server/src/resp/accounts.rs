@@ -3,7 +3,10 @@
 //! to the store.
 
 use super::Mailbox;
-use crate::{clock::Clock, phase::Phase, spawn::spawn_in, waker};
+use crate::{
+    machine::clock::Clock,
+    tasks::{phase::Phase, spawn::spawn_in, waker},
+};
 use host::{Arrival, Host, Sending, StoreMail, TransportId};
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 use store::{AccountReply, AccountRequest};

@@ -8,8 +8,10 @@ pub use nodes_file::NodesFileInMemory;
 
 use super::{Mailbox, notices::NoticeLog};
 use crate::{
-    BusSettings, Dialer, accept::FailureLog, clock::Clock, phase::Phase, resolver::Resolver,
-    spawn::spawn_in,
+    BusSettings, Dialer,
+    machine::clock::Clock,
+    net::{accept::FailureLog, resolver::Resolver},
+    tasks::{phase::Phase, spawn::spawn_in},
 };
 use base::Rng;
 use host::Host;
@@ -93,7 +95,7 @@ impl PreparedBus {
         };
         let bus = Bus::new(bus, content.as_ref(), clock.now(), rng);
         tracing::info!(id = %bus.id(), port = own_port, "cluster bus opened");
-        let (commanded, waker) = crate::waker::notify_one();
+        let (commanded, waker) = crate::tasks::waker::notify_one();
         let bus = BusHost::new(clock.instant(), bus, settings.allow.clone(), waker);
         Ok(Self { bus, listener, commanded, nodes_file, in_memory })
     }
@@ -140,7 +142,7 @@ impl BusTask {
                 () = tokio::time::sleep_until(self.clock.tokio(deadline)) => BusInput::Wake,
                 () = self.commanded.notified() => continue,
                 Ok((socket, peer)) = self.listener.accept() => {
-                    self.accept(socket, crate::listen::unmapped(peer));
+                    self.accept(socket, crate::net::listen::unmapped(peer));
                     continue;
                 }
                 Some(Ok(nodes)) = self.lookup.join_next() => BusInput::Nodes(nodes),

@@ -1,7 +1,7 @@
 //! Connection of one client, with the output that its socket has not accepted yet.
 
 use super::socket::Socket;
-use crate::accept::ConnectionPermit;
+use crate::net::accept::ConnectionPermit;
 use edge::ReadProgress;
 use std::{
     collections::VecDeque,

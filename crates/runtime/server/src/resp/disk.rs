@@ -2,7 +2,7 @@
 //! or base.
 
 use super::notices;
-use crate::clock::Clock;
+use crate::machine::clock::Clock;
 use base::Duration;
 use host::Host;
 use std::{

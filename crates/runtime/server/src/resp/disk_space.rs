@@ -2,7 +2,11 @@
 //! rewrite their files at once.
 
 use super::Mailbox;
-use crate::{CacheCluster, Settings, disk_capacity, phase::Phase, platform};
+use crate::{
+    CacheCluster, Settings,
+    machine::{disk_capacity, platform},
+    tasks::phase::Phase,
+};
 use settings::stores::StoreNumber;
 use std::{
     collections::BTreeMap,

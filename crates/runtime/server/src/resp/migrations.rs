@@ -1,7 +1,7 @@
 //! Connections that the `MIGRATE` command opens to other stores.
 
 use super::Mailbox;
-use crate::{Dialer, dialer::connect_to_any, phase::Phase};
+use crate::{Dialer, net::dialer::connect_to_any, tasks::phase::Phase};
 use std::{io, sync::Arc};
 use store::{Input, MigrationRequest, MigrationResult};
 use tokio::{

@@ -2,10 +2,9 @@
 //! primary. The store's thread does neither itself, because it would then wait for the node.
 
 use crate::{
-    clock::Clock,
+    machine::{clock::Clock, platform::LocalStream},
     peer::{PeerContext, stores},
-    platform::LocalStream,
-    spawn::spawn_in,
+    tasks::spawn::spawn_in,
 };
 use base::{Budget, Reservation};
 use host::Host;

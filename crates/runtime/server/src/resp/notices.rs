@@ -1,6 +1,6 @@
 //! Lines that a store and its cluster bus write to the log.
 
-use crate::accept::FailureLog;
+use crate::net::accept::FailureLog;
 use membership::Names;
 use store::{BusNotice, LogLevel, Notice, ReplicationEvent};
 

@@ -1,7 +1,10 @@
 //! Passes requests of operators to the stores of the node, and their replies back.
 
 use super::{Mail, StoreAccess};
-use crate::{clock::Clock, phase::Phase, spawn::spawn, waker};
+use crate::{
+    machine::clock::Clock,
+    tasks::{phase::Phase, spawn::spawn, waker},
+};
 use edge::{CacheReply, CacheRequest};
 use host::{CacheCall, Host};
 use std::{sync::Arc, time::Duration};

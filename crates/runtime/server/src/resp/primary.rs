@@ -1,7 +1,9 @@
 //! Connection from a replica to its primary.
 
 use super::StoreContext;
-use crate::{Dialer, dialer::connect_to_any, platform::PolledLocalStream, spawn::spawn};
+use crate::{
+    Dialer, machine::platform::PolledLocalStream, net::dialer::connect_to_any, tasks::spawn::spawn,
+};
 use mio::{Interest, Registry, Token, Waker, event::Source, net::TcpStream};
 use std::{
     io::{self, ErrorKind, Read, Write},

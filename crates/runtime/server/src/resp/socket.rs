@@ -1,6 +1,6 @@
 //! Socket of one client, with or without TLS.
 
-use crate::platform::PolledLocalStream;
+use crate::machine::platform::PolledLocalStream;
 use mio::net::TcpStream;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use std::{

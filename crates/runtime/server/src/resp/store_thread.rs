@@ -17,10 +17,9 @@ use super::{
 };
 use crate::{
     CachePersist, Dialer,
-    accept::{ConnectionPermits, FailureLog},
-    clock::Clock,
+    machine::{clock::Clock, purge},
     metrics::process,
-    purge,
+    net::accept::{ConnectionPermits, FailureLog},
     tls::acceptor::ClientTls,
 };
 use aof::{Directory, RealDirectory};
@@ -67,7 +66,7 @@ impl CacheListener {
     /// # Errors
     /// If the address is in use or does not belong to this machine.
     pub(crate) fn bind(address: SocketAddr) -> io::Result<Self> {
-        Self::of(crate::listen::std_tcp(address)?)
+        Self::of(crate::net::listen::std_tcp(address)?)
     }
 
     fn of(socket: std::net::TcpListener) -> io::Result<Self> {
@@ -85,7 +84,7 @@ impl CacheListener {
     /// # Errors
     /// Like [`Self::bind`].
     pub(crate) fn with_bus(mut self, port: u16) -> io::Result<Self> {
-        self.bus = Some(crate::listen::std_tcp((self.address.ip(), port).into())?);
+        self.bus = Some(crate::net::listen::std_tcp((self.address.ip(), port).into())?);
         Ok(self)
     }
 }
@@ -104,7 +103,7 @@ pub(crate) struct StoreContext {
     pub(crate) clock: Clock,
     pub(crate) rng: Rng,
     pub(crate) dialer: Arc<dyn Dialer>,
-    pub(crate) resolver: crate::resolver::Resolver,
+    pub(crate) resolver: crate::net::resolver::Resolver,
     /// Runs the dialer for the store's thread, which must not wait.
     pub(crate) runtime: tokio::runtime::Handle,
     /// Information about the store that clients can query, such as port and version.

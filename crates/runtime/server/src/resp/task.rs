@@ -10,7 +10,11 @@ use super::{
     node_mail::NodeMail,
     store_thread::Requests,
 };
-use crate::{BusSettings, peer::PeerContext, phase::Phase, spawn::spawn_in, waker};
+use crate::{
+    BusSettings,
+    peer::PeerContext,
+    tasks::{phase::Phase, spawn::spawn_in, waker},
+};
 use base::NodeId;
 use edge::{CacheReply, CacheRequest};
 use settings::stores::StoreNumber;

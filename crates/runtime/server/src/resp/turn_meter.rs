@@ -5,7 +5,7 @@
 //! consecutive short turns share one reading as their start value. At the end of a turn, the clock
 //! is read only if the turn may be the longest so far.
 
-use crate::platform::thread_cpu;
+use crate::machine::platform::thread_cpu;
 use base::{Duration, Instant};
 
 /// A turn reuses the last reading of the CPU clock if that reading is at most this old. The

@@ -3,18 +3,16 @@
 use super::RunningServer;
 use crate::{
     Settings,
-    accept::ConnectionPermits,
     endpoint::Endpoint,
-    own_address::StoreAddress,
+    net::{accept::ConnectionPermits, own_address::StoreAddress},
     peer::PeerContext,
-    phase::Phase,
     resp::{
         CacheListener, CacheMetrics, CacheState, CacheTask, FileSettings, StoreContext,
         StoreSettings,
         disk_space::{Shares, StoreDirectories},
         pass_operator_requests,
     },
-    spawn::spawn,
+    tasks::{phase::Phase, spawn::spawn},
     tls::acceptor::ClientTls,
 };
 use settings::stores::StoreNumber;
@@ -138,7 +136,7 @@ impl RunningServer {
                 run_id: String::new(),
                 redis_version: REDIS_VERSION,
                 version: env!("CARGO_PKG_VERSION"),
-                system: crate::platform::system_name(),
+                system: crate::machine::platform::system_name(),
                 process_id: std::process::id(),
                 login: true,
                 anonymous_from: Vec::new(),

@@ -1,10 +1,13 @@
 //! Reload of settings and certificates, at SIGHUP and for `POST /v1/reload`.
 
-use super::shutdown::drain_in_batches;
+use super::{check::log_uncovered_addresses, shutdown::drain_in_batches};
 use crate::{
-    Auth, Flags, LogLevel, Settings, check::log_uncovered_addresses, clock::Clock,
-    http::connection::SharedState, phase::Phase, resp::StoreSettings, spawn::spawn,
-    tls::reload::Reload, waker,
+    Auth, Flags, LogLevel, Settings,
+    http::connection::SharedState,
+    machine::clock::Clock,
+    resp::StoreSettings,
+    tasks::{phase::Phase, spawn::spawn, waker},
+    tls::reload::Reload,
 };
 use base::Rng;
 use edge::Reloaded;

@@ -2,8 +2,7 @@
 //! reaches the disk.
 
 use super::RunningServer;
-use crate::resp::StoreThread;
-use crate::{clock::Clock, phase::Phase};
+use crate::{machine::clock::Clock, resp::StoreThread, tasks::phase::Phase};
 use base::Rng;
 use host::{Host, TransportId};
 use std::time::Duration;

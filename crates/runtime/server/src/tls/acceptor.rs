@@ -4,7 +4,7 @@ use super::{
     Identity, TlsError, Validity, read_roots,
     reload::{Reload, TlsFiles},
 };
-use crate::accept::FailureLog;
+use crate::net::accept::FailureLog;
 use rustls::{ServerConfig, crypto::ring, server::WebPkiClientVerifier};
 use settings::TlsSettings;
 use std::{

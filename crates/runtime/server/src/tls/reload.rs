@@ -5,7 +5,7 @@
 //! notifications.
 
 use super::{TlsError, Validity};
-use crate::{clock::Clock, phase::Phase};
+use crate::{machine::clock::Clock, tasks::phase::Phase};
 use edge::{Certificate, CertificateUse};
 use host::Host;
 use sha2::{Digest, Sha256};

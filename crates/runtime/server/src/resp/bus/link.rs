@@ -1,6 +1,6 @@
 //! Connections of the cluster bus. Each one has a task.
 
-use crate::{Dialer, accept::FailureLog, spawn::spawn_in};
+use crate::{Dialer, net::accept::FailureLog, tasks::spawn::spawn_in};
 use host::Host;
 use membership::{LabelClaim, LinkRefusal};
 use slots::{FrameReader, LinkId};

@@ -5,8 +5,8 @@ use super::{
     LISTENER, Loop, Mail, PRIMARY, StoreSettings, TurnResult, WAKER,
 };
 use crate::{
-    accept::{ACCEPT_BACKOFF, ConnectionPermit},
-    platform::{self, LocalStream, PolledLocalStream},
+    machine::platform::{self, LocalStream, PolledLocalStream},
+    net::accept::{ACCEPT_BACKOFF, ConnectionPermit},
 };
 use base::RequestId;
 use keyspace::ClientId;
@@ -144,7 +144,7 @@ impl Loop {
 
     fn open(&mut self, mut socket: TcpStream, remote: SocketAddr, permit: ConnectionPermit) {
         let Ok(local) = socket.local_addr() else { return };
-        let [remote, local] = [remote, local].map(crate::listen::unmapped);
+        let [remote, local] = [remote, local].map(crate::net::listen::unmapped);
         // Small replies must be sent immediately.
         let _ = socket.set_nodelay(true);
         let client = self.store.connect(self.now, &remote.to_string(), &local.to_string());

@@ -19,7 +19,7 @@ fn context(server: &RunningServer) -> StoreContext {
     let mut settings = StoreSettings::of(&Settings::in_memory("a", Limits::default()));
     settings.store.login = false;
     StoreContext {
-        resolver: crate::resolver::Resolver::default(),
+        resolver: crate::net::resolver::Resolver::default(),
         host: server.host().clone(),
         clock: Clock::start(),
         rng: Rng::from_seed([1; 32]),

@@ -1,7 +1,8 @@
 //! Reports the size and the free space of the disk to `Host`. A volume can grow while the node
 //! runs.
 
-use crate::{clock::Clock, phase::Phase};
+use super::clock::Clock;
+use crate::tasks::phase::Phase;
 use host::Host;
 use std::{
     path::{Path, PathBuf},
@@ -52,6 +53,6 @@ pub(crate) async fn run(
 
 /// `None` if the file system reports no size.
 pub(crate) fn measure(directory: &Path) -> Option<Space> {
-    let (capacity_bytes, available_bytes) = crate::platform::volume_bytes(directory)?;
+    let (capacity_bytes, available_bytes) = super::platform::volume_bytes(directory)?;
     (capacity_bytes > 0).then_some(Space { capacity_bytes, available_bytes })
 }

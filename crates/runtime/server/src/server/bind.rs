@@ -2,13 +2,15 @@
 
 use crate::{
     CacheCluster, CacheSettings, LabRoutes, Settings, SettingsSource, StartError,
-    dialer::{Dialer, TcpDialer},
     http::listener::HttpListener,
-    listen,
     name_server::NameServer,
-    own_address::{StoreAddress, advertised_host, api_host},
+    net::{
+        dialer::{Dialer, TcpDialer},
+        listen,
+        own_address::{StoreAddress, advertised_host, api_host},
+        resolver::Resolver,
+    },
     peer::Tls,
-    resolver::Resolver,
     resp::{CacheListener, NodesFileInMemory},
     server::random_seed,
     udp::Udp,

@@ -1,12 +1,14 @@
 //! Checks of the files that the settings name, for `trine server --check` and for the log.
 
 use crate::{
-    CacheCluster, Settings, StartError, TlsError, memory_limit,
-    nacos_console::NacosConsole,
-    open_files,
-    own_address::{self, StoreAddress, advertised_host, api_host},
+    CacheCluster, Settings, StartError, TlsError,
+    http::nacos_console::NacosConsole,
+    machine::{memory_limit, open_files},
+    net::{
+        own_address::{self, StoreAddress, advertised_host, api_host},
+        resolver::Resolver,
+    },
     peer::Tls,
-    resolver::Resolver,
     resp::disk_space,
     tls::{Identity, acceptor::ClientTls},
     webhooks::Receivers,

@@ -1,10 +1,10 @@
 //! Reports the request count and the memory of the process to `Host`, which records the load per
 //! minute.
 
+use super::clock::Clock;
 use crate::{
-    clock::Clock,
     metrics::{process, requests::RequestCounters},
-    phase::Phase,
+    tasks::phase::Phase,
 };
 use host::Host;
 use std::{sync::Arc, time::Duration};

@@ -1,6 +1,6 @@
 //! Clock of a server: the monotonic time and the wall time of the system.
 
-use crate::platform::monotonic_nanos;
+use super::platform::monotonic_nanos;
 use base::{Instant, Now};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 

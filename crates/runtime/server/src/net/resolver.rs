@@ -5,7 +5,7 @@
 //! up. The next caller uses that result unless a new one arrives quickly. An outdated address does
 //! no harm, because nodes authenticate each other.
 
-use crate::spawn::spawn;
+use crate::tasks::spawn::spawn;
 use membership::Address;
 use std::{
     collections::BTreeMap,

@@ -1,6 +1,6 @@
 //! Load of the machine, as reported by Linux. It is unknown on other systems.
 
-use crate::phase::Phase;
+use crate::tasks::phase::Phase;
 use host::Host;
 use membership::MachineLoad;
 use std::{fs, sync::Arc, time::Duration};

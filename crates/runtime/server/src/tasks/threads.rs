@@ -1,7 +1,7 @@
 //! Threads for blocking work: one for the log, one for the tables, one for sessions that the timer
 //! has woken, several for jobs.
 
-use crate::clock::Clock;
+use crate::machine::clock::Clock;
 use host::{DiskDone, DiskLane, DiskWorkers, Host, QueuedJob, Signal, WorkLane};
 use std::{
     sync::{

@@ -3,7 +3,7 @@
 //! `[::]` stands for every address of the machine: those of both families, or those of IPv4 on a
 //! system without IPv6. Any other address, also `0.0.0.0`, stands for its own family.
 
-use crate::bind::configure_listener;
+use crate::server::bind::configure_listener;
 use socket2::{Domain, Socket, Type};
 use std::{
     io::{self, ErrorKind},

@@ -5,9 +5,11 @@
 //! name of a new pod resolves to nothing, or to its predecessor. Yet behind NAT, only the name
 //! leads to the right address.
 
+use super::{listen::has_family, resolver::Resolver};
 use crate::{
-    Auth, Settings, StartError, clock::Clock, listen::has_family, phase::Phase, resolver::Resolver,
-    spawn::spawn,
+    Auth, Settings, StartError,
+    machine::clock::Clock,
+    tasks::{phase::Phase, spawn::spawn},
 };
 use host::Host;
 use membership::{Address, is_loopback};

@@ -5,7 +5,8 @@
 //! cannot reach the file system. Only files with web extensions, such as `.html` and `.js`, are
 //! read. So a private key in the directory is not published, and no file can shadow an API path.
 
-use crate::{http::response_body::ResponseBody, web_console};
+use super::web_console;
+use crate::http::response_body::ResponseBody;
 use bytes::Bytes;
 use http::{HeaderValue, Method, Request, Response, StatusCode, Uri, header};
 use std::{

@@ -3,7 +3,7 @@
 //!
 //! The node works without the file. Its loss only makes the limits on logins stricter.
 
-use crate::{clock::Clock, phase::Phase};
+use crate::{machine::clock::Clock, tasks::phase::Phase};
 use access::KnownAddresses;
 use host::Host;
 use std::{

@@ -1,6 +1,9 @@
 //! Passes the logins that `Host` waits for to the identity providers.
 
-use crate::{clock::Clock, phase::Phase, spawn::spawn_in, waker};
+use crate::{
+    machine::clock::Clock,
+    tasks::{phase::Phase, spawn::spawn_in, waker},
+};
 use access::Provider;
 use host::Host;
 use identity::{Failure, Providers, Warnings};

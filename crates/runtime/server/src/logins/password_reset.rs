@@ -1,6 +1,6 @@
 //! Carries out password resets that `trine user reset` has left in the data directory.
 
-use crate::{clock::Clock, phase::Phase};
+use crate::{machine::clock::Clock, tasks::phase::Phase};
 use host::{Host, PasswordReset};
 use std::{
     fs,

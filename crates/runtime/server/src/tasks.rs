@@ -1,0 +1,6 @@
+//! How tasks and threads start, wake and stop.
+
+pub(crate) mod phase;
+pub(crate) mod spawn;
+pub(crate) mod threads;
+pub(crate) mod waker;

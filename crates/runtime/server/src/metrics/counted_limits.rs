@@ -75,11 +75,6 @@ mod tests {
         let labels: BTreeSet<&str> = COUNTED_LIMITS.iter().map(|limit| limit.label()).collect();
         assert_eq!(labels.len(), COUNTED_LIMITS.len());
     }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
 
     #[test]
     fn counted_limits_are_documented() {

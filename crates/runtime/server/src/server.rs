@@ -141,7 +141,7 @@ pub struct RunningServer {
 /// If a listener, the disk, a thread or randomness is not available. Nothing keeps running then.
 pub async fn start(settings: Settings) -> Result<RunningServer, StartError> {
     // Boxed, because each of these futures holds copies of the settings.
-    let bound = Box::pin(bind(settings)).await?;
+    let bound = Box::pin(bind::bind(settings)).await?;
     Box::pin(bound.start()).await
 }
 

@@ -531,7 +531,7 @@ mod tests {
     /// Other crates have defaults of their own, for their tests and for the simulator.
     #[test]
     fn defaults_of_table_match_those_of_other_crates() {
-        let flags = Flags { cache_cluster: Some(crate::CacheCluster::Manual), ..Flags::default() };
+        let flags = Flags { cache_cluster: Some(CacheCluster::Manual), ..Flags::default() };
         let settings = Settings::resolve(flags, None).expect("all defaults are valid");
         assert_eq!(settings.dns, ::dns::Zone::default());
         assert_eq!(settings.cache_scripts, store::ScriptSettings::default());

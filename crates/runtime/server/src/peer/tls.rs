@@ -156,7 +156,7 @@ impl Configs {
         let provider = Arc::new(ring::default_provider());
         let roots = Arc::new(read_roots(&files.authority)?);
         let Identity { chain, key } = Identity::read(&files.certificate, &files.key)?;
-        let validity = Validity::of(&chain[0])?;
+        let validity = Validity::of(&chain[0]).map_err(TlsError::of_file(&files.certificate))?;
         let clients = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone())
             .build()
             .map_err(TlsError::of_file(&files.authority))?;

@@ -64,7 +64,8 @@ impl ClientTls {
 fn load(settings: &TlsSettings) -> Result<(TlsAcceptor, Validity), TlsError> {
     let provider = Arc::new(ring::default_provider());
     let identity = Identity::read(&settings.certificate, &settings.key)?;
-    let validity = Validity::of(&identity.chain[0])?;
+    let validity =
+        Validity::of(&identity.chain[0]).map_err(TlsError::of_file(&settings.certificate))?;
     let builder = ServerConfig::builder_with_provider(provider.clone())
         .with_safe_default_protocol_versions()?;
     let builder = match &settings.client_authority {

@@ -1,18 +1,9 @@
 //! Validity period of a certificate.
-//!
-//! rustls has no accessor for the period, but it checks the period first and reports the violated
-//! bound in its error. So verifying a certificate at the Unix epoch reveals its start, and
-//! verifying it in the year 9999 reveals its end.
 
-use rustls::{
-    CertificateError, Error, RootCertStore,
-    client::verify_server_cert_signed_by_trust_anchor,
-    pki_types::{CertificateDer, UnixTime},
-    server::ParsedCertificate,
-};
+use rustls::pki_types::CertificateDer;
 use std::time::Duration;
+use x509_parser::{parse_x509_certificate, time::ASN1Time};
 
-const YEAR_9999: Duration = Duration::from_secs(253_402_300_799);
 /// Warnings start this long before a certificate expires. The period is shorter for a
 /// short-lived certificate; see `Validity::needs_renewal`.
 const NOTICE: Duration = Duration::from_secs(14 * 86_400);
@@ -26,29 +17,12 @@ pub(crate) struct Validity {
 
 impl Validity {
     /// # Errors
-    /// If the certificate cannot be parsed.
-    pub(crate) fn of(certificate: &CertificateDer<'_>) -> Result<Self, Error> {
-        let certificate = ParsedCertificate::try_from(certificate)?;
-        let verify_at = |time| {
-            let (roots, time) = (RootCertStore::empty(), UnixTime::since_unix_epoch(time));
-            verify_server_cert_signed_by_trust_anchor(&certificate, &roots, &[], time, &[])
-        };
-        let since_epoch = |time: UnixTime| Duration::from_secs(time.as_secs());
-        let start = match verify_at(Duration::ZERO) {
-            Err(Error::InvalidCertificate(CertificateError::NotValidYetContext {
-                not_before,
-                ..
-            })) => since_epoch(not_before),
-            _ => Duration::ZERO,
-        };
-        let end = match verify_at(YEAR_9999) {
-            Err(Error::InvalidCertificate(CertificateError::ExpiredContext {
-                not_after, ..
-            })) => since_epoch(not_after),
-            // A certificate that never expires has this date as its end (RFC 5280, 4.1.2.5).
-            _ => YEAR_9999,
-        };
-        Ok(Self { start, end })
+    /// If the certificate or its dates cannot be parsed.
+    pub(crate) fn of(certificate: &CertificateDer<'_>) -> Result<Self, &'static str> {
+        let (_, certificate) = parse_x509_certificate(certificate)
+            .map_err(|_| "the certificate is not valid X.509, so its dates cannot be read")?;
+        let period = certificate.validity();
+        Ok(Self { start: since_epoch(period.not_before), end: since_epoch(period.not_after) })
     }
 
     /// Whether the certificate expires so soon that it should have been renewed. The threshold is
@@ -62,18 +36,40 @@ impl Validity {
     }
 }
 
+/// Zero for a time before 1970.
+fn since_epoch(time: ASN1Time) -> Duration {
+    Duration::from_secs(time.timestamp().try_into().unwrap_or(0))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use rcgen::{CertificateParams, KeyPair, date_time_ymd};
+    use std::ops::Range;
 
-    fn validity(years: std::ops::Range<i32>) -> Validity {
+    fn certificate(years: Range<i32>) -> CertificateDer<'static> {
         let key = KeyPair::generate().expect("randomness");
         let mut params = CertificateParams::new(vec!["a".to_owned()]).expect("a name");
         params.not_before = date_time_ymd(years.start, 1, 1);
         params.not_after = date_time_ymd(years.end, 1, 1);
-        let certificate = params.self_signed(&key).expect("a certificate");
-        Validity::of(certificate.der()).expect("a certificate")
+        params.self_signed(&key).expect("a certificate").into()
+    }
+
+    fn validity(years: Range<i32>) -> Validity {
+        Validity::of(&certificate(years)).expect("a certificate")
+    }
+
+    #[test]
+    fn certificate_with_unreadable_end_is_refused() {
+        let mut der = certificate(2030..2031).to_vec();
+        let end = der.windows(13).position(|it| it == b"310101000000Z").expect("the end date");
+        der[end..end + 4].copy_from_slice(b"3113");
+        assert!(Validity::of(&der.into()).is_err());
+    }
+
+    #[test]
+    fn certificate_that_ended_before_1970_needs_renewal() {
+        assert!(validity(1960..1961).needs_renewal(Duration::ZERO));
     }
 
     #[test]

@@ -38,13 +38,6 @@ pub(crate) struct Rows {
     rows: Vec<Vec<String>>,
 }
 
-/// A column of a table on a terminal. Widths exclude the padding.
-struct Column {
-    position: usize,
-    width: u16,
-    width_min: u16,
-}
-
 impl Rows {
     pub(crate) fn new(heading: &'static [&'static str]) -> Self {
         Self { heading, optional: &[], rows: Vec::new() }
@@ -109,24 +102,18 @@ impl Rows {
     fn table(&self, width: u16, hidden: &[&str]) -> Option<String> {
         let mut table = Table::new();
         table.load_style(UTF8_FULL_CONDENSED).set_header(self.heading).add_rows(&self.rows);
-        let mut columns: Vec<Column> = (table.column_max_content_widths().into_iter().enumerate())
-            .filter(|&(position, _)| !hidden.contains(&self.heading[position]))
-            .map(|(position, width)| Column {
-                position,
-                width,
-                width_min: self.longest_word(position).max(WRAPPED_WIDTH_MIN),
-            })
-            .collect();
-        while table_width(&columns) > usize::from(width) {
-            let wrappable = columns.iter_mut().filter(|column| column.width > column.width_min);
-            wrappable.max_by_key(|column| column.width)?.width -= 1;
-        }
-        let mut constraints = vec![ColumnConstraint::Hidden; self.heading.len()];
-        for Column { position, width, .. } in columns {
-            constraints[position] = ColumnConstraint::Absolute(Width::Fixed(width + PADDING));
-        }
-        table.set_constraints(constraints);
-        Some(format!("{table}\n"))
+        let content_widths = table.column_max_content_widths().into_iter().enumerate();
+        table.set_constraints(content_widths.map(|(position, content_width)| {
+            if hidden.contains(&self.heading[position]) {
+                return ColumnConstraint::Hidden;
+            }
+            let width_min = self.longest_word(position).max(WRAPPED_WIDTH_MIN).min(content_width);
+            ColumnConstraint::LowerBoundary(Width::Fixed(width_min.saturating_add(PADDING)))
+        }));
+        table.set_content_arrangement(ContentArrangement::Dynamic).set_width(width);
+        let text = format!("{table}\n");
+        let top_border = text.lines().next()?;
+        (top_border.chars().count() <= usize::from(width)).then_some(text)
     }
 
     /// People copy names, addresses and checksums, so a table never breaks them. Chinese has no
@@ -147,12 +134,6 @@ impl Rows {
         };
         self.rows.iter().map(record).collect::<Vec<_>>().join("\n")
     }
-}
-
-/// The width with padding and borders.
-fn table_width(columns: &[Column]) -> usize {
-    let cells = columns.iter().map(|column| usize::from(column.width) + usize::from(PADDING));
-    cells.sum::<usize>() + columns.len() + 1
 }
 
 fn hidden_note(hidden: &[&str], width: u16) -> String {

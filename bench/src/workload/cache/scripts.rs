@@ -11,6 +11,7 @@ use crate::{
     resp::{Expected, Pipeline},
     row::Row,
 };
+use data_encoding::HEXLOWER;
 use serde_json::json;
 use sha1::{Digest, Sha1};
 use std::time::Duration;
@@ -153,5 +154,5 @@ fn call(script: &str, arguments: &str) -> String {
 }
 
 fn digest(script: &str) -> String {
-    Sha1::digest(script).iter().map(|byte| format!("{byte:02x}")).collect()
+    HEXLOWER.encode(&Sha1::digest(script))
 }

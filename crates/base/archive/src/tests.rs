@@ -1,6 +1,7 @@
 //! Valid archives of several programs, and known attacks.
 
 use super::*;
+use data_encoding::HEXLOWER;
 
 const STORED: u16 = 0;
 const DEFLATED: u16 = 8;
@@ -359,12 +360,7 @@ const ZIP64: &str = "504b03042d00000008000000755da930c5feffffffffffffffff0300140
     00000001000000504b0506000000000200020092000000790000000000";
 
 fn unhex(hex: &str) -> Vec<u8> {
-    let digits: Vec<char> = hex.chars().collect();
-    let byte = |pair: &[char]| {
-        let text: String = pair.iter().collect();
-        u8::from_str_radix(&text, 16).unwrap()
-    };
-    digits.chunks(2).map(byte).collect()
+    HEXLOWER.decode(hex.as_bytes()).unwrap()
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Inputs and outputs of the interpreter.
 
 use base::{Duration, Instant};
+use data_encoding::HEXLOWER;
 use keyspace::{OwnedArguments, Protocol};
 use sha1::{Digest, Sha1};
 use std::{fmt, rc::Rc};
@@ -17,10 +18,7 @@ impl ScriptId {
     #[must_use]
     pub fn of(text: &[u8]) -> Self {
         let mut id = [0; 40];
-        for (number, byte) in Sha1::digest(text).iter().enumerate() {
-            let digit = |value: u8| b"0123456789abcdef"[usize::from(value)];
-            (id[number * 2], id[number * 2 + 1]) = (digit(byte >> 4), digit(byte & 15));
-        }
+        HEXLOWER.encode_mut(&Sha1::digest(text), &mut id);
         Self(id)
     }
 

@@ -47,13 +47,13 @@ use crate::{
 };
 use backlog::Backlog;
 use base::{Duration, Instant, Rng};
+use data_encoding::HEXLOWER;
 use guards::Guards;
 use keyspace::{Arguments, ClientId, Database, Keyspace, write_command};
 use offset_requests::OffsetRequests;
 use shards::StoreName;
 use std::{
     collections::{BTreeMap, VecDeque},
-    fmt::Write as _,
     mem,
 };
 use stream_ids::StreamIds;
@@ -389,10 +389,7 @@ impl Replication {
 pub(crate) fn new_id(rng: &mut Rng) -> String {
     let mut bytes = [0; 20];
     rng.fill(&mut bytes);
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
+    HEXLOWER.encode(&bytes)
 }
 
 /// Writes the stream.

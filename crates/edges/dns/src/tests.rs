@@ -9,6 +9,7 @@
 
 use crate::{Registry, Transport, Zone};
 use base::{Duration, Rng};
+use data_encoding::HEXLOWER_PERMISSIVE;
 use naming::{Instance, ServiceKey, ServiceView};
 use proptest::prelude::*;
 use simple_dns::{
@@ -104,9 +105,7 @@ fn query(kind: &str, name: &str, has_edns: bool) -> Vec<u8> {
 }
 
 fn from_hex(text: &str) -> Vec<u8> {
-    let hex = text.replace(' ', "");
-    let byte = |at| u8::from_str_radix(&hex[at..at + 2], 16).expect("hexadecimal");
-    (0..hex.len()).step_by(2).map(byte).collect()
+    HEXLOWER_PERMISSIVE.decode(text.replace(' ', "").as_bytes()).expect("hexadecimal")
 }
 
 fn format_record(record: &ResourceRecord<'_>) -> String {

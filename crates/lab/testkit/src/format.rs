@@ -1,6 +1,7 @@
 //! Recorded encodings.
 
 use base::Row;
+use data_encoding::HEXLOWER;
 use std::{
     fmt::{Debug, Write as _},
     fs,
@@ -141,13 +142,12 @@ fn write(path: &Path, text: &str, records: &[Record], missing: usize) {
 }
 
 fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+    HEXLOWER.encode(bytes)
 }
 
 fn unhex(line: &str) -> Vec<u8> {
-    let digit = |at: usize| line.get(at..at + 2).and_then(|pair| u8::from_str_radix(pair, 16).ok());
-    let bytes: Option<Vec<u8>> = (0..line.len()).step_by(2).map(digit).collect();
-    bytes.unwrap_or_else(|| panic!("neither bytes nor a value: {line}"))
+    let bytes = HEXLOWER.decode(line.as_bytes());
+    bytes.unwrap_or_else(|_| panic!("neither bytes nor a value: {line}"))
 }
 
 #[cfg(test)]

@@ -15,6 +15,7 @@ use crate::{
     unknown::{Deletions, has_content},
 };
 use base::{ConnectionId, Instant, Now, RequestId, Revision};
+use data_encoding::HEXLOWER;
 use md5::{Digest, Md5};
 use plane::{Outbox, Usage, Watchers, WorkBudget};
 use std::{
@@ -414,11 +415,5 @@ pub(crate) fn weight(content: &Arc<str>, details: &Details) -> u64 {
 /// secrets.
 #[must_use]
 pub fn md5_hex(text: &str) -> String {
-    const DIGITS: &[u8; 16] = b"0123456789abcdef";
-    let mut hex = String::with_capacity(32);
-    for byte in Md5::digest(text.as_bytes()) {
-        hex.push(char::from(DIGITS[usize::from(byte >> 4)]));
-        hex.push(char::from(DIGITS[usize::from(byte & 15)]));
-    }
-    hex
+    HEXLOWER.encode(&Md5::digest(text.as_bytes()))
 }

@@ -1,6 +1,7 @@
 //! Cluster secrets and join tokens, which authenticate nodes to each other.
 
 use base::Rng;
+use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE};
 use serde::{Deserialize, Serialize};
 use std::{fmt, str::FromStr};
 
@@ -79,10 +80,8 @@ impl FromStr for TokenId {
     type Err = ();
 
     fn from_str(text: &str) -> Result<Self, ()> {
-        if text.len() != 16 || !text.bytes().all(|c| c.is_ascii_hexdigit()) {
-            return Err(());
-        }
-        u64::from_str_radix(text, 16).map(Self).map_err(|_| ())
+        let bytes = HEXLOWER_PERMISSIVE.decode(text.as_bytes()).map_err(|_| ())?;
+        bytes.try_into().map(u64::from_be_bytes).map(Self).map_err(|_| ())
     }
 }
 
@@ -97,8 +96,7 @@ impl JoinToken {
     /// Text form for operators, shown once: `trine-ID-KEY` in hex.
     #[must_use]
     pub fn text(&self) -> String {
-        let key: String = self.key.expose().iter().map(|byte| format!("{byte:02x}")).collect();
-        format!("trine-{}-{key}", self.id)
+        format!("trine-{}-{}", self.id, HEXLOWER.encode(self.key.expose()))
     }
 }
 
@@ -113,12 +111,7 @@ impl FromStr for JoinToken {
         let rest = text.trim().strip_prefix("trine-").ok_or_else(wrong)?;
         let (id, key) = rest.split_once('-').ok_or_else(wrong)?;
         let id = id.parse().map_err(|()| wrong())?;
-        if key.len() % 2 != 0 || !key.bytes().all(|c| c.is_ascii_hexdigit()) {
-            return Err(wrong());
-        }
-        let digits: Vec<u8> =
-            key.bytes().map(|c| (c as char).to_digit(16).unwrap_or(0) as u8).collect();
-        let bytes: Vec<u8> = digits.chunks(2).map(|pair| pair[0] << 4 | pair[1]).collect();
+        let bytes = HEXLOWER_PERMISSIVE.decode(key.as_bytes()).map_err(|_| wrong())?;
         Ok(Self { id, key: Secret::new(&bytes).map_err(|_| wrong())? })
     }
 }

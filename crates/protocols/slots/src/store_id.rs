@@ -3,6 +3,7 @@
 use base::Rng;
 use core::fmt;
 use core::str::FromStr;
+use data_encoding::HEXLOWER;
 
 /// Node id of Redis Cluster: 20 bytes, written as 40 lower-case hexadecimal digits. A store has the
 /// same id in all messages and files until `CLUSTER RESET HARD`.
@@ -38,9 +39,7 @@ impl StoreId {
     pub fn parse(digits: &[u8]) -> Option<Self> {
         let digits: &[u8; Self::DIGITS] = digits.try_into().ok()?;
         let mut bytes = [0; 20];
-        for (byte, [high, low]) in bytes.iter_mut().zip(digits.as_chunks().0) {
-            *byte = digit(*high)? << 4 | digit(*low)?;
-        }
+        HEXLOWER.decode_mut(digits, &mut bytes).ok()?;
         Some(Self(bytes))
     }
 
@@ -48,18 +47,8 @@ impl StoreId {
     #[must_use]
     pub fn digits(&self) -> [u8; Self::DIGITS] {
         let mut digits = [0; Self::DIGITS];
-        for (pair, byte) in digits.as_chunks_mut::<2>().0.iter_mut().zip(self.0) {
-            *pair = [byte >> 4, byte & 15].map(|digit| b"0123456789abcdef"[usize::from(digit)]);
-        }
+        HEXLOWER.encode_mut(&self.0, &mut digits);
         digits
-    }
-}
-
-fn digit(letter: u8) -> Option<u8> {
-    match letter {
-        b'0'..=b'9' => Some(letter - b'0'),
-        b'a'..=b'f' => Some(letter - b'a' + 10),
-        _ => None,
     }
 }
 
@@ -73,7 +62,7 @@ impl FromStr for StoreId {
 
 impl fmt::Display for StoreId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        HEXLOWER.encode_write(&self.0, f)
     }
 }
 

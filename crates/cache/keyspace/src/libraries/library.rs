@@ -1,6 +1,7 @@
 //! One function library: its name, its owner and its source code.
 
 use crate::CommandError;
+use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE};
 use std::sync::Arc;
 
 /// Begins the last line of a user's library. The user's name follows in hexadecimal digits.
@@ -69,9 +70,8 @@ impl Library {
 
     /// Gives the library to a user, whichever owner its text has claimed.
     pub fn assign_to(&mut self, user: &Arc<str>) {
-        let mut text = [self.code(), OWNER_MARK].concat();
-        text.extend(user.bytes().flat_map(|byte| format!("{byte:02x}").into_bytes()));
-        self.text = text.into();
+        let name = HEXLOWER.encode(user.as_bytes());
+        self.text = [self.code(), OWNER_MARK, name.as_bytes()].concat().into();
         self.owner = Owner::User(user.clone());
     }
 
@@ -115,9 +115,8 @@ impl Library {
 /// Returns the code and the owner, if the last line names one.
 fn split_owner(text: &[u8]) -> Option<(&[u8], Owner)> {
     let (code, line) = text.split_at(memchr::memrchr(b'\n', text)?);
-    let byte = |digits| u8::from_str_radix(str::from_utf8(digits).ok()?, 16).ok();
-    let name: Option<Vec<u8>> = line.strip_prefix(OWNER_MARK)?.chunks(2).map(byte).collect();
-    Some((code, Owner::User(String::from_utf8(name?).ok()?.into())))
+    let name = HEXLOWER_PERMISSIVE.decode(line.strip_prefix(OWNER_MARK)?).ok()?;
+    Some((code, Owner::User(String::from_utf8(name).ok()?.into())))
 }
 
 /// Returns the name in `lua name=NAME`.

@@ -17,6 +17,7 @@ use crate::{
 };
 use authority::Authority;
 use base::Rng;
+use data_encoding::HEXLOWER;
 use directory::{CA_CERTIFICATE, CERTIFICATE, Directory, KEY, PASSWORD, SECRET, SETTINGS};
 use edge::shell_word;
 use plan::{Cache, Node, Plan, TlsPlan};
@@ -115,7 +116,7 @@ fn lacks_tls() -> Failure {
 fn create(directory: &mut Directory, plan: &mut Plan, nodes: &[String]) -> Result<String, Failure> {
     directory.require_absent(directory::PLAN)?;
     let nodes = plan.add_nodes(nodes)?;
-    let secret = random::<32>()?.map(|byte| format!("{byte:02x}")).concat() + "\n";
+    let secret = HEXLOWER.encode(&random::<32>()?) + "\n";
     let password = host::password(&mut Rng::from_seed(random()?)) + "\n";
     directory.add(SECRET, &secret);
     directory.add(PASSWORD, &password);

@@ -2,6 +2,7 @@
 //! `INSERT`. Skips other statements, unless they could change the rows.
 
 use super::DumpError;
+use data_encoding::HEXLOWER_PERMISSIVE;
 use std::{
     borrow::Cow,
     collections::{BTreeMap, BTreeSet},
@@ -431,8 +432,7 @@ impl<'a> Lexer<'a> {
 
     /// Decodes a text that `mysqldump --hex-blob` wrote.
     fn hex(&mut self, digits: &str) -> Result<Cow<'a, str>, DumpError> {
-        let byte = |at| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok();
-        let bytes: Option<Vec<u8>> = (0..digits.len()).step_by(2).map(byte).collect();
+        let bytes = HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).ok();
         let text = bytes.and_then(|bytes| String::from_utf8(bytes).ok());
         text.map(Cow::Owned).ok_or_else(|| self.error("a hexadecimal value is not UTF-8"))
     }

@@ -2,6 +2,7 @@
 
 use super::{ROUTES, Route};
 use crate::problem::Problem;
+use data_encoding::HEXLOWER_PERMISSIVE;
 use http::Method;
 
 /// Finds the route of a request, and the path segments at its `{}`. HEAD is accepted wherever GET
@@ -59,13 +60,7 @@ fn decode(segment: &str) -> Option<String> {
     while let Some((&first, tail)) = rest.split_first() {
         rest = tail;
         if first == b'%' {
-            let hex = std::str::from_utf8(tail.get(..2)?).ok()?;
-            // The digits are checked separately, because `from_str_radix` would accept a leading
-            // `+`.
-            if !hex.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-                return None;
-            }
-            bytes.push(u8::from_str_radix(hex, 16).ok()?);
+            bytes.extend(HEXLOWER_PERMISSIVE.decode(tail.get(..2)?).ok()?);
             rest = &tail[2..];
         } else {
             bytes.push(first);

@@ -10,6 +10,7 @@ use crate::{
     history::{ClientEvent, ConfigOp, Outcome},
 };
 use base::{Duration, Instant, Rng};
+use data_encoding::HEXLOWER;
 use edge::CallId;
 use md5::{Digest, Md5};
 use nacos::Payload;
@@ -360,5 +361,5 @@ fn outcome(op: &ConfigOp, body: &Value, stale: bool, is_disk_restored: bool) -> 
 }
 
 pub(crate) fn md5_of(content: &str) -> String {
-    Md5::digest(content.as_bytes()).iter().map(|byte| format!("{byte:02x}")).collect()
+    HEXLOWER.encode(&Md5::digest(content.as_bytes()))
 }

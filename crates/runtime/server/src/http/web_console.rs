@@ -5,6 +5,7 @@
 
 use crate::http::response_body::ResponseBody;
 use bytes::Bytes;
+use data_encoding::HEXLOWER;
 use flate2::{Compression, write::GzEncoder};
 use http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode, header};
 use sha2::{Digest, Sha256};
@@ -61,8 +62,7 @@ impl File {
 
 /// ETag of a file: a hash of its content.
 pub(crate) fn entity_tag(content: &[u8]) -> HeaderValue {
-    let digest = Sha256::digest(content);
-    let hex: String = digest.iter().take(8).map(|byte| format!("{byte:02x}")).collect();
+    let hex = HEXLOWER.encode(&Sha256::digest(content)[..8]);
     HeaderValue::try_from(format!("W/\"{hex}\"")).expect("hexadecimal digits")
 }
 

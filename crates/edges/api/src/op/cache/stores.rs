@@ -5,6 +5,7 @@ use api_types::{
     CacheStore, KeyAmount, MovingKeys, StoreHealth, StoreNumbers, StoreRole, store_name,
 };
 use base::Instant;
+use data_encoding::HEXLOWER;
 use edge::{CacheDisk, CacheStatus, StoreDescription, StoreOverview};
 use std::collections::{BTreeMap, btree_map::Entry};
 
@@ -71,9 +72,9 @@ pub(crate) fn numbers(status: &CacheStatus, now: Instant) -> StoreNumbers {
 /// spares.
 fn add_map_facts(cx: &Context<'_>, stores: &mut [CacheStore]) {
     let (view, names) = (cx.views.shards(), cx.names());
-    let hex = |id: [u8; 20]| id.map(|byte| format!("{byte:02x}")).concat();
     let placed = view.map.shards.values().flat_map(|shard| &shard.stores);
-    let placed: BTreeMap<String, _> = placed.map(|store| (hex(store.id()), *store)).collect();
+    let placed: BTreeMap<String, _> =
+        placed.map(|store| (HEXLOWER.encode(&store.id()), *store)).collect();
     for store in stores {
         let name = store.id.as_ref().and_then(|id| placed.get(id)).copied();
         match name {

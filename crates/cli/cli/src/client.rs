@@ -29,6 +29,7 @@ use edge::{FRESHNESS_HEADERS, REASON_HEADER};
 use failover::Accept;
 use http::{HeaderMap, Method, Request, Response, header};
 use http_client::{Connection, Incoming};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::de::DeserializeOwned;
 use std::{
     io::IsTerminal,
@@ -117,15 +118,9 @@ impl Call {
 
 /// Encodes a path segment (RFC 3986: all but unreserved characters).
 fn encode(segment: &str) -> String {
-    let mut text = String::with_capacity(segment.len());
-    for byte in segment.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            text.push(char::from(byte));
-        } else {
-            text += &format!("%{byte:02X}");
-        }
-    }
-    text
+    const ENCODED: &AsciiSet =
+        &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+    utf8_percent_encode(segment, ENCODED).to_string()
 }
 
 #[derive(Clone)]

@@ -216,9 +216,7 @@ impl RequestRouter {
 fn uuid(rng: &mut base::Rng) -> String {
     let mut bytes = [0; 16];
     rng.fill(&mut bytes);
-    let bits = u128::from_be_bytes(bytes) & !(0xf << 76 | 0b11 << 62) | 0x4 << 76 | 0b10 << 62;
-    let hex = format!("{bits:032x}");
-    [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-")
+    uuid::Builder::from_random_bytes(bytes).into_uuid().to_string()
 }
 
 #[cfg(test)]

@@ -47,8 +47,10 @@ pub(super) const RESOURCES: &str = "mcp-resources";
 /// requests that create the same server write the same index config, and one of them gets a
 /// conflict.
 fn id_of(name: &str) -> String {
-    let hex = format!("{:032x}", u128::from_be_bytes(Md5::digest(name).into()));
-    format!("{}-{}-3{}-8{}-{}", &hex[..8], &hex[8..12], &hex[13..16], &hex[17..20], &hex[20..])
+    let mut digest: [u8; 16] = Md5::digest(name).into();
+    // The fourth group begins with 8, because nodes of all releases must compute the same id.
+    digest[8] &= 0x0f;
+    uuid::Builder::from_md5_bytes(digest).into_uuid().to_string()
 }
 
 fn index_key(namespace: &Arc<str>, id: &str) -> ConfigKey {
@@ -328,4 +330,14 @@ fn at_address(front: &FrontEndpoint, address: &str) -> Endpoint {
     let split = address.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse().ok()?)));
     let (host, port) = split.unwrap_or((address, default_port));
     Endpoint { protocol: None, address: host.to_owned(), port, path: None, headers: None }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn id_is_the_same_in_every_release() {
+        assert_eq!(id_of("a"), "0cc175b9-c0f1-36a8-81c3-99e269772661");
+    }
 }

@@ -4,7 +4,7 @@
 #![forbid(unsafe_code)]
 
 use bytes::Bytes;
-use http::{Request, Response};
+use http::{Request, Response, uri::Authority};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
@@ -48,6 +48,19 @@ impl Error {
             Self::transport(error)
         }
     }
+}
+
+/// Parses the `HOST` or `HOST:PORT` of a URL into the arguments of [`Connection::open`].
+#[must_use]
+pub fn parse_authority(text: &str, default_port: u16) -> Option<(String, u16)> {
+    let authority: Authority = text.parse().ok()?;
+    let host = base::bare_host(authority.host());
+    if host.is_empty() || text.contains('@') {
+        return None;
+    }
+    // `Authority` reports an invalid port as a missing one.
+    let port = if text == authority.host() { default_port } else { authority.port_u16()? };
+    Some((host.to_owned(), port))
 }
 
 /// A connection to a server. It carries one request at a time.

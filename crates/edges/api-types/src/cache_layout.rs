@@ -172,16 +172,11 @@ fn is_stranger(spare: &CacheStore, primary: &CacheStore) -> bool {
 
 /// The node of a store, or the host of a server outside of Trine.
 fn machine(store: &CacheStore) -> &str {
-    store.node.as_deref().unwrap_or_else(|| host_and_port(store).0)
-}
-
-fn host_and_port(store: &CacheStore) -> (&str, &str) {
-    let (host, port) = store.address.rsplit_once(':').unwrap_or((&store.address, ""));
-    (host.trim_matches(['[', ']']), port)
+    store.node.as_deref().unwrap_or_else(|| base::host_of(&store.address))
 }
 
 fn redis_cli(store: &CacheStore) -> String {
-    let (host, port) = host_and_port(store);
+    let (host, port) = base::split_host_port(&store.address).unwrap_or((&store.address, 0));
     format!("redis-cli -h {host} -p {port}")
 }
 

@@ -101,11 +101,10 @@ impl Progress {
     /// the same application, SDK and IP as `new`. Removes that subscriber, and returns it as
     /// `Reconnected`.
     fn forget_former_connection(&mut self, new: &Subscriber) -> Option<DrainingSubscriber> {
-        let ip = |address: &str| address.rsplit_once(':').map(|(ip, _)| ip.to_owned());
         let former = self.subscribers.values().find(|known| {
             known.state == DrainState::Gone
                 && (&known.application, &known.sdk) == (&new.application, &new.sdk)
-                && ip(&known.address) == ip(&new.address)
+                && base::host_of(&known.address) == base::host_of(&new.address)
         });
         let former = former?.connection.clone();
         let former = self.subscribers.remove(&former)?;

@@ -88,9 +88,8 @@ pub(crate) fn address(text: &str) -> Result<(Arc<str>, u16), Problem> {
             "e.g. 10.0.0.1:8080 or [2001:db8::1]:8080",
         )
     };
-    let (host, port) = text.rsplit_once(':').ok_or_else(invalid)?;
-    let host = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(host);
-    Ok((ip(host)?, port.parse().map_err(|_| invalid())?))
+    let (host, port) = base::split_host_port(text).ok_or_else(invalid)?;
+    Ok((ip(host)?, port))
 }
 
 /// Parses the id of a node, like `n4225865804`, or its number alone.

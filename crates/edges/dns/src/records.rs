@@ -36,9 +36,7 @@ impl Zone {
         let selected = service.select(&[]);
         let mut usable: Vec<(IpAddr, &Instance)> = selected
             .callable()
-            .filter_map(|instance| {
-                Some((instance.ip.trim_matches(['[', ']']).parse().ok()?, instance))
-            })
+            .filter_map(|instance| Some((base::bare_host(&instance.ip).parse().ok()?, instance)))
             .filter(|(ip, _)| kind == TYPE::SRV || kind == address_type(*ip))
             .collect();
         // A set of records contains no duplicates (RFC 2181 §5).

@@ -58,19 +58,15 @@ impl HostPort {
     /// Parses `host:port`; an IPv6 address stands in brackets.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
-        let (host, port) = text.rsplit_once(':')?;
-        let bare = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
-        let host = bare.unwrap_or(host);
-        let is_host = !host.is_empty() && (bare.is_some() || !host.contains(':'));
-        let port = port.parse().ok().filter(|port| *port > 0)?;
-        is_host.then(|| Self { host: host.to_owned(), port })
+        let (host, port) = base::split_host_port(text)?;
+        let is_host = !host.is_empty() && (text.starts_with('[') || !host.contains(':'));
+        (is_host && port > 0).then(|| Self { host: host.to_owned(), port })
     }
 }
 
 impl fmt::Display for HostPort {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { host, port } = self;
-        if host.contains(':') { write!(f, "[{host}]:{port}") } else { write!(f, "{host}:{port}") }
+        f.write_str(&base::join_host_port(&self.host, self.port))
     }
 }
 

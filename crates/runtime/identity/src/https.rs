@@ -68,7 +68,7 @@ async fn exchange(
     url: &Url,
     request: Request<Bytes>,
 ) -> Result<Response, http_client::Error> {
-    let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+    let host = base::bare_host(url.host_str().unwrap_or_default());
     let mut connection = Connection::open(host, url.port().unwrap_or(443), Some(tls)).await?;
     let (head, body) = connection.send(request).await?.into_parts();
     let body = http_client::read_body(body, RESPONSE_BYTES_MAX).await?;

@@ -10,7 +10,6 @@ use http::{Request, header};
 use http_body_util::Empty;
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
-use settings::cluster::format_address;
 use std::sync::Arc;
 use tokio::{net::TcpStream, sync::watch, task::JoinSet};
 
@@ -54,13 +53,13 @@ async fn is_healthy(check: &Check) -> bool {
 
 /// Clients such as Spring Cloud Alibaba register an IPv6 address in brackets.
 fn bare_host(check: &Check) -> &str {
-    check.ip.trim_matches(['[', ']'])
+    base::bare_host(&check.ip)
 }
 
 /// HTTP request of a check; `None` if an earlier release has accepted an invalid path or header.
 fn request(check: &Check, path: &str, headers: &str) -> Option<Request<Empty<Bytes>>> {
     let mut request = nacos::http_check_request(path, headers).ok()?;
-    let host = format_address(bare_host(check), check.port).parse().ok()?;
+    let host = base::join_host_port(bare_host(check), check.port).parse().ok()?;
     request.headers_mut().entry(header::HOST).or_insert(host);
     Some(request.map(|()| Empty::new()))
 }

@@ -105,7 +105,7 @@ impl Receiver {
     async fn post(&self, event: &Event, unix_s: u64) -> Result<Response<Incoming>, String> {
         let request = self.request(event, unix_s).map_err(|error| error.to_string())?;
         let url = &self.settings.url;
-        let host = url.host_str().expect("an HTTP URL has a host").trim_matches(['[', ']']);
+        let host = base::bare_host(url.host_str().expect("an HTTP URL has a host"));
         let port = url.port_or_known_default().expect("HTTP has a default port");
         let exchange =
             async { Connection::open(host, port, self.tls.as_ref()).await?.send(request).await };

@@ -211,7 +211,7 @@ fn config_lines(flags: &Flags) -> Result<Vec<String>, SettingsError> {
         .map(|it| ("cache-events", format!("notify-keyspace-events \"{it}\"")));
     let role = flags.cache_replica_of.iter().map(|address| {
         let (host, port) = address.rsplit_once(':').unwrap_or((address, "6379"));
-        ("cache-replica-of", format!("replicaof {} {port}", host.trim_matches(['[', ']'])))
+        ("cache-replica-of", format!("replicaof {} {port}", base::bare_host(host)))
     });
     let others = flags.cache_config.iter().flatten().map(|line| ("cache.config", line.clone()));
     let check = |(name, line): (_, String)| match store::check_config(&line) {

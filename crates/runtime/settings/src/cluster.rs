@@ -243,7 +243,7 @@ fn read_secret(setting: &'static str, path: &Path) -> Result<Secret, SettingsErr
 
 fn join(text: &str) -> Result<Address, SettingsError> {
     let (host, port) = host_and_port(text).map_err(|problem| invalid("join", problem))?;
-    let address = format_address(&host, port.unwrap_or(PEER_PORT));
+    let address = base::join_host_port(&host, port.unwrap_or(PEER_PORT));
     Address::new(&address).map_err(|error| invalid("join", format!("`{text}`: {error}")))
 }
 
@@ -259,7 +259,7 @@ fn advertise(text: &str) -> Result<Advertise, SettingsError> {
     }
     // The address is sent to every peer, so it must be a valid `Address`. If the port is not known
     // yet, the check uses 65535, which gives the longest text.
-    Address::new(&format_address(&host, port.unwrap_or(u16::MAX)))
+    Address::new(&base::join_host_port(&host, port.unwrap_or(u16::MAX)))
         .map_err(|error| invalid(format!("`{text}`: {error}")))?;
     Ok(Advertise { host, port })
 }
@@ -271,7 +271,7 @@ pub(super) fn host_and_port(text: &str) -> Result<(String, Option<u16>), String>
         let port = Some(address.port()).filter(|port| *port != 0).ok_or_else(problem)?;
         return Ok((address.ip().to_string(), Some(port)));
     }
-    let bare = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
+    let bare = base::bare_host(text);
     if bare.parse::<std::net::Ipv6Addr>().is_ok() {
         return Ok((bare.to_owned(), None));
     }
@@ -285,11 +285,6 @@ pub(super) fn host_and_port(text: &str) -> Result<(String, Option<u16>), String>
         return Err(problem());
     }
     Ok((host.to_owned(), port))
-}
-
-/// Formats an address from host and port.
-pub fn format_address(host: &str, port: u16) -> String {
-    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
 fn invalid(name: &'static str, problem: String) -> SettingsError {

@@ -33,7 +33,7 @@ impl Origin {
 
     /// Whether the host is an IP address or `localhost`. DNS rebinding cannot affect such a host.
     pub fn is_literal(&self) -> bool {
-        let bare = self.host.trim_start_matches('[').trim_end_matches(']');
+        let bare = base::bare_host(&self.host);
         bare == "localhost" || bare.parse::<IpAddr>().is_ok()
     }
 }

@@ -88,10 +88,9 @@ fn is_forwarded(headers: &HeaderMap) -> bool {
 
 /// Parses an address, with or without a port.
 fn address(text: &str) -> Option<IpAddr> {
-    let ip = text.parse::<IpAddr>().ok();
+    let ip = base::bare_host(text).parse::<IpAddr>().ok();
     let with_port = || text.parse::<std::net::SocketAddr>().ok().map(|address| address.ip());
-    let in_brackets = || text.strip_prefix('[')?.strip_suffix(']')?.parse().ok();
-    ip.or_else(with_port).or_else(in_brackets).map(|ip: IpAddr| ip.to_canonical())
+    ip.or_else(with_port).map(|ip| ip.to_canonical())
 }
 
 /// Parses the address in `for=1.2.3.4;proto=https`.

@@ -186,8 +186,7 @@ fn synchronise(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// Tells the cluster bus about a replica. The store will then follow this replica after a failover.
 fn report_login(context: &mut Context<'_, '_>) {
     let Replica { id, port, ref address, .. } = *replica(context);
-    let host = address.rsplit_once(':').map_or("", |(host, _)| host.trim_matches(['[', ']']));
-    let ip = host.parse().ok().map(|ip: IpAddr| ip.to_canonical());
+    let ip = base::host_of(address).parse().ok().map(|ip: IpAddr| ip.to_canonical());
     context
         .state
         .cluster

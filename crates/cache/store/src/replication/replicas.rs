@@ -85,8 +85,7 @@ impl Replica {
 
     /// Host and port that clients use to connect to the replica.
     pub fn endpoint(&self) -> (&str, u16) {
-        let host = self.address.rsplit_once(':').map_or(&*self.address, |(host, _)| host);
-        (host.trim_matches(['[', ']']), self.port)
+        (base::host_of(&self.address), self.port)
     }
 
     /// `SYNC`: queues a full synchronisation for a tool.

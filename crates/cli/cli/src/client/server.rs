@@ -49,10 +49,7 @@ impl Server {
 
     /// Value of the `Host` header.
     pub(crate) fn authority(&self) -> String {
-        if self.host.contains(':') {
-            return format!("[{}]:{}", self.host, self.port);
-        }
-        format!("{}:{}", self.host, self.port)
+        base::join_host_port(&self.host, self.port)
     }
 }
 
@@ -90,17 +87,7 @@ impl FromStr for Server {
             "it must be http://HOST:PORT or https://HOST:PORT, e.g. http://127.0.0.1:8848"
                 .to_owned()
         };
-        let authority: http::uri::Authority = rest.parse().map_err(|_| wrong())?;
-        if authority.as_str().contains('@') || authority.host().is_empty() {
-            return Err(wrong());
-        }
-        let host = authority.host().trim_start_matches('[').trim_end_matches(']').to_owned();
-        // Parses the port here, because `Authority::port` would silently ignore an invalid port.
-        let port = match authority.as_str().strip_prefix(authority.host()) {
-            Some("") => PORT,
-            Some(port) => port[1..].parse().map_err(|_| wrong())?,
-            None => return Err(wrong()),
-        };
+        let (host, port) = http_client::parse_authority(rest, PORT).ok_or_else(wrong)?;
         Ok(Self { uses_tls, host, port })
     }
 }

@@ -179,9 +179,7 @@ impl InstanceArgs {
     }
 
     fn registration(&self, args: &RegistrationArgs) -> Result<Registration, Failure> {
-        let address = self.address.rsplit_once(':');
-        let parsed = address.and_then(|(host, port)| Some((host, port.parse().ok()?)));
-        let (host, port) = parsed.ok_or_else(|| {
+        let (host, port) = base::split_host_port(&self.address).ok_or_else(|| {
             Failure::usage(
                 format!("`{}` is not the address of an instance", self.address),
                 "it must be ip:port with a port from 0 to 65535",
@@ -189,7 +187,7 @@ impl InstanceArgs {
             )
         })?;
         Ok(Registration {
-            ip: host.trim_start_matches('[').trim_end_matches(']').into(),
+            ip: host.into(),
             port,
             cluster: Some(self.cluster.as_str().into()),
             weight: Some(args.weight),
@@ -414,10 +412,7 @@ fn provider_rows(found: &ProvidedInstances) -> Rows {
 }
 
 fn address(instance: &Instance) -> String {
-    if instance.ip.contains(':') {
-        return format!("[{}]:{}", instance.ip, instance.port);
-    }
-    format!("{}:{}", instance.ip, instance.port)
+    base::join_host_port(&instance.ip, instance.port)
 }
 
 fn state(instance: &Instance) -> &'static str {

@@ -163,11 +163,7 @@ fn rows(users: &[User]) -> Rows {
 fn instance_rows(found: &Registrations) -> Rows {
     let mut rows = Rows::new(&["NAMESPACE", "GROUP", "SERVICE", "INSTANCE", "CONNECTION"]);
     for it in &found.items {
-        let address = if it.ip.contains(':') {
-            format!("[{}]:{}", it.ip, it.port)
-        } else {
-            format!("{}:{}", it.ip, it.port)
-        };
+        let address = base::join_host_port(&it.ip, it.port);
         rows.push([
             it.namespace.to_string(),
             it.group.to_string(),

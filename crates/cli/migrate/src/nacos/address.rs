@@ -22,10 +22,7 @@ pub struct Address {
 impl Address {
     /// Value of the `Host` header.
     pub(super) fn authority(&self) -> String {
-        if self.host.contains(':') {
-            return format!("[{}]:{}", self.host, self.port);
-        }
-        format!("{}:{}", self.host, self.port)
+        base::join_host_port(&self.host, self.port)
     }
 }
 
@@ -56,13 +53,8 @@ impl FromStr for Address {
             Some((user, location)) => (Some(user.to_owned()), location),
             None => (None, authority),
         };
-        let parsed: http::uri::Authority = location.parse().map_err(|_| wrong())?;
-        let host = parsed.host().trim_start_matches('[').trim_end_matches(']').to_owned();
-        let port = match location.strip_prefix(parsed.host()).ok_or_else(wrong)? {
-            "" => PORT,
-            port => port[1..].parse().map_err(|_| wrong())?,
-        };
-        if host.is_empty() || user.as_deref() == Some("") || context.contains(['?', '#', ' ']) {
+        let (host, port) = http_client::parse_authority(location, PORT).ok_or_else(wrong)?;
+        if user.as_deref() == Some("") || context.contains(['?', '#', ' ']) {
             return Err(wrong());
         }
         Ok(Self { user, host, port, context })

@@ -13,8 +13,7 @@ pub(super) const DEREGISTER: &str = "deregisterEndpoint";
 /// Whether `address` is a host name or an IP address. Other text, such as `/` or a port, could
 /// change the meaning of a URL.
 pub(super) fn is_host(address: &str) -> bool {
-    let bare = address.strip_prefix('[').and_then(|it| it.strip_suffix(']')).unwrap_or(address);
-    bare.parse::<Ipv6Addr>().is_ok()
+    base::bare_host(address).parse::<Ipv6Addr>().is_ok()
         || address.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
 }
 

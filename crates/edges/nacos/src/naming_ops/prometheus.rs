@@ -44,8 +44,7 @@ impl<'a> Target<'a> {
         ];
         labels.extend(own.map(|(name, value)| (name.to_owned(), value)));
         let Instance { ip, port, .. } = instance;
-        let target =
-            if ip.contains(':') { format!("[{ip}]:{port}") } else { format!("{ip}:{port}") };
+        let target = base::join_host_port(ip, *port);
         Self { targets: [target], labels }
     }
 }

@@ -24,6 +24,5 @@ pub(super) fn cluster_name_of(client: usize) -> &'static str {
 }
 
 pub(super) fn ip_and_port(instance: &Instance) -> (&str, u16) {
-    let (ip, port) = instance.address.rsplit_once(':').expect("an address has a port");
-    (ip, port.parse().expect("a port is a number"))
+    base::split_host_port(&instance.address).expect("an address has a port")
 }

@@ -13,7 +13,7 @@ use crate::{
 };
 use host::Host;
 use membership::{Address, is_loopback};
-use settings::cluster::{PEER_PORT, format_address};
+use settings::cluster::PEER_PORT;
 use std::{
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket},
     sync::Arc,
@@ -88,7 +88,7 @@ impl StoreAddress {
         Self {
             fixed: settings.cache.bus.announced_ip.or(specific).or(literal),
             current: None,
-            name: Address::new(&format_address(host, PEER_PORT)).ok(),
+            name: Address::new(&base::join_host_port(host, PEER_PORT)).ok(),
             listen,
             join: settings.cluster.join.clone(),
             resolver,

@@ -265,7 +265,7 @@ async fn authenticate_with(
         .map_err(PeerError::at(Step::Connect))?;
     socket::configure(&socket, peers.stall_timeout);
     *step = Step::Tls;
-    let host = host_of(address);
+    let host = base::host_of(address.as_str());
     let (mut stream, binding) = peers.tls.connect(socket, host).await?;
     *step = Step::Proof;
     let nonce = peers.nonce()?;
@@ -280,18 +280,11 @@ async fn resolve(
     address: &Address,
     ip: Option<IpAddr>,
 ) -> Result<Vec<SocketAddr>, PeerError> {
-    let port = address.as_str().rsplit_once(':').and_then(|(_, port)| port.parse().ok());
+    let port = base::split_host_port(address.as_str()).map(|(_, port)| port);
     if let Some((ip, port)) = ip.zip(port) {
         return Ok(vec![SocketAddr::new(ip, port)]);
     }
     peers.resolver.lookup(address).await.map_err(PeerError::Unresolved)
-}
-
-/// Host part of an address, without port and brackets.
-fn host_of(address: &Address) -> &str {
-    let text = address.as_str();
-    let host = text.rsplit_once(':').map_or(text, |(host, _)| host);
-    host.trim_start_matches('[').trim_end_matches(']')
 }
 
 /// Sends the frames of one lane of a link until the connection fails.

@@ -17,10 +17,7 @@ use crate::{
 };
 use edge::ListenerKind;
 use membership::{Address, Secret};
-use settings::{
-    cluster::{PEER_PORT, format_address},
-    stores::StoreNumber,
-};
+use settings::{cluster::PEER_PORT, stores::StoreNumber};
 use socket2::{SockRef, TcpKeepalive};
 use std::{
     net::{Ipv6Addr, SocketAddr},
@@ -293,7 +290,7 @@ impl BoundServer {
         let listen_port = listen.map(|address| address.port()).filter(|port| *port != 0);
         let port = port.or(listen_port).unwrap_or(PEER_PORT);
         let address = |host: &str, port| {
-            Address::new(&format_address(host, port)).map_err(|error| StartError::System {
+            Address::new(&base::join_host_port(host, port)).map_err(|error| StartError::System {
                 resource: "an address for other nodes",
                 problem: format!("{host}: {error}"),
             })

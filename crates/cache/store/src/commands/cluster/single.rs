@@ -14,10 +14,7 @@ pub(super) fn info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// IP address at which the client has reached this store. The client can use it for further
 /// connections.
 fn host(context: &Context<'_, '_>) -> String {
-    let address = &context.session.local_address;
-    address
-        .rsplit_once(':')
-        .map_or_else(|| address.to_string(), |(host, _)| host.trim_matches(['[', ']']).to_owned())
+    base::host_of(&context.session.local_address).to_owned()
 }
 
 pub(super) fn slots(context: &mut Context<'_, '_>) -> Result<(), CommandError> {

@@ -61,9 +61,7 @@ impl Report {
         let mut unavailable = Vec::new();
         for instance in instances.iter().filter(|it| !is_available(it)).take(NAMED_MAX) {
             let Instance { ip, port, cluster, .. } = instance;
-            let is_bare_ipv6 = ip.contains(':') && !ip.starts_with('[');
-            let address =
-                if is_bare_ipv6 { format!("[{ip}]:{port}") } else { format!("{ip}:{port}") };
+            let address = base::join_host_port(base::bare_host(ip), *port);
             let call = get(&["instances", &address, "explain"]).with("cluster", Some(cluster));
             unavailable.push(client.call(call).await?);
         }

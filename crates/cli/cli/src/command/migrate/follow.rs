@@ -276,7 +276,7 @@ fn instance_call(
     subpath: &[&str],
 ) -> Call {
     let InstanceAddress { ip, port, cluster_name } = address;
-    let name = if ip.contains(':') { format!("[{ip}]:{port}") } else { format!("{ip}:{port}") };
+    let name = base::join_host_port(ip, *port);
     let path = [&["instances", &name][..], subpath].concat();
     service_call(method, key, &path).with("cluster", Some(cluster_name))
 }

@@ -16,7 +16,7 @@ use crate::{
     operation::{Operation, Step},
     wire::{error::ApiError, request_json::RequestJson},
 };
-use edge::{HostPort, ask};
+use edge::ask;
 use md5::{Digest, Md5};
 use naming::{ClientId, Instance, ServiceKey};
 use serde::Deserialize;
@@ -155,8 +155,7 @@ pub(super) fn interface(instance: &Instance, card: &Card) -> Option<Value> {
     if scheme == "http" && field("supportTls") == Some("true") {
         scheme.push('s');
     }
-    let host = instance.ip.trim_matches(['[', ']']).to_owned();
-    let address = HostPort { host, port: instance.port };
+    let address = base::join_host_port(base::bare_host(&instance.ip), instance.port);
     let path = field("path").map(|it| format!("/{}", it.strip_prefix('/').unwrap_or(it)));
     let query = field("query").map(|it| format!("?{it}"));
     let url =

@@ -196,10 +196,9 @@ fn remote(specification: &Specification, endpoint: &Endpoint) -> Option<Value> {
         return None;
     }
     let scheme = if protocol.as_deref() == Some("https") { "https" } else { "http" };
-    let is_ipv6 = address.contains(':') && !address.starts_with('[');
-    let host = if is_ipv6 { format!("[{address}]") } else { address.clone() };
+    let authority = base::join_host_port(base::bare_host(address), *port);
     let path = path.as_deref().unwrap_or_default().trim_start_matches('/');
-    let url = format!("{scheme}://{host}:{port}/{path}");
+    let url = format!("{scheme}://{authority}/{path}");
     Some(object(&json!({"type": kind, "url": url, "headers": headers})).into())
 }
 

@@ -44,7 +44,7 @@ impl<'a> Target<'a> {
         ];
         labels.extend(own.map(|(name, value)| (name.to_owned(), value)));
         let Instance { ip, port, .. } = instance;
-        let target = base::join_host_port(ip, *port);
+        let target = base::join_host_port(base::bare_host(ip), *port);
         Self { targets: [target], labels }
     }
 }

@@ -50,6 +50,17 @@ fn prometheus_lists_only_readable_instances() {
     }
 }
 
+/// Spring Cloud Alibaba registers an IPv6 address in brackets.
+#[test]
+fn ipv6_target_has_one_pair_of_brackets() {
+    for ip in ["fd00::1", "%5Bfd00::1%5D"] {
+        let mut registry = Registry::new();
+        registry.http(&format!("POST /nacos/v1/ns/instance?serviceName=s&ip={ip}&port=80"));
+        let list = registry.http("GET /nacos/prometheus/namespaceId/public/service/s");
+        assert!(list.contains(r#""targets":["[fd00::1]:80"]"#), "{list}");
+    }
+}
+
 /// Labels of an instance with this metadata, as `name=value`, without those that every target has.
 fn metadata_labels(metadata: &str) -> Vec<String> {
     let labels = |metadata: &str| {

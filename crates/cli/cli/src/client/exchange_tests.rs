@@ -149,16 +149,16 @@ fn answer_of_a_node_outweighs_unreachable_ones() {
 }
 
 #[test]
-fn event_stream_returns_events_until_its_end() {
-    let names = block_on(async {
+fn event_stream_returns_complete_events_and_last_id() {
+    let (names, last_id) = block_on(async {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let port = listener.local_addr().expect("bound").port();
         tokio::spawn(async move {
             let (mut stream, _) = listener.accept().await.expect("the client comes");
             let mut received = [0; 4096];
             let _ = stream.read(&mut received).await.expect("a request");
-            let text = "HTTP/1.1 200 OK\r\nconnection: close\r\n\r\nevent: service\ndata: 1\n\n\
-                        : beat\n\nevent: end\ndata: 2\n\n";
+            let text = "HTTP/1.1 200 OK\r\nconnection: close\r\n\r\nevent: service\nid: 5\ndata: 1\n\n\
+                        : beat\n\nevent: end\ndata: 2\n\nid: 6\n\nid: 7\ndata: 3\n";
             stream.write_all(text.as_bytes()).await.expect("it listens");
         });
         let call = Call::get(&["v1", "services", "web"]);
@@ -167,9 +167,10 @@ fn event_stream_returns_events_until_its_end() {
         while let Some(event) = events.next().await.expect("whole") {
             names.push(event.name);
         }
-        names
+        (names, events.last_id().to_owned())
     });
     assert_eq!(names, ["service", "end"]);
+    assert_eq!(last_id, "6", "an id counts without data, but not in an incomplete event");
 }
 
 #[test]

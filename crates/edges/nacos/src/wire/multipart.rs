@@ -6,6 +6,7 @@ use crate::wire::{
     form::{PARAMETERS_MAX, too_many_parameters},
 };
 use bytes::Bytes;
+use memchr::memmem::find;
 
 /// Maximum length of a boundary, from RFC 2046.
 const BOUNDARY_CHARS_MAX: usize = 70;
@@ -53,21 +54,6 @@ pub(crate) fn read(content_type: &str, body: &Bytes) -> Result<Vec<Part>, ApiErr
         let name = name(&head[..blank]).ok_or_else(|| malformed("a part has no name"))?;
         parts.push(Part { name, content: body.slice(content_position..content_position + end) });
         position = content_position + end + delimiter.len();
-    }
-}
-
-/// Returns the position of `pattern` in `text`. `pattern` must start with `\r`. The search takes
-/// linear time for the two patterns that `read` uses. One is the delimiter between parts, whose
-/// partial matches cannot overlap because it contains only one `\r`. The other is the blank line,
-/// which has only four bytes.
-fn find(text: &[u8], pattern: &[u8]) -> Option<usize> {
-    let mut from = 0;
-    loop {
-        let position = from + text[from..].iter().position(|byte| *byte == b'\r')?;
-        if text[position..].starts_with(pattern) {
-            return Some(position);
-        }
-        from = position + 1;
     }
 }
 
@@ -126,6 +112,14 @@ mod tests {
         let quoted = "Multipart/Form-Data; charset=x; Boundary=\"----x\"";
         assert_eq!(read(quoted, &Bytes::from_static(body)).unwrap(), parts);
         assert_eq!(read(KIND, &Bytes::from_static(b"------x--")).unwrap(), []);
+    }
+
+    /// RFC 2045 requires quotes around this boundary, but some clients omit them.
+    #[test]
+    fn boundary_with_equals_signs_needs_no_quotes() {
+        let body = "--==1==\r\nContent-Disposition: form-data; name=a\r\n\r\nb\r\n--==1==--";
+        let parts = read("multipart/form-data; boundary===1==", &body.into()).unwrap();
+        assert_eq!(parts, [Part { name: "a".to_owned(), content: "b".into() }]);
     }
 
     #[test]

@@ -25,7 +25,7 @@ function executable(): string {
 }
 
 /** Otherwise a page from `DIST` may not send requests to the server's private address. */
-const ADDRESS_SPACE = `--ip-address-space-overrides=${address(0)}:8848=public`
+const ADDRESS_SPACE = `--ip-address-space-overrides=${[0, 1].map((node) => `${address(node)}:8848=public`)}`
 
 export const launch = (): Promise<Browser> => chromium.launch({ executablePath: executable(), args: [ADDRESS_SPACE] })
 

@@ -98,8 +98,8 @@ export class Cluster {
   }
 
   /** Sends a request to the first node. Text is sent as it is, everything else as JSON. */
-  async call(method: string, path: string, body?: unknown) {
-    const headers = this.#token ? { authorization: `Bearer ${this.#token}` } : undefined
+  async call(method: string, path: string, body?: unknown, token = this.#token) {
+    const headers = token ? { authorization: `Bearer ${token}` } : undefined
     const response = await fetch(this.url + path, {
       method,
       headers,

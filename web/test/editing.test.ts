@@ -93,7 +93,7 @@ test.each([
   })
   await button('Publish').click()
   if (lost === 'reply') await tab.page.getByRole('status').getByText('Published', { exact: true }).waitFor()
-  else await see('The server does not answer')
+  else await see('It is unknown whether the change was made')
   expect([await content(lost), await editor().innerText()]).toEqual([stored, 'a=10'])
   expect(await button('Discard').count()).toBe(lost === 'reply' ? 0 : 1)
   expect(await tab.page.getByText('while you edited').count()).toBe(0)
@@ -153,15 +153,30 @@ test('gray version for an impossible address is refused', async () => {
   expect((await cluster.call('GET', 'v1/configs/gray/gray')).items).toEqual([])
 })
 
-test('gray version of a deleted config is announced, shown and ended', async () => {
-  await cluster.call('PUT', 'v1/configs/gone', 'a=1')
-  await cluster.call('PUT', 'v1/configs/gone/gray/tag_blue', { content: 'a=2' })
-  await openPlace(tab, ['/config/DEFAULT_GROUP/gone', 'Delete'])
-  await tab.page.getByRole('dialog').getByText('until you end them: tag_blue').waitFor()
+test('gray versions are listed and end with their config, which Revert restores', async () => {
+  await cluster.call('PUT', 'v1/configs/ended', 'a=1')
+  await cluster.call('PUT', 'v1/configs/ended/gray/tag_blue', { content: 'a=2' })
+  await openPlace(tab, ['/config/DEFAULT_GROUP/ended', 'Delete'])
+  await tab.page.getByRole('dialog').getByText('For clients with the tag blue').waitFor()
   await picture(tab, 'editing-delete')
   await button('Delete').click()
   await tab.page.waitForURL(/#\/configs$/)
-  await openPlace(tab, ['/config/DEFAULT_GROUP/gone', 'Show them'])
+  expect((await cluster.call('GET', 'v1/configs/ended/gray')).items).toEqual([])
+  const [{ revision }] = (await cluster.call('GET', 'v1/configs/ended/history')).changes
+  await openPlace(tab, [`/change/${revision}`, 'Revert'])
+  await button('Revert').click()
+  await tab.page.waitForURL(/#\/changes$/)
+  expect(await content('ended')).toBe('a=1')
+})
+
+test('gray version that has outlived its config is announced, shown and ended', async () => {
+  await cluster.call('PUT', 'v1/configs/gone', 'a=1')
+  await cluster.call('PUT', 'v1/configs/gone/gray/tag_blue', { content: 'a=2' })
+  await cluster.call('DELETE', 'v1/configs/gone')
+  await openPlace(tab, ['/configs'])
+  await see('Gray versions of deleted configs are still served')
+  await picture(tab, 'editing-outlived')
+  await tab.page.getByRole('link', { name: 'gone (tag_blue)' }).click()
   await see('a=2')
   await picture(tab, 'editing-remaining')
   await button('End').click()
@@ -169,8 +184,29 @@ test('gray version of a deleted config is announced, shown and ended', async () 
   expect((await cluster.call('GET', 'v1/configs/gone/gray')).items).toEqual([])
 })
 
-test('deleted config is restored with its own keys and its format', async () => {
-  const config = { data_id: 'database', content: 'url: prod-db', type: 'yaml', own_keys: ['url'] }
+test.each(['a: 1', 'a: 2'])('version is restored over %s with its details', async (newer) => {
+  const data_id = `restored-${newer.at(-1)}`
+  const first = { data_id, content: 'a: 1', type: 'yaml', description: 'Limits', tags: '', app: 'shop' }
+  await cluster.call('POST', 'v1/configs', [first])
+  await cluster.call('PUT', `v1/configs/${data_id}?type=text&description=Wrong&tags=x&app=bank`, newer)
+  await openPlace(tab, [`/config/DEFAULT_GROUP/${data_id}`, 'History', 'created', 'Restore revision'])
+  await see('Wrong → Limits')
+  await picture(tab, 'editing-restore')
+  await button('Publish').click()
+  await button('Edit details').waitFor()
+  expect(await cluster.call('GET', `v1/configs/${data_id}`)).toMatchObject(first)
+})
+
+test('deleted config is restored with its own keys and its details', async () => {
+  const config = {
+    data_id: 'database',
+    content: 'url: prod-db',
+    type: 'yaml',
+    own_keys: ['url'],
+    description: 'Orders',
+    tags: 'x',
+    app: 'shop',
+  }
   await cluster.call('POST', 'v1/configs', [config])
   await cluster.call('DELETE', 'v1/configs/database')
   await openPlace(tab, ['/config/DEFAULT_GROUP/database', 'History', 'Restore revision'])

@@ -151,7 +151,7 @@ test('cloning onto an existing config shows the difference, and replaces it', as
   await openPlace(tab, [`${CONFIG}dev`, 'Clone'])
   await tab.page.getByRole('dialog').getByRole('combobox').selectOption('test')
   await click('Clone')
-  await see('catalog.yaml already exists in test')
+  await see('catalog.yaml in test already exists')
   await see('database.password')
   await inspect('clone')
   await click('Replace')

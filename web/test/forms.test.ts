@@ -85,15 +85,18 @@ test('verdict of a drain survives a change of tab, and ends with the drain', asy
   expect(await verdict.count()).toBe(0)
 })
 
-test('service whose instances are all disabled is not listed as healthy', async () => {
+test('service whose instances are all disabled is listed as not serving', async () => {
   await Promise.all([register('paused', 1), register('paused', 2)])
   await Promise.all([setEnabled('paused', 1, false), setEnabled('paused', 2, false)])
   await openPlace(tab, ['/services'])
   const row = tab.page.getByRole('row', { name: 'paused' })
-  await row.getByText('all disabled').waitFor()
+  await row.getByRole('cell', { name: '0 / 2' }).waitFor()
+  await tab.page.getByRole('tab', { name: 'Not serving' }).click()
+  await expect.poll(() => tab.page.getByRole('row').count()).toBe(2)
   await picture(tab, 'forms-disabled')
   await setEnabled('paused', 1, true)
-  await row.getByText('/ 2').waitFor()
+  await openPlace(tab, ['/services'])
+  await row.getByRole('cell', { name: '1 / 2' }).waitFor()
 })
 
 test('form explains an instance in its own cluster, or in the one that is typed', async () => {

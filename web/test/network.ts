@@ -36,3 +36,8 @@ export function removeNetworks(nodes: number) {
 /** Cuts a node off from all others. Packets are lost silently. */
 export const cut = (node: number) => ip(`link set port${node} nomaster`)
 export const heal = (node: number) => ip(`link set port${node} master ${BRIDGE}`)
+
+/** Cuts only the link between two nodes. A bridge forwards nothing between two isolated ports. */
+export function cutLink(...nodes: [number, number]) {
+  for (const node of nodes) ip(`link set port${node} type bridge_slave isolated on`)
+}

@@ -9,7 +9,10 @@ const TIMEOUT_MS = 15_000
 /** Routes that need no login. */
 const PUBLIC_PATH = /^v1\/(me$|login)/
 
-type Method = 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE'
+export type Method = 'PUT' | 'POST' | 'PATCH' | 'DELETE'
+/** Routes that take a `POST`, but replace nothing: computations, logins and the lab. */
+type StatelessPath =
+  `v1/${'configs/plan' | 'config-diff' | 'config-promotion' | 'logout'}` | `v1/login${string}` | `v1/lab/${string}`
 export type Query = Record<string, string | number | boolean | undefined>
 
 export interface Options {
@@ -22,6 +25,23 @@ export interface Options {
   isLong?: boolean
 }
 
+/** The state that a write replaces. The server compares it when it applies the write. */
+export type Condition = (
+  | { version: string | number }
+  | { isNew: true }
+  /** Names the part of the query or the body that holds the condition. */
+  | { checkedBy: string }
+  /** Says why the write needs no condition. */
+  | { unconditional: string }
+) & {
+  /** Reads what has changed, after the server has rejected the condition. */
+  explain?: (isRepeat: boolean) => Promise<RequestError>
+}
+
+export interface WriteOptions extends Options {
+  condition: Condition
+}
+
 export class RequestError extends Error {
   constructor(readonly problem: Problem) {
     super(problem.what)
@@ -32,9 +52,15 @@ export class RequestError extends Error {
 export const consoleError = (what: string, why: string) =>
   new RequestError({ status: 0, code: 'console', what, where: '', why, next: '' })
 
+export const unreachable = (where: string, cause: unknown) =>
+  new RequestError({ status: 0, code: 'unreachable', what: '', where, why: String(cause), next: '' })
+
 /** Problem of a failed request. Other errors are thrown again. */
-export function problemOf(error: unknown): Problem {
-  if (error instanceof RequestError) return error.problem
+export const problemOf = (error: unknown): Problem => requestError(error).problem
+
+/** Other errors are thrown again. */
+export function requestError(error: unknown): RequestError {
+  if (error instanceof RequestError) return error
   throw error
 }
 
@@ -86,10 +112,21 @@ async function checkLogin(where: string): Promise<void> {
   throw new RequestError({ status: 401, code: 'logged-out', what: '', where, why: '', next: '' })
 }
 
-export async function send(method: Method, path: string, options: Options = {}): Promise<Response> {
+export function send(method: 'GET', path: string, options?: Options): Promise<Response>
+export function send(method: 'GET' | 'POST', path: StatelessPath, options?: Options): Promise<Response>
+/** Forms call `write` instead, which also handles conflicts and lost replies. */
+export function send(method: Method, path: string, options: WriteOptions): Promise<Response>
+export async function send(
+  method: 'GET' | Method,
+  path: string,
+  options: Partial<WriteOptions> = {},
+): Promise<Response> {
   if (!session.login && !PUBLIC_PATH.test(path)) await checkLogin(`${method} /${path}`)
   const headers = new Headers(options.headers)
   if (session.login) headers.set('authorization', `Bearer ${session.login.token}`)
+  const { condition } = options
+  if (condition && 'version' in condition) headers.set('if-match', `"${condition.version}"`)
+  if (condition && 'isNew' in condition) headers.set('if-none-match', '*')
   let body = options.body as BodyInit | undefined
   if (body !== undefined && typeof body !== 'string' && !(body instanceof Blob)) {
     headers.set('content-type', 'application/json')
@@ -111,14 +148,7 @@ export async function send(method: Method, path: string, options: Options = {}):
     })
   } catch (error) {
     if (options.signal?.aborted) throw error
-    throw new RequestError({
-      status: 0,
-      code: 'unreachable',
-      what: '',
-      where: `${method} /${path}`,
-      why: String(error),
-      next: '',
-    })
+    throw unreachable(`${method} /${path}`, error)
   }
   if (!options.query || !('node' in options.query)) freshness.record(response.headers)
   if (response.ok) return response

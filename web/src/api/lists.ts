@@ -16,7 +16,7 @@ export async function readable<T>(path: string, query: Query, signal: AbortSigna
 }
 
 /** The items of all pages. */
-export async function allItems<T>(path: string, signal: AbortSignal, query: Query = {}): Promise<T[]> {
+export async function allItems<T>(path: string, signal?: AbortSignal, query: Query = {}): Promise<T[]> {
   const items: T[] = []
   for (;;) {
     const page = await get<List<T>>(path, { ...query, offset: items.length, limit: PAGE_ITEMS_MAX }, signal)

@@ -30,6 +30,7 @@ export interface components {
             silent: string[];
         };
         ApiToken: {
+            etag: string;
             created_at: string;
             expires_at?: string;
             name: string;
@@ -364,6 +365,9 @@ export interface components {
             };
         };
         ConfigChange: {
+            app?: string;
+            description?: string;
+            tags?: string;
             address: string;
             approved_by?: string;
             bypass_reason?: string;
@@ -647,6 +651,16 @@ export interface components {
         GrayListeners: {
             listeners: number;
             name: string;
+        };
+        GraySummary: {
+            data_id: string;
+            group: string;
+            has_config: boolean;
+            modified_at: string;
+            modified_by: string;
+            name: string;
+            namespace: string;
+            revision: number;
         };
         GrayVersion: {
             app: string;
@@ -950,6 +964,7 @@ export interface components {
             user?: string;
         };
         Member: {
+            broken_links?: string[];
             api: string | null;
             cache?: boolean;
             clients?: number;
@@ -1077,6 +1092,7 @@ export interface components {
             target: boolean;
         };
         Namespace: {
+            etag: string;
             consistency?: string;
             description: string;
             id: string;
@@ -1346,6 +1362,7 @@ export interface components {
             unconfirmed?: string[];
         };
         Role: {
+            etag: string;
             name: string;
             permissions: components["schemas"]["Permission"][];
             users: string[];
@@ -1356,6 +1373,7 @@ export interface components {
             offset: number;
         };
         Rollout: {
+            revision: number;
             changed_at: string;
             changed_by: string;
             data_id: string;
@@ -1383,6 +1401,7 @@ export interface components {
             start: number;
         };
         Service: {
+            etag: string;
             changed_at: string;
             group: string;
             instances: components["schemas"]["Instance"][];
@@ -1422,11 +1441,13 @@ export interface components {
             namespace: string;
         };
         ServiceStates: {
+            not_serving: number;
             all: number;
             empty: number;
             unhealthy: number;
         };
         ServiceSummary: {
+            serving?: number;
             callers: number;
             changed_at: string;
             differs_on?: string[];
@@ -1677,6 +1698,7 @@ export interface components {
             reason: string;
         };
         User: {
+            etag: string;
             name: string;
             password_fingerprint: string;
             provider?: string;
@@ -1827,6 +1849,7 @@ export type Finding = components['schemas']['Finding'];
 export type Grant = components['schemas']['Grant'];
 export type GrayLabels = components['schemas']['GrayLabels'];
 export type GrayListeners = components['schemas']['GrayListeners'];
+export type GraySummary = components['schemas']['GraySummary'];
 export type GrayVersion = components['schemas']['GrayVersion'];
 export type GrayVersionList = components['schemas']['GrayVersionList'];
 export type Health = components['schemas']['Health'];

@@ -1,9 +1,11 @@
 <script lang="ts">
-  import { path, send } from '../api/client'
+  import { path } from '../api/client'
   import { live } from '../api/live.svelte'
   import { t as reviewText } from '../lib/review_text'
-  import { resourceOf } from '../lib/roles'
+  import { permissionText, resourceOf } from '../lib/roles'
+  import { roleSubject } from '../lib/subjects'
   import { t } from '../lib/text'
+  import { write } from '../lib/write'
   import Dialog from './Dialog.svelte'
   import RoleHolders from './RoleHolders.svelte'
 
@@ -28,8 +30,15 @@
     if (isForReview && !hasConfigs) action = 'r'
   })
 
-  const submit = () =>
-    send('PUT', path`v1/roles/${role}/permissions`, { query: { resource, action: isForReview ? 'w' : action } })
+  function submit() {
+    const permission = { resource, action: isForReview ? 'w' : action }
+    return write('PUT', path`v1/roles/${role}/permissions`, {
+      query: permission,
+      condition: { unconditional: 'It adds one permission, and replaces nothing' },
+      isDone: async () =>
+        (await roleSubject(role).read())?.permissions.map(permissionText).includes(permissionText(permission)) ?? false,
+    })
+  }
 </script>
 
 <Dialog title={t('roles.permit', { role })} action={t('act.save')} {submit} {close}>

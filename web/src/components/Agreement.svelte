@@ -1,6 +1,6 @@
 <!-- Comparison of the service lists of all nodes with those of the answering node. -->
 <script lang="ts">
-  import { problemOf, send } from '../api/client'
+  import { problemOf } from '../api/client'
   import { Loader } from '../api/load.svelte'
   import type { Problem } from '../api/types'
   import { cluster } from '../lib/cluster.svelte'
@@ -8,6 +8,7 @@
   import { notify } from '../lib/notice.svelte'
   import { t } from '../lib/text'
   import { verify } from '../lib/verification.svelte'
+  import { write } from '../lib/write'
   import NodeName from './NodeName.svelte'
   import ProblemView from './ProblemView.svelte'
 
@@ -22,7 +23,10 @@
   async function repair(node: string) {
     problem = undefined
     try {
-      await send('POST', 'v1/cluster/repair', { body: { node } })
+      await write('POST', 'v1/cluster/repair', {
+        body: { node },
+        condition: { unconditional: 'It only copies what other nodes have' },
+      })
       notify(t('agree.repaired', { node: cluster.name(node) }))
       verification.reload()
     } catch (error) {

@@ -1,33 +1,37 @@
 <!-- Format, description, tags and application of a config. -->
 <script lang="ts">
+  import { untrack } from 'svelte'
   import { path } from '../api/client'
   import type { Config } from '../api/types'
   import { CONFIG_TYPES } from '../lib/config_types'
   import { sendChange } from '../lib/review'
-  import { router } from '../lib/router.svelte'
+  import { editedFields, Seen } from '../lib/seen'
+  import { configSubject } from '../lib/subjects'
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
 
   let { config, close }: { config: Config; close: () => void } = $props()
 
-  // svelte-ignore state_referenced_locally
-  let { type, description, tags, app } = $state({ ...config })
+  const opened = untrack(() => config)
+  const { namespace, group, data_id } = opened
+  const seen = new Seen(configSubject(opened), opened)
+  let { type, description, tags, app } = $state({ ...opened })
 
-  async function submit() {
-    const { namespace, group, data_id, md5, content } = config
-    const headers = { 'if-match': `"${md5}"` }
-    await sendChange(namespace, 'PUT', path`v1/configs/${data_id}`, {
-      query: { namespace, group, type, description, tags, app },
-      body: content,
-      headers,
-    })
+  function submit() {
+    const edited = editedFields(opened, { type, description, tags, app })
+    return sendChange(namespace, 'PUT', path`v1/configs/${data_id}`, () => ({
+      query: { namespace, group, ...edited, encrypted_data_key: seen.state!.encrypted_data_key },
+      body: seen.state!.content,
+      condition: seen.condition,
+      isDone: () => seen.has(edited),
+    }))
   }
 </script>
 
-<Dialog namespace={router.namespace} title={config.data_id} action={t('act.save')} {submit} {close}>
+<Dialog {namespace} title={data_id} action={t('act.save')} {submit} {close}>
   <label>
     {t('head.format')}<select bind:value={type}>
-      {#each new Set([...CONFIG_TYPES, config.type]) as name (name)}
+      {#each new Set([...CONFIG_TYPES, opened.type]) as name (name)}
         <option>{name}</option>
       {/each}
     </select>

@@ -4,7 +4,7 @@
   import { Loader } from '../api/load.svelte'
   import type { Config, ConfigChange, ConfigHistory } from '../api/types'
   import { clock } from '../lib/clock.svelte'
-  import type { Details } from '../lib/draft.svelte'
+  import { type Details, differingDetails } from '../lib/draft.svelte'
   import { ago } from '../lib/format'
   import { notify } from '../lib/notice.svelte'
   import { t } from '../lib/text'
@@ -83,10 +83,9 @@
     return reviewed?.bypass_reason && t('history.bypassed', { reason: reviewed.bypass_reason })
   }
 
-  function restoreVersion({ content, revision, encrypted_data_key }: ConfigChange) {
-    // Whichever text returns, a deleted config gets the details that it had last.
-    const [{ type, own_keys }] = changes
-    restore!(content!, encrypted_data_key, { type, own_keys })
+  function restoreVersion({ content, revision, encrypted_data_key, type, description, tags, app }: ConfigChange) {
+    // Own keys belong to the environment, not to a version. A deleted config gets those that it had last.
+    restore!(content!, encrypted_data_key, { type, description, tags, app, own_keys: changes[0].own_keys })
     notify(t('history.restored', { revision }))
   }
 </script>
@@ -127,7 +126,9 @@
           ]}
         />
         <span class="grow"></span>
-        {#if change.content === current?.content}<span class="quiet">
+        {#if current && change.content === current.content && differingDetails(change, current).length === 0}<span
+            class="quiet"
+          >
             {t('history.is_current', { revision: change.revision })}
           </span>
         {:else if !restore}<span class="quiet">{t('access.reader')}</span>

@@ -1,5 +1,6 @@
 <!-- Beside a changed text: what publishing it changes, and who receives it. -->
 <script lang="ts">
+  import type { Snippet } from 'svelte'
   import { send } from '../api/client'
   import { Loader } from '../api/load.svelte'
   import type { ConfigPlan, Problem } from '../api/types'
@@ -29,6 +30,8 @@
     publishGray: () => void
     discard: () => void
     compare: () => void
+    /** Further changes, below those of the text. */
+    children: Snippet
   }
   let {
     config,
@@ -40,6 +43,7 @@
     publishGray,
     discard,
     compare,
+    children,
   }: Props = $props()
 
   const plan = new Loader(async (signal) => {
@@ -77,6 +81,7 @@
     </p>{/if}
   {#if draft.text !== draft.base.content}<DiffRemarks diff={change} />{/if}
 {/if}
+{@render children()}
 {#if change}
   <ChangeReach effect={change} />
   {#if plan.data!.silent.length > 0}<p class="warn">

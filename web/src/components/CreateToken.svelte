@@ -1,7 +1,11 @@
 <script lang="ts">
-  import { send } from '../api/client'
+  import { consoleError } from '../api/client'
   import type { NewApiToken, Role } from '../api/types'
+  import { Conflict, Seen } from '../lib/seen'
+  import { tokenSubject } from '../lib/subjects'
   import { t } from '../lib/text'
+  import { write } from '../lib/write'
+  import { t as writeText } from '../lib/write_text'
   import Dialog from './Dialog.svelte'
 
   const LIFETIMES_DAYS = [1, 7, 30, 90, 365]
@@ -15,8 +19,15 @@
 
   async function submit() {
     const body = { name, role, ttl_s: days === 'never' ? undefined : days * DAY_S }
-    const response = await send('POST', 'v1/tokens', { body })
-    created(await response.json())
+    const { condition } = new Seen(tokenSubject(name))
+    try {
+      created((await write<NewApiToken>('POST', 'v1/tokens', { body, condition })).reply!)
+    } catch (error) {
+      // Only the lost reply had the secret.
+      if (error instanceof Conflict && error.difference.isRepeat)
+        throw consoleError(writeText('write.repeated'), writeText('write.secret_lost', { name }))
+      throw error
+    }
   }
 </script>
 

@@ -1,11 +1,10 @@
 <script lang="ts">
   import type { Snippet } from 'svelte'
-  import { problemOf } from '../api/client'
-  import type { Problem } from '../api/types'
+  import { type RequestError, requestError } from '../api/client'
   import { modal } from '../lib/focus'
   import { t } from '../lib/text'
+  import Failure from './Failure.svelte'
   import InNamespace from './InNamespace.svelte'
-  import ProblemView from './ProblemView.svelte'
 
   interface Props {
     title: string
@@ -34,36 +33,42 @@
     children,
   }: Props = $props()
 
-  let problem = $state.raw<Problem>()
+  let error = $state.raw<RequestError>()
+  let form: HTMLFormElement
   let isBusy = $state(false)
 
-  async function run(event: Event, send = submit) {
-    event.preventDefault()
+  async function run(send = submit) {
+    if (isBusy) return
     isBusy = true
-    problem = undefined
+    error = undefined
     try {
       await send?.()
       close()
-    } catch (error) {
-      problem = problemOf(error)
+    } catch (thrown) {
+      error = requestError(thrown)
     } finally {
       isBusy = false
     }
   }
+
+  function onsubmit(event: Event) {
+    event.preventDefault()
+    void run()
+  }
 </script>
 
 <dialog class="form" {@attach modal} onclose={close} aria-label={title}>
-  <form onsubmit={run}>
+  <form {onsubmit} bind:this={form}>
     <h2>{title}</h2>
     {#if namespace}<InNamespace id={namespace} />{/if}
     {@render children?.()}
-    {#if problem}<ProblemView {problem} />{/if}
+    {#if error}<Failure {error} {action} retry={() => form.requestSubmit()} />{/if}
     <p class="acts">
       <button class="button {isDangerous ? 'danger' : 'strong'}" disabled={isBusy || isDisabled}>{action}</button>
-      {#if force && problem?.status === 409}<button
+      {#if force && error?.problem.status === 409}<button
           class="button danger"
           type="button"
-          onclick={(event) => run(event, force.submit)}
+          onclick={() => run(force.submit)}
         >
           {force.action}
         </button>{/if}

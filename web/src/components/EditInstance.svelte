@@ -1,16 +1,18 @@
 <script lang="ts">
-  import { consoleError, send, type Query } from '../api/client'
+  import { consoleError, problemOf, type Query } from '../api/client'
   import type { Instance } from '../api/types'
   import { formatMetadata, parseMetadata } from '../lib/metadata'
   import { router } from '../lib/router.svelte'
+  import { editedFields } from '../lib/seen'
   import { t } from '../lib/text'
+  import { write } from '../lib/write'
   import Dialog from './Dialog.svelte'
 
   let { route, query, instance, close }: { route: string; query: Query; instance: Instance; close: () => void } =
     $props()
 
   // svelte-ignore state_referenced_locally
-  let before = instance
+  const before = instance
   let weight = $state(before.weight)
   let text = $state(formatMetadata(before.metadata))
   const metadata = $derived(parseMetadata(text))
@@ -18,17 +20,31 @@
 
   $effect(() => field.setCustomValidity(metadata ? '' : t('instance.metadata_invalid')))
 
-  /** Unchanged fields are not sent: they would stay as they are even if the application registers other values. */
+  const patch = (body: object) =>
+    write('PATCH', route, {
+      query,
+      body,
+      condition: { unconditional: 'It names only the values that the user has edited' },
+    })
+
+  /** Unchanged values are not sent: they would stay as they are even if the application registers others. */
   async function submit() {
-    const body = {
-      weight: weight === before.weight ? undefined : weight,
-      metadata: text === formatMetadata(before.metadata) ? undefined : metadata,
+    // The text cannot show every value exactly, so edits are found between two texts.
+    const opened = parseMetadata(formatMetadata(before.metadata)) ?? before.metadata
+    const typed = metadata!
+    const edited = editedFields(opened, typed)
+    if (weight !== before.weight) await patch({ weight })
+    if (Object.keys(edited).length > 0) await patch({ set_metadata: edited })
+    const kept: string[] = []
+    // One at a time, because the server rejects a key that the application registers.
+    for (const key of Object.keys(opened).filter((key) => !Object.hasOwn(typed, key))) {
+      try {
+        await patch({ remove_metadata: [key] })
+      } catch (error) {
+        if (problemOf(error).status !== 409) throw error
+        kept.push(key)
+      }
     }
-    if (body.weight === undefined && !body.metadata) return
-    const removed = Object.keys(before.metadata).filter((key) => !Object.hasOwn(body.metadata ?? before.metadata, key))
-    before = (await (await send('PATCH', route, { query, body })).json()) as Instance
-    // Only the result shows which keys the application has registered.
-    const kept = removed.filter((key) => Object.hasOwn(before.metadata, key))
     if (kept.length > 0)
       throw consoleError(t('instance.metadata_kept', { keys: kept.join(', ') }), t('instance.metadata_kept_why'))
   }

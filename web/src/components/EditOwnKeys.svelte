@@ -8,6 +8,7 @@
   import { t } from '../lib/key_text'
   import { needsReview, sendChange } from '../lib/review'
   import { t as reviewText } from '../lib/review_text'
+  import { configSubject } from '../lib/subjects'
   import { t as common } from '../lib/text'
   import Dialog from './Dialog.svelte'
   import KeyName from './KeyName.svelte'
@@ -33,11 +34,20 @@
   const isChanged = $derived([...edits].some(([key, isOn]) => isOn !== own_keys.includes(key)))
 
   const isOwn = (key: string) => edits.get(key) ?? own_keys.includes(key)
-  const submit = () =>
-    sendChange(namespace, 'PUT', path`v1/configs/${data_id}/own-keys`, {
+
+  function submit() {
+    const body = { own_keys: keys.filter(isOwn), cas_own_keys: own_keys }
+    const isDone = async () => {
+      const stored = (await configSubject(config).read())?.own_keys ?? []
+      return [...edits].every(([key, isOn]) => stored.includes(key) === isOn)
+    }
+    return sendChange(namespace, 'PUT', path`v1/configs/${data_id}/own-keys`, () => ({
       query: { namespace, group },
-      body: { own_keys: keys.filter(isOwn), cas_own_keys: own_keys },
-    })
+      body,
+      condition: { checkedBy: 'cas_own_keys' },
+      isDone,
+    }))
+  }
 </script>
 
 <Dialog

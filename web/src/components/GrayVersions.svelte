@@ -1,14 +1,17 @@
 <!-- Versions of a config for some clients only. -->
 <script lang="ts">
-  import { get, path, problemOf } from '../api/client'
+  import { get, path, type RequestError, requestError } from '../api/client'
   import { Loader } from '../api/load.svelte'
-  import type { Config, GrayVersion, List, Problem } from '../api/types'
+  import type { Config, GrayVersion, List } from '../api/types'
   import { focusTab } from '../lib/focus'
   import { rights } from '../lib/me.svelte'
   import { sendChange } from '../lib/review'
+  import { Seen } from '../lib/seen'
+  import { configSubject, grayClients, grayPublishSubject, graySubject } from '../lib/subjects'
   import { t } from '../lib/text'
   import Diff from './Diff.svelte'
   import Empty from './Empty.svelte'
+  import Failure from './Failure.svelte'
   import ProblemView from './ProblemView.svelte'
   import Skeleton from './Skeleton.svelte'
 
@@ -24,39 +27,48 @@
   const query = $derived({ namespace, group })
   const mayChange = $derived(rights.mayChangeConfig(group, data_id))
   const versions = new Loader((signal) => get<List<GrayVersion>>(route, query, signal))
-  let problem = $state.raw<Problem>()
+  let failure = $state.raw<{ error: RequestError; action: string; retry: () => void }>()
   let isBusy = false
 
-  async function attempt(action: () => Promise<unknown>) {
+  async function attempt(action: string, send: () => Promise<unknown>) {
     if (isBusy) return
     isBusy = true
-    problem = undefined
+    failure = undefined
     try {
-      await action()
-      versions.reload()
+      await send()
       // The pressed button disappears with its version.
       focusTab()
     } catch (error) {
-      problem = problemOf(error)
+      failure = { error: requestError(error), action, retry: () => attempt(action, send) }
     } finally {
       isBusy = false
+      versions.reload()
     }
   }
-  const end = ({ name }: GrayVersion) =>
-    attempt(() =>
-      sendChange(namespace, 'DELETE', `${route}/${encodeURIComponent(name)}`, { isBypassOnly: true, query }),
+
+  function end(gray: GrayVersion) {
+    const seen = new Seen(graySubject(name, gray.name), gray)
+    const options = () => ({ isBypassOnly: true, query, condition: seen.condition, isDone: seen.isGone })
+    void attempt(t('gray.end'), () =>
+      sendChange(namespace, 'DELETE', `${route}/${encodeURIComponent(gray.name)}`, options),
     )
-  const publish = ({ name }: GrayVersion) =>
-    attempt(() =>
-      sendChange(namespace, 'POST', `${route}/${encodeURIComponent(name)}/publish`, {
-        isBypassOnly: true,
-        query,
-        headers: { 'if-match': `"${config!.md5}"` },
-      }),
+  }
+
+  function publish(gray: GrayVersion) {
+    const seen = new Seen(grayPublishSubject(name, gray.name), { gray, config })
+    const options = () => ({
+      isBypassOnly: true,
+      query: { ...query, gray_revision: seen.state!.gray.revision },
+      condition: seen.condition,
+      isDone: async () => (await seen.isGone()) && (await configSubject(name).read())?.md5 === seen.state!.gray.md5,
+    })
+    void attempt(t('gray.publish'), () =>
+      sendChange(namespace, 'POST', `${route}/${encodeURIComponent(gray.name)}/publish`, options),
     )
+  }
 </script>
 
-{#if problem}<ProblemView {problem} />{/if}
+{#if failure}<Failure {...failure} />{/if}
 {#if versions.problem}<ProblemView problem={versions.problem} retry={versions.reload} />{/if}
 {#if versions.data?.items.length === 0}
   <Empty title={t('gray.none')} why={t('gray.none_why')} />
@@ -64,13 +76,7 @@
   {#each versions.data.items as version (version.name)}
     <section>
       <div class="tools">
-        <h2>
-          {version.labels
-            ? t('gray.for_labels', { ...version.labels })
-            : version.ips.length > 0
-              ? t('gray.for_ips', { ips: version.ips.join(', ') })
-              : t('gray.for_tag', { tag: version.name.replace(/^tag_/, '') })}
-        </h2>
+        <h2>{grayClients(version)}</h2>
         <span class="grow"></span>
         {#if mayChange}
           {#if config}<button class="button strong" onclick={() => publish(version)}>{t('gray.publish')}</button>{/if}

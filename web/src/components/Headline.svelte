@@ -9,6 +9,7 @@
   import { link } from '../lib/router.svelte'
   import { t } from '../lib/text'
   import { anyFault, cacheOutage, worstRisk } from '../lib/warnings'
+  import BrokenLinks from './BrokenLinks.svelte'
   import Say from './Say.svelte'
   import WarningText from './WarningText.svelte'
 
@@ -28,7 +29,9 @@
   })
   const last = $derived(agreement.spans.findLast(({ from, to }) => to !== undefined && to - from >= SHORT_MS))
   const isCalm = $derived(
-    cluster.apart.length + cluster.stopped.length === 0 && agreement.differing.length === 0 && !fault,
+    cluster.apart.length + cluster.stopped.length + cluster.brokenLinks.length === 0 &&
+      agreement.differing.length === 0 &&
+      !fault,
   )
 </script>
 
@@ -48,6 +51,9 @@
   {:else if outage}
     <h1>{t('headline.cache_down')}</h1>
     <p class="because"><WarningText warning={outage} /></p>
+  {:else if cluster.brokenLinks.length > 0}
+    <h1><BrokenLinks /></h1>
+    <p class="because">{t('headline.link_down_why')}</p>
   {:else if cluster.apart.length > 0}
     <h1><Say text="headline.cut" values={{ nodes: { nodes: cluster.apart } }} /></h1>
     <p class="because">

@@ -18,12 +18,13 @@
   let policy = $state('abort')
 
   async function submit() {
-    const response = await sendChange(router.namespace, 'POST', 'v1/config-archive', {
+    const written = await sendChange<ImportResult>(router.namespace, 'POST', 'v1/config-archive', () => ({
       query: { namespace: router.namespace, policy },
       body: files![0],
+      condition: { checkedBy: 'policy' },
       isLong: true,
-    })
-    if (response) done((await response.json()) as ImportResult)
+    }))
+    if (written) done(written.reply!)
   }
 </script>
 

@@ -1,6 +1,6 @@
 <script lang="ts">
-  import { path, problemOf, send } from '../api/client'
-  import type { Problem, Service } from '../api/types'
+  import { path, problemOf } from '../api/client'
+  import type { Instance, Problem, Service } from '../api/types'
   import { clock } from '../lib/clock.svelte'
   import { Drain, type Drains } from '../lib/drain.svelte'
   import { t as drainText } from '../lib/drain_text'
@@ -8,7 +8,9 @@
   import { trafficOf, type ListedInstance } from '../lib/instances'
   import { rights } from '../lib/me.svelte'
   import { link, router } from '../lib/router.svelte'
+  import { readLatest } from '../lib/subjects'
   import { t } from '../lib/text'
+  import { write } from '../lib/write'
   import Dialog from './Dialog.svelte'
   import DrainProgress from './DrainProgress.svelte'
   import EditInstance from './EditInstance.svelte'
@@ -40,11 +42,25 @@
     void started.run(service, instance)
   }
 
+  const readInstance = () => readLatest<Instance>(route, query)
+
+  const deregister = () =>
+    write('DELETE', route, {
+      query,
+      condition: { unconditional: 'A registration has no version, and its application can repeat it' },
+      isDone: async () => !(await readInstance()),
+    })
+
   async function setEnabled(enabled: boolean) {
     const { key } = instance
     problem = undefined
     try {
-      await send('PATCH', route, { query, body: { enabled } })
+      await write('PATCH', route, {
+        query,
+        body: { enabled },
+        condition: { unconditional: 'It sets one flag to the value on the button' },
+        isDone: async () => (await readInstance())?.enabled === enabled,
+      })
       drains.get(key)?.stop()
       drains.delete(key)
     } catch (error) {
@@ -136,7 +152,7 @@
     title={t('instance.deregister', { address })}
     action={t('act.deregister')}
     isDangerous
-    submit={() => send('DELETE', route, { query })}
+    submit={deregister}
     close={() => (dialog = undefined)}
   >
     <p>{t('instance.deregister_why')}</p>

@@ -1,8 +1,9 @@
 <!-- Deletes a cache key, or changes its expiry. -->
 <script lang="ts">
-  import { path, send } from '../api/client'
+  import { path } from '../api/client'
   import { t } from '../lib/cache_text'
   import { t as commonText } from '../lib/text'
+  import { write } from '../lib/write'
   import Dialog from './Dialog.svelte'
 
   const HOUR_MS = 3_600_000
@@ -13,6 +14,8 @@
     ['key.days', 24 * HOUR_MS],
   ] as const
 
+  const condition = { unconditional: 'Cache keys have no version' }
+
   let { key, changed, deleted }: { key: string; changed: () => void; deleted: () => void } = $props()
 
   let dialog = $state<'expiry' | 'delete'>()
@@ -21,8 +24,8 @@
   const close = () => (dialog = undefined)
 
   async function saveExpiry(ttl_ms: number | undefined) {
-    if (ttl_ms !== undefined) await send('PUT', `${route}/expiry`, { body: { ttl_ms } })
-    else await send('DELETE', `${route}/expiry`)
+    if (ttl_ms !== undefined) await write('PUT', `${route}/expiry`, { body: { ttl_ms }, condition })
+    else await write('DELETE', `${route}/expiry`, { condition })
     changed()
   }
 </script>
@@ -59,7 +62,7 @@
     title={commonText('config.delete', { name: key })}
     action={commonText('act.delete')}
     isDangerous
-    submit={() => send('DELETE', route).then(deleted)}
+    submit={() => write('DELETE', route, { condition }).then(deleted)}
     {close}
   >
     <p>{t('key.delete_why')}</p>

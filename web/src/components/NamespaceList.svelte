@@ -1,48 +1,63 @@
 <script lang="ts">
-  import { path, send } from '../api/client'
+  import { path } from '../api/client'
   import { live } from '../api/live.svelte'
   import type { Namespace } from '../api/types'
   import { rights } from '../lib/me.svelte'
   import { t as reviewText } from '../lib/review_text'
   import { DEFAULT_NAMESPACE } from '../lib/router.svelte'
+  import { editedFields, Seen } from '../lib/seen'
+  import { namespaceSubject } from '../lib/subjects'
   import { t } from '../lib/text'
+  import { write } from '../lib/write'
   import Dialog from './Dialog.svelte'
   import NamespaceProtection from './NamespaceProtection.svelte'
   import Row from './Row.svelte'
   import Table from './Table.svelte'
 
-  const NEW: Namespace = { id: '', name: '', description: '' }
-
-  let edited = $state<Namespace>()
-  let isNew = $state(false)
-  let floor = $state<{ id: string; consistency: string }>()
-  let removed = $state.raw<Namespace>()
-  let protection = $state.raw<Namespace>()
   let open = $state('')
+  let dialog = $state<'create' | 'edit' | 'floor' | 'protection' | 'delete'>()
+  /** The namespace at the time when the dialog opened. */
+  let opened = $state.raw<Namespace>()
+  const seen = $derived(opened && new Seen(namespaceSubject(opened.id), opened))
+  const route = $derived(opened && path`v1/namespaces/${opened.id}`)
 
-  function edit(namespace: Namespace, asNew = false) {
-    edited = { ...namespace }
-    isNew = asNew
+  function show(name: typeof dialog, namespace: Namespace) {
+    opened = { ...namespace }
+    dialog = name
   }
 
-  async function save() {
-    const { id, name, description } = edited!
-    await send('PUT', path`v1/namespaces/${id}`, { body: { name: name || id, description } })
+  const close = () => (dialog = undefined)
+
+  function create(id: string, name: string, description: string) {
+    const absent = new Seen(namespaceSubject(id))
+    const body = { name: name || id, description }
+    return write('PUT', path`v1/namespaces/${id}`, {
+      body,
+      condition: absent.condition,
+      isDone: () => absent.has(body),
+    })
   }
 
-  const saveFloor = () =>
-    send('PUT', path`v1/namespaces/${floor!.id}/consistency`, {
-      body: { consistency: floor!.consistency.trim() || 'default' },
+  function save(name: string, description: string) {
+    const body = editedFields(opened!, { name: name || opened!.id, description })
+    return write('PUT', route!, { body, condition: seen!.condition, isDone: () => seen!.has(body) })
+  }
+
+  const saveFloor = (consistency: string) =>
+    write('PUT', `${route}/consistency`, {
+      body: { consistency: consistency || 'default' },
+      condition: seen!.condition,
+      isDone: async () => ((await seen!.subject.read())?.consistency ?? '') === consistency,
     })
 
   const remove = (reason?: string, force?: true) =>
-    send('DELETE', path`v1/namespaces/${removed!.id}`, { query: { force, reason } })
+    write('DELETE', route!, { query: { force, reason }, condition: seen!.condition, isDone: seen!.isGone })
 </script>
 
 <div class="tools">
   <h2>{t('namespaces.title')}</h2>
   <span class="grow"></span>
-  {#if rights.isAdmin}<button class="button" onclick={() => edit(NEW, true)}>{t('namespaces.new')}</button>
+  {#if rights.isAdmin}<button class="button" onclick={() => (dialog = 'create')}>{t('namespaces.new')}</button>
   {:else}<span class="quiet">{t('namespaces.read_only')}</span>{/if}
 </div>
 <Table
@@ -71,18 +86,15 @@
     {#if open === namespace.id}
       <div class="detail" role="row">
         <div class="acts" role="cell">
-          <button
-            class="button"
-            onclick={() => (floor = { id: namespace.id, consistency: namespace.consistency ?? '' })}
-          >
+          <button class="button" onclick={() => show('floor', namespace)}>
             {t('namespaces.consistency')}
           </button>
-          <button class="button" onclick={() => (protection = namespace)}>
+          <button class="button" onclick={() => show('protection', namespace)}>
             {reviewText(namespace.protected ? 'review.unprotect' : 'review.protect')}
           </button>
           {#if namespace.id !== DEFAULT_NAMESPACE}
-            <button class="button" onclick={() => edit(namespace)}>{t('act.edit')}</button>
-            <button class="button" onclick={() => (removed = namespace)}>{t('act.delete')}</button>
+            <button class="button" onclick={() => show('edit', namespace)}>{t('act.edit')}</button>
+            <button class="button" onclick={() => show('delete', namespace)}>{t('act.delete')}</button>
           {/if}
         </div>
       </div>
@@ -90,43 +102,42 @@
   {/each}
 </Table>
 
-{#if edited}
+{#if dialog === 'create' || dialog === 'edit'}
+  {const edited = $derived(dialog === 'edit' ? opened : undefined)}
+  {let id = $state('')}
+  {let name = $derived(edited?.name ?? '')}
+  {let description = $derived(edited?.description ?? '')}
   <Dialog
-    title={isNew ? t('namespaces.new') : edited.id}
-    action={isNew ? t('act.create') : t('act.save')}
-    submit={save}
-    close={() => (edited = undefined)}
+    title={edited?.id ?? t('namespaces.new')}
+    action={t(edited ? 'act.save' : 'act.create')}
+    submit={() => (edited ? save(name, description) : create(id, name, description))}
+    {close}
   >
-    {#if isNew}<label>ID<input bind:value={edited.id} required spellcheck="false" placeholder="prod" /></label>{/if}
-    <label>{t('namespaces.name')}<input bind:value={edited.name} /></label>
-    <label>{t('config.description')}<input bind:value={edited.description} /></label>
+    {#if !edited}<label>ID<input bind:value={id} required spellcheck="false" placeholder="prod" /></label>{/if}
+    <label>{t('namespaces.name')}<input bind:value={name} /></label>
+    <label>{t('config.description')}<input bind:value={description} /></label>
   </Dialog>
-{/if}
-{#if protection}<NamespaceProtection namespace={protection} close={() => (protection = undefined)} />{/if}
-{#if floor}
-  <Dialog title={floor.id} action={t('act.save')} submit={saveFloor} close={() => (floor = undefined)}>
+{:else if dialog === 'protection'}<NamespaceProtection namespace={opened!} {close} />
+{:else if dialog === 'floor'}
+  {let consistency = $derived(opened!.consistency ?? '')}
+  <Dialog title={opened!.id} action={t('act.save')} submit={() => saveFloor(consistency.trim())} {close}>
     <label>
-      {t('namespaces.consistency')}<input
-        bind:value={floor.consistency}
-        spellcheck="false"
-        placeholder="auto(2s,50ms)"
-      />
+      {t('namespaces.consistency')}<input bind:value={consistency} spellcheck="false" placeholder="auto(2s,50ms)" />
     </label>
     <p class="quiet">{t('namespaces.consistency_why')}</p>
   </Dialog>
-{/if}
-{#if removed}
+{:else if dialog === 'delete'}
   {let reason = $state<string>()}
   <Dialog
-    title={t('config.delete', { name: removed.id })}
+    title={t('config.delete', { name: opened!.id })}
     action={t('act.delete')}
     isDangerous
     submit={() => remove(reason)}
     force={{ action: t('namespaces.delete_force'), submit: () => remove(reason, true) }}
-    close={() => (removed = undefined)}
+    {close}
   >
     <p>{t('namespaces.delete_why')}</p>
-    {#if removed.protected}<label>
+    {#if opened!.protected}<label>
         {reviewText('review.reason')}<input bind:value={reason} required maxlength="512" />
       </label>{/if}
   </Dialog>

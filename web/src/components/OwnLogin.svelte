@@ -1,20 +1,27 @@
 <!-- The user of this browser: change the password, log out. -->
 <script lang="ts">
-  import { logIn, send } from '../api/client'
+  import { logIn } from '../api/client'
   import { session } from '../api/session.svelte'
+  import type { RevocationResult } from '../api/types'
   import { logOut } from '../lib/logout'
   import { rights } from '../lib/me.svelte'
   import { notify } from '../lib/notice.svelte'
   import { t } from '../lib/text'
+  import { write } from '../lib/write'
   import RevokeDialog from './RevokeDialog.svelte'
 
   let isChanging = $state(false)
 
   async function change(old: string, password: string) {
-    const response = await send('PUT', 'v1/me/password', { body: { old_password: old, new_password: password } })
-    await logIn(session.login!.user, password)
+    const logInAgain = () => logIn(session.user, password)
+    const written = await write<RevocationResult>('PUT', 'v1/me/password', {
+      body: { old_password: old, new_password: password },
+      condition: { checkedBy: 'old_password' },
+      isDone: () => logInAgain().then(() => true),
+    })
+    if (written.reply) await logInAgain()
     notify(t('access.password_changed'))
-    return response
+    return written
   }
 </script>
 

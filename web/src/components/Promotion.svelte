@@ -10,6 +10,7 @@
   import { t as reviewText } from '../lib/review_text'
   import { nameOf, type Selection } from '../lib/selection.svelte'
   import { t as common } from '../lib/text'
+  import { REPEATED } from '../lib/write'
   import InNamespace from './InNamespace.svelte'
   import NoteField from './NoteField.svelte'
   import ProblemView from './ProblemView.svelte'
@@ -46,8 +47,13 @@
     isBusy = true
     problem = undefined
     try {
-      const options = { query: { note: note || undefined }, body: changes, remark: plan.data?.remark ?? undefined }
-      if (!(await sendChange(to, 'POST', 'v1/configs', options))) return
+      const options = {
+        query: { note: note || undefined },
+        body: changes,
+        condition: { checkedBy: 'cas_md5 and cas_own_keys of each change' },
+        remark: plan.data?.remark ?? undefined,
+      }
+      if (!(await sendChange(to, 'POST', 'v1/configs', () => ({ ...options })))) return
       notify(common('plan.done'))
       done()
     } catch (error) {
@@ -83,7 +89,7 @@
     <PromotedConfig {config} plan={plan.data} {from} {to} {selection} />
   {/each}
 {:else if !shown}<Skeleton />{/if}
-{#if shown?.status === 409 || shown?.status === 412}<p class="notice" role="alert">
+{#if shown && [409, 412].includes(shown.status) && shown.code !== REPEATED}<p class="notice" role="alert">
     {t('promote.outdated')}<button onclick={previewAgain}>{t('promote.again')}</button>
   </p>
 {:else if shown}<ProblemView problem={shown} retry={previewAgain} />{/if}

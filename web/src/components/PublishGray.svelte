@@ -3,11 +3,14 @@
   import { isIp } from '../lib/ip'
   import { sendChange } from '../lib/review'
   import { router } from '../lib/router.svelte'
+  import { Seen } from '../lib/seen'
+  import { graySubject } from '../lib/subjects'
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
 
   let {
     route,
+    dataId,
     query,
     note,
     content,
@@ -15,6 +18,7 @@
     close,
   }: {
     route: string
+    dataId: string
     query: { namespace: string; group: string }
     note: string
     content: string
@@ -26,17 +30,27 @@
   let ips = $state('')
   let tag = $state('')
 
+  const name = $derived(by === 'ips' ? 'beta' : `tag_${tag}`)
+  // The editor shows no gray version, so the user must agree to replace one.
+  const seen = $derived(new Seen(graySubject({ ...query, data_id: dataId }, name), undefined, content))
+
   async function submit() {
-    const name = by === 'ips' ? 'beta' : `tag_${tag}`
     const addresses = ips.split(/[\s,]+/).filter(Boolean)
     const invalid = by === 'ips' ? addresses.find((address) => !isIp(address)) : undefined
     if (invalid) throw consoleError(t('gray.no_ip', { text: invalid }), t('gray.no_ip_why'))
     const sent = content
-    const written = await sendChange(query.namespace, 'PUT', `${route}/gray/${encodeURIComponent(name)}`, {
+    const body = { content: sent, ips: by === 'ips' ? addresses : undefined }
+    const isDone = async () => {
+      const gray = await seen.subject.read()
+      return gray?.content === sent && String(gray.ips.toSorted()) === String(body.ips?.toSorted() ?? '')
+    }
+    const written = await sendChange(query.namespace, 'PUT', `${route}/gray/${encodeURIComponent(name)}`, () => ({
       isBypassOnly: true,
       query: { ...query, note: note || undefined },
-      body: { content: sent, ips: by === 'ips' ? addresses : undefined },
-    })
+      body,
+      condition: seen.condition,
+      isDone,
+    }))
     if (written) done(sent)
   }
 </script>

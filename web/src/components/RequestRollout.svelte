@@ -26,9 +26,9 @@
       interval_ms: minutes * 60_000,
       guard: service ? { service } : undefined,
     }
-    const headers = { 'if-match': `"${draft.base.md5}"` }
     const requested = () => done(body.content)
-    if (await sendChange(query.namespace, 'POST', `${route}/rollout`, { query, body, headers, requested })) requested()
+    const options = () => ({ query, body, condition: { version: draft.base.md5 }, requested })
+    if (await sendChange(query.namespace, 'POST', `${route}/rollout`, options)) requested()
   }
 </script>
 

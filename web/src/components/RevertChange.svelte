@@ -28,7 +28,10 @@
 
   async function revert(note: string) {
     const route = `v1/config-changes/${revision}/revert`
-    const written = await sendChange(reviewed ?? namespaces[0], 'POST', route, { query: { note: note || undefined } })
+    const written = await sendChange(reviewed ?? namespaces[0], 'POST', route, () => ({
+      query: { note: note || undefined },
+      condition: { checkedBy: 'the revision in the path' },
+    }))
     if (!written) return
     notify(t('revert.done', { revision }))
     location.hash = link('changes')

@@ -5,6 +5,8 @@
   import { Loader } from '../api/load.svelte'
   import type { Registrations, RevocationResult } from '../api/types'
   import { t } from '../lib/text'
+  import type { Written } from '../lib/write'
+  import { t as writeText } from '../lib/write_text'
   import Dialog from './Dialog.svelte'
   import ProblemView from './ProblemView.svelte'
 
@@ -13,13 +15,14 @@
     action: string
     /** What is revoked, as a query of `v1/registrations`. */
     revoked: Query
-    submit: () => Promise<Response>
+    submit: () => Promise<Written<RevocationResult>>
     close: () => void
     children?: Snippet
   }
   let { title, action, revoked, submit, close, children }: Props = $props()
 
-  let unconfirmed = $state.raw<string[]>([])
+  /** Says that some nodes may not have the change. */
+  let warning = $state('')
 
   const affected = new Loader((signal) =>
     get<Registrations>('v1/registrations', { ...revoked, node: undefined }, signal),
@@ -27,14 +30,15 @@
   const { items, omitted, silent } = $derived<Registrations>(affected.data ?? { items: [], omitted: 0, silent: [] })
 
   async function revoke() {
-    const response = await submit()
-    unconfirmed = ((await response.json()) as RevocationResult).unconfirmed ?? []
+    const { reply } = await submit()
+    if (!reply) warning = writeText('write.revoked_unconfirmed')
+    else if (reply.unconfirmed?.length) warning = t('revoke.unconfirmed', { nodes: reply.unconfirmed.join(', ') })
   }
 </script>
 
-{#if unconfirmed.length}
+{#if warning}
   <Dialog {title} action={t('act.close')} {close}>
-    <p class="warn" role="alert">{t('revoke.unconfirmed', { nodes: unconfirmed.join(', ') })}</p>
+    <p class="warn" role="alert">{warning}</p>
   </Dialog>
 {:else}
   <Dialog
@@ -43,7 +47,7 @@
     isDangerous
     isDisabled={!affected.data && !affected.problem}
     submit={revoke}
-    close={() => unconfirmed.length || close()}
+    close={() => warning || close()}
   >
     {@render children?.()}
     {#if items.length}<p class="warn" role="alert">

@@ -1,10 +1,13 @@
 <!-- The roles with their users. The address names the open one. -->
 <script lang="ts">
-  import { path, send } from '../api/client'
+  import { path } from '../api/client'
   import type { Role } from '../api/types'
   import { ADMIN_ROLE } from '../lib/roles'
   import { router } from '../lib/router.svelte'
+  import { Seen } from '../lib/seen'
+  import { roleSubject } from '../lib/subjects'
   import { t } from '../lib/text'
+  import { write } from '../lib/write'
   import FilterField from './FilterField.svelte'
   import RevokeDialog from './RevokeDialog.svelte'
   import RoleHolders from './RoleHolders.svelte'
@@ -17,7 +20,7 @@
   let { roles, changed }: { roles: Role[]; changed: () => void } = $props()
 
   let contains = $state('')
-  let isDeleting = $state(false)
+  let deleted = $state.raw<Seen<Role>>()
   let detail = $state<HTMLElement>()
 
   const open = $derived(router.route.query.get('role') ?? '')
@@ -31,7 +34,7 @@
   })
 
   function close() {
-    isDeleting = false
+    deleted = undefined
     changed()
   }
 </script>
@@ -58,7 +61,9 @@
         <div role="cell">
           <RolePermissions name={role.name} {roles} isEditable {changed} />
           {#if role.name !== ADMIN_ROLE}<p class="acts">
-              <button class="button" onclick={() => (isDeleting = true)}>{t('act.delete')}</button>
+              <button class="button" onclick={() => (deleted = new Seen(roleSubject(role.name), role))}>
+                {t('act.delete')}
+              </button>
             </p>{/if}
         </div>
       </div>
@@ -67,12 +72,12 @@
 </Table>
 {#if shown.length < found.length}<p class="quiet">{t('roles.more', { n: shown.length, of: found.length })}</p>{/if}
 
-{#if isDeleting}
+{#if deleted}
   <RevokeDialog
     title={t('config.delete', { name: open })}
     action={t('act.delete')}
     revoked={{ role: open }}
-    submit={() => send('DELETE', path`v1/roles/${open}`)}
+    submit={() => write('DELETE', path`v1/roles/${open}`, { condition: deleted!.condition, isDone: deleted!.isGone })}
     {close}
   >
     <RoleHolders role={open} />

@@ -1,10 +1,12 @@
 <!-- What a role allows. Under one of its users it is read-only, because a change affects all of them. -->
 <script lang="ts">
-  import { path, send } from '../api/client'
-  import type { Role } from '../api/types'
+  import { path } from '../api/client'
+  import type { Permission, RevocationResult, Role } from '../api/types'
   import { ADMIN_ROLE, permissionText } from '../lib/roles'
   import { router } from '../lib/router.svelte'
+  import { roleSubject } from '../lib/subjects'
   import { t } from '../lib/text'
+  import { write } from '../lib/write'
   import AddPermission from './AddPermission.svelte'
   import RevokeDialog from './RevokeDialog.svelte'
   import Rights from './Rights.svelte'
@@ -22,9 +24,23 @@
 
   let isAdding = $state(false)
   let isRevoking = $state(false)
-  let removed = $state.raw<Role['permissions'][number]>()
+  let removed = $state.raw<Permission>()
 
   const permissions = $derived(roles.find((role) => role.name === name)?.permissions ?? [])
+
+  const readRole = () => roleSubject(name).read()
+
+  const removePermission = (permission: Permission) =>
+    write<RevocationResult>('DELETE', path`v1/roles/${name}/permissions`, {
+      query: { ...permission },
+      condition: { unconditional: 'It names the one permission that it removes' },
+      isDone: async () => !(await readRole())?.permissions.map(permissionText).includes(permissionText(permission)),
+    })
+  const revoke = (user: string) =>
+    write<RevocationResult>('DELETE', path`v1/roles/${name}/users/${user}`, {
+      condition: { unconditional: 'It names the one holder that it removes' },
+      isDone: async () => !(await readRole())?.users.includes(user),
+    })
 
   function close() {
     isAdding = isRevoking = false
@@ -56,7 +72,7 @@
     title={removed.resource}
     action={t('act.remove')}
     revoked={{ role: name, ...removed }}
-    submit={() => send('DELETE', path`v1/roles/${name}/permissions`, { query: { ...removed } })}
+    submit={() => removePermission(removed!)}
     {close}
   >
     <p>{t('roles.remove_why', { name })}</p>
@@ -67,7 +83,7 @@
     title="{holder}: {name}"
     action={t('roles.revoke')}
     revoked={{ role: name, user: holder }}
-    submit={() => send('DELETE', path`v1/roles/${name}/users/${holder}`)}
+    submit={() => revoke(holder)}
     {close}
   />
 {/if}

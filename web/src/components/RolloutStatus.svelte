@@ -1,6 +1,6 @@
 <!-- The running rollout of a config, or how the last one ended. -->
 <script lang="ts">
-  import { send, type Query } from '../api/client'
+  import { type Query } from '../api/client'
   import type { ConfigListener, Rollout } from '../api/types'
   import { clock } from '../lib/clock.svelte'
   import { span, time } from '../lib/format'
@@ -8,7 +8,10 @@
   import { rights } from '../lib/me.svelte'
   import { isRunning, nextPercent } from '../lib/rollout'
   import { router } from '../lib/router.svelte'
+  import { Seen } from '../lib/seen'
+  import { rolloutSubject } from '../lib/subjects'
   import { t, type TextKey } from '../lib/text'
+  import { write } from '../lib/write'
   import Dialog from './Dialog.svelte'
   import Say from './Say.svelte'
 
@@ -29,7 +32,7 @@
   }
   let { rollout, listeners, route, query, changed }: Props = $props()
 
-  let isStopping = $state(false)
+  let stopped = $state.raw<Seen<Rollout>>()
 
   const next = $derived(nextPercent(rollout))
   const left = $derived(span(Date.parse(rollout.next_at ?? '') - clock.now))
@@ -38,7 +41,7 @@
   const end = $derived(ENDS[rollout.state])
 
   async function stop() {
-    await send('DELETE', `${route}/rollout`, { query })
+    await write('DELETE', `${route}/rollout`, { query, condition: stopped!.condition, isDone: stopped!.isGone })
     changed()
   }
 </script>
@@ -50,7 +53,7 @@
       <span class="grow"></span>
       {#if rights.mayChangeConfig(rollout.group, rollout.data_id)}<button
           class="button"
-          onclick={() => (isStopping = true)}
+          onclick={() => (stopped = new Seen(rolloutSubject(rollout), rollout))}
         >
           {t('rollout.stop')}
         </button>{/if}
@@ -90,14 +93,14 @@
   {/if}
 </section>
 
-{#if isStopping}
+{#if stopped}
   <Dialog
     namespace={router.namespace}
     title={t('rollout.stop')}
     action={t('rollout.stop')}
     isDangerous
     submit={stop}
-    close={() => (isStopping = false)}
+    close={() => (stopped = undefined)}
   >
     <p>{t('rollout.stop_why')}</p>
   </Dialog>

@@ -1,11 +1,14 @@
 <!-- The API tokens. Only this component holds the secret of a new one, until the user confirms or leaves the page. -->
 <script lang="ts">
-  import { get, path, send } from '../api/client'
+  import { get, path } from '../api/client'
   import { Loader } from '../api/load.svelte'
-  import type { ApiToken, List, NewApiToken, Role } from '../api/types'
+  import type { ApiToken, List, NewApiToken, RevocationResult, Role } from '../api/types'
   import { copy } from '../lib/clipboard'
   import { date } from '../lib/format'
+  import { Seen } from '../lib/seen'
+  import { tokenSubject } from '../lib/subjects'
   import { t } from '../lib/text'
+  import { write } from '../lib/write'
   import CreateToken from './CreateToken.svelte'
   import FilterField from './FilterField.svelte'
   import ProblemView from './ProblemView.svelte'
@@ -25,6 +28,8 @@
   let open = $state('')
   let dialog = $state<'create' | 'revoke'>()
   let created = $state.raw<NewApiToken>()
+  /** The token at the time when its dialog opened. */
+  let revoked: Seen<ApiToken>
   let secret = $state<HTMLElement>()
 
   const tokens = new Loader((signal) => {
@@ -39,10 +44,18 @@
   })
   $effect(() => secret?.scrollIntoView({ block: 'center' }))
 
+  function proposeRevoke(token: ApiToken) {
+    revoked = new Seen(tokenSubject(token.name), token)
+    dialog = 'revoke'
+  }
+
   async function revoke() {
-    const response = await send('DELETE', path`v1/tokens/${open}`)
+    const written = await write<RevocationResult>('DELETE', path`v1/tokens/${open}`, {
+      condition: revoked.condition,
+      isDone: revoked.isGone,
+    })
     if (created?.name === open) created = undefined
-    return response
+    return written
   }
 
   function close() {
@@ -86,7 +99,9 @@
         <div class="detail" role="row">
           <div role="cell">
             {#if token.role}<RolePermissions name={token.role} {roles} {changed} />{/if}
-            <p class="acts"><button class="button" onclick={() => (dialog = 'revoke')}>{t('tokens.revoke')}</button></p>
+            <p class="acts">
+              <button class="button" onclick={() => proposeRevoke(token)}>{t('tokens.revoke')}</button>
+            </p>
           </div>
         </div>
       {/if}

@@ -1,8 +1,11 @@
 <script lang="ts">
-  import { get, path, send } from '../api/client'
+  import { get, path } from '../api/client'
   import { Loader } from '../api/load.svelte'
   import type { List, Role, User } from '../api/types'
+  import { Seen } from '../lib/seen'
+  import { userSubject } from '../lib/subjects'
   import { t } from '../lib/text'
+  import { write } from '../lib/write'
   import Dialog from './Dialog.svelte'
   import FilterField from './FilterField.svelte'
   import NamespaceRights from './NamespaceRights.svelte'
@@ -26,6 +29,10 @@
     return get<List<User>>('v1/users', { contains: contains || undefined, limit: LIMIT }, signal)
   })
   const rolesOf = (user: User) => roles.filter((role) => user.roles.includes(role.name))
+
+  // No `isDone`: an existing user may have another password.
+  const create = (name: string, password: string) =>
+    write('PUT', path`v1/users/${name}`, { body: { password }, condition: new Seen(userSubject(name)).condition })
 
   function reload() {
     users.reload()
@@ -68,7 +75,7 @@
   <Dialog
     title={t('users.new')}
     action={t('act.create')}
-    submit={() => send('PUT', path`v1/users/${name}`, { body: { password } })}
+    submit={() => create(name, password)}
     close={() => {
       isCreating = false
       reload()

@@ -3,7 +3,7 @@ import { type AST, parse } from 'svelte/compiler'
 import { expect, test } from 'vitest'
 
 /** These are dialogs as a whole. They choose between two forms, and their state ends with them. */
-const WHOLE_DIALOGS = ['CloneConfig.svelte', 'NamespaceProtection.svelte']
+const WHOLE_DIALOGS = ['NamespaceProtection.svelte']
 
 /** Variables of fields that outlive their dialog, because they are declared outside the `{#if}` that shows it. */
 function lastingFields(source: string): string[] {

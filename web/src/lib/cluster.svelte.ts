@@ -3,7 +3,7 @@
 import { live } from '../api/live.svelte'
 import type { Member } from '../api/types'
 import { clock } from './clock.svelte'
-import { isolatedFrom } from './isolation'
+import { brokenLinks, isolatedFrom } from './isolation'
 import { timeline } from './timeline'
 
 const COLOURS = 6
@@ -23,8 +23,9 @@ class ClusterState {
   nodes = $derived(this.members.map((member) => member.node))
   /** Members that were stopped in an orderly way. */
   stopped = $derived(this.#known.filter(({ state }) => state === 'left').map(({ node }) => node))
-  /** Nodes that the answering node cannot reach. */
-  apart = $derived(this.members.filter(isApart).map((member) => member.node))
+  brokenLinks = $derived(brokenLinks(this.members))
+  /** Nodes that the answering node cannot reach, not even through another node. */
+  apart = $derived(this.brokenLinks.length > 0 ? [] : this.members.filter(isApart).map((member) => member.node))
   leader = $derived(this.status?.raft.leader ?? undefined)
   /** Name of the consensus protocol. */
   engine = $derived(ENGINES[this.status?.cluster.consensus ?? ''] ?? '')
@@ -43,6 +44,7 @@ class ClusterState {
   link = (a: string, b: string): LinkState => {
     const apart = [a, b].filter((node) => this.apart.includes(node))
     if (apart.length > 0 && [a, b].includes(this.status!.node)) return 'cut'
+    if (this.members.find(({ node }) => node === a)?.broken_links?.includes(b)) return 'cut'
     const opinions = [this.opinion(a, b), this.opinion(b, a)].filter((opinion) => opinion !== undefined)
     if (opinions.some(isApart)) return 'cut'
     return opinions.length === 0 && apart.length > 0 ? 'unknown' : 'linked'

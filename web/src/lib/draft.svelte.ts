@@ -2,20 +2,26 @@
 
 import type { Config } from '../api/types'
 
-/** The fields that a config loses with its deletion. The history has only some of them. */
+/** The fields that a config loses with its deletion. */
 export type Details = Partial<Pick<Config, 'type' | 'own_keys' | 'description' | 'tags' | 'app'>>
 
 export interface DraftState {
   text: string
   /** Version that the draft changes. Its md5 is empty if the config does not exist. */
   base: { md5: string; content: string }
-  /** Earlier version that was restored, with the key of its content if that is encrypted. */
-  restored?: { text: string; key: string }
+  /** Earlier version that was restored, with the key of its content if that is encrypted, and its details. */
+  restored?: { text: string; key: string; details?: Omit<Details, 'own_keys'> }
   /** Those of the deleted config that this draft creates again. */
   details?: Details
   /** Text of the last attempt to publish. Its reply can be lost, and the user can type on meanwhile. */
   sent?: string
 }
+
+const RESTORED_DETAILS = ['type', 'description', 'tags', 'app'] as const
+
+/** The details of an earlier version that the config no longer has. A node of 0.4.0 reports only the type. */
+export const differingDetails = (version: Details = {}, config: Details) =>
+  RESTORED_DETAILS.filter((name) => version[name] !== undefined && version[name] !== config[name])
 
 export class Draft {
   current = $state.raw<DraftState>()

@@ -1,6 +1,6 @@
 // A drain that this page has started: which subscribers have confirmed the list without the instance.
 
-import { path, problemOf, send } from '../api/client'
+import { path, RequestError, send, unreachable } from '../api/client'
 import { readEvents } from '../api/events'
 import type { DrainingSubscriber, DrainResult, Instance, Problem, Service, Settling } from '../api/types'
 
@@ -23,17 +23,21 @@ export class Drain {
 
   async run({ namespace, group, name }: Service, { ip, port, cluster }: Instance) {
     const { signal } = this.#abort
+    const route = path`v1/services/${name}/instances/${`${ip}:${port}`}/drain`
     try {
-      const response = await send('POST', path`v1/services/${name}/instances/${`${ip}:${port}`}/drain`, {
+      const response = await send('POST', route, {
         query: { namespace, group, cluster },
         body: { settle_ms: this.settleMs, last: this.isLast },
+        condition: { unconditional: 'It only disables the instance, and can be repeated' },
         signal,
         isLong: true,
       })
       await readEvents(response, ({ name, data }) => this.#receive(name, JSON.parse(data)))
     } catch (error) {
-      if (!signal.aborted) this.problem = problemOf(error)
+      if (error instanceof RequestError) this.problem = error.problem
     }
+    // A stream that breaks or falls silent has no verdict.
+    if (!signal.aborted && !this.result) this.problem ??= unreachable(`POST /${route}`, '').problem
   }
 
   /** Takes each new state of the instance. The first ones can be older than the drain. */

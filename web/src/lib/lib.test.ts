@@ -165,6 +165,7 @@ test('disabled, unhealthy and weightless instances take no traffic', () => {
 
 test('rights of roles are joined for each namespace', () => {
   const role = (name: string, ...permissions: [string, string][]): Role => ({
+    etag: '',
     name,
     users: [],
     permissions: permissions.map(([resource, action]) => ({ resource, action })),

@@ -1,13 +1,16 @@
 // Writes of configs. In a protected namespace, each leads into a change request.
 
 import { mount, unmount } from 'svelte'
-import { type Options, type Query, problemOf } from '../api/client'
+import { type Method, type Query, problemOf } from '../api/client'
+import { allItems } from '../api/lists'
+import { session } from '../api/session.svelte'
 import type { ChangeRequestSummary } from '../api/types'
 import SubmitChange from '../components/SubmitChange.svelte'
 import { rights } from './me.svelte'
 import { isProtected } from './namespaces'
 import { link } from './router.svelte'
-import { sendChecked } from './syntax'
+import { writeChecked } from './syntax'
+import type { Write, Written } from './write'
 
 const ACCEPTED = 202
 
@@ -16,7 +19,7 @@ export const needsReview = (namespace: string) => isProtected(namespace) && !rig
 
 export const requestLink = ({ id, namespace }: ChangeRequestSummary) => link('review', [String(id)], { namespace })
 
-interface ChangeOptions extends Options {
+interface ChangeOptions extends Write {
   /** Whether no change request can contain the write. */
   isBypassOnly?: boolean
   /** Is appended to the note of a change request. */
@@ -25,40 +28,65 @@ interface ChangeOptions extends Options {
   requested?: () => void
 }
 
-/** Like `send`. Returns `undefined` if nothing was written, because the user has submitted a request or has cancelled. */
-export async function sendChange(
+/**
+ * Like `write`. Returns `undefined` if nothing was written, because the user has submitted a request or has cancelled.
+ * `options` is called for each attempt, because the user can accept a conflict between two.
+ */
+export async function sendChange<Reply>(
   namespace: string,
-  method: 'PUT' | 'POST' | 'DELETE',
+  method: Method,
   path: string,
-  options: ChangeOptions,
-): Promise<Response | undefined> {
-  const { isBypassOnly = false, remark = '', requested } = options
+  options: () => ChangeOptions,
+): Promise<Written<Reply> | undefined> {
+  const { isBypassOnly = false, remark = '', requested, query } = options()
   if (!needsReview(namespace)) {
     try {
-      return await sendChecked(method, path, options)
+      return await writeChecked(method, path, options())
     } catch (error) {
       if (!['review-required', 'protected'].includes(problemOf(error).code)) throw error
     }
   }
-  const note = String(options.query?.note ?? '')
-  const response = await ask(namespace, note, remark, isBypassOnly, (choice) =>
-    sendChecked(method, path, { ...options, query: { ...options.query, ...choice } }),
-  )
-  if (response?.status !== ACCEPTED) return response
+  let earlier: ChangeRequestSummary[] | undefined
+  let request: ChangeRequestSummary | undefined
+  /** Looks for the request of an attempt whose reply was lost. The server would store a repeat as a second request. */
+  async function isRequested(note: unknown) {
+    const isNew = ({ id }: ChangeRequestSummary) => earlier?.every((old) => old.id !== id)
+    request = (await ownRequests(namespace)).find((request) => request.note === note && isNew(request))
+    return request !== undefined
+  }
+  async function submit(choice: Query): Promise<Written<Reply>> {
+    const chosen = options()
+    chosen.query = { ...chosen.query, ...choice }
+    if (choice.request === undefined) return writeChecked(method, path, chosen)
+    if (earlier && (await isRequested(choice.request))) return {}
+    earlier ??= await ownRequests(namespace).catch(() => undefined)
+    const isDone = () => isRequested(choice.request)
+    const written = await writeChecked<Reply>(method, path, { ...chosen, isDone })
+    if (written.status === ACCEPTED) request = written.reply as ChangeRequestSummary
+    return written
+  }
+  const written = await ask(namespace, String(query?.note ?? ''), remark, isBypassOnly, submit)
+  if (!request) return written
   requested?.()
-  location.hash = requestLink((await response.json()) as ChangeRequestSummary)
+  location.hash = requestLink(request)
+}
+
+async function ownRequests(namespace: string): Promise<ChangeRequestSummary[]> {
+  const query = { namespace, pending: true, consistency: 'strong', node: undefined }
+  const requests = await allItems<ChangeRequestSummary>('v1/change-requests', undefined, query)
+  return requests.filter(({ author }) => author === session.user)
 }
 
 /** Shows the dialog until the write has succeeded, or the user cancels. */
-function ask(
+function ask<T>(
   namespace: string,
   note: string,
   remark: string,
   isBypassOnly: boolean,
-  write: (choice: Query) => Promise<Response>,
-): Promise<Response | undefined> {
+  write: (choice: Query) => Promise<T>,
+): Promise<T | undefined> {
   return new Promise((resolve) => {
-    let response: Response | undefined
+    let response: T | undefined
     const submit = async (choice: Query) => (response = await write(choice))
     const close = () => {
       removeEventListener('hashchange', close)

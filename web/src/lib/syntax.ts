@@ -1,18 +1,19 @@
 // The explicit override for a content that the server has rejected for its syntax.
 
 import { mount, unmount } from 'svelte'
-import { problemOf, send } from '../api/client'
+import { type Method, problemOf } from '../api/client'
 import type { InvalidSyntax } from '../api/types'
 import ConfirmInvalid from '../components/ConfirmInvalid.svelte'
+import { write, type Write, type Written } from './write'
 
-/** Like `send`, but offers to publish an invalid content anyway. Throws the rejection if the user declines. */
-export const sendChecked: typeof send = async (method, path, options) => {
+/** Like `write`, but offers to publish an invalid content anyway. Throws the rejection if the user declines. */
+export async function writeChecked<Reply>(method: Method, path: string, options: Write): Promise<Written<Reply>> {
   try {
-    return await send(method, path, options)
+    return await write(method, path, options)
   } catch (error) {
     const { syntax } = problemOf(error)
     if (!syntax || !(await isOverridden(syntax))) throw error
-    return send(method, path, { ...options, query: { ...options?.query, allow_invalid: true } })
+    return write(method, path, { ...options, query: { ...options.query, allow_invalid: true } })
   }
 }
 

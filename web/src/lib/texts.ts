@@ -82,6 +82,11 @@ export const texts = {
     '{others} continue without {nodes}. Clients that are connected to {nodes} may see older service lists.',
     '{others} 继续提供服务。仍连接在 {nodes} 上的客户端可能看到较旧的服务列表。',
   ],
+  'headline.link_down': ['The link between {a} and {b} is down.', '{a} 与 {b} 之间的连接已断开。'],
+  'headline.link_down_why': [
+    'All nodes are running, and receive changes through other nodes. Check the network between them.',
+    '所有节点都在运行，并通过其他节点接收变更。请检查它们之间的网络。',
+  ],
   'headline.stopped': ['{nodes} is stopped.', '{nodes} 已停止。'],
   'headline.stopped_why': [
     'Clients use {others}. Start {nodes} again, or remove it from the cluster.',
@@ -369,7 +374,7 @@ export const texts = {
 
   'head.service': ['Service', '服务名'],
   'head.group': ['Group', '分组'],
-  'head.healthy': ['Healthy', '健康实例'],
+  'head.serving': ['Serving', '可用实例'],
   'head.changed': ['Changed', '最近变更'],
   'head.instance': ['Instance', '实例'],
   'head.state': ['State', '状态'],
@@ -384,6 +389,7 @@ export const texts = {
   'services.states': ['Which services', '筛选服务'],
   'services.all': ['All', '全部'],
   'services.unhealthy': ['Unhealthy', '不健康'],
+  'services.not_serving': ['Not serving', '无可用实例'],
   'services.without': ['Without instances', '无实例'],
   'services.differing': ['Differ between nodes', '节点间不一致'],
   'services.same': ['All nodes that answered list the same instances', '应答的节点列出的实例一致'],
@@ -408,7 +414,6 @@ export const texts = {
     'Services appear when their first instance registers. Create one only to configure it beforehand.',
     '实例注册时会自动创建服务。仅在需要提前配置时手动创建。',
   ],
-  'services.all_disabled': ['all disabled', '全部已下线'],
   'services.no_instances': ['no instances', '无实例'],
   'services.nothing': ['No matching service', '没有匹配的服务'],
   'services.nothing_why': ['No name in this namespace contains {text}.', '该命名空间中没有包含 {text} 的名称。'],
@@ -574,11 +579,6 @@ export const texts = {
   'config.create_again': ['Create it again', '重新创建'],
   'config.clone': ['Clone {name}', '克隆 {name}'],
   'config.cloned': ['{name} was published', '已发布 {name}'],
-  'config.clone_exists': [
-    '{name} already exists in {namespace}. Replacing it makes these changes:',
-    '{namespace} 中已存在 {name}。替换后将发生以下变化：',
-  ],
-  'config.replace': ['Replace', '替换'],
   'config.note': ['Note', '备注'],
   'config.note_hint': ['Why this change? (optional)', '变更原因（可选）'],
   'config.reveal': ['Show the masked value', '显示被隐藏的值'],

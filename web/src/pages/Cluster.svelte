@@ -1,8 +1,9 @@
 <script lang="ts">
-  import { get, path, problemOf, send } from '../api/client'
+  import { get, path, problemOf } from '../api/client'
   import { Loader } from '../api/load.svelte'
   import type { Cluster, Member, OkToStop, Problem, RebalanceResult, NewJoinToken } from '../api/types'
   import Agreement from '../components/Agreement.svelte'
+  import BrokenLinks from '../components/BrokenLinks.svelte'
   import ClientShare from '../components/ClientShare.svelte'
   import CodeBlock from '../components/CodeBlock.svelte'
   import Dialog from '../components/Dialog.svelte'
@@ -23,8 +24,10 @@
   import { rights } from '../lib/me.svelte'
   import { notify } from '../lib/notice.svelte'
   import { t } from '../lib/text'
+  import { write } from '../lib/write'
 
   const INTERVAL_MS = 5000
+  const condition = { unconditional: 'The server checks a command against the present state of the cluster' }
 
   const members = new Loader((signal) => get<Cluster>('v1/cluster/members', { clients: true }, signal), INTERVAL_MS)
 
@@ -44,11 +47,11 @@
 
   const invite = () =>
     attempt(async () => {
-      invitation = await (await send('POST', 'v1/cluster/join-token')).json()
+      invitation = (await write<NewJoinToken>('POST', 'v1/cluster/join-token', { condition })).reply
     })
   const lead = (member: Member) =>
     attempt(async () => {
-      await send('PUT', 'v1/cluster/leader', { body: { node: member.node } })
+      await write('PUT', 'v1/cluster/leader', { body: { node: member.node }, condition })
       notify(t('cluster.leads', { node: cluster.name(member.node) }))
     })
   const checkStop = (member: Member) =>
@@ -58,11 +61,11 @@
     })
   const rebalance = () =>
     attempt(async () => {
-      const { asked } = (await (await send('POST', 'v1/cluster/rebalance', { body: {} })).json()) as RebalanceResult
-      notify(t('clients.asked', { n: asked }))
+      const { reply } = await write<RebalanceResult>('POST', 'v1/cluster/rebalance', { body: {}, condition })
+      notify(t('clients.asked', { n: reply!.asked }))
     })
   async function remove(force?: true) {
-    await send('DELETE', path`v1/cluster/members/${removed!.id}`, { query: { force } })
+    await write('DELETE', path`v1/cluster/members/${removed!.id}`, { query: { force }, condition })
     members.reload()
   }
 
@@ -78,6 +81,7 @@
         />
       {:else if cluster.apart.length > 0}<Say text="headline.cut" values={{ nodes: { nodes: cluster.apart } }} />
       {:else if !cluster.leader}{t('headline.no_leader')}
+      {:else if cluster.brokenLinks.length > 0}<BrokenLinks />
       {:else if cluster.stopped.length > 0}<Say
           text="headline.stopped"
           values={{ nodes: { nodes: cluster.stopped } }}

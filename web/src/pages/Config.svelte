@@ -10,7 +10,7 @@
   import ConfigFacts from '../components/ConfigFacts.svelte'
   import ConfigHistory from '../components/ConfigHistory.svelte'
   import ConfigPlan from '../components/ConfigPlan.svelte'
-  import Dialog from '../components/Dialog.svelte'
+  import DeleteConfig from '../components/DeleteConfig.svelte'
   import Diff from '../components/Diff.svelte'
   import Editor from '../components/Editor.svelte'
   import EditOwnKeys from '../components/EditOwnKeys.svelte'
@@ -23,21 +23,23 @@
   import PromotionDiff from '../components/PromotionDiff.svelte'
   import PublishGray from '../components/PublishGray.svelte'
   import RequestRollout from '../components/RequestRollout.svelte'
+  import RestoredDetails from '../components/RestoredDetails.svelte'
   import RolloutStatus from '../components/RolloutStatus.svelte'
   import Skeleton from '../components/Skeleton.svelte'
   import Tabs from '../components/Tabs.svelte'
   import { showCommand } from '../lib/command.svelte'
   import { typeOf } from '../lib/config_types'
-  import { type Details, Draft, type DraftState } from '../lib/draft.svelte'
+  import { type Details, differingDetails, Draft, type DraftState } from '../lib/draft.svelte'
   import { keepFocus } from '../lib/focus'
   import { t as keyText } from '../lib/key_text'
   import { rights } from '../lib/me.svelte'
   import { notify } from '../lib/notice.svelte'
   import { configCommand, publishCommand } from '../lib/page_commands'
   import { needsReview, sendChange } from '../lib/review'
-  import { t as reviewText } from '../lib/review_text'
   import { isNews } from '../lib/rollout'
   import { link, router } from '../lib/router.svelte'
+  import { Seen } from '../lib/seen'
+  import { configSubject } from '../lib/subjects'
   import { t } from '../lib/text'
 
   const INTERVAL_MS = 10_000
@@ -60,6 +62,8 @@
     (['history', 'gray'] as const).find((name) => name === router.route.query.get('tab')) ?? 'text',
   )
   let dialog = $state<'clone' | 'delete' | 'details' | 'gray' | 'own'>()
+  /** The config at the time when the dialog opened. The dialog stays, even if the config is deleted. */
+  let opened = $state.raw<Config>()
   const draft = new Draft(session.user, namespace, group, dataId)
   let note = $state('')
   let sentNote = ''
@@ -70,8 +74,9 @@
   const own = $derived(mayChange ? draft.current : undefined)
 
   const type = $derived(
-    [config?.type, own?.details?.type, router.route.query.get('type')].find((name) => name && name !== 'unset') ??
-      typeOf(dataId),
+    [own?.restored?.details?.type, config?.type, own?.details?.type, router.route.query.get('type')].find(
+      (name) => name && name !== 'unset',
+    ) ?? typeOf(dataId),
   )
   const text = $derived(own?.text ?? config?.content ?? '')
   const current = $derived({ md5: config?.md5 ?? '', content: config?.content ?? '' })
@@ -87,7 +92,7 @@
 
   /** Gray versions outlive their config. */
   const remaining = new Loader(async (signal) => {
-    const isRelevant = dialog === 'delete' || (config === null && tab !== 'gray')
+    const isRelevant = config === null && tab !== 'gray'
     return isRelevant ? (await get<List<GrayVersion>>(`${route}/gray`, query, signal)).items : []
   })
   const remainingNames = $derived(remaining.data?.map(({ name }) => name).join(', '))
@@ -121,6 +126,11 @@
     if (!draft.current && tab === 'changes') tab = 'text'
   }
 
+  function open(name: typeof dialog) {
+    opened = config!
+    dialog = name
+  }
+
   function discard() {
     draft.set(undefined)
     note = ''
@@ -143,7 +153,12 @@
 
   function restore(text: string, key = '', details?: Details) {
     const kept = draft.current?.details
-    draft.set({ text, base: current, restored: { text, key }, details: { ...kept, ...lastDetails, ...details } })
+    draft.set({
+      text,
+      base: current,
+      restored: { text, key, details },
+      details: { ...kept, ...lastDetails, ...details },
+    })
     tab = 'text'
   }
 
@@ -151,18 +166,27 @@
     // The key of an encrypted version fits only its unchanged text.
     const encrypted_data_key = restored?.text === text ? restored.key : undefined
     const requested = () => release(text)
-    return base.md5
-      ? sendChange(namespace, 'PUT', route, {
-          query: { ...query, encrypted_data_key, note: note || undefined },
-          body: text,
-          headers: { 'if-match': `"${base.md5}"` },
-          requested,
-        })
-      : sendChange(namespace, 'POST', 'v1/configs', {
-          query: { note: note || undefined },
-          body: [{ ...details, ...query, data_id: dataId, content: text, type, encrypted_data_key, cas_md5: '' }],
-          requested,
-        })
+    const names = config ? differingDetails(restored?.details, config) : []
+    const restoredDetails = Object.fromEntries(names.map((name) => [name, restored?.details?.[name]]))
+    const isDone = () =>
+      new Seen(configSubject({ ...query, data_id: dataId })).has({ content: text, ...restoredDetails })
+    if (!base.md5)
+      return sendChange(namespace, 'POST', 'v1/configs', () => ({
+        query: { note: note || undefined },
+        body: [{ ...details, ...query, data_id: dataId, content: text, type, encrypted_data_key, cas_md5: '' }],
+        condition: { checkedBy: 'cas_md5' },
+        isDone,
+        requested,
+      }))
+    // The md5 does not cover details. The page shows those of this revision beside the restored ones.
+    const version = names.length > 0 && config?.md5 === base.md5 ? config.revision : base.md5
+    return sendChange(namespace, 'PUT', route, () => ({
+      query: { ...query, ...restoredDetails, encrypted_data_key, note: note || undefined },
+      body: text,
+      condition: { version },
+      isDone,
+      requested,
+    }))
   }
 
   /** The stream delivers a new version later. Until then, the next draft would have the wrong base. */
@@ -194,8 +218,7 @@
     }
   }
 
-  async function remove() {
-    if (!(await sendChange(namespace, 'DELETE', route, { query }))) return
+  function deleted() {
     draft.set(undefined)
     location.hash = link('configs')
   }
@@ -229,10 +252,10 @@
       <span class="grow"></span>
       {#if config}
         <div class="acts">
-          {#if rights.configsAnywhere}<button class="button" onclick={() => (dialog = 'clone')}>
+          {#if rights.configsAnywhere}<button class="button" onclick={() => open('clone')}>
               {t('act.clone')}
             </button>{/if}
-          {#if mayChange}<button class="button" onclick={() => (dialog = 'delete')}>{t('act.delete')}</button>{/if}
+          {#if mayChange}<button class="button" onclick={() => open('delete')}>{t('act.delete')}</button>{/if}
         </div>
       {/if}
     </div>
@@ -281,12 +304,14 @@
               publishGray={() => (dialog = 'gray')}
               {discard}
               compare={() => (tab = 'changes')}
-            />
+            >
+              {#if config}<RestoredDetails restored={own.restored?.details} {config} />{/if}
+            </ConfigPlan>
           {:else}
             {#if config}<ConfigFacts {config} listeners={listeners.data?.items} />{/if}
             {#if !mayChange}<p class="quiet">{t('access.read_only')}</p>
             {:else if config}<p class="acts">
-                <button class="button" onclick={() => (dialog = 'details')}>{t('config.edit_details')}</button>
+                <button class="button" onclick={() => open('details')}>{t('config.edit_details')}</button>
                 <button class="button" onclick={() => (dialog = 'own')}>{keyText('own.edit')}</button>
               </p>{/if}
           {/if}
@@ -311,14 +336,15 @@
   {:else if !readProblem}<Skeleton />{/if}
 </Page>
 
-{#if dialog === 'clone' && config}<CloneConfig {config} close={() => (dialog = undefined)} />{/if}
-{#if dialog === 'details' && config}<ConfigDetails {config} close={() => (dialog = undefined)} />{/if}
+{#if dialog === 'clone'}<CloneConfig config={opened!} close={() => (dialog = undefined)} />{/if}
+{#if dialog === 'details'}<ConfigDetails config={opened!} close={() => (dialog = undefined)} />{/if}
 {#if dialog === 'own' && config}<EditOwnKeys {config} close={() => (dialog = undefined)} />{/if}
 {#if dialog === 'gray' && own && needsReview(namespace)}
   <RequestRollout {route} {query} draft={own} done={release} close={() => (dialog = undefined)} />
 {:else if dialog === 'gray' && own}
   <PublishGray
     {route}
+    {dataId}
     {query}
     {note}
     content={own.text}
@@ -330,21 +356,12 @@
   />
 {/if}
 {#if dialog === 'delete'}
-  <Dialog
-    namespace={router.namespace}
-    title={t('config.delete', { name: dataId })}
-    action={needsReview(namespace) ? reviewText('review.continue') : t('act.delete')}
-    isDangerous
-    submit={remove}
+  <DeleteConfig
+    config={opened!}
+    listeners={listeners.data?.items.length ?? 0}
+    {deleted}
     close={() => (dialog = undefined)}
-  >
-    <p>
-      {listeners.data?.items.length
-        ? t('config.delete_listeners', { n: listeners.data.items.length })
-        : t('config.delete_why')}
-    </p>
-    {#if remainingNames}<p class="warn">{t('gray.remain', { names: remainingNames })}</p>{/if}
-  </Dialog>
+  />
 {/if}
 
 <style>

@@ -12,6 +12,7 @@
   import LongName from '../components/LongName.svelte'
   import Page from '../components/Page.svelte'
   import ProblemView from '../components/ProblemView.svelte'
+  import RemainingGrays from '../components/RemainingGrays.svelte'
   import Row from '../components/Row.svelte'
   import Say from '../components/Say.svelte'
   import Skeleton from '../components/Skeleton.svelte'
@@ -26,6 +27,8 @@
   import { notify } from '../lib/notice.svelte'
   import { listCommand } from '../lib/page_commands'
   import { link, router } from '../lib/router.svelte'
+  import { Seen } from '../lib/seen'
+  import { configSubject } from '../lib/subjects'
   import { t } from '../lib/text'
 
   const contains = $derived(router.route.query.get('contains') ?? '')
@@ -46,6 +49,7 @@
   let problem = $state.raw<Problem>()
 
   async function create(group: string, dataId: string, type: string) {
+    await new Seen(configSubject({ namespace: router.namespace, group, data_id: dataId })).checkIsNew()
     location.hash = link('config', [group, dataId], { type })
   }
 
@@ -96,6 +100,7 @@
     <a href={link('search', [], { text: contains })}>{t('nav.search')}</a>
     <a href={link('deleted', [], contains ? { contains } : {})}>{t('configs.deleted')}</a>
   </p>
+  <RemainingGrays />
   {#if problem ?? list.problem}<ProblemView problem={(problem ?? list.problem)!} retry={list.reload} />{/if}
   {#if list.latest?.count === 0 && isFiltered}
     <Empty title={t('configs.nothing')}>

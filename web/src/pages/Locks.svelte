@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { get, path, send } from '../api/client'
+  import { get, path } from '../api/client'
   import { Loader } from '../api/load.svelte'
   import type { List, Lock } from '../api/types'
   import CodeBlock from '../components/CodeBlock.svelte'
@@ -16,7 +16,10 @@
   import { count, span } from '../lib/format'
   import { rights } from '../lib/me.svelte'
   import { link, router } from '../lib/router.svelte'
+  import { Seen } from '../lib/seen'
+  import { lockSubject } from '../lib/subjects'
   import { t } from '../lib/text'
+  import { write } from '../lib/write'
 
   const INTERVAL_MS = 3000
   const LIMIT = 200
@@ -29,13 +32,18 @@
   )
 
   let open = $state('')
-  let released = $state('')
+  let released = $state.raw<Seen<Lock>>()
 
   const left = ({ renewed_at, ttl_ms }: Lock) => Math.max(0, Date.parse(renewed_at) + ttl_ms - clock.now)
 
   async function release() {
-    await send('DELETE', path`v1/locks/${released}`, { query: { force: true } })
-    locks.reload()
+    const { key, token } = released!.state!
+    const isDone = async () => !(await released!.has({ token }))
+    await write('DELETE', path`v1/locks/${key}`, {
+      query: { force: true },
+      condition: released!.condition,
+      isDone,
+    }).finally(locks.reload)
   }
 
   showCommand(() => ({ cli: 'trine lock list', curl: curl('v1/locks') }))
@@ -77,7 +85,10 @@
           <div class="detail" role="row">
             <div class="acts" role="cell">
               <a class="button strong" href={link('explain', ['lock', lock.key])}>{t('act.explain')}</a>
-              {#if rights.locks}<button class="button" onclick={() => (released = lock.key)}>
+              {#if rights.locks}<button
+                  class="button"
+                  onclick={() => (released = new Seen(lockSubject(lock.key), lock))}
+                >
                   {t('locks.release')}
                 </button>{:else}<span class="quiet">{t('access.reader')}</span>{/if}
             </div>
@@ -96,12 +107,18 @@
 
 {#if released}
   <Dialog
-    title={t('locks.release_name', { name: released })}
+    title={t('locks.release_name', { name: released.state!.key })}
     action={t('locks.release')}
     isDangerous
     submit={release}
-    close={() => (released = '')}
+    close={() => (released = undefined)}
   >
+    <dl class="facts">
+      <div>
+        <dt>{t('head.owner')}</dt>
+        <dd>{released.state!.owner}</dd>
+      </div>
+    </dl>
     <p>{t('locks.release_why')}</p>
   </Dialog>
 {/if}

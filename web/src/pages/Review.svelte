@@ -1,6 +1,7 @@
 <script lang="ts">
-  import { get, path, send } from '../api/client'
+  import { get, path } from '../api/client'
   import { ALWAYS, Loader } from '../api/load.svelte'
+  import { session } from '../api/session.svelte'
   import type { ChangeRequest } from '../api/types'
   import Approvers from '../components/Approvers.svelte'
   import Dialog from '../components/Dialog.svelte'
@@ -14,9 +15,12 @@
   import { ago, span } from '../lib/format'
   import { t } from '../lib/review_text'
   import { link, router } from '../lib/router.svelte'
+  import { readLatest } from '../lib/subjects'
   import { t as commonText } from '../lib/text'
+  import { write } from '../lib/write'
 
   const INTERVAL_MS = 10_000
+  const STATES = { approve: 'approved', reject: 'rejected', withdraw: 'withdrawn' } as const
 
   const [id = ''] = router.route.parts
   const route = path`v1/change-requests/${id}`
@@ -25,7 +29,17 @@
 
   let verdict = $state<'approve' | 'reject' | 'withdraw'>()
 
-  const decide = (comment: string) => send('POST', `${route}/${verdict}`, { body: { comment } }).finally(loader.reload)
+  async function isDone() {
+    const now = await readLatest<ChangeRequest>(route)
+    return now?.state === STATES[verdict!] && now.decision?.user === session.user
+  }
+
+  const decide = (comment: string) =>
+    write('POST', `${route}/${verdict}`, {
+      body: { comment },
+      condition: { checkedBy: 'the id in the path: a request never changes, and is decided once' },
+      isDone,
+    }).finally(loader.reload)
 
   // A typed address need not name the namespace, which the frame shows.
   $effect(() => {

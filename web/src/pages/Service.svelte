@@ -1,7 +1,7 @@
 <script lang="ts">
   import { onDestroy } from 'svelte'
   import { SvelteMap } from 'svelte/reactivity'
-  import { get, path, send } from '../api/client'
+  import { get, path } from '../api/client'
   import { Loader } from '../api/load.svelte'
   import type { History, Problem, ProvidedInstances, Service, Subscribers } from '../api/types'
   import { watch } from '../api/watch'
@@ -24,7 +24,10 @@
   import { registerCommand, serviceCommand } from '../lib/page_commands'
   import { preferences } from '../lib/preferences.svelte'
   import { link, router } from '../lib/router.svelte'
+  import { Seen } from '../lib/seen'
+  import { serviceSubject } from '../lib/subjects'
   import { t } from '../lib/text'
+  import { write } from '../lib/write'
 
   const INTERVAL_MS = 10_000
 
@@ -36,7 +39,7 @@
   let isGone = $state(false)
   let problem = $state.raw<Problem>()
   let tab = $state<'instances' | 'subscribers' | 'history'>('instances')
-  let isRemoving = $state(false)
+  let removed = $state.raw<Seen<Service>>()
   let open = $state('')
   const drains: Drains = new SvelteMap()
 
@@ -86,7 +89,7 @@
   })
 
   async function remove() {
-    await send('DELETE', path`v1/services/${name}`, { query })
+    await write('DELETE', path`v1/services/${name}`, { query, condition: removed!.condition, isDone: removed!.isGone })
     location.hash = link('services')
   }
 
@@ -115,7 +118,7 @@
       <span class="grow"></span>
       {#if instances.length === 0 && rights.mayChangeService(group, name)}<button
           class="button"
-          onclick={() => (isRemoving = true)}
+          onclick={() => (removed = new Seen(serviceSubject(namespace, group, name), service))}
         >
           {t('act.delete')}
         </button>{/if}
@@ -136,14 +139,14 @@
   {:else if !problem}<Skeleton />{/if}
 </Page>
 
-{#if isRemoving}
+{#if removed}
   <Dialog
     namespace={router.namespace}
     title={t('service.delete', { name })}
     action={t('act.delete')}
     isDangerous
     submit={remove}
-    close={() => (isRemoving = false)}
+    close={() => (removed = undefined)}
   >
     <p>{t('service.delete_why')}</p>
   </Dialog>

@@ -1,11 +1,8 @@
 <script lang="ts">
-  import { get, path, send } from '../api/client'
-  import { allItems } from '../api/lists'
-  import { Loader } from '../api/load.svelte'
+  import { get } from '../api/client'
   import { PagedList } from '../api/paged_list.svelte'
-  import type { DrainedInstance, ServiceList, ServiceSummary } from '../api/types'
+  import type { ServiceList, ServiceSummary } from '../api/types'
   import CodeBlock from '../components/CodeBlock.svelte'
-  import Dialog from '../components/Dialog.svelte'
   import Empty from '../components/Empty.svelte'
   import FilterField from '../components/FilterField.svelte'
   import GroupFilter from '../components/GroupFilter.svelte'
@@ -15,6 +12,7 @@
   import NodeName from '../components/NodeName.svelte'
   import Page from '../components/Page.svelte'
   import ProblemView from '../components/ProblemView.svelte'
+  import ReloadNotice from '../components/ReloadNotice.svelte'
   import Row from '../components/Row.svelte'
   import Say from '../components/Say.svelte'
   import Skeleton from '../components/Skeleton.svelte'
@@ -28,8 +26,6 @@
   import { listCommand } from '../lib/page_commands'
   import { link, router } from '../lib/router.svelte'
   import { t } from '../lib/text'
-
-  const INTERVAL_MS = 5000
 
   const contains = $derived(router.route.query.get('contains') ?? '')
   const chosen = $derived(router.route.query.get('state') ?? '')
@@ -46,24 +42,7 @@
   )
   const states = $derived(list.latest?.states)
 
-  const { namespace } = router
-  const drained = new Loader((signal) => allItems<DrainedInstance>('v1/drains', signal, { namespace }), INTERVAL_MS)
-  /** The list counts disabled instances as healthy. */
-  const disabled = $derived.by(() => {
-    const counts = new Map<string, number>()
-    for (const { group, service, present } of drained.data ?? []) {
-      const key = `${group}@@${service}`
-      if (present) counts.set(key, (counts.get(key) ?? 0) + 1)
-    }
-    return counts
-  })
-
   let isCreating = $state(false)
-
-  async function create(group: string, name: string) {
-    await send('PUT', path`v1/services/${name}`, { query: { namespace: router.namespace, group } })
-    location.hash = link('service', [group, name])
-  }
 
   showCommand(() => listCommand('service', query))
 </script>
@@ -92,12 +71,12 @@
     choices={[
       { value: '', text: t('services.all'), count: states?.all },
       { value: 'unhealthy', text: t('services.unhealthy'), count: states?.unhealthy },
+      { value: 'not-serving', text: t('services.not_serving'), count: states?.not_serving },
       { value: 'empty', text: t('services.without'), count: states?.empty },
       { value: 'differs', text: t('services.differing') },
     ]}
   />
-  {#if list.problem}<ProblemView problem={list.problem} retry={list.reload} />
-  {:else if drained.problem}<ProblemView problem={drained.problem} retry={drained.reload} />{/if}
+  {#if list.problem}<ProblemView problem={list.problem} retry={list.reload} />{/if}
   {#if list.latest?.more_differences}
     <p class="notice"><span>{t('services.more_differences')}</span></p>
   {/if}
@@ -130,7 +109,7 @@
       columns={[
         { text: t('head.service') },
         { text: t('head.group') },
-        { text: t('head.healthy') },
+        { text: t('head.serving') },
         { text: t('service.subscribers'), isEnd: true },
         { text: t(chosen === 'differs' ? 'services.differs_on' : 'head.changed'), isEnd: true },
       ]}
@@ -138,17 +117,16 @@
       {#if list.latest}
         <LongList {list} filter={JSON.stringify(query)}>
           {#snippet row(service: ServiceSummary, index: number)}
-            {const off = $derived(disabled.get(`${service.group}@@${service.name}`) ?? 0)}
+            {const serving = $derived(service.serving ?? service.healthy)}
             <Row {index} href={link('service', [service.group, service.name])}>
               {#snippet name()}<LongName text={service.name} />{/snippet}
               <span role="cell" class="quiet">{service.group}</span>
               <span role="cell" class="well">
-                {#if service.instances > 0 && off >= service.instances}<span class="bad">
-                    {t('services.all_disabled')}
-                  </span>
-                {:else if service.instances > 0}
-                  <Health {...service} /><b class={{ bad: service.healthy < service.instances }}>
-                    {service.healthy}
+                {#if service.instances > 0}
+                  <Health instances={service.instances} healthy={serving} /><b
+                    class={{ bad: serving < service.instances }}
+                  >
+                    {serving}
                   </b><small>/ {service.instances}</small>
                 {:else}<span class="quiet">{t('services.no_instances')}</span>{/if}
               </span>
@@ -169,19 +147,9 @@
 </Page>
 
 {#if isCreating}
-  {let name = $state('')}
-  {let group = $state('DEFAULT_GROUP')}
-  <Dialog
-    namespace={router.namespace}
-    title={t('services.new')}
-    action={t('act.create')}
-    submit={() => create(group.trim(), name.trim())}
-    close={() => (isCreating = false)}
-  >
-    <p>{t('services.new_why')}</p>
-    <label>{t('head.service')}<input bind:value={name} required spellcheck="false" /></label>
-    <label>{t('head.group')}<input bind:value={group} required spellcheck="false" /></label>
-  </Dialog>
+  {#await import('../components/CreateService.svelte') then { default: CreateService }}
+    <CreateService close={() => (isCreating = false)} />
+  {:catch}<ReloadNotice />{/await}
 {/if}
 
 <style>

@@ -219,9 +219,9 @@ export const WRITES: Record<string, Write> = {
   'namespace-floor': {
     before: [namespace],
     place: ['/access', '*', 'Consistency'],
-    fields: { Consistency: 'strong' },
+    fields: { Consistency: 'linearizable' },
     button: 'Save',
-    result: ['namespaces/*', { consistency: 'strong' }],
+    result: ['namespaces/*', { consistency: 'linearizable' }],
     colleague: { calls: [described], shown: ['By Bob'], anyway: 'Save anyway' },
   },
   'namespace-protect': {

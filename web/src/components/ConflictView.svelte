@@ -12,11 +12,11 @@
   }
   let { conflict, action, retry }: Props = $props()
 
-  const { name, before, now, replacement, isRepeat, accept } = $derived(conflict.difference)
+  const { name, before, now, replacement, isRepeat, accept } = $derived(conflict.describe())
   const kind = $derived(before ? (now ? 'changed' : 'gone') : 'exists')
   const isReplacing = $derived(replacement !== undefined && now !== undefined)
 
-  const rows = $derived(rowsOf(conflict.difference))
+  const rows = $derived(rowsOf(conflict.describe()))
 
   function goOn() {
     accept!()
@@ -25,7 +25,7 @@
 </script>
 
 <section role="alert">
-  <h3>{t(`conflict.${kind}`, { name })}</h3>
+  <h2>{t(`conflict.${kind}`, { name })}</h2>
   <p>{t(isRepeat ? 'conflict.repeated' : 'conflict.nothing_changed')}</p>
   {#if kind === 'changed' && rows.length === 0}<p>{t('conflict.unlisted')}</p>{/if}
   <dl class="facts">
@@ -33,8 +33,7 @@
       <div>
         <dt>{label}</dt>
         <dd>
-          {#if from !== undefined}{from || t('conflict.none')} →
-          {/if}<b>{to || t('conflict.none')}</b>
+          {#if from !== undefined}{from || t('conflict.none')}{' → '}{/if}<b>{to || t('conflict.none')}</b>
         </dd>
       </div>
     {/each}
@@ -62,9 +61,7 @@
     background: var(--warn-wash);
     overflow-wrap: anywhere;
   }
-  h3 {
-    font: var(--t-row);
-    font-weight: 600;
+  h2 {
     color: var(--warn);
   }
   dl:not(:has(div)) {

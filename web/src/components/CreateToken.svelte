@@ -24,7 +24,7 @@
       created((await write<NewApiToken>('POST', 'v1/tokens', { body, condition })).reply!)
     } catch (error) {
       // Only the lost reply had the secret.
-      if (error instanceof Conflict && error.difference.isRepeat)
+      if (error instanceof Conflict && error.describe().isRepeat)
         throw consoleError(writeText('write.repeated'), writeText('write.secret_lost', { name }))
       throw error
     }

@@ -8,7 +8,7 @@
   import { sendChange } from '../lib/review'
   import { Seen } from '../lib/seen'
   import { configSubject, grayClients, grayPublishSubject, graySubject } from '../lib/subjects'
-  import { t } from '../lib/text'
+  import { t, type TextKey } from '../lib/text'
   import Diff from './Diff.svelte'
   import Empty from './Empty.svelte'
   import Failure from './Failure.svelte'
@@ -27,10 +27,10 @@
   const query = $derived({ namespace, group })
   const mayChange = $derived(rights.mayChangeConfig(group, data_id))
   const versions = new Loader((signal) => get<List<GrayVersion>>(route, query, signal))
-  let failure = $state.raw<{ error: RequestError; action: string; retry: () => void }>()
+  let failure = $state.raw<{ error: RequestError; action: TextKey; retry: () => void }>()
   let isBusy = false
 
-  async function attempt(action: string, send: () => Promise<unknown>) {
+  async function attempt(action: TextKey, send: () => Promise<unknown>) {
     if (isBusy) return
     isBusy = true
     failure = undefined
@@ -47,9 +47,9 @@
   }
 
   function end(gray: GrayVersion) {
-    const seen = new Seen(graySubject(name, gray.name), gray)
+    const seen = new Seen(graySubject(config ? name : gray, gray.name), gray)
     const options = () => ({ isBypassOnly: true, query, condition: seen.condition, isDone: seen.isGone })
-    void attempt(t('gray.end'), () =>
+    void attempt('gray.end', () =>
       sendChange(namespace, 'DELETE', `${route}/${encodeURIComponent(gray.name)}`, options),
     )
   }
@@ -62,13 +62,13 @@
       condition: seen.condition,
       isDone: async () => (await seen.isGone()) && (await configSubject(name).read())?.md5 === seen.state!.gray.md5,
     })
-    void attempt(t('gray.publish'), () =>
+    void attempt('gray.publish', () =>
       sendChange(namespace, 'POST', `${route}/${encodeURIComponent(gray.name)}/publish`, options),
     )
   }
 </script>
 
-{#if failure}<Failure {...failure} />{/if}
+{#if failure}<Failure {...failure} action={t(failure.action)} />{/if}
 {#if versions.problem}<ProblemView problem={versions.problem} retry={versions.reload} />{/if}
 {#if versions.data?.items.length === 0}
   <Empty title={t('gray.none')} why={t('gray.none_why')} />

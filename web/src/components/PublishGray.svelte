@@ -1,5 +1,6 @@
 <script lang="ts">
   import { consoleError } from '../api/client'
+  import type { Typed } from '../lib/compare_contents'
   import { isIp } from '../lib/ip'
   import { sendChange } from '../lib/review'
   import { router } from '../lib/router.svelte'
@@ -10,7 +11,7 @@
 
   let {
     route,
-    dataId,
+    config,
     query,
     note,
     content,
@@ -18,7 +19,7 @@
     close,
   }: {
     route: string
-    dataId: string
+    config: Typed
     query: { namespace: string; group: string }
     note: string
     content: string
@@ -32,7 +33,7 @@
 
   const name = $derived(by === 'ips' ? 'beta' : `tag_${tag}`)
   // The editor shows no gray version, so the user must agree to replace one.
-  const seen = $derived(new Seen(graySubject({ ...query, data_id: dataId }, name), undefined, content))
+  const seen = $derived(new Seen(graySubject({ ...query, ...config }, name), undefined, content))
 
   async function submit() {
     const addresses = ips.split(/[\s,]+/).filter(Boolean)

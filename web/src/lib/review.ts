@@ -9,6 +9,7 @@ import SubmitChange from '../components/SubmitChange.svelte'
 import { rights } from './me.svelte'
 import { isProtected } from './namespaces'
 import { link } from './router.svelte'
+import { LATEST } from './subjects'
 import { writeChecked } from './syntax'
 import type { Write, Written } from './write'
 
@@ -72,7 +73,7 @@ export async function sendChange<Reply>(
 }
 
 async function ownRequests(namespace: string): Promise<ChangeRequestSummary[]> {
-  const query = { namespace, pending: true, consistency: 'strong', node: undefined }
+  const query = { namespace, pending: true, ...LATEST }
   const requests = await allItems<ChangeRequestSummary>('v1/change-requests', undefined, query)
   return requests.filter(({ author }) => author === session.user)
 }

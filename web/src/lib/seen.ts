@@ -11,7 +11,7 @@ export interface Fact {
 }
 
 export interface Subject<State> {
-  name: string
+  name: () => string
   /** Reads the present state. `undefined` if the object does not exist. */
   read: () => Promise<State | undefined>
   /** Value for `If-Match`. `undefined` if the object that the route names does not exist. */
@@ -62,8 +62,9 @@ export function rowsOf({ before, now, replacement }: Difference): Row[] {
 }
 
 export class Conflict extends RequestError {
-  constructor(readonly difference: Difference) {
-    super({ status: 412, code: 'conflict', what: difference.name, where: '', why: '', next: '' })
+  /** `describe` uses the present language. */
+  constructor(readonly describe: () => Difference) {
+    super({ status: 412, code: 'conflict', what: describe().name, where: '', why: '', next: '' })
   }
 }
 
@@ -104,7 +105,14 @@ export class Seen<State> {
     const facts = (state?: State) => (state === undefined ? undefined : subject.facts(state))
     const mayGoOn = replacement !== undefined || (state !== undefined && now !== undefined)
     const accept = mayGoOn ? () => (this.state = now) : undefined
-    return new Conflict({ name: subject.name, before: facts(state), now: facts(now), replacement, isRepeat, accept })
+    return new Conflict(() => ({
+      name: subject.name(),
+      before: facts(state),
+      now: facts(now),
+      replacement,
+      isRepeat,
+      accept,
+    }))
   }
 }
 

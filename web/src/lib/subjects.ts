@@ -3,6 +3,7 @@
 import { get, path, problemOf } from '../api/client'
 import { allItems } from '../api/lists'
 import type { ApiToken, Config, GrayVersion, List, Lock, Namespace, Role, Rollout, Service, User } from '../api/types'
+import type { Typed } from './compare_contents'
 import { time } from './format'
 import { formatMetadata } from './metadata'
 import { permissionText } from './roles'
@@ -12,7 +13,7 @@ import { t as common } from './text'
 import { t } from './write_text'
 
 /** A node that is behind would show the state before the conflict. */
-const LATEST = { consistency: 'strong', node: undefined }
+export const LATEST = { consistency: 'linearizable', node: undefined }
 
 export type ConfigName = Pick<Config, 'namespace' | 'group' | 'data_id'>
 
@@ -37,7 +38,7 @@ const published = ({ revision, modified_by }: Config) =>
   t('fact.published', { revision, by: modified_by || common('conflict.somebody') })
 
 export const configSubject = ({ namespace, group, data_id }: ConfigName): Subject<Config> => ({
-  name: t('name.config', { name: data_id, namespace }),
+  name: () => t('name.config', { name: data_id, namespace }),
   read: () => readLatest(path`v1/configs/${data_id}`, { namespace, group }),
   version: ({ revision }) => revision,
   facts: (config) => [
@@ -63,18 +64,21 @@ export function grayClients({ labels, ips, name }: GrayVersion): string {
   return common('gray.for_tag', { tag: name.replace(/^tag_/, '') })
 }
 
-export const graySubject = (config: ConfigName, name: string): Subject<GrayVersion> => ({
-  name: t('name.gray', { name }),
+export const graySubject = (config: ConfigName & Typed, name: string): Subject<GrayVersion> => ({
+  name: () => t('name.gray', { name }),
   read: async () => (await readGrays(config)).find((gray) => gray.name === name),
   version: ({ revision }) => revision,
   facts: (gray) => [
     ...facts([name, published(gray)], [t('fact.clients'), grayClients(gray)]),
-    { label: t('name.gray', { name }), value: gray.content, config: gray },
+    { label: t('name.gray', { name }), value: gray.content, config },
   ],
 })
 
 /** A gray version with the config that it would replace. */
-export function grayPublishSubject(config: ConfigName, name: string): Subject<{ gray: GrayVersion; config?: Config }> {
+export function grayPublishSubject(
+  config: ConfigName & Typed,
+  name: string,
+): Subject<{ gray: GrayVersion; config?: Config }> {
   const [ofGray, ofConfig] = [graySubject(config, name), configSubject(config)]
   return {
     name: ofGray.name,
@@ -108,7 +112,7 @@ export function configDeleteSubject(name: ConfigName): Subject<{ config: Config;
 }
 
 export const rolloutSubject = ({ namespace, group, data_id }: ConfigName): Subject<Rollout> => ({
-  name: t('name.rollout', { name: data_id }),
+  name: () => t('name.rollout', { name: data_id }),
   async read() {
     const rollout = await readLatest<Rollout>(path`v1/configs/${data_id}/rollout`, { namespace, group })
     return rollout && isRunning(rollout) ? rollout : undefined
@@ -119,14 +123,14 @@ export const rolloutSubject = ({ namespace, group, data_id }: ConfigName): Subje
 })
 
 export const lockSubject = (name: string): Subject<Lock> => ({
-  name: t('name.lock', { name }),
+  name: () => t('name.lock', { name }),
   read: () => readLatest(path`v1/locks/${name}`),
   version: ({ token }) => token,
   facts: ({ owner, token }) => facts([common('head.owner'), owner], [common('head.token'), token]),
 })
 
 export const namespaceSubject = (id: string): Subject<Namespace> => ({
-  name: t('name.namespace', { name: id }),
+  name: () => t('name.namespace', { name: id }),
   read: () => readLatest(path`v1/namespaces/${id}`),
   version: ({ etag }) => etag,
   facts: (namespace) =>
@@ -139,7 +143,7 @@ export const namespaceSubject = (id: string): Subject<Namespace> => ({
 })
 
 export const serviceSubject = (namespace: string, group: string, name: string): Subject<Service> => ({
-  name: t('name.service', { name }),
+  name: () => t('name.service', { name }),
   read: () => readLatest(path`v1/services/${name}`, { namespace, group }),
   version: ({ etag }) => etag,
   facts: ({ protect_threshold, metadata = {} }) =>
@@ -147,7 +151,7 @@ export const serviceSubject = (namespace: string, group: string, name: string): 
 })
 
 export const userSubject = (name: string): Subject<User> => ({
-  name: t('name.user', { name }),
+  name: () => t('name.user', { name }),
   read: () => findLatest('v1/users', name),
   version: ({ etag }) => etag,
   facts: ({ roles, password_fingerprint }) =>
@@ -155,7 +159,7 @@ export const userSubject = (name: string): Subject<User> => ({
 })
 
 export const roleSubject = (name: string): Subject<Role> => ({
-  name: t('name.role', { name }),
+  name: () => t('name.role', { name }),
   read: () => findLatest('v1/roles', name),
   version: ({ etag }) => etag,
   facts: ({ users, permissions }) =>
@@ -166,7 +170,7 @@ export const roleSubject = (name: string): Subject<Role> => ({
 })
 
 export const tokenSubject = (name: string): Subject<ApiToken> => ({
-  name: t('name.token', { name }),
+  name: () => t('name.token', { name }),
   read: () => findLatest('v1/tokens', name),
   version: ({ etag }) => etag,
   facts: ({ role, created_at }) => facts([common('roles.name'), role], [common('tokens.created'), time(created_at)]),

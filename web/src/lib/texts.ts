@@ -84,8 +84,8 @@ export const texts = {
   ],
   'headline.link_down': ['The link between {a} and {b} is down.', '{a} 与 {b} 之间的连接已断开。'],
   'headline.link_down_why': [
-    'All nodes are running, and receive changes through other nodes. Check the network between them.',
-    '所有节点都在运行，并通过其他节点接收变更。请检查它们之间的网络。',
+    'Both ends are running, and other nodes reach them. Check the network between them.',
+    '两端的节点都在运行，其他节点也能连通它们。请检查它们之间的网络。',
   ],
   'headline.stopped': ['{nodes} is stopped.', '{nodes} 已停止。'],
   'headline.stopped_why': [

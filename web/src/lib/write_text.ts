@@ -22,7 +22,7 @@ export const { t } = translator({
   'conflict.changed': ['{name} has changed meanwhile', '{name} 已发生变化'],
   'conflict.gone': ['{name} no longer exists', '{name} 已不存在'],
   'conflict.exists': ['{name} already exists', '{name} 已存在'],
-  'conflict.nothing_changed': ['You have changed nothing yet.', '你的操作尚未执行。'],
+  'conflict.nothing_changed': ['Your change was not made.', '你的操作尚未执行。'],
   'conflict.repeated': [
     'Your earlier attempt was not confirmed, and may be the cause.',
     '你上一次的操作没有收到确认，可能正是它造成的。',

@@ -344,7 +344,7 @@
 {:else if dialog === 'gray' && own}
   <PublishGray
     {route}
-    {dataId}
+    config={{ data_id: dataId, type }}
     {query}
     {note}
     content={own.text}

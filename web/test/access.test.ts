@@ -113,7 +113,7 @@ test('token gets the permissions that are added to its role', async () => {
 
 test('name of an existing token is refused with the reason', async () => {
   await createToken('pipeline', 'never')
-  await tab.page.getByRole('dialog').getByText('already a token named pipeline').waitFor()
+  await tab.page.getByRole('dialog').getByText('The token pipeline already exists').waitFor()
 })
 
 test('revocations first show the instances that they end', async () => {

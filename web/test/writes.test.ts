@@ -27,7 +27,7 @@ let areChecksLost = false
 await page.route(/\/v1\/(?!events)/, (route) => {
   const request = route.request()
   if (request.method() === 'GET')
-    return areChecksLost && request.url().includes('consistency=strong') ? route.abort() : route.continue()
+    return areChecksLost && request.url().includes('consistency=linearizable') ? route.abort() : route.continue()
   return passWrite && !COMPUTATION.test(request.url()) ? passWrite(route) : route.continue()
 })
 
@@ -92,7 +92,7 @@ const kinds = Object.keys(WRITES)
 
 test.each(kinds.filter((kind) => WRITES[kind].colleague))('%s, overtaken by a colleague', async (kind) => {
   const write = named(WRITES[kind])
-  const { calls, shown, anyway, result = write.result[1] } = write.colleague!
+  const { calls, shown, kept, anyway, result = write.result[1] } = write.colleague!
   const [route] = write.result
   await fillForm(write)
   let ofColleague: unknown
@@ -105,7 +105,8 @@ test.each(kinds.filter((kind) => WRITES[kind].colleague))('%s, overtaken by a co
   if (shown) {
     for (const text of shown) await alert(text)
     await inspect(`conflict-${kind}`)
-    expect(await read(route)).toEqual(ofColleague)
+    if (kept) await expectResult([route, kept])
+    else expect(await read(route)).toEqual(ofColleague)
     for (const [label, text] of Object.entries(write.fields ?? {})) expect(await field(label).inputValue()).toBe(text)
     expect(
       await page

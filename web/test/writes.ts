@@ -22,6 +22,8 @@ export interface Write {
     calls: Call[]
     /** What the conflict shows. Absent if both writes take effect. */
     shown?: string[]
+    /** Result during the conflict, for an object that also changes by itself. */
+    kept?: object
     /** Button that goes on. Absent if there is none. */
     anyway?: string
     /** Result at the end, if it differs from the one without a colleague. */
@@ -124,6 +126,7 @@ export const WRITES: Record<string, Write> = {
     colleague: {
       calls: [['DELETE configs/*/rollout'], rollout('discount=90')],
       shown: ['→ bob'],
+      kept: { state: 'running', started_by: 'bob' },
       anyway: 'Roll back anyway',
     },
   },
@@ -133,7 +136,7 @@ export const WRITES: Record<string, Write> = {
     draft: ['discount=10', 'Request review'],
     fields: { 'Note for the reviewer': 'Sale' },
     button: 'Submit request',
-    result: ['change-requests?namespace=*', { count: 1 }],
+    result: ['change-requests?in_namespace=*', { count: 1 }],
   },
   'user-create': {
     place: ['/access', 'New user'],

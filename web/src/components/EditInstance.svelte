@@ -4,6 +4,7 @@
   import { formatMetadata, parseMetadata } from '../lib/metadata'
   import { router } from '../lib/router.svelte'
   import { editedFields } from '../lib/seen'
+  import { readRegistry } from '../lib/subjects'
   import { t } from '../lib/text'
   import { write } from '../lib/write'
   import Dialog from './Dialog.svelte'
@@ -20,11 +21,12 @@
 
   $effect(() => field.setCustomValidity(metadata ? '' : t('instance.metadata_invalid')))
 
-  const patch = (body: object) =>
+  const patch = (body: object, isDone: (now: Instance) => boolean) =>
     write('PATCH', route, {
       query,
       body,
       condition: { unconditional: 'It names only the values that the user has edited' },
+      isDone: () => readRegistry<Instance>(route, query).then((now) => now !== undefined && isDone(now)),
     })
 
   /** Unchanged values are not sent: they would stay as they are even if the application registers others. */
@@ -33,13 +35,15 @@
     const opened = parseMetadata(formatMetadata(before.metadata)) ?? before.metadata
     const typed = metadata!
     const edited = editedFields(opened, typed)
-    if (weight !== before.weight) await patch({ weight })
-    if (Object.keys(edited).length > 0) await patch({ set_metadata: edited })
+    if (weight !== before.weight) await patch({ weight }, (now) => now.weight === weight)
+    const keys = Object.keys(edited)
+    if (keys.length > 0)
+      await patch({ set_metadata: edited }, (now) => keys.every((key) => now.metadata[key] === edited[key]))
     const kept: string[] = []
     // One at a time, because the server rejects a key that the application registers.
     for (const key of Object.keys(opened).filter((key) => !Object.hasOwn(typed, key))) {
       try {
-        await patch({ remove_metadata: [key] })
+        await patch({ remove_metadata: [key] }, (now) => !Object.hasOwn(now.metadata, key))
       } catch (error) {
         if (problemOf(error).status !== 409) throw error
         kept.push(key)

@@ -8,7 +8,7 @@
   import { trafficOf, type ListedInstance } from '../lib/instances'
   import { rights } from '../lib/me.svelte'
   import { link, router } from '../lib/router.svelte'
-  import { readLatest } from '../lib/subjects'
+  import { readRegistry } from '../lib/subjects'
   import { t } from '../lib/text'
   import { write } from '../lib/write'
   import Dialog from './Dialog.svelte'
@@ -42,7 +42,7 @@
     void started.run(service, instance)
   }
 
-  const readInstance = () => readLatest<Instance>(route, query)
+  const readInstance = () => readRegistry<Instance>(route, query)
 
   const deregister = () =>
     write('DELETE', route, {

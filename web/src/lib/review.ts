@@ -73,7 +73,7 @@ export async function sendChange<Reply>(
 }
 
 async function ownRequests(namespace: string): Promise<ChangeRequestSummary[]> {
-  const query = { namespace, pending: true, ...LATEST }
+  const query = { in_namespace: namespace, pending: true, ...LATEST }
   const requests = await allItems<ChangeRequestSummary>('v1/change-requests', undefined, query)
   return requests.filter(({ author }) => author === session.user)
 }

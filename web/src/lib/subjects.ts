@@ -1,6 +1,6 @@
 // The objects that forms change: how each is read again, where its version is, and what a conflict shows of it.
 
-import { get, path, problemOf } from '../api/client'
+import { get, path, problemOf, type Query } from '../api/client'
 import { allItems } from '../api/lists'
 import type { ApiToken, Config, GrayVersion, List, Lock, Namespace, Role, Rollout, Service, User } from '../api/types'
 import type { Typed } from './compare_contents'
@@ -17,13 +17,16 @@ export const LATEST = { consistency: 'linearizable', node: undefined }
 
 export type ConfigName = Pick<Config, 'namespace' | 'group' | 'data_id'>
 
-export async function readLatest<T>(path: string, query = {}): Promise<T | undefined> {
+export async function readLatest<T>(path: string, query: Query = {}): Promise<T | undefined> {
   try {
-    return await get<T>(path, { ...query, ...LATEST })
+    return await get<T>(path, { ...LATEST, ...query })
   } catch (error) {
     if (problemOf(error).status !== 404) throw error
   }
 }
+
+/** The registry offers no higher consistency than `stale`. */
+export const readRegistry = <T>(path: string, query: Query) => readLatest<T>(path, { ...query, consistency: undefined })
 
 /** For objects that have no route of their own. */
 async function findLatest<T extends { name: string }>(path: string, name: string): Promise<T | undefined> {
@@ -50,7 +53,7 @@ export const configSubject = ({ namespace, group, data_id }: ConfigName): Subjec
       [common('head.application'), config.app],
       [t('fact.own_keys'), config.own_keys?.join(', ')],
     ),
-    { label: data_id, value: config.content, config },
+    { label: common('config.text'), value: config.content, config },
   ],
 })
 
@@ -144,7 +147,7 @@ export const namespaceSubject = (id: string): Subject<Namespace> => ({
 
 export const serviceSubject = (namespace: string, group: string, name: string): Subject<Service> => ({
   name: () => t('name.service', { name }),
-  read: () => readLatest(path`v1/services/${name}`, { namespace, group }),
+  read: () => readRegistry(path`v1/services/${name}`, { namespace, group }),
   version: ({ etag }) => etag,
   facts: ({ protect_threshold, metadata = {} }) =>
     facts([t('fact.threshold'), protect_threshold], [common('instance.metadata'), formatMetadata(metadata)]),

@@ -313,6 +313,7 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("List the configs of a namespace, without their contents")
         .returns::<List<ConfigSummary>>(),
     route(Method::POST, "/v1/configs", op::configs::publish::parse)
+        .if_match("`revision` of the config, in double quotes; only with a single change")
         .reviewable()
         .summary("Publish and remove several configs, or none of them")
         .body::<Vec<PlannedChange>>(r#"[{"data_id": "app", "content": "a: 1"}]"#)

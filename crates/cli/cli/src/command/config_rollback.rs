@@ -1,6 +1,7 @@
 //! `trine config rollback`: publishes an earlier version again, as a new revision.
 
 use super::{
+    condition,
     config::{ConfigArgs, read_revision},
     config_options::PublishOptions,
     review::ReviewOptions,
@@ -37,14 +38,18 @@ pub(super) async fn run(
     }
     let revision = match to {
         Some(revision) => revision,
-        None => previous_revision(client, config, summary).await?,
+        None => previous_change(client, config, summary).await?.revision,
     };
-    let earlier = read_revision(client, fresh_read(config, &["history"]), revision).await?;
+    let mut earlier = read_revision(client, fresh_read(config, &["history"]), revision).await?;
     if let Some(gray) = &earlier.gray {
         let why = format!(
             "revision {revision} belongs to the gray version {gray}, which only some clients received"
         );
         return Err(Failure::usage(NOT_PUBLISHED, why, SEE_HISTORY));
+    }
+    if current.is_none() {
+        // The keys that were marked at the deletion stay marked, as in a config that still exists.
+        earlier.own_keys.extend(previous_change(client, config, None).await?.own_keys);
     }
     let change = restoration(config, &earlier, current.as_ref());
     let details = changed_details(&change);
@@ -58,7 +63,11 @@ pub(super) async fn run(
         let path = ["v1", "config-changes", &revision.to_string(), "revert"];
         options.note.add_to(Call::new(Method::POST, &path))
     } else {
-        options.add_to(Call::new(Method::POST, &["v1", "configs"])).json(&[change])
+        let publish = options.add_to(Call::new(Method::POST, &["v1", "configs"])).json(&[change]);
+        match summary {
+            Some(current) => condition::if_match(publish, current.revision),
+            None => publish,
+        }
     };
     let Some(written) = review.send::<WriteResult>(client, call).await? else { return Ok(()) };
     let result =
@@ -76,8 +85,7 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// The change from `current` to `earlier`. It names only the details that differ, and applies only
-/// to the content that was read, so it undoes no other change unseen.
+/// The change from `current` to `earlier`. It names only the details that differ.
 fn restoration(
     config: &ConfigArgs,
     earlier: &ConfigChange,
@@ -158,18 +166,18 @@ async fn require_no_newer_gray(
 
 /// Finds the newest revision with another content that all clients received. A deletion records the
 /// deleted content.
-async fn previous_revision(
+async fn previous_change(
     client: &Client,
     config: &ConfigArgs,
     current: Option<&ConfigSummary>,
-) -> Result<u64, Failure> {
+) -> Result<ConfigChange, Failure> {
     let mut before = current.map(|current| current.revision);
     loop {
         let call = fresh_read(config, &["history"]).with("before", before);
         let page: ConfigHistory = client.call(call).await?;
-        let mut formal = page.changes.iter().filter(|change| change.gray.is_none());
+        let mut formal = page.changes.into_iter().filter(|change| change.gray.is_none());
         if let Some(change) = formal.find(|change| !is_current(change, current)) {
-            return Ok(change.revision);
+            return Ok(change);
         }
         if page.before.is_none() {
             let why = format!("the history of {} has no earlier content", config.name);

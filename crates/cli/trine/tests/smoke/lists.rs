@@ -81,6 +81,13 @@ fn rollback_of_a_deletion_restores_the_own_keys() {
     server.run("config delete app");
     server.run("config rollback app");
     assert_eq!(server.json("config own-keys app"), serde_json::json!(["a"]));
+
+    let unmarked = server.json("config put db --content url=1")["revision"].clone();
+    server.run("config put db --content url=2");
+    server.run("config own-keys db --add url");
+    server.run("config delete db");
+    server.run(&format!("config rollback db --to {unmarked}"));
+    assert_eq!(server.json("config own-keys db"), serde_json::json!(["url"]));
 }
 
 #[test]

@@ -11,11 +11,14 @@ use crate::{
 use access::{Action, Resource};
 use api_types::PlannedChange;
 use config::{ConfigKey, DetailsPatch, OwnKeysPatch, Patch};
-use edge::Right;
+use edge::{Object, Right};
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (changes, resources) = parse_changes(request)?;
+    if let [only] = &changes[..] {
+        request.if_match(Object::Config(only.key.clone()))?;
+    }
     let validation = Validation::parse(&mut request.params)?;
     let note = request.params.note();
     let right = Right::ToAll(Action::Write, resources);

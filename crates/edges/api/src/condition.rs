@@ -129,12 +129,19 @@ pub(crate) fn add_to(step: Step, conditions: &mut Vec<Condition>) -> Step {
 }
 
 pub(crate) fn problem(Unmet { condition, current }: &Unmet) -> Problem {
-    let why = match (&condition.object, condition.version, *current) {
-        (object @ Object::Grays(_), ..) => format!("{object} has changed"),
-        (object, Version::ABSENT, _) => return already_exists(object),
-        (object, _, Version::ABSENT) => format!("{object} no longer exists"),
-        (object, ..) => format!("{object} has changed"),
-    };
+    match (&condition.object, condition.version, *current) {
+        (object @ Object::Grays(_), ..) => conflict(format!("{object} has changed")),
+        (object, Version::ABSENT, _) => already_exists(object),
+        (object, _, Version::ABSENT) => no_longer_exists(object),
+        (object, ..) => conflict(format!("{object} has changed")),
+    }
+}
+
+pub(crate) fn no_longer_exists(object: &Object) -> Problem {
+    conflict(format!("{object} no longer exists"))
+}
+
+fn conflict(why: String) -> Problem {
     let next = "read it again, and repeat the change if it is still right";
     Problem::new(412, "cas-conflict", NOTHING, why, next)
 }

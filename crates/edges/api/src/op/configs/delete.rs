@@ -9,7 +9,7 @@ use crate::{
 };
 use access::Action;
 use base::{Consistency, Demand};
-use config::ConfigKey;
+use config::{ConfigKey, GrayName};
 use edge::{Object, ask};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -37,16 +37,22 @@ fn remove(cx: &Context<'_>, key: ConfigKey) -> Next {
     Step::ask(remove, move |cx, existed| respond(cx, &key, existed))
 }
 
-/// Uses the commands that the previous release can read. The config goes last, so that the client
-/// can repeat a request that has failed halfway.
+/// Uses the commands that the previous release can read. The config goes first, because only the
+/// first write has the conditions of the request.
 fn remove_one_by_one(cx: &Context<'_>, key: ConfigKey) -> Next {
-    let grays = cx.views.grays(&key).filter(|_| cx.views.config(&key).is_some());
-    let Some(gray) = grays.as_ref().and_then(|grays| grays.without_rollout().next()) else {
-        return remove(cx, key);
-    };
-    let (name, author) = (gray.rule.name(), cx.author());
-    let remove = ask::config::RemoveGray { key: key.clone(), name, author };
-    Step::ask(remove, |cx, _| remove_one_by_one(cx, key))
+    let grays = cx.views.grays(&key);
+    let names = grays.iter().flat_map(|grays| grays.without_rollout()).map(|it| it.rule.name());
+    let names = names.collect();
+    let remove = ask::config::Remove { key: key.clone(), author: cx.author() };
+    Step::ask(remove, move |cx, existed| {
+        if existed { remove_grays(cx, key, names) } else { Err(missing_config(cx, &key)) }
+    })
+}
+
+fn remove_grays(cx: &Context<'_>, key: ConfigKey, mut names: Vec<GrayName>) -> Next {
+    let Some(name) = names.pop() else { return written(true) };
+    let remove = ask::config::RemoveGray { key: key.clone(), name, author: cx.author() };
+    Step::ask(remove, |cx, _| remove_grays(cx, key, names))
 }
 
 fn respond(cx: &Context<'_>, key: &ConfigKey, existed: bool) -> Next {

@@ -31,12 +31,21 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         }
         metadata.as_ref().map_or(Ok(()), names::metadata)?;
     }
-    request.if_match(Object::Service(key.clone()))?;
+    if update.is_some() {
+        request.if_match(Object::Service(key.clone()))?;
+    }
+    let must_exist = !request.conditions.is_empty();
     let right = service_right(Action::Write, &key);
     Ok(if request.creates_only()? {
         Plan::new(right, |_| create(key, update.unwrap_or_default()))
     } else {
-        Plan::new(right, |_| put(key, update))
+        Plan::new(right, move |cx| {
+            // A deleted service has the version of one with default settings.
+            if must_exist && cx.views.service(&key).is_none() {
+                return Err(condition::no_longer_exists(&Object::Service(key)));
+            }
+            put(key, update)
+        })
     })
 }
 

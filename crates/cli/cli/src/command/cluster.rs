@@ -193,8 +193,7 @@ async fn finalize_upgrade(client: &Client, format: Format) -> Result<(), Failure
     if !written.changed {
         // A node of the previous release answers for the upgrade before this one.
         let cluster: Cluster = client.call(Call::get(&["v1", "cluster", "members"])).await?;
-        let versions = BTreeSet::from_iter(cluster.members.iter().flat_map(|it| &it.version));
-        if versions.len() > 1 && cluster.protocol < Some(membership::PROTOCOLS.max) {
+        if cluster.protocol < Some(membership::PROTOCOLS.max) {
             return Err(Failure::new(
                 Exit::Conflict,
                 "outdated-member",

@@ -10,6 +10,7 @@
 //! [`slot::EdgeSessions`].
 
 mod audited_requests;
+mod authorization;
 mod clients;
 mod connection;
 mod connections;

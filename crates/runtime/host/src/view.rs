@@ -9,16 +9,18 @@ mod freshness;
 mod http_users;
 mod past_lists;
 mod rendered;
+mod server_facts;
 mod tokens;
 
 pub(crate) use credentials::Credentials;
+pub(crate) use server_facts::ServerFacts;
 
 use crate::{
-    Limits, NamespaceCounts, Settings,
+    Limits, NamespaceCounts,
     mutex::{Mutex, RwLock, lock, rank, read, write},
 };
 use access::{PasswordDigest, Provider, View as AccessView};
-use base::{Budget, Consistency, Duration, Freshness, HybridTime, LogIndex, Network, NodeId, Now};
+use base::{Budget, Consistency, Duration, Freshness, HybridTime, LogIndex, NodeId, Now};
 use bytes::Bytes;
 use config::{ConfigKey, Entry, Grays};
 use edge::{Format, Health, NodePhase, OutputBudget, Page, ServerInfo, Views};
@@ -33,7 +35,7 @@ use std::{
     ops::Bound,
     sync::{
         Arc,
-        atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
 };
 
@@ -55,10 +57,6 @@ pub struct ViewStore {
     output: OutputBudget,
     credentials: Credentials,
     pub(crate) http_users: http_users::HttpUsers,
-    /// The configured identity providers.
-    providers: std::sync::OnceLock<Vec<Provider>>,
-    /// Whether each of them has passed its last probe.
-    probes: Mutex<BTreeMap<Provider, bool>>,
     server: ServerFacts,
 }
 
@@ -80,63 +78,6 @@ struct PlaneViews {
     cluster: RwLock<Option<Arc<membership::View>>>,
     shards: RwLock<Arc<shards::View>>,
     locks: RwLock<BTreeMap<Arc<str>, Arc<lock::View>>>,
-}
-
-/// Static part of [`ServerInfo`], and the counter of open connections.
-pub(crate) struct ServerFacts {
-    fixed: ServerInfo,
-    connections: Arc<AtomicUsize>,
-    /// Whether clients need a login.
-    auth: AtomicBool,
-    cache_anonymous_from: RwLock<Vec<Network>>,
-    /// Resident memory of the process in bytes; 0 while it is unknown.
-    memory_bytes: AtomicU64,
-}
-
-impl ServerFacts {
-    /// Creates the facts. `clock_high_water` is the upper bound of the hybrid times of earlier runs
-    /// with this disk, and is zero at the first start.
-    pub(crate) fn new(
-        settings: &Settings,
-        connections: Arc<AtomicUsize>,
-        clock_high_water: HybridTime,
-    ) -> Self {
-        let fixed = ServerInfo {
-            configs: 0,
-            connections: 0,
-            memory_bytes: None,
-            listen: settings.listen.clone(),
-            disk_kept: settings.disk_kept,
-            restarted: clock_high_water > HybridTime::default(),
-            auth: settings.auth,
-            cache_anonymous_from: Vec::new(),
-            version: settings.version,
-        };
-        let auth = AtomicBool::new(settings.auth);
-        Self {
-            fixed,
-            connections,
-            auth,
-            cache_anonymous_from: RwLock::default(),
-            memory_bytes: AtomicU64::new(0),
-        }
-    }
-
-    fn info(&self, configs: usize) -> ServerInfo {
-        let connections = self.connections.load(Ordering::Relaxed);
-        let memory_bytes = self.memory_bytes.load(Ordering::Relaxed);
-        let memory_bytes = Some(memory_bytes).filter(|bytes| *bytes > 0);
-        let auth = self.auth.load(Ordering::Relaxed);
-        let cache_anonymous_from = read(&self.cache_anonymous_from).clone();
-        ServerInfo {
-            configs,
-            connections,
-            memory_bytes,
-            auth,
-            cache_anonymous_from,
-            ..self.fixed.clone()
-        }
-    }
 }
 
 impl ViewStore {
@@ -162,41 +103,8 @@ impl ViewStore {
             output: OutputBudget::new(limits.streams.all_bytes_max),
             credentials,
             http_users: http_users::HttpUsers::default(),
-            providers: std::sync::OnceLock::new(),
-            probes: Mutex::default(),
             server,
         }
-    }
-
-    /// Names the configured providers. Only the first call has an effect.
-    pub fn enable_providers(&self, providers: Vec<Provider>) {
-        self.providers.get_or_init(|| providers);
-    }
-
-    /// Records whether a provider has passed a probe.
-    pub fn record_probe(&self, provider: Provider, is_up: bool) {
-        lock(&self.probes).insert(provider, is_up);
-    }
-
-    /// Sets whether clients must log in. The server status shows it, and protected namespaces
-    /// require it.
-    pub fn set_auth(&self, is_required: bool) {
-        self.server.auth.store(is_required, Ordering::Relaxed);
-    }
-
-    /// Sets the networks whose clients use the cache without a login. A warning names them.
-    pub fn set_cache_anonymous_from(&self, networks: &[Network]) {
-        *write(&self.server.cache_anonymous_from) = networks.to_vec();
-    }
-
-    /// Whether the node runs with `auth = on`.
-    pub(crate) fn requires_login(&self) -> bool {
-        self.server.auth.load(Ordering::Relaxed)
-    }
-
-    /// Sets the resident memory of the process, which the API shows.
-    pub fn set_memory(&self, bytes: u64) {
-        self.server.memory_bytes.store(bytes, Ordering::Relaxed);
     }
 
     /// Updates a view. The caller holds the node's lock, so updates happen in the order in which
@@ -636,11 +544,11 @@ impl Views for ViewStore {
     }
 
     fn has_provider(&self, provider: Provider) -> bool {
-        self.providers.get().is_some_and(|all| all.contains(&provider))
+        self.server.has_provider(provider)
     }
 
     fn provider_probes(&self) -> BTreeMap<Provider, bool> {
-        lock(&self.probes).clone()
+        self.server.provider_probes()
     }
 
     fn output(&self) -> &OutputBudget {

@@ -1,6 +1,6 @@
 //! Requests of sessions to the node and to the host.
 
-use super::{Clients, clients::ClientsTask, slot::AnySlot};
+use super::{Clients, authorization::vouches_for_user, clients::ClientsTask, slot::AnySlot};
 use crate::{
     Auditor, CacheRequests, DenialLog, HostCounters, IdentityRequests, ReloadRequests, Settings,
     ViewStore, Work, WorkQueue,
@@ -72,7 +72,7 @@ impl RequestRouter {
         if let (Request::Naming(request), Some(login)) = (&request, &authorization) {
             self.views.http_users.record(&*self.views, request, &login.user);
         }
-        let authorization = authorization.filter(|_| self.vouches_for_user(&request));
+        let authorization = authorization.filter(|_| vouches_for_user(&self.views, &request));
         let mut audit = audit.map(|event| Box::new(self.auditor.identify(*event)));
         let is_answered_by_host = matches!(request, Request::Host(_) | Request::Backup);
         if let Some(event) = audit.take_if(|_| is_answered_by_host) {
@@ -81,30 +81,6 @@ impl RequestRouter {
         match request {
             Request::Host(request) => self.request_host(now, slot, id, request),
             request => self.request_node(slot, id, request, authorization, audit),
-        }
-    }
-
-    /// A node without `auth = on` lets anybody write configs, so it names no user for such a write.
-    /// The config plane then rejects the write if its namespace is protected.
-    fn vouches_for_user(&self, request: &Request) -> bool {
-        let Request::Config(request) = request.unconditional() else { return true };
-        if self.views.requires_login() {
-            return true;
-        }
-        // These are for administrators, whose role must still be checked again.
-        match request {
-            config::Request::SetRetention { .. } => true,
-            config::Request::Write(write) if write.review == config::Review::Direct => {
-                match write.action {
-                    config::Action::Purge { .. } => true,
-                    config::Action::RecordPast(_) => {
-                        let access = self.views.access();
-                        !write.keys().any(|key| access.is_protected(&key.namespace))
-                    }
-                    _ => false,
-                }
-            }
-            _ => false,
         }
     }
 

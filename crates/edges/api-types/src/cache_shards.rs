@@ -360,27 +360,32 @@ impl ShardState {
     }
 }
 
-pub(super) fn is_up(view: &View, store: StoreName) -> bool {
+/// Whether the map counts this store as up.
+pub fn is_up(view: &View, store: StoreName) -> bool {
     view.nodes.get(&store.node).is_some_and(|node| node.is_up)
 }
 
-pub(super) fn spares(view: &View) -> impl Iterator<Item = StoreName> {
+/// The stores that are in no shard.
+pub fn spares(view: &View) -> impl Iterator<Item = StoreName> {
     let stores = view.nodes.iter().flat_map(|(id, node)| node.stores.names(*id));
     stores.filter(|store| view.map.shard_of(*store).is_none())
 }
 
-pub(super) fn acks_name(acks: Acks) -> &'static str {
+/// Name of this setting in the API.
+pub fn acks_name(acks: Acks) -> &'static str {
     match acks {
         Acks::Primary => "primary",
         Acks::Replica | Acks::Durable => "replica",
     }
 }
 
-pub(super) fn consistency_name(is_linearizable: bool) -> &'static str {
+/// Name of this setting in the API.
+pub fn consistency_name(is_linearizable: bool) -> &'static str {
     if is_linearizable { "linearizable" } else { "eventual" }
 }
 
-pub(super) fn balance_name(balance: Balance) -> &'static str {
+/// Name of this setting in the API.
+pub fn balance_name(balance: Balance) -> &'static str {
     match balance {
         Balance::Off => "off",
         Balance::Slots => "slots",
@@ -390,7 +395,7 @@ pub(super) fn balance_name(balance: Balance) -> &'static str {
 }
 
 /// The map orders nodes by their ids, which are random.
-pub(super) fn sorted(names: impl IntoIterator<Item = String>) -> Vec<String> {
+pub fn sorted(names: impl IntoIterator<Item = String>) -> Vec<String> {
     let mut names = Vec::from_iter(names);
     names.sort_unstable();
     names

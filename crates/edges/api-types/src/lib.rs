@@ -11,11 +11,9 @@ mod audit;
 mod backup;
 mod cache;
 mod cache_backup;
-mod cache_layout;
 mod cache_shards;
 mod cache_stores;
 mod cache_switch;
-mod cache_warnings;
 mod cause;
 mod change_requests;
 mod change_sets;
@@ -46,7 +44,6 @@ mod reload;
 mod revocations;
 mod search;
 mod services;
-mod shard_warnings;
 mod slot_cause;
 mod status;
 mod subscribers;
@@ -78,7 +75,8 @@ pub use cache_backup::{
 pub use cache_shards::{
     CachePlan, CachePolicy, CacheShard, CacheShards, KeyAmount, PromotionCause, ShardChange,
     ShardFailover, ShardLosses, ShardPrimary, ShardPromotion, ShardReplica, ShardState, SlotMove,
-    SlotMoveStart, purpose_name, store_name,
+    SlotMoveStart, acks_name, balance_name, consistency_name, is_up, purpose_name, sorted, spares,
+    store_name,
 };
 pub use cache_stores::{CacheStore, MovingKeys, StoreHealth, StoreNumbers, StoreRole};
 pub use cache_switch::{CacheSwitch, CacheSwitches};

@@ -89,7 +89,7 @@ impl Scrape<'_> {
     fn warnings(&self) -> Vec<Warning> {
         let observer = Observer { views: self.views, reader: None };
         let mut found = observer.of_node(self.status, self.now);
-        found.extend(Warning::of_store_numbers(&self.own_stores()));
+        found.extend(warnings::cache::of_store_numbers(&self.own_stores()));
         let (unhealthy, disabled) = observer.of_services();
         found.extend(unhealthy);
         if !disabled.is_empty() {
@@ -133,7 +133,7 @@ impl Scrape<'_> {
             || health.state == HealthState::Starting && self.status.leader.is_none()
     }
 
-    /// This node's stores, with only the facts that [`Warning::of_store_numbers`] reads.
+    /// This node's stores, with only the facts that [`warnings::cache::of_store_numbers`] reads.
     fn own_stores(&self) -> Vec<CacheStore> {
         let (node, names) = (self.status.node, &self.status.cluster.names);
         let describe = |(number, status): &(u8, CacheStatus)| CacheStore {

@@ -1,5 +1,11 @@
 //! The warnings that a node finds by itself, for `/v1/warnings` and for `/metrics`.
 
+pub(crate) mod cache;
+pub(crate) mod cache_layout;
+mod node;
+pub(crate) mod shards;
+mod webhooks;
+
 use crate::op::{config_resource, service_resource};
 use access::{Action, Principal, Resource};
 use api_types::Warning;
@@ -26,26 +32,26 @@ impl Observer<'_> {
     pub(crate) fn of_node(&self, status: &edge::Status, now: Now) -> Vec<Warning> {
         let names = &status.cluster.names;
         let this = || names.of(status.node);
-        let mut found = Warning::of_status(status);
-        found.extend(Warning::of_health(this(), &self.views.health()));
-        found.extend(Warning::of_health_checks(status));
-        found.extend(Warning::of_webhooks(&status.counters.webhooks));
-        found.extend(Warning::of_clock(status));
-        found.extend(Warning::of_certificates(status, now.unix_ms));
-        found.extend(Warning::of_backup(status, now.instant));
-        found.extend(Warning::of_providers(this(), &self.views.provider_probes()));
-        found.extend(Warning::of_kept_configs(status, |key| self.may_read(&config_resource(key))));
-        found.extend(Warning::of_unencrypted_configs(&self.unencrypted_configs()));
+        let mut found = node::of_status(status);
+        found.extend(node::of_health(this(), &self.views.health()));
+        found.extend(node::of_health_checks(status));
+        found.extend(webhooks::of_webhooks(&status.counters.webhooks));
+        found.extend(node::of_clock(status));
+        found.extend(node::of_certificates(status, now.unix_ms));
+        found.extend(node::of_backup(status, now.instant));
+        found.extend(node::of_providers(this(), &self.views.provider_probes()));
+        found.extend(node::of_kept_configs(status, |key| self.may_read(&config_resource(key))));
+        found.extend(node::of_unencrypted_configs(&self.unencrypted_configs()));
         for silence in &status.silences {
-            found.push(Warning::of_silence(names.of(silence.node), silence, now.unix_ms));
+            found.push(node::of_silence(names.of(silence.node), silence, now.unix_ms));
         }
-        found.extend(Warning::of_lost_instances(status.lost_instances, now.unix_ms));
+        found.extend(node::of_lost_instances(status.lost_instances, now.unix_ms));
         let networks = self.views.server().cache_anonymous_from;
-        found.extend(Warning::of_anonymous_cache(this(), &networks));
+        found.extend(node::of_anonymous_cache(this(), &networks));
         let access = self.views.access();
         let shows_keys = self.reader.is_some_and(|it| CacheUse::List.check(&access, it).is_ok());
         let shards = self.views.shards();
-        found.extend(Warning::of_shards(status.node, &shards, &status.cluster, shows_keys));
+        found.extend(shards::of_shards(status.node, &shards, &status.cluster, shows_keys));
         found
     }
 
@@ -83,7 +89,7 @@ pub(crate) fn split_services(
     let (mut disabled, unhealthy): (Vec<_>, Vec<_>) =
         found.into_iter().partition(|view| view.instances.iter().any(|it| it.healthy));
     disabled.truncate(SERVICES_MAX);
-    (unhealthy.iter().take(SERVICES_MAX).map(|view| Warning::unhealthy(view)).collect(), disabled)
+    (unhealthy.iter().take(SERVICES_MAX).map(|view| node::unhealthy(view)).collect(), disabled)
 }
 
 /// Warnings about disabled services. They only need attention if they have subscribers.
@@ -92,5 +98,5 @@ pub(crate) fn of_disabled(
     subscriber_counts: Vec<usize>,
 ) -> impl Iterator<Item = Warning> {
     let called = services.iter().zip(subscriber_counts).filter(|(_, count)| *count > 0);
-    called.map(|(view, _)| Warning::disabled(view))
+    called.map(|(view, _)| node::disabled(view))
 }

@@ -1,6 +1,7 @@
 //! Tests the warnings of the mode `auto`. `fake_shards::view` explains the layouts.
 
 use super::{fake, fake_shards};
+use crate::warnings;
 use api_types::{Warning, WarningKind, Warnings};
 use base::NodeId;
 
@@ -11,7 +12,7 @@ fn seen_by(nodes: &[u64], layout: &str) -> Vec<String> {
     let view = fake_shards::view(&layout.split(' ').collect::<Vec<_>>());
     let cluster = membership::View { cache: None, ..fake::three_nodes() };
     let part = |node: &u64| Warnings {
-        items: Warning::of_shards(NodeId(*node), &view, &cluster, false),
+        items: warnings::shards::of_shards(NodeId(*node), &view, &cluster, false),
         silent: Vec::new(),
     };
     let shown = |it: Warning| format!("{} {}: {}", it.kind, it.nodes.join(","), it.command);
@@ -77,7 +78,7 @@ fn primary_that_no_majority_can_replace_is_reported() {
 fn hot_key_is_named_only_to_readers_of_all_keys() {
     let view = fake_shards::view(&["1/1,2/2", "2/1,3/2", "3/1,1/2", "hot=user\n1"]);
     for shows_keys in [false, true] {
-        let found = Warning::of_shards(NodeId(1), &view, &fake::three_nodes(), shows_keys);
+        let found = warnings::shards::of_shards(NodeId(1), &view, &fake::three_nodes(), shows_keys);
         assert_eq!(found[0].text.contains("key is `user\\n1`"), shows_keys);
         assert_eq!(format!("{found:?}").contains("user"), shows_keys);
     }
@@ -137,7 +138,7 @@ fn former_shard_of_a_standalone_cache_is_not_down() {
         "reported=1,2",
     ]);
     for cache in [None, Some(NodeId(3))] {
-        let found = Warning::of_shards(
+        let found = warnings::shards::of_shards(
             NodeId(1),
             &view,
             &membership::View { cache, ..fake::three_nodes() },

@@ -5,9 +5,10 @@ use crate::{
     all_nodes::Responses,
     operation::{Context, HttpRequest, Plan, json, relay},
     problem::Problem,
+    warnings,
 };
 use access::{Action, Resource};
-use api_types::{CacheStatus, Warning, Warnings};
+use api_types::{CacheStatus, Warnings};
 use edge::{CacheDisk, NodeResponse, Right, StoreOverview, ask};
 
 pub(crate) const PATH: &str = "/v1/cache";
@@ -77,17 +78,17 @@ pub(crate) fn add_warnings(cx: &Context<'_>, responses: Responses, warnings: &mu
     warnings.silent.extend(cx.names().of_all(&responses.silent));
     match of_responses(cx, responses) {
         Ok(Some(status)) => {
-            warnings.items.extend(Warning::of_cache(&status));
+            warnings.items.extend(warnings::cache::of_cache(&status));
             // A store without a node runs outside this cluster, so on another machine.
             let is_spread = has_peers || status.stores.iter().any(|store| store.node.is_none());
-            // The mode `auto` has other rules: see `Warning::of_shards`.
+            // The mode `auto` has other rules: see `warnings::shards::of_shards`.
             if is_spread && !is_auto(cx) && !is_local_trial(cx, &status) {
-                warnings.items.extend(Warning::of_layout(&status.stores));
+                warnings.items.extend(warnings::cache_layout::of_layout(&status.stores));
             }
             warnings.silent.extend(status.silent);
         }
         Ok(None) => {}
-        Err(nodes) => warnings.items.push(Warning::cache_silent(nodes)),
+        Err(nodes) => warnings.items.push(warnings::cache::cache_silent(nodes)),
     }
 
     warnings.silent.sort_unstable();

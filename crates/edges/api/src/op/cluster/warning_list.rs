@@ -9,7 +9,7 @@ use crate::{
     warnings::{self, Observer},
 };
 use access::{Action, Resource};
-use api_types::{Warning, Warnings};
+use api_types::Warnings;
 use edge::{Right, ask};
 use std::sync::Arc;
 
@@ -41,7 +41,9 @@ fn of_node(cx: &Context<'_>, status: &edge::Status) -> Next {
         return add_services(cx, warnings);
     }
     Step::ask(ask::shards::Plan {}, move |cx, steps| {
-        warnings.items.extend(steps.iter().filter_map(|step| Warning::of_step(step, &cx.names())));
+        warnings
+            .items
+            .extend(steps.iter().filter_map(|step| warnings::shards::of_step(step, &cx.names())));
         add_services(cx, warnings)
     })
 }

@@ -4,30 +4,26 @@
 //! A Redis Cluster survives a loss if each lost primary has a replica elsewhere, and a majority of
 //! the primaries remains to elect these replicas.
 
-use super::{
-    CacheStore, StoreHealth, StoreRole, Warning, WarningKind as Kind,
-    cache_warnings::{INFO, names},
-};
+use super::cache::{INFO, names, of_stores};
+use api_types::{CacheStore, StoreHealth, StoreRole, Warning, WarningKind as Kind};
 use std::collections::BTreeMap;
 
-impl Warning {
-    /// Warnings about the placement of these stores.
-    pub fn of_layout(stores: &[CacheStore]) -> Vec<Self> {
-        if let [store @ CacheStore { id: None, .. }] = stores {
-            let text = format!(
-                "the loss of {} takes the cache down, because it runs only there; a Redis Cluster with replicas survives it",
-                machine(store)
-            );
-            let command = "trine server --cache-cluster auto";
-            return vec![Self::of_stores(Kind::CacheOnOneNode, &[store], text, command)];
-        }
-        let layout = Layout::of(stores);
-        let crowded = layout.primaries.values().filter_map(|own| layout.check_majority(own));
-        let mut spares = layout.healthy.clone();
-        spares.retain(|store| layout.is_spare(store));
-        let primaries = layout.primaries.values().flatten();
-        crowded.chain(primaries.filter_map(|it| layout.check_replicas(it, &mut spares))).collect()
+/// Warnings about the placement of these stores.
+pub(crate) fn of_layout(stores: &[CacheStore]) -> Vec<Warning> {
+    if let [store @ CacheStore { id: None, .. }] = stores {
+        let text = format!(
+            "the loss of {} takes the cache down, because it runs only there; a Redis Cluster with replicas survives it",
+            machine(store)
+        );
+        let command = "trine server --cache-cluster auto";
+        return vec![of_stores(Kind::CacheOnOneNode, &[store], text, command)];
     }
+    let layout = Layout::of(stores);
+    let crowded = layout.primaries.values().filter_map(|own| layout.check_majority(own));
+    let mut spares = layout.healthy.clone();
+    spares.retain(|store| layout.is_spare(store));
+    let primaries = layout.primaries.values().flatten();
+    crowded.chain(primaries.filter_map(|it| layout.check_replicas(it, &mut spares))).collect()
 }
 
 struct Layout<'a> {
@@ -95,7 +91,7 @@ impl<'a> Layout<'a> {
             "the loss of {place} takes the whole cache down, because it has {count} of {voters} primaries ({}): {repair}",
             names(own)
         );
-        let warning = Warning::of_stores(Kind::PrimariesOnOneNode, own, text, &command);
+        let warning = of_stores(Kind::PrimariesOnOneNode, own, text, &command);
         Some(warning.with("primaries", count).with("of", voters))
     }
 
@@ -133,7 +129,7 @@ impl<'a> Layout<'a> {
             primary.slots_len(),
             primary.name
         );
-        let warning = Warning::of_stores(Kind::ReplicaMissing, &[primary], text, &command);
+        let warning = of_stores(Kind::ReplicaMissing, &[primary], text, &command);
         Some(warning.with("slots", primary.slots_len()))
     }
 
@@ -183,7 +179,7 @@ fn redis_cli(store: &CacheStore) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::StoreNumbers;
+    use api_types::StoreNumbers;
 
     /// A word of `layout` is a store: its node, and a letter for its shard, in upper case for the
     /// primary. A store with `!` after it is down.
@@ -211,7 +207,7 @@ mod tests {
     /// Kind and command of each warning.
     fn warnings(layout: &str) -> Vec<String> {
         let shown = |it: Warning| format!("{} {}: {}", it.kind, it.nodes.join(","), it.command);
-        Warning::of_layout(&stores(layout)).into_iter().map(shown).collect()
+        of_layout(&stores(layout)).into_iter().map(shown).collect()
     }
 
     #[test]
@@ -231,7 +227,7 @@ mod tests {
         let mut unlinked = stores("1a 1c 2B 2A 3C 3b");
         unlinked[0].numbers = Some(StoreNumbers { link_up: Some(false), ..Default::default() });
         for layout in [unlinked, stores("1a 2A 2B 3C! 4D!")] {
-            assert_eq!(Warning::of_layout(&layout)[0].command, INFO);
+            assert_eq!(of_layout(&layout)[0].command, INFO);
         }
     }
 
@@ -240,9 +236,9 @@ mod tests {
         let mut layout = stores("1A 1c 2B 2a 3C 3D 3b!");
         layout[5].slots.clear();
         layout[5].numbers = Some(StoreNumbers { cluster_down: true, ..Default::default() });
-        assert!(Warning::of_layout(&layout)[0].text.contains("cluster forget 3b!"));
+        assert!(of_layout(&layout)[0].text.contains("cluster forget 3b!"));
         layout.pop();
-        assert!(Warning::of_layout(&layout)[0].command.contains("add-node 10.0.0.3:6 10.0.0.2:3"));
+        assert!(of_layout(&layout)[0].command.contains("add-node 10.0.0.3:6 10.0.0.2:3"));
     }
 
     #[test]

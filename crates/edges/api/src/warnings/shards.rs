@@ -1,8 +1,8 @@
 //! Conditions of the cache in the mode `auto` that need the attention of an operator.
 
-use super::{
-    ShardState, Warning, WarningKind as Kind,
-    cache_shards::{acks_name, balance_name, consistency_name, is_up, sorted, spares, store_name},
+use api_types::{
+    ShardState, Warning, WarningKind as Kind, acks_name, balance_name, consistency_name, is_up,
+    sorted, spares, store_name,
 };
 use base::NodeId;
 use shards::{
@@ -17,50 +17,47 @@ const ADD_NODE: &str = "trine cluster join-token";
 /// Fewer voters have no majority after the loss of one.
 const VOTERS_MIN: usize = 3;
 
-impl Warning {
-    /// Warnings about shards and their layout, as the node `me` sees them. `shows_keys` says
-    /// whether the reader may list the names of keys.
-    pub fn of_shards(
-        me: NodeId,
-        view: &View,
-        cluster: &membership::View,
-        shows_keys: bool,
-    ) -> Vec<Self> {
-        let layout = Layout { me, view, cluster, shows_keys };
-        let mut found: Vec<Self> =
-            view.map.open_losses().map(|loss| layout.of_loss(loss)).collect();
-        found.extend(view.damaged.iter().map(|(store, reason)| layout.of_damage(*store, reason)));
-        for (id, shard) in &view.map.shards {
-            found.extend(match ShardState::of(view, *id, shard) {
-                _ if layout.is_being_set_up(*id, shard) => None,
-                ShardState::Failed => layout.check_primary(*id, shard),
-                ShardState::Ok | ShardState::Suspect => {
-                    layout.check_majority(*id, shard).or_else(|| layout.check_replicas(*id, shard))
-                }
-            });
-            found.extend(layout.check_zones(*id, shard));
-            found.extend(layout.check_heat(*id, shard));
-        }
-        for (cache, policy) in &view.map.caches {
-            found.extend(layout.check_nodes(cache, *policy));
-            found.extend(layout.check_settings(cache, *policy));
-            found.extend(layout.check_spares(cache));
-        }
-        if !view.map.shards.is_empty() {
-            found.extend(layout.check_voters());
-        }
-        found
+/// Warnings about shards and their layout, as the node `me` sees them. `shows_keys` says
+/// whether the reader may list the names of keys.
+pub(crate) fn of_shards(
+    me: NodeId,
+    view: &View,
+    cluster: &membership::View,
+    shows_keys: bool,
+) -> Vec<Warning> {
+    let layout = Layout { me, view, cluster, shows_keys };
+    let mut found: Vec<Warning> = view.map.open_losses().map(|loss| layout.of_loss(loss)).collect();
+    found.extend(view.damaged.iter().map(|(store, reason)| layout.of_damage(*store, reason)));
+    for (id, shard) in &view.map.shards {
+        found.extend(match ShardState::of(view, *id, shard) {
+            _ if layout.is_being_set_up(*id, shard) => None,
+            ShardState::Failed => layout.check_primary(*id, shard),
+            ShardState::Ok | ShardState::Suspect => {
+                layout.check_majority(*id, shard).or_else(|| layout.check_replicas(*id, shard))
+            }
+        });
+        found.extend(layout.check_zones(*id, shard));
+        found.extend(layout.check_heat(*id, shard));
     }
+    for (cache, policy) in &view.map.caches {
+        found.extend(layout.check_nodes(cache, *policy));
+        found.extend(layout.check_settings(cache, *policy));
+        found.extend(layout.check_spares(cache));
+    }
+    if !view.map.shards.is_empty() {
+        found.extend(layout.check_voters());
+    }
+    found
+}
 
-    /// Warns if a step of the planner says that a shard cannot give its slots away.
-    pub fn of_step(step: &Step, names: &membership::Names) -> Option<Self> {
-        let Action::Postpone(shard) = step.action else { return None };
-        let text = format!("the planner must {}", step.describe(|node| names.of(node)));
-        Some(
-            Self::new(Kind::MovePostponed, Vec::new(), text, "trine cache plan")
-                .with("shard", shard),
-        )
-    }
+/// Warns if a step of the planner says that a shard cannot give its slots away.
+pub(crate) fn of_step(step: &Step, names: &membership::Names) -> Option<Warning> {
+    let Action::Postpone(shard) = step.action else { return None };
+    let text = format!("the planner must {}", step.describe(|node| names.of(node)));
+    Some(
+        Warning::new(Kind::MovePostponed, Vec::new(), text, "trine cache plan")
+            .with("shard", shard),
+    )
 }
 
 struct Layout<'a> {
@@ -86,7 +83,7 @@ impl Layout<'_> {
 
     fn of_loss(&self, loss: &Loss) -> Warning {
         let shard = loss.shard;
-        let time = crate::rfc3339(loss.unix_ms);
+        let time = api_types::rfc3339(loss.unix_ms);
         let detail = match &loss.state {
             LossState::Unverified(skipped) => format!(
                 "It went on without {}. This warning ends by itself if they return with no further writes",

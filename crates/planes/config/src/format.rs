@@ -23,8 +23,8 @@ impl Command {
     ///
     /// # Panics
     /// If the plane has not validated the command.
-    #[must_use]
-    pub fn into_logged(self) -> Self {
+    #[cfg(test)]
+    pub(crate) fn into_logged(self) -> Self {
         LoggedCommand::from(self).try_into().expect("a build reads what it writes")
     }
 

@@ -36,20 +36,58 @@ pub(crate) enum LoggedCommand<'a> {
     Webhooks(Cow<'a, webhook::Command>),
 }
 
+/// A command that this node proposes. Converting a config write copies its list of changes, so the
+/// layout is kept for the encoding.
+pub(crate) struct ProposedCommand {
+    /// The command as the other members will read it. Its origin may apply it without decoding it.
+    pub(crate) command: Command,
+    /// Protocol version that a member needs to read it.
+    pub(crate) protocol: u16,
+    config_layout: Option<config::format::LoggedCommand>,
+}
+
+impl From<Command> for ProposedCommand {
+    fn from(command: Command) -> Self {
+        let Command::Config(command) = command else {
+            return Self { protocol: command.protocol(), command, config_layout: None };
+        };
+        let layout = config::format::LoggedCommand::from(command);
+        let command = layout.clone().try_into().expect("a build reads what it writes");
+        Self {
+            command: Command::Config(command),
+            protocol: layout.protocol(),
+            config_layout: Some(layout),
+        }
+    }
+}
+
+impl ProposedCommand {
+    /// # Errors
+    /// Returns the entry if it is too large to be encoded within a step.
+    pub(crate) fn encode(
+        self,
+        origin: Origin,
+        requester: Requester,
+    ) -> Result<Vec<u8>, Box<Entry>> {
+        let protocol = requester.protocol_with(self.protocol);
+        let entry = Entry { origin, protocol, command: self.command, requester };
+        // `size` would visit each instance of the baseline.
+        if let Command::Config(Rollout(Continue { baseline, .. })) = &entry.command
+            && baseline.bytes() >= LARGE_BYTES_MIN
+        {
+            return Err(Box::new(entry));
+        }
+        let logged = entry.logged(self.config_layout);
+        match logged.size() {
+            size if size < LARGE_BYTES_MIN => Ok(logged.encode_into(size, protocol)),
+            _ => Err(Box::new(entry)),
+        }
+    }
+}
+
 impl Entry {
     pub(crate) fn encode(&self) -> Vec<u8> {
-        self.logged().encode(self.protocol)
-    }
-
-    /// Whether the entry is too large to be encoded within a step.
-    pub(crate) fn is_large(&self) -> bool {
-        match &self.command {
-            // `size` would visit each instance of the baseline.
-            Command::Config(Rollout(Continue { baseline, .. })) => {
-                baseline.bytes() >= LARGE_BYTES_MIN
-            }
-            _ => self.logged().size() >= LARGE_BYTES_MIN,
-        }
+        self.logged(None).encode(self.protocol)
     }
 
     /// # Errors
@@ -59,9 +97,11 @@ impl Entry {
         LoggedEntry::decode(bytes)?.into_entry()
     }
 
-    fn logged(&self) -> LoggedEntry<'_> {
+    fn logged(&self, config_layout: Option<config::format::LoggedCommand>) -> LoggedEntry<'_> {
         let command = match &self.command {
-            Command::Config(it) => LoggedCommand::Config(it.clone().into()),
+            Command::Config(it) => {
+                LoggedCommand::Config(config_layout.unwrap_or_else(|| it.clone().into()))
+            }
             Command::Access(it) => LoggedCommand::Access(it.clone().into()),
             Command::Naming(it) => LoggedCommand::Naming(Cow::Borrowed(it)),
             Command::Cluster(it) => LoggedCommand::Cluster(Cow::Borrowed(it)),
@@ -76,8 +116,12 @@ impl Entry {
 
 impl LoggedEntry<'_> {
     pub(crate) fn encode(&self, protocol: u16) -> Vec<u8> {
+        self.encode_into(self.size(), protocol)
+    }
+
+    fn encode_into(&self, size: usize, protocol: u16) -> Vec<u8> {
         // The log keeps this buffer, so it must have no spare room.
-        let mut bytes = Vec::with_capacity(self.size());
+        let mut bytes = Vec::with_capacity(size);
         bytes.push(version(protocol));
         postcard::to_extend(self, bytes).expect("a command is plain data")
     }

@@ -294,8 +294,9 @@ impl Node {
             ProposalMessage::Propose { proposal, term, leader_time, entry } => {
                 let decoded = self.proposals.large.decode(&entry);
                 let command = decoded.as_ref().map(|entry| &entry.command);
-                let is_readable =
-                    command.is_ok_and(|command| self.planes.refusal_of(command).is_none());
+                let is_readable = decoded.as_ref().is_ok_and(|entry| {
+                    self.planes.refusal_of(&entry.command, entry.protocol).is_none()
+                });
                 let is_disk_full = command.is_ok_and(|command| self.lacks_space_for(command));
                 proposals::Input::Forwarded(ForwardedWrite {
                     from,

@@ -55,8 +55,8 @@ pub use pending::PROPOSALS_MAX;
 
 use crate::{
     command::{Entry, Origin, Requester},
+    format::ProposedCommand,
     large_entries::{LargeEntries, LargeEntry},
-    planes::Command,
     requests::Waiter,
 };
 use attempt::Failure;
@@ -72,7 +72,7 @@ const SLOW_ENTRY_BYTES_MIN: usize = 64 << 10;
 
 pub(crate) enum Input {
     /// A client of this node writes.
-    Write(Waiter, Command, Requester),
+    Write(Waiter, ProposedCommand, Requester),
     /// Result of `Output::Encode`.
     Encoded(Box<(Attempt, LargeEntry)>),
 
@@ -265,14 +265,20 @@ impl Proposals {
 /// The origin.
 impl Proposals {
     /// Encodes the command under the new id of the attempt (invariant 4).
-    fn attempt(&mut self, now: Instant, attempt: Attempt, command: Command, requester: Requester) {
+    fn attempt(
+        &mut self,
+        now: Instant,
+        attempt: Attempt,
+        command: ProposedCommand,
+        requester: Requester,
+    ) {
         let origin = Origin { node: self.me, generation: self.generation, proposal: attempt.id };
-        let protocol = requester.protocol_with(command.protocol());
-        let entry = Entry { origin, protocol, command, requester };
-        if entry.is_large() {
-            self.outputs.push_back(Output::Encode(Box::new(LargeWrite { attempt, entry })));
-        } else {
-            self.encoded(now, attempt, entry.encode().into());
+        match command.encode(origin, requester) {
+            Ok(entry) => self.encoded(now, attempt, entry.into()),
+            Err(entry) => {
+                let write = LargeWrite { attempt, entry: *entry };
+                self.outputs.push_back(Output::Encode(Box::new(write)));
+            }
         }
     }
 
@@ -375,7 +381,7 @@ impl Proposals {
             self.large.decode(&entry).expect("this node encoded it");
         let failure = if is_late { Failure::Late } else { Failure::NotLeader(term) };
         let attempt = Attempt { id: self.next_id(), waiter, began, after: Some(failure) };
-        self.attempt(now, attempt, command, requester);
+        self.attempt(now, attempt, command.into(), requester);
     }
 
     fn give_up(&mut self, id: ProposalId) {

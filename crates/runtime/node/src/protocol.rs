@@ -25,11 +25,6 @@ impl PeerPayload {
 }
 
 impl Command {
-    /// The command as the other members will read it. Its origin may apply it without decoding it.
-    pub(crate) fn into_logged(self) -> Self {
-        if let Self::Config(command) = self { Self::Config(command.into_logged()) } else { self }
-    }
-
     /// Whether the command puts its protocol version in use, instead of waiting for that.
     pub(crate) fn finalizes(&self) -> bool {
         match self {
@@ -43,9 +38,9 @@ impl Command {
 impl Planes {
     /// Returns the reason for refusing a command that the previous release cannot read, while the
     /// cluster may return to it.
-    pub(crate) fn refusal_of(&self, command: &Command) -> Option<Unavailable> {
+    pub(crate) fn refusal_of(&self, command: &Command, protocol: u16) -> Option<Unavailable> {
         let cluster = &self.membership;
-        let is_allowed = cluster.may_write(command.protocol())
+        let is_allowed = cluster.may_write(protocol)
             || command.finalizes() && cluster.outdated_nodes().is_empty();
         (!is_allowed).then_some(Unavailable::NotFinalized)
     }

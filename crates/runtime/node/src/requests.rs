@@ -1,8 +1,8 @@
 //! Passes requests to their planes, and proposes their commands.
 
 use crate::{
-    DiskJob, Node, backlog::EXPENSIVE_BYTES_MIN, command::Requester, planes::Command, proposals,
-    queries::Question, reads,
+    DiskJob, Node, backlog::EXPENSIVE_BYTES_MIN, command::Requester, format::ProposedCommand,
+    planes::Command, proposals, queries::Question, reads,
 };
 use base::{ConnectionId, RequestId};
 use edge::{Reply, Request, RequestKind, Unavailable};
@@ -98,14 +98,15 @@ impl Node {
     /// the disk is full, because the append would wait until there is space. It is also refused if
     /// its format has to wait until the upgrade is finalized.
     pub(crate) fn propose(&mut self, to: ConnectionId, id: RequestId, command: Command) {
-        let command = command.into_logged();
+        let proposed = ProposedCommand::from(command);
+        let command = &proposed.command;
         // The shards learn results from other nodes, too. So a follower can hand over its primaries
         // without its own disk.
         let needs_disk = self.log.is_leader() || !matches!(command, Command::Shards(_));
-        if needs_disk && self.lacks_space_for(&command) {
+        if needs_disk && self.lacks_space_for(command) {
             return self.reply(to, id, Reply::Unavailable(Unavailable::DiskFull));
         }
-        if let Some(why) = self.planes.refusal_of(&command) {
+        if let Some(why) = self.planes.refusal_of(command, proposed.protocol) {
             return self.reply(to, id, Reply::Unavailable(why));
         }
         // Changes of users pass, so that an administrator can stop whoever causes the backlog.
@@ -124,9 +125,9 @@ impl Node {
             Err(unmet) => return self.reply(to, id, Reply::Unmet(unmet)),
         };
         let authorization = self.authorizations.take(waiter);
-        let audit = self.audited.take(self.now.unix_ms, waiter, &command);
+        let audit = self.audited.take(self.now.unix_ms, waiter, command);
         let requester = Requester { authorization, audit, conditions };
-        self.step_proposals(proposals::Input::Write(waiter, command, requester));
+        self.step_proposals(proposals::Input::Write(waiter, proposed, requester));
     }
 
     /// A full disk has released its reserve, which is left to the commands that free space.

@@ -1,6 +1,7 @@
 //! Forwarded writes that reach the leader too late.
 
 use super::*;
+use crate::planes::Command;
 use base::{Duration, RequestId};
 
 /// Forwards a publish of this size to a leader that refuses each attempt as late, after this time.
@@ -12,7 +13,7 @@ fn refuse_as_late(bytes: usize, after_ms: u64) -> (usize, Reply) {
     proposals.step(now, Input::PeerUp(leader));
     proposals.step(now, Input::Leader(Some(leader), Term(1)));
     let waiter = Waiter { to: crate::NO_CLIENT, id: RequestId(1) };
-    proposals.step(now, Input::Write(waiter, publish(bytes), Requester::default()));
+    proposals.step(now, Input::Write(waiter, publish(bytes).into(), Requester::default()));
     let mut attempts = 0;
     loop {
         match proposals.poll().expect("the write has no outcome yet") {

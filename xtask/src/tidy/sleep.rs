@@ -12,7 +12,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "crates/cache/store/tests/integration/conversations/redis.rs",
         "records the replies of a real Redis, in real time",
     ),
-    ("crates/cli/cli/src/command/lock_run/tests.rs", "a server takes a moment for each reply"),
+    ("crates/cli/cli/src/command/lock/run/tests.rs", "a server takes a moment for each reply"),
     ("crates/cli/trine/tests/process/cluster/slow_path.rs", "a relay delays the way to a node"),
     (
         "crates/runtime/server/tests/sockets/attacks/bodies.rs",

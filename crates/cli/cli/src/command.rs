@@ -1,77 +1,35 @@
 //! Client commands. Most send requests to a running server. `init`, `cluster recover`,
 //! `user reset`, `data upgrade`, `backup verify` and `backup restore` work on local files instead.
 
-mod agreement;
 mod api_token;
 mod audit;
 mod backup;
 mod cache;
-mod cache_keys;
-mod cache_moves;
-mod cache_shards;
-mod cache_switch;
 mod cluster;
 mod completion;
-mod condition;
 mod config;
-mod config_apply;
-mod config_archive;
-mod config_changes;
-mod config_compare;
-mod config_content;
-mod config_delete;
-mod config_deleted;
-mod config_diff;
-mod config_gray;
-mod config_listeners;
-mod config_options;
-mod config_own_keys;
-mod config_plan;
-mod config_promote;
-mod config_retention;
-mod config_rollback;
-mod config_rollout;
-mod config_secrets;
 mod connection;
-mod data_directory;
-mod data_upgrade;
-mod device_login;
+mod data;
 mod drain;
 mod events;
 mod explain;
-pub(crate) mod faults;
-mod follow;
 mod health;
 mod init;
 mod instance;
-mod known_namespace;
 pub(crate) mod lab;
-mod load;
 mod lock;
-mod lock_run;
 mod login;
 mod man;
 pub(crate) mod migrate;
 mod ns;
-mod ok_to_stop;
-mod password;
 mod permission;
-mod perspectives;
-mod recover;
 mod reload;
 mod review;
-mod revocation;
 mod role;
-mod scale_in;
-mod search;
 mod service;
-mod similar;
+pub(crate) mod shared;
 mod status;
-mod token_key;
 mod user;
-mod user_reset;
-pub(crate) mod watch;
-mod webhooks;
 mod whoami;
 
 use crate::{
@@ -81,7 +39,7 @@ use crate::{
     problem::{Exit, Failure},
 };
 use clap::Subcommand;
-use similar::Wanted;
+use shared::similar::Wanted;
 use std::process::ExitCode;
 
 /// Commands for a server.
@@ -151,12 +109,12 @@ pub enum Command {
     Backup(backup::Verb),
     /// Convert the data directory of an older release
     #[command(subcommand)]
-    Data(data_upgrade::Verb),
+    Data(data::Verb),
     /// Explain the state of a service, instance, config, lock, or a key or slot of the cache
     #[command(subcommand)]
     Explain(explain::Target),
     /// Print events of a node as they happen: instances, configs, locks, connections
-    Events(follow::Args),
+    Events(events::Args),
     /// Search the audit log: who logged in, was denied, or changed something
     Audit(audit::Args),
     /// Print the OpenAPI document of the HTTP API
@@ -195,7 +153,7 @@ pub(crate) async fn run(
         // The commands from here to `Login` need no token, so an unreadable `--token-file` must not
         // stop them.
         Command::Completion(args) => completion::run(program(), &args),
-        Command::Data(data_upgrade::Verb::Upgrade(args)) => data_upgrade::run(format, &args),
+        Command::Data(data::Verb::Upgrade(args)) => data::run(format, &args),
         Command::Init(args) => init::run(&args),
         Command::Man(args) => man::run(program(), &args),
         Command::Openapi => {
@@ -212,41 +170,41 @@ pub(crate) async fn run(
         Command::Service(verb) => {
             let client = Client::new(global)?;
             let result = service::run(&client, format, verb).await;
-            similar::suggest(&client, wanted, result).await
+            shared::similar::suggest(&client, wanted, result).await
         }
         Command::Instance(verb) => {
             let client = Client::new(global)?;
             let result = instance::run(&client, format, verb).await;
-            similar::suggest(&client, wanted, result).await
+            shared::similar::suggest(&client, wanted, result).await
         }
         Command::Drain(args) => {
             let client = Client::new(global)?;
             let result = drain::run(&client, format, &args).await;
-            similar::suggest(&client, wanted, result).await
+            shared::similar::suggest(&client, wanted, result).await
         }
         Command::Config(verb) => {
             let client = Client::new(global)?;
             let result = config::run(&client, format, verb).await;
-            similar::suggest(&client, wanted, result).await
+            shared::similar::suggest(&client, wanted, result).await
         }
         Command::Cache(verb) => cache::run(&Client::new(global)?, format, verb).await,
         Command::Review(verb) => review::run(&Client::new(global)?, format, verb).await,
         Command::Ns(verb) => ns::run(&Client::new(global)?, format, verb).await,
         Command::Whoami => whoami::run(&Client::new(global)?, format).await,
         // This command needs no server and no login.
-        Command::User(user::Verb::Reset(args)) => user_reset::run(&args).await,
+        Command::User(user::Verb::Reset(args)) => user::reset::run(&args).await,
         Command::User(verb) => user::run(&Client::new(global)?, format, verb).await,
         Command::Token(verb) => api_token::run(&Client::new(global)?, format, verb).await,
         Command::Connection(verb) => connection::run(&Client::new(global)?, format, verb).await,
         Command::Role(verb) => role::run(&Client::new(global)?, format, verb).await,
         Command::Permission(verb) => permission::run(&Client::new(global)?, format, verb).await,
         // This command works on a stopped node.
-        Command::Cluster(cluster::Verb::Recover(args)) => recover::run(format, &args),
+        Command::Cluster(cluster::Verb::Recover(args)) => cluster::recover::run(format, &args),
         Command::Cluster(verb) => cluster::run(&Client::new(global)?, format, verb).await,
         Command::Migrate(args) => migrate::run(global, args).await,
         Command::Reload => reload::run(&client_of_one_node(global)?, format).await,
         Command::Backup(verb) => backup::run(global, verb).await,
-        Command::Events(args) => follow::run(&Client::new(global)?, format, &args).await,
+        Command::Events(args) => events::run(&Client::new(global)?, format, &args).await,
         Command::Audit(args) => audit::run(&Client::new(global)?, format, args).await,
         Command::Explain(target) => explain::run(&Client::new(global)?, format, target).await,
     };

@@ -12,7 +12,10 @@ mod problem;
 mod progress;
 
 pub use command::migrate::import::{Import, ImportError, ImportedState};
-pub use command::{Command, faults::FaultVerb, lab::StoryVerb};
+pub use command::{
+    Command,
+    lab::{StoryVerb, faults::FaultVerb},
+};
 pub use demo::Demo;
 pub use edge::shell_word;
 pub use options::GlobalOptions;
@@ -35,7 +38,7 @@ pub fn run_fault(global: &GlobalOptions, verb: FaultVerb) -> ExitCode {
     run_to_end(global, async {
         // The last login is usually for another cluster than that of `trine dev`.
         let client = client::Client::new(&global.with_local_default())?;
-        command::faults::run(&client, global.output, verb).await?;
+        command::lab::faults::run(&client, global.output, verb).await?;
         Ok(Exit::Done.into())
     })
 }

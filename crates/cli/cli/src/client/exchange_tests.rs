@@ -197,7 +197,7 @@ fn watch_reconnects_and_ends_with_reason_of_server() {
         });
         let client = client(port, None);
         let call = || Call::get(&["v1", "services", "web"]);
-        crate::command::watch::watch(&client, call, |event| {
+        crate::command::shared::watch::watch(&client, call, |event| {
             shown.push(event.data.clone());
             Ok(())
         })

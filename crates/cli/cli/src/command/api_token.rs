@@ -1,9 +1,11 @@
 //! `trine token create|list|revoke`.
 
 use super::{
-    condition::{self, Seen},
-    revocation::{self, Consent},
     service,
+    shared::{
+        condition::{self, Seen},
+        revocation::{self, Consent},
+    },
 };
 use crate::{
     client::{Call, Client},

@@ -15,7 +15,7 @@ mod target;
 
 pub(super) use counts::Counts;
 
-use super::recover::{random, start_advice};
+use super::cluster::recover::{random, start_advice};
 use crate::{
     client::{Call, Client},
     options::{self, ConsistencyOption, GlobalOptions},
@@ -245,7 +245,7 @@ async fn save(
 
 fn restore(format: Format, args: &RestoreArgs) -> Result<(), Failure> {
     let RestoreArgs { file, identity, data, cluster_secret_file, consensus } = args;
-    super::data_directory::check_support(data)?;
+    super::shared::data_directory::check_support(data)?;
     let secret = cluster_secret_file.as_deref().map(read_secret).transpose()?;
     let source = open(file, identity, "restoring")?;
     let place = Location::Directory(data.clone());

@@ -1,7 +1,11 @@
 //! `trine cache info|get|hot|slots|restart`. The commands for keys and shards have their own
 //! modules.
 
-use super::{cache_keys, cache_moves, cache_shards, cache_switch};
+mod keys;
+pub(crate) mod moves;
+pub(crate) mod shards;
+mod switch;
+
 use crate::{
     client::{Call, Client},
     options::duration,
@@ -92,7 +96,7 @@ pub(crate) enum Verb {
     /// Move slots to a shard, without a loss; balancing leaves them there for 30 min
     Move {
         /// A slot, or a range such as 100-199
-        #[arg(value_parser = cache_moves::slot_range)]
+        #[arg(value_parser = moves::slot_range)]
         slots: (u16, u16),
         /// Number of the shard, as shown by `trine cache shards`
         #[arg(long, value_name = "SHARD")]
@@ -151,13 +155,11 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let found: CacheKey = client.call(call).await?;
             output::write(format, &found, || key_rows(&found));
         }
-        Verb::Set { key, value, ttl } => cache_keys::set(client, &key, value, ttl).await?,
-        Verb::Delete { key } => cache_keys::delete(client, &key).await?,
-        Verb::Expire { key, ttl } => cache_keys::expire(client, &key, ttl).await?,
-        Verb::Persist { key } => cache_keys::persist(client, &key).await?,
-        Verb::Scan { pattern, limit, long } => {
-            cache_keys::list(client, &pattern, limit, long).await?
-        }
+        Verb::Set { key, value, ttl } => keys::set(client, &key, value, ttl).await?,
+        Verb::Delete { key } => keys::delete(client, &key).await?,
+        Verb::Expire { key, ttl } => keys::expire(client, &key, ttl).await?,
+        Verb::Persist { key } => keys::persist(client, &key).await?,
+        Verb::Scan { pattern, limit, long } => keys::list(client, &pattern, limit, long).await?,
         Verb::Hot => {
             let hot: HotKeys = client.call(Call::get(&["v1", "cache", "hot"])).await?;
             output::write(format, &hot, || {
@@ -179,15 +181,15 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             }
             output::require_answers(&slots.silent)?;
         }
-        Verb::Shards => cache_shards::list(client, format).await?,
-        Verb::Plan => cache_shards::plan(client, format).await?,
-        Verb::Failover { shard, to } => cache_shards::failover(client, shard, to).await?,
-        Verb::Move { slots, to } => cache_moves::move_slots(client, slots, to).await?,
-        Verb::Drain { node, cancel } => cache_moves::run_drain(client, &node, cancel).await?,
-        Verb::Promote { shard, .. } => cache_shards::promote(client, shard).await?,
-        Verb::AcknowledgeLoss { shard } => cache_shards::acknowledge_loss(client, shard).await?,
-        Verb::Adopt => cache_switch::run(client, "adopt").await?,
-        Verb::Release => cache_switch::run(client, "release").await?,
+        Verb::Shards => shards::list(client, format).await?,
+        Verb::Plan => shards::plan(client, format).await?,
+        Verb::Failover { shard, to } => shards::failover(client, shard, to).await?,
+        Verb::Move { slots, to } => moves::move_slots(client, slots, to).await?,
+        Verb::Drain { node, cancel } => moves::run_drain(client, &node, cancel).await?,
+        Verb::Promote { shard, .. } => shards::promote(client, shard).await?,
+        Verb::AcknowledgeLoss { shard } => shards::acknowledge_loss(client, shard).await?,
+        Verb::Adopt => switch::run(client, "adopt").await?,
+        Verb::Release => switch::run(client, "release").await?,
         Verb::Restart { store, accept_loss } => {
             restart(client, format, &store, accept_loss).await?
         }
@@ -248,7 +250,7 @@ fn key_rows(key: &CacheKey) -> Rows {
     row("memory", format!("{} B", key.bytes));
     row("slot", key.slot.to_string());
     row("store", key.store.clone());
-    row("expires", cache_keys::expiry(key.ttl_ms));
+    row("expires", keys::expiry(key.ttl_ms));
     if let Some(value) = &key.value {
         row("value", value.clone());
     }

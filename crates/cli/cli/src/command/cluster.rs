@@ -1,9 +1,18 @@
 //! `trine cluster members|join-token|rebalance|remove|transfer-leader|verify`. Other commands have
 //! their own modules.
 
+mod agreement;
+mod load;
+mod ok_to_stop;
+mod perspectives;
+pub(crate) mod recover;
+mod scale_in;
+mod token_key;
+mod webhooks;
+
 use super::{
-    agreement, cache_moves, cache_shards, load, ok_to_stop, perspectives, recover, scale_in,
-    service, token_key,
+    cache::{moves, shards},
+    service,
 };
 use crate::{
     client::{Call, Client},
@@ -159,7 +168,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         }
         Verb::Load { since } => return load::run(client, format, since).await,
         Verb::OkToStop(args) => return ok_to_stop::run(client, &args).await,
-        Verb::Webhooks => return super::webhooks::run(client, format).await,
+        Verb::Webhooks => return webhooks::run(client, format).await,
         Verb::Warnings => return perspectives::warnings(client, format).await,
         Verb::Perspectives => return perspectives::run(client, format).await,
         Verb::Verify { fix } => return verify(client, format, fix).await,
@@ -449,7 +458,7 @@ pub(super) async fn remove(
     let call = Call::new(Method::DELETE, &["v1", "cluster", "members", node])
         .with("accept_loss", accept_loss.then_some(true));
     if force {
-        match cache_shards::hand_over_all(client, node).await {
+        match shards::hand_over_all(client, node).await {
             Err(failure) if failure.code() != "not-auto" => {
                 output::message(&format!(
                     "note: primaries may remain on {node}: {}",
@@ -465,7 +474,7 @@ pub(super) async fn remove(
             output::message(&format!(
                 "draining {node}; to undo this, run `trine cache drain {node} --cancel`"
             ));
-            cache_moves::drain(client, node, true).await?;
+            moves::drain(client, node, true).await?;
             client.call(call).await
         }
         result => result,

@@ -1,21 +1,33 @@
 //! `trine config`: commands for configs.
 
+mod apply;
+mod archive;
+mod changes;
+mod compare;
+mod content;
+mod delete;
+mod deleted;
+pub(crate) mod diff;
+mod gray;
+mod listeners;
+pub(crate) mod options;
+mod own_keys;
+mod plan;
+mod promote;
+mod retention;
+mod rollback;
+mod rollout;
+mod secrets;
+
 use super::{
-    condition::{self, CreateOption, RevisionOption},
-    config_apply::{self, ApplyArgs},
-    config_archive::{self, ExportArgs, ImportArgs},
-    config_changes, config_compare,
-    config_content::content,
-    config_delete, config_gray, config_listeners,
-    config_options::{PublishOptions, SyntaxOption},
-    config_own_keys, config_plan, config_promote, config_retention, config_rollback,
-    config_rollout,
-    config_secrets::SecretsOption,
-    known_namespace,
     review::{BypassOption, ReviewOptions},
-    search, service,
-    similar::Wanted,
-    watch,
+    service,
+    shared::{
+        condition::{self, CreateOption, RevisionOption},
+        known_namespace, search,
+        similar::Wanted,
+        watch,
+    },
 };
 use crate::{
     client::{Call, Client},
@@ -26,8 +38,13 @@ use crate::{
 use api_types::{
     Config, ConfigChange, ConfigHistory, ConfigSummary, List, RolloutChange, WriteResult,
 };
+use apply::ApplyArgs;
+use archive::{ExportArgs, ImportArgs};
 use clap::Subcommand;
+use content::content;
 use http::Method;
+use options::{PublishOptions, SyntaxOption};
+use secrets::SecretsOption;
 use std::path::PathBuf;
 
 /// Commands for configs.
@@ -36,7 +53,7 @@ pub(crate) enum Verb {
     /// Show the configs of a namespace
     List(ListArgs),
     /// Show the deleted configs that `rollback` can restore, newest first
-    Deleted(super::config_deleted::Args),
+    Deleted(deleted::Args),
     /// Print the content of a config; with -o json, all its fields
     Get {
         #[command(flatten)]
@@ -74,11 +91,11 @@ pub(crate) enum Verb {
     /// Find configs, gray versions and pending change requests by name, group, tag or content
     Search(search::ConfigArgs),
     /// Show which configs are missing or differ between two namespaces
-    Compare(config_compare::Args),
+    Compare(compare::Args),
     /// Preview copying configs to another namespace, and publish them in one step
-    Promote(config_promote::Args),
+    Promote(promote::Args),
     /// Show or edit the keys that belong to this environment, which promotions leave out
-    OwnKeys(config_own_keys::Args),
+    OwnKeys(own_keys::Args),
     /// Write the configs of a namespace to a zip archive, which Nacos can read, too
     Export(ExportArgs),
     /// Publish the configs of a zip archive
@@ -87,11 +104,11 @@ pub(crate) enum Verb {
     Listeners(ConfigArgs),
     /// Show, publish and remove gray versions, which only some clients receive
     #[command(subcommand)]
-    Gray(config_gray::Verb),
+    Gray(gray::Verb),
     /// Publish new content to a growing share of the clients, and roll it back if instances become
     /// unhealthy
     #[command(subcommand)]
-    Rollout(config_rollout::Verb),
+    Rollout(rollout::Verb),
     /// Publish an earlier version again, with its details, as a new revision; also restores a
     /// deleted config
     Rollback {
@@ -107,11 +124,11 @@ pub(crate) enum Verb {
         review: ReviewOptions,
     },
     /// Show what has changed in a namespace in the last hour, newest first
-    Changes(config_changes::ListArgs),
+    Changes(changes::ListArgs),
     /// Undo a whole publish or change request in one step, unless a config has changed since
-    Revert(config_changes::RevertArgs),
+    Revert(changes::RevertArgs),
     /// Remove a config and its gray versions
-    Delete(config_delete::Args),
+    Delete(delete::Args),
     /// Remove the past versions of a config permanently, for example after a leaked password
     Purge {
         #[command(flatten)]
@@ -120,7 +137,7 @@ pub(crate) enum Verb {
         bypass: BypassOption,
     },
     /// Show or change how much config history the cluster keeps
-    Retention(config_retention::RetentionArgs),
+    Retention(retention::RetentionArgs),
     /// Show each change of a config, until interrupted
     Watch {
         #[command(flatten)]
@@ -217,12 +234,12 @@ impl Verb {
             Self::Get { config, .. }
             | Self::History { config, .. }
             | Self::Rollback { config, .. }
-            | Self::Delete(config_delete::Args { config, .. })
-            | Self::OwnKeys(config_own_keys::Args { config, .. })
+            | Self::Delete(delete::Args { config, .. })
+            | Self::OwnKeys(own_keys::Args { config, .. })
             | Self::Rollout(
-                config_rollout::Verb::Start { config, .. }
-                | config_rollout::Verb::Status { config, .. }
-                | config_rollout::Verb::Stop(config),
+                rollout::Verb::Start { config, .. }
+                | rollout::Verb::Status { config, .. }
+                | rollout::Verb::Stop(config),
             ) => config,
             _ => return None,
         };
@@ -242,7 +259,7 @@ impl ConfigArgs {
 pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(), Failure> {
     match verb {
         Verb::List(args) => list(client, format, args).await,
-        Verb::Deleted(args) => super::config_deleted::run(client, format, &args).await,
+        Verb::Deleted(args) => deleted::run(client, format, &args).await,
         Verb::Get { config, past, consistency } => {
             let call = config
                 .call(Method::GET, &[])
@@ -257,39 +274,37 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         }
         Verb::Put { config, publish } => put(client, format, &config, publish).await,
         Verb::Apply { apply, options, review } => {
-            config_apply::publish(
+            apply::publish(
                 client,
                 format,
-                &config_apply::changes(client, &apply).await?,
+                &apply::changes(client, &apply).await?,
                 &options,
                 &review,
             )
             .await
         }
         Verb::Plan { apply, syntax, secrets } => {
-            config_plan::run(client, format, apply, &syntax, &secrets).await
+            plan::run(client, format, apply, &syntax, &secrets).await
         }
         Verb::Search(args) => search::configs(client, format, args).await,
-        Verb::Compare(args) => config_compare::run(client, format, args).await,
-        Verb::Promote(args) => config_promote::run(client, format, args).await,
-        Verb::OwnKeys(args) => config_own_keys::run(client, format, args).await,
+        Verb::Compare(args) => compare::run(client, format, args).await,
+        Verb::Promote(args) => promote::run(client, format, args).await,
+        Verb::OwnKeys(args) => own_keys::run(client, format, args).await,
         Verb::Listeners(config) => {
-            config_listeners::run(client, format, config.call(Method::GET, &["listeners"])).await
+            listeners::run(client, format, config.call(Method::GET, &["listeners"])).await
         }
-        Verb::Export(args) => config_archive::export(client, args).await,
-        Verb::Import(args) => config_archive::import(client, format, args).await,
-        Verb::Gray(verb) => config_gray::run(client, format, verb).await,
-        Verb::Rollout(verb) => config_rollout::run(client, format, verb).await,
+        Verb::Export(args) => archive::export(client, args).await,
+        Verb::Import(args) => archive::import(client, format, args).await,
+        Verb::Gray(verb) => gray::run(client, format, verb).await,
+        Verb::Rollout(verb) => rollout::run(client, format, verb).await,
         Verb::Rollback { config, to, options, review } => {
-            config_rollback::run(client, &config, to, &options, &review).await
+            rollback::run(client, &config, to, &options, &review).await
         }
-        Verb::Changes(args) => config_changes::list(client, format, args).await,
-        Verb::Revert(args) => config_changes::revert(client, format, args).await,
-        Verb::Delete(args) => config_delete::run(client, format, &args).await,
-        Verb::Purge { config, bypass } => {
-            config_retention::purge(client, format, &config, &bypass).await
-        }
-        Verb::Retention(args) => config_retention::run(client, format, args).await,
+        Verb::Changes(args) => changes::list(client, format, args).await,
+        Verb::Revert(args) => changes::revert(client, format, args).await,
+        Verb::Delete(args) => delete::run(client, format, &args).await,
+        Verb::Purge { config, bypass } => retention::purge(client, format, &config, &bypass).await,
+        Verb::Retention(args) => retention::run(client, format, args).await,
         Verb::Watch { config, content } => watch_config(client, format, &config, content).await,
         Verb::History { config, limit, before, revision, consistency } => {
             let call =
@@ -312,7 +327,7 @@ async fn list(client: &Client, format: Format, args: ListArgs) -> Result<(), Fai
     let list: List<ConfigSummary> = client.call(call).await?;
     output::write(format, &list, || config_rows(&list));
     service::print_remaining(&list);
-    config_gray::warn_of_missing_configs(client, &namespace, &page).await;
+    gray::warn_of_missing_configs(client, &namespace, &page).await;
     Ok(())
 }
 

@@ -1,7 +1,7 @@
 //! `trine drain`: takes an instance out of traffic, and waits until every subscriber has confirmed
 //! a list without it. `trine instance drains` lists such instances.
 
-use super::{instance::InstanceArgs, service::print_remaining, watch::data};
+use super::{instance::InstanceArgs, service::print_remaining, shared::watch::data};
 use crate::{
     client::{Call, Client},
     options::{NamespacedListOptions, duration},

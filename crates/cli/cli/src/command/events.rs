@@ -1,56 +1,40 @@
-//! Prints events of the journal as a table, for `explain` and for the `history` of services,
-//! instances and namespaces.
+//! `trine events`: prints the events of a node's journal as they happen.
 
+use super::shared::watch::{data, watch};
 use crate::{
     client::{Call, Client},
-    options::PastOption,
-    output::{self, Format, Rows},
+    output::{self, Format},
     problem::Failure,
 };
-use api_types::{Event, History};
+use api_types::{Event, LostEvents};
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
-    /// Maximum number of events, up to 1000; the newest are shown
-    #[arg(long, default_value_t = 100, value_name = "COUNT")]
-    limit: usize,
-    #[command(flatten)]
-    past: PastOption,
+    /// Begin with the events after this time, such as 2026-11-21T03:44:55Z; default: now
+    #[arg(long, value_name = "TIME")]
+    since: Option<String>,
 }
 
-pub(crate) async fn history(
-    client: &Client,
-    format: Format,
-    call: Call,
-    args: &Args,
-) -> Result<(), Failure> {
-    let history: History =
-        client.call(call.with("limit", Some(args.limit)).with("at", args.past.at.as_ref())).await?;
-    output::write(format, &history, || rows(&history.events));
-    print_dropped(&history);
-    output::require_answers(&history.silent)
+pub(crate) async fn run(client: &Client, format: Format, args: &Args) -> Result<(), Failure> {
+    let call = || {
+        let call = Call::get(&["v1", "events"]).with("topics", Some("journal"));
+        call.with("after", args.since.as_ref())
+    };
+    watch(client, call, |event| {
+        match (&*event.name, format) {
+            ("lost", _) => {
+                let LostEvents { since } = data(event)?;
+                output::message(&format!("note: events after {since} are missing"));
+            }
+            (_, Format::Json) => output::json_line(&data::<Event>(event)?),
+            (_, Format::Table) => output::line(&line(&data(event)?)),
+        }
+        Ok(())
+    })
+    .await
 }
 
-pub(super) fn rows(events: &[Event]) -> Rows {
-    let mut rows = Rows::new(&["TIME", "NODE", "SUBJECT", "EVENT", "CAUSE"]);
-    for event in events {
-        rows.push([
-            event.at.clone(),
-            event.node.clone(),
-            event.subject.clone(),
-            event.what.clone(),
-            event.cause.clone(),
-        ]);
-    }
-    rows
-}
-
-/// Prints a note about dropped events.
-pub(super) fn print_dropped(history: &History) {
-    if history.dropped > 0 {
-        output::message(&format!(
-            "note: the journals have dropped {} older events: the history may be incomplete",
-            history.dropped
-        ));
-    }
+fn line(event: &Event) -> String {
+    let Event { at, node, subject, what, cause, .. } = event;
+    format!("{at}  {node}  {subject}: {what} ({cause})")
 }

@@ -3,7 +3,10 @@
 mod missing_config;
 mod service;
 
-use super::{events, service::ServiceArgs, similar};
+use super::{
+    service::ServiceArgs,
+    shared::{event_table, similar},
+};
 use crate::{
     client::{Call, Client},
     options::{ConsistencyOption, PastOption, ScopeOptions},
@@ -121,13 +124,15 @@ pub(crate) async fn run(client: &Client, format: Format, target: Target) -> Resu
         Format::Json => output::json(&Report { explanation: &explanation, hints }),
         Format::Table => {
             if !explanation.history.events.is_empty() {
-                output::write(format, &explanation, || events::rows(&explanation.history.events));
+                output::write(format, &explanation, || {
+                    event_table::rows(&explanation.history.events)
+                });
             }
             let silent = &explanation.history.silent;
             if !silent.is_empty() {
                 output::message(&format!("note: no reply from {}", silent.join(", ")));
             }
-            events::print_dropped(&explanation.history);
+            event_table::print_dropped(&explanation.history);
             output::line(&explanation.sentence);
             // Prints the advice only on a terminal, because shell scripts expect the explanation on
             // the last line.

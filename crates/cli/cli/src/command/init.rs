@@ -10,7 +10,7 @@ mod directory;
 mod plan;
 mod settings_file;
 
-use super::recover::random;
+use super::cluster::recover::random;
 use crate::{
     output,
     problem::{Exit, Failure},

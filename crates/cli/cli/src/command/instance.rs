@@ -1,10 +1,9 @@
 //! `trine instance`: shows, registers and changes the instances of services.
 
 use super::{
-    drain, events, known_namespace, search,
+    drain,
     service::{self, ServiceArgs, print_write_result},
-    similar::Wanted,
-    watch,
+    shared::{event_table, known_namespace, search, similar::Wanted, watch},
 };
 use crate::{
     client::{Call, Client},
@@ -100,7 +99,7 @@ pub(crate) enum Verb {
         #[command(flatten)]
         instance: InstanceArgs,
         #[command(flatten)]
-        args: events::Args,
+        args: event_table::Args,
     },
 }
 
@@ -252,7 +251,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         }
         Verb::History { instance, args } => {
             let call = instance.call(Method::GET, &["history"]);
-            events::history(client, format, call, &args).await?;
+            event_table::history(client, format, call, &args).await?;
         }
     }
     Ok(())

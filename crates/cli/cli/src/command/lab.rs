@@ -2,6 +2,7 @@
 //! server.
 
 mod comparison;
+pub(crate) mod faults;
 
 use crate::{
     output::{self, Format, Rows},

@@ -1,6 +1,8 @@
 //! `trine lock acquire|release|list|get|run`.
 
-use super::{lock_run, service};
+pub(crate) mod run;
+
+use super::service;
 use crate::{
     client::{Call, Client},
     options::{ConsistencyOption, duration},
@@ -115,7 +117,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<E
     match verb {
         Verb::Acquire(args) => {
             let owner = args.owner()?;
-            let (grant, _) = lock_run::acquire(client, &args, &owner).await?;
+            let (grant, _) = run::acquire(client, &args, &owner).await?;
             print_grant(format, &grant, &owner);
         }
         Verb::Release { key, token, force } => {
@@ -140,7 +142,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<E
             let lock: Lock = client.call(call).await?;
             output::write(format, &lock, || rows(std::slice::from_ref(&lock)));
         }
-        Verb::Run { args, command } => return lock_run::run(client, &args, &command).await,
+        Verb::Run { args, command } => return run::run(client, &args, &command).await,
     }
     Ok(Exit::Done.into())
 }

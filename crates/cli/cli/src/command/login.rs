@@ -1,6 +1,8 @@
 //! `trine login`, `trine logout`.
 
-use super::{device_login, password, revocation};
+mod device;
+
+use super::shared::{password, revocation};
 use crate::{
     client::{self, Call, Client},
     options::GlobalOptions,
@@ -33,7 +35,7 @@ pub(crate) async fn login(global: &GlobalOptions, args: LoginArgs) -> Result<(),
     let also = args.also.iter().map(|address| client.further_server(address));
     let also = also.collect::<Result<Vec<_>, _>>()?;
     let token: Token = if args.sso {
-        device_login::run(&client).await?
+        device::run(&client).await?
     } else {
         let prompt = format!("password of {} at {}", args.user, client.servers()[0]);
         let password = password::read(args.password_file.as_deref(), &prompt)?;

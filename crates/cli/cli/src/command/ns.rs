@@ -1,8 +1,11 @@
 //! `trine ns list|get|put|consistency|protect|unprotect|delete|watch|history`.
 
 use super::{
-    condition::{self, CreateOption},
-    events, service, watch,
+    service,
+    shared::{
+        condition::{self, CreateOption},
+        event_table, watch,
+    },
 };
 use crate::{
     client::{Call, Client},
@@ -88,7 +91,7 @@ pub(crate) enum Verb {
         /// Id of the namespace
         id: String,
         #[command(flatten)]
-        args: events::Args,
+        args: event_table::Args,
     },
 }
 
@@ -150,7 +153,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         }
         Verb::History { id, args } => {
             let call = Call::get(&["v1", "namespaces", &id, "history"]);
-            events::history(client, format, call, &args).await?;
+            event_table::history(client, format, call, &args).await?;
         }
     }
     Ok(())

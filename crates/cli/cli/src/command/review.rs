@@ -5,7 +5,7 @@ mod show;
 
 pub(super) use options::{BypassOption, ReviewOptions, WriteResult};
 
-use super::{revocation::is_confirmed, service};
+use super::{service, shared::revocation::is_confirmed};
 use crate::{
     client::{Call, Client},
     output::{self, Format, Rows},

@@ -1,6 +1,9 @@
 //! `trine service list|get|put|delete|subscribers|watch|history`.
 
-use super::{events, instance, known_namespace, similar::Wanted, watch};
+use super::{
+    instance,
+    shared::{event_table, known_namespace, similar::Wanted, watch},
+};
 use crate::{
     client::{Call, Client},
     options::{ConsistencyOption, NamespacedListOptions, PastOption, ScopeOptions},
@@ -60,7 +63,7 @@ pub(crate) enum Verb {
         #[command(flatten)]
         service: ServiceArgs,
         #[command(flatten)]
-        args: events::Args,
+        args: event_table::Args,
     },
 }
 
@@ -153,7 +156,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::History { service, args } => {
             let call = Call::get(&["v1", "services", &service.name, "history"])
                 .query(service.scope.query());
-            events::history(client, format, call, &args).await?;
+            event_table::history(client, format, call, &args).await?;
         }
     }
     Ok(())

@@ -1,10 +1,14 @@
 //! `trine user list|anonymous|instances|put|delete|password`. `reset` has its own module.
 
+pub(crate) mod reset;
+
 use super::{
-    condition::{self, CreateOption, Seen},
-    password,
-    revocation::{self, Consent},
-    service, user_reset,
+    service,
+    shared::{
+        condition::{self, CreateOption, Seen},
+        password,
+        revocation::{self, Consent},
+    },
 };
 use crate::{
     client::{Call, Client},
@@ -47,7 +51,7 @@ pub(crate) enum Verb {
         consent: Consent,
     },
     /// Reset a lost administrator password; run this on a machine with the data directory of a node
-    Reset(user_reset::Args),
+    Reset(reset::Args),
     /// Delete a user, and close its connections
     Delete {
         /// Name of the user
@@ -106,7 +110,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let update = UserUpdate { password: Some(password), password_hash: None, keep_tokens };
             revocation::send(client, call.json(&update), "saved", "nothing to change").await?;
         }
-        Verb::Reset(args) => user_reset::run(&args).await?,
+        Verb::Reset(args) => reset::run(&args).await?,
         Verb::Delete { name, consent } => {
             let seen = Seen::by_person(client, "user", &name).await?;
             consent.obtain(client, &[("user", &name)]).await?;

@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     client::{Call, Client},
-    command::recover::random,
+    command::cluster::recover::random,
     problem::{Exit, Failure},
     progress::Bar,
 };

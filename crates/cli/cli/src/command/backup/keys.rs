@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     client::Client,
-    command::recover::random,
+    command::cluster::recover::random,
     output,
     problem::{Exit, Failure},
     progress::Bar,

@@ -7,7 +7,7 @@ use super::{
     plan::{Node, TlsPlan},
 };
 use crate::{
-    command::{backup::now, recover::random},
+    command::{backup::now, cluster::recover::random},
     output,
     problem::{Exit, Failure},
 };

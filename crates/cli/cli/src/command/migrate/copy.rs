@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     client::{Call, Client},
-    command::config_options::SyntaxOption,
+    command::config::options::SyntaxOption,
     problem::{Exit, Failure},
 };
 use api_types::{

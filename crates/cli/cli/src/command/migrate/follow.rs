@@ -16,7 +16,7 @@ use super::{
 use crate::{
     client::{Call, Client},
     clock::now_ms,
-    command::config_options::SyntaxOption,
+    command::config::options::SyntaxOption,
     options::GlobalOptions,
     problem::Failure,
 };

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     client::{Call, Client},
     clock::now_ms,
-    command::recover::random,
+    command::cluster::recover::random,
     output,
     problem::Failure,
 };

@@ -4,7 +4,7 @@ use super::report::Progress;
 use crate::{
     client::{Call, Client},
     clock::now_ms,
-    command::password,
+    command::shared::password,
     options::GlobalOptions,
     problem::{Exit, Failure},
 };

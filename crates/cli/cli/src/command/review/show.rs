@@ -1,7 +1,7 @@
 //! A change request as text. No line is shortened, because the reviewer approves all of it.
 
 use crate::{
-    command::config_diff::{
+    command::config::diff::{
         add_differences, audience, gray_clauses, key_line, remarks, syntax_warning, visible,
     },
     output,

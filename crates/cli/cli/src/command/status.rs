@@ -1,6 +1,6 @@
 //! `trine status`: the status of a node.
 
-use super::cluster;
+use super::cluster::members;
 use crate::{
     client::{Call, Client},
     output::{self, Format, Rows},
@@ -75,8 +75,8 @@ fn rows(status: &Status, fields: &[(&str, String)]) -> Rows {
     }
     for member in cluster.members.iter().filter(|member| !member.is_self) {
         let (role, link, lag) =
-            (cluster::role(member), cluster::link(member), cluster::lag(member));
-        let behind = cluster::behind(member);
+            (members::role(member), members::link(member), members::lag(member));
+        let behind = members::behind(member);
         row(
             &format!("member {}", member.node),
             format!("{}, {role}, link {link}, lag {lag}, log behind {behind}", member.state),

@@ -1,6 +1,6 @@
 //! `trine cluster perspectives|warnings`.
 
-use super::{lag, link, role};
+use super::members::{lag, link, role};
 use crate::{
     client::{Call, Client},
     output::{self, Format, Rows},

@@ -1,9 +1,10 @@
 //! `trine cluster scale-in`: drains and removes the surplus nodes of a numbered set. It can be
 //! repeated.
 
+use super::remove;
 use crate::{
     client::{Call, Client},
-    command::{cache::moves, cluster},
+    command::cache::moves,
     output,
     problem::{Exit, Failure},
 };
@@ -97,7 +98,7 @@ async fn drain_all(client: &Client, members: &[Member]) -> Result<(), Failure> {
 async fn remove(client: &Client, member: &Member) -> Result<(), Failure> {
     let mut rejection = None;
     for _ in 0..ATTEMPTS_MAX {
-        rejection = cluster::remove(client, &member.id, false, false).await.err();
+        rejection = remove::run(client, &member.id, false, false).await.err();
         tokio::time::sleep(RETRY_INTERVAL).await;
         if members(client).await?.iter().all(|other| other.id != member.id) {
             return Ok(());
@@ -114,7 +115,7 @@ fn incomplete(why: String) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cluster::tests::member;
+    use crate::command::cluster::members::tests::member;
 
     #[test]
     fn only_high_numbers_of_the_set_are_surplus() {

@@ -884,8 +884,8 @@ export const texts = {
     '集群不可用，读写均被拒绝。未分配的槽：{unassigned} 个；所属实例无应答的槽：{unreachable} 个。',
   ],
   'cause.lease-missing': [
-    'Writes are refused, because the store has no lease: most primaries have not answered it, or a failover is undecided.',
-    '多数主实例没有应答，或故障转移尚无结果，因此该实例没有写租约，写入被拒绝。',
+    'Writes are refused, because the store has no lease: most primaries have not answered it, or they know a successor.',
+    '多数主实例没有应答，或它们已知有继任者，因此该实例没有写租约，写入被拒绝。',
   ],
   'cause.store-loading': [
     'Reads and writes are refused until the store has read its keys.',

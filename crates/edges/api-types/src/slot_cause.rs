@@ -62,7 +62,7 @@ pub enum SlotCause {
         unreachable: usize,
     },
     /// Writes are refused, because the owner has no write lease: a majority of the primaries has
-    /// not answered it recently, or a failover is undecided.
+    /// not answered it recently, or they know a successor.
     LeaseMissing {},
     /// Commands are refused while the owner loads its keys.
     StoreLoading {},

@@ -21,7 +21,7 @@
 //! * The newest version of an applied command is *in use*. This is part of the replicated state, so
 //!   a majority can use the version even if nothing is known about the other members. A node that
 //!   does not read the version is refused.
-//! * An upgrade cannot skip a release: a node refuses a cluster below `PROTOCOLS.min`.
+//! * A rolling upgrade cannot skip a release: a node refuses a cluster below `PROTOCOLS.min`.
 
 use crate::{Cluster, Introduction, LinkRefusal, Protocols, View};
 use base::{NodeId, Row};

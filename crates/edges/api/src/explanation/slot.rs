@@ -106,7 +106,7 @@ impl English for SlotCause {
                 format!("reads and writes are refused, because the cluster is down: {why}")
             }
             Self::LeaseMissing {} => {
-                "writes are refused, because the store has no lease: most primaries have not answered it, or a failover is undecided".to_owned()
+                "writes are refused, because the store has no lease: most primaries have not answered it, or they know a successor".to_owned()
             }
             Self::StoreLoading {} => "reads and writes are refused until the store has read its keys".to_owned(),
             Self::DiskFailing { reason } => format!("writes are refused, because the disk fails: {reason}"),

@@ -34,6 +34,8 @@ export type Condition = (
   /** Says why the write needs no condition. */
   | { unconditional: string }
 ) & {
+  /** Names the object, for routes whose path does not. */
+  object?: string
   /** Reads what has changed, after the server has rejected the condition. */
   explain?: (isRepeat: boolean) => Promise<RequestError>
 }

@@ -81,7 +81,8 @@ export class Seen<State> {
   get condition(): Condition {
     const version = this.state === undefined ? undefined : this.subject.version(this.state)
     const explain = async (isRepeat: boolean) => this.#conflict(await this.subject.read(), isRepeat)
-    return version === undefined ? { isNew: true, explain } : { version, explain }
+    const object = this.subject.name()
+    return version === undefined ? { isNew: true, object, explain } : { version, object, explain }
   }
 
   /** Reports a taken name before the user writes a text or a note for it. The condition of the write still decides. */

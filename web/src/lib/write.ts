@@ -20,7 +20,7 @@ export interface Written<Reply> {
   reply?: Reply
 }
 
-/** Writes without a confirmation, by method and path. The server may have applied them, or may still do so. */
+/** Writes without a confirmation, by route and object. The server may have applied them, or may still do so. */
 const unconfirmed = new Set<string>()
 
 const isOutcomeUnknown = ({ code, status }: Problem) =>
@@ -28,19 +28,20 @@ const isOutcomeUnknown = ({ code, status }: Problem) =>
 
 export async function write<Reply = unknown>(method: Method, path: string, options: Write): Promise<Written<Reply>> {
   const where = `${method} /${path}`
+  const key = JSON.stringify([where, options.query?.namespace, options.query?.group, options.condition.object])
   hasClickWritten = true
   try {
     const response = await send(method, path, options)
     const text = await response.text().catch((error) => Promise.reject(unreachable(where, error)))
-    unconfirmed.delete(where)
+    unconfirmed.delete(key)
     return { status: response.status, reply: text ? JSON.parse(text) : undefined }
   } catch (error) {
     const problem = problemOf(error)
     const isUnknown = isOutcomeUnknown(problem)
-    const isRepeat = unconfirmed.has(where) && REPEAT_STATUSES.includes(problem.status)
-    if (isUnknown) unconfirmed.add(where)
+    const isRepeat = unconfirmed.has(key) && REPEAT_STATUSES.includes(problem.status)
+    if (isUnknown) unconfirmed.add(key)
     if ((isUnknown || isRepeat) && (await options.isDone?.().catch(() => false))) {
-      unconfirmed.delete(where)
+      unconfirmed.delete(key)
       return {}
     }
     if (isUnknown)

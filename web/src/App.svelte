@@ -2,53 +2,53 @@
   import type { Component } from 'svelte'
   import { live } from './api/live.svelte'
   import { session } from './api/session.svelte'
-  import CommandBar from './components/CommandBar.svelte'
-  import Dock from './components/Dock.svelte'
-  import NodeDownNotice from './components/NodeDownNotice.svelte'
-  import Palette from './components/Palette.svelte'
+  import CommandBar from './shell/CommandBar.svelte'
+  import Dock from './shell/Dock.svelte'
+  import NodeDownNotice from './shell/NodeDownNotice.svelte'
+  import Palette from './shell/Palette.svelte'
   import ProblemView from './components/ProblemView.svelte'
-  import ProtectedBand from './components/ProtectedBand.svelte'
+  import ProtectedBand from './shell/ProtectedBand.svelte'
   import ReloadNotice from './components/ReloadNotice.svelte'
-  import Ribbon from './components/Ribbon.svelte'
-  import SessionEnded from './components/SessionEnded.svelte'
-  import Side from './components/Side.svelte'
-  import StaleNotice from './components/StaleNotice.svelte'
+  import Ribbon from './shell/Ribbon.svelte'
+  import SessionEnded from './shell/SessionEnded.svelte'
+  import Side from './shell/Side.svelte'
+  import StaleNotice from './shell/StaleNotice.svelte'
   import { cluster } from './lib/cluster.svelte'
   import { devCluster } from './lib/faults.svelte'
-  import { drawFavicon } from './lib/favicon'
+  import { drawFavicon } from './shell/favicon'
   import { focusAfterNavigation, focusMain } from './lib/focus'
   import { hasLab } from './lib/has_lab.svelte'
-  import { handleKey } from './lib/keys'
+  import { handleKey } from './shell/keys'
   import { rights } from './lib/me.svelte'
   import { notice } from './lib/notice.svelte'
   import { past } from './lib/past.svelte'
   import { preferences } from './lib/preferences.svelte'
   import { router } from './lib/router.svelte'
   import { t } from './lib/text'
-  import Login from './pages/Login.svelte'
-  import Overview from './pages/Overview.svelte'
-  import Services from './pages/Services.svelte'
+  import Login from './shell/Login.svelte'
+  import Overview from './overview/Overview.svelte'
+  import Services from './services/Services.svelte'
 
   const PAGES: Record<string, Component> = { '': Overview, services: Services }
   /** Pages that are loaded when they are first opened. */
   const LATER: Record<string, () => Promise<{ default: Component }>> = {
-    service: () => import('./pages/Service.svelte'),
-    configs: () => import('./pages/Configs.svelte'),
-    config: () => import('./pages/Config.svelte'),
-    changes: () => import('./pages/Changes.svelte'),
-    change: () => import('./pages/Change.svelte'),
-    compare: () => import('./pages/Compare.svelte'),
-    search: () => import('./pages/Search.svelte'),
-    deleted: () => import('./pages/DeletedConfigs.svelte'),
-    locks: () => import('./pages/Locks.svelte'),
-    cache: () => import('./pages/Cache.svelte'),
-    explain: () => import('./pages/Explain.svelte'),
-    cluster: () => import('./pages/Cluster.svelte'),
-    access: () => import('./pages/Access.svelte'),
-    audit: () => import('./pages/Audit.svelte'),
-    reviews: () => import('./pages/Reviews.svelte'),
-    review: () => import('./pages/Review.svelte'),
-    past_service: () => import('./pages/PastService.svelte'),
+    service: () => import('./services/Service.svelte'),
+    configs: () => import('./configs/list/Configs.svelte'),
+    config: () => import('./configs/config/Config.svelte'),
+    changes: () => import('./configs/changes/Changes.svelte'),
+    change: () => import('./configs/changes/Change.svelte'),
+    compare: () => import('./configs/promotion/Compare.svelte'),
+    search: () => import('./search/Search.svelte'),
+    deleted: () => import('./configs/list/DeletedConfigs.svelte'),
+    locks: () => import('./locks/Locks.svelte'),
+    cache: () => import('./cache/Cache.svelte'),
+    explain: () => import('./explain/Explain.svelte'),
+    cluster: () => import('./cluster/Cluster.svelte'),
+    access: () => import('./access/Access.svelte'),
+    audit: () => import('./audit/Audit.svelte'),
+    reviews: () => import('./configs/review/Reviews.svelte'),
+    review: () => import('./configs/review/Review.svelte'),
+    past_service: () => import('./services/PastService.svelte'),
   }
 
   let isFinding = $state(false)

@@ -12,5 +12,5 @@
 </script>
 
 {#if isLab}
-  {#await import('./pages/Lab.svelte') then { default: Lab }}<Lab />{:catch}<ReloadNotice />{/await}
+  {#await import('./lab/Lab.svelte') then { default: Lab }}<Lab />{:catch}<ReloadNotice />{/await}
 {:else}<App />{/if}

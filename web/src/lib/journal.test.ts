@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { JournalEvent, Trigger } from '../api/types'
 import { describeSource } from './event_text'
 import { type JournalRow, joinEvents, listSteps, mainEvents } from './journal'
-import { isPause, storyArrows, storyLanes, storyRows } from './story'
+import { isPause, storyArrows, storyLanes, storyRows } from '../explain/story'
 
 const LOG_ENTRY: Trigger = { kind: 'log-entry', index: 4 }
 const connection = (id: string): Trigger => ({ kind: 'connection', connection: id })

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Config, ConfigListener, Rollout } from '../api/types'
-import { countListeners } from './listeners'
+import { countListeners } from '../configs/config/listeners'
 import { isNews, nextPercent } from './rollout'
 
 const rollout = (state: Rollout['state'], percent = 0) =>

@@ -1,0 +1,4 @@
+import { texts } from './cache_texts'
+import { translator } from '../lib/translator'
+
+export const { t } = translator(texts)

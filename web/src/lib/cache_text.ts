@@ -1,4 +1,0 @@
-import { texts } from './cache_texts'
-import { translator } from './translator'
-
-export const { t } = translator(texts)

@@ -33,7 +33,7 @@
       <div>
         <dt>{label}</dt>
         <dd>
-          {#if from !== undefined}{from || t('conflict.none')}{' → '}{/if}<b>{to || t('conflict.none')}</b>
+          {#if from !== undefined}{`${from || t('conflict.none')} → `}{/if}<b>{to || t('conflict.none')}</b>
         </dd>
       </div>
     {/each}

@@ -17,7 +17,7 @@
   <p class="notice">
     <span>
       {t('gray.without_config')}
-      {#each grays.data.items as { group, data_id, name }, at}{at > 0 ? ', ' : ''}<a
+      {#each grays.data.items as { group, data_id, name }, at (at)}{at > 0 ? ', ' : ''}<a
           href={link('config', [group, data_id], { tab: 'gray' })}
         >
           {data_id} ({name})

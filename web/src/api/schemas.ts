@@ -30,8 +30,8 @@ export interface components {
             silent: string[];
         };
         ApiToken: {
-            etag: string;
             created_at: string;
+            etag: string;
             expires_at?: string;
             name: string;
             role?: string;
@@ -365,15 +365,14 @@ export interface components {
             };
         };
         ConfigChange: {
-            app?: string;
-            description?: string;
-            tags?: string;
             address: string;
+            app?: string;
             approved_by?: string;
             bypass_reason?: string;
             bytes: number;
             change_request?: number;
             content?: string;
+            description?: string;
             encrypted_data_key?: string;
             gray?: string;
             md5: string;
@@ -384,6 +383,7 @@ export interface components {
             own_keys?: string[];
             revision: number;
             rollout?: components["schemas"]["RolloutChange"];
+            tags?: string;
             type: string;
         };
         ConfigDifference: {
@@ -661,6 +661,11 @@ export interface components {
             name: string;
             namespace: string;
             revision: number;
+        };
+        GraySummaryList: {
+            count: number;
+            items: components["schemas"]["GraySummary"][];
+            offset: number;
         };
         GrayVersion: {
             app: string;
@@ -964,8 +969,8 @@ export interface components {
             user?: string;
         };
         Member: {
-            broken_links?: string[];
             api: string | null;
+            broken_links?: string[];
             cache?: boolean;
             clients?: number;
             id: string;
@@ -1092,9 +1097,9 @@ export interface components {
             target: boolean;
         };
         Namespace: {
-            etag: string;
             consistency?: string;
             description: string;
+            etag: string;
             id: string;
             implicit?: boolean;
             name: string;
@@ -1256,7 +1261,6 @@ export interface components {
         };
         PromotionCause: "first" | "failover" | "handover" | "loss";
         PromotionPlan: {
-            can_mark: boolean;
             changes: components["schemas"]["PlannedChange"][];
             configs: components["schemas"]["PromotedConfig"][];
             needs_choice: boolean;
@@ -1373,7 +1377,6 @@ export interface components {
             offset: number;
         };
         Rollout: {
-            revision: number;
             changed_at: string;
             changed_by: string;
             data_id: string;
@@ -1384,6 +1387,7 @@ export interface components {
             namespace: string;
             next_at?: string;
             percent: number;
+            revision: number;
             started_at: string;
             started_by: string;
             state: components["schemas"]["RolloutState"];
@@ -1401,8 +1405,8 @@ export interface components {
             start: number;
         };
         Service: {
-            etag: string;
             changed_at: string;
+            etag: string;
             group: string;
             instances: components["schemas"]["Instance"][];
             metadata?: {
@@ -1441,13 +1445,12 @@ export interface components {
             namespace: string;
         };
         ServiceStates: {
-            not_serving: number;
             all: number;
             empty: number;
+            not_serving: number;
             unhealthy: number;
         };
         ServiceSummary: {
-            serving?: number;
             callers: number;
             changed_at: string;
             differs_on?: string[];
@@ -1456,6 +1459,7 @@ export interface components {
             instances: number;
             name: string;
             namespace: string;
+            serving?: number;
             version: number;
         };
         ServicesVersion: {
@@ -1850,6 +1854,7 @@ export type Grant = components['schemas']['Grant'];
 export type GrayLabels = components['schemas']['GrayLabels'];
 export type GrayListeners = components['schemas']['GrayListeners'];
 export type GraySummary = components['schemas']['GraySummary'];
+export type GraySummaryList = components['schemas']['GraySummaryList'];
 export type GrayVersion = components['schemas']['GrayVersion'];
 export type GrayVersionList = components['schemas']['GrayVersionList'];
 export type Health = components['schemas']['Health'];

@@ -14,7 +14,7 @@ const SECTIONS: [(&str, &[&str]); 8] = [
     ("Service registry", &["service", "instance", "drain", "connection"]),
     ("Configs, locks and cache", &["config", "review", "ns", "lock", "cache"]),
     ("Investigate", &["status", "health", "explain", "events", "audit"]),
-    ("Run a cluster", &["init", "server", "cluster", "reload", "backup", "migrate"]),
+    ("Run a cluster", &["init", "server", "cluster", "reload", "backup", "data", "migrate"]),
     ("Log in", &["login", "logout", "whoami"]),
     ("Access control", &["user", "role", "permission", "token"]),
     ("Tools", &["openapi", "completion"]),

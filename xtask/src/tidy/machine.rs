@@ -12,6 +12,7 @@ const SANDBOX_FILE: &str = "crates/cli/trine/src/serve/systemd.rs";
 const HOSTS: &[&str] = &[
     "crates.io",
     "docs.rs",
+    "eslint.org",
     "feross.org",
     "github.com",
     "maven.apache.org",

@@ -219,7 +219,7 @@ fn append(data: &Path, term: u64, entry: &[u8]) {
     drop(directory);
     let record = |value| postcard::to_allocvec(&value).expect("plain data");
     let write = LogWrite {
-        entries: vec![(index, record((2_u8, term, index.0, 0_u8, entry)).into())],
+        entries: vec![(index, record((2_u8, term, index.0, 0_u8, entry)))],
         hard_state: Some(postcard::to_allocvec(&(2_u8, term, 0_u64, 0_u64)).expect("plain data")),
         ..LogWrite::default()
     };

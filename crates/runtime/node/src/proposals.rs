@@ -70,6 +70,7 @@ use std::collections::{BTreeMap, VecDeque};
 /// If an entry of this size is late, the bandwidth is the likely cause, and not a passing fault.
 const SLOW_ENTRY_BYTES_MIN: usize = 64 << 10;
 
+#[expect(clippy::large_enum_variant, reason = "an input is never stored")]
 pub(crate) enum Input {
     /// A client of this node writes.
     Write(Waiter, ProposedCommand, Requester),

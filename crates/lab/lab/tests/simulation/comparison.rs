@@ -275,7 +275,7 @@ fn comparison_of_five_nodes_has_the_known_outcomes() {
         ("killed", "gossip", &[&late], false),
         ("split", "raft", &[&late, &never], false),
         ("split", "distro", &[&soon, &always], true),
-        ("split", "gossip", &[&late, &never], true),
+        ("split", "gossip", &[&late, &leased], true),
         ("link", "raft", &[&always, &late], false),
         ("link", "gossip", &[&always, &never], false),
         ("star", "raft", &[&late, &late], false),

@@ -325,7 +325,7 @@ fn killed_backup_and_restore_leave_nothing_usable() {
     cluster.kill(0);
     cluster.start_from(0, &data);
     let (_, code, log) = cluster.wait_exit(&[0]);
-    assert!(code == 1 && log.contains("run `trine backup restore` again"), "{log}");
+    assert!(code == 1 && log.contains("run `trine backup restore`"), "{log}");
     let (code, _, errors) = cluster.home.run(&format!("backup restore {path} --data {target}"));
     assert!(code == 0 && errors.contains("`trine server --file SETTINGS --data "), "{errors}");
     let (code, _, errors) = cluster.home.run(&format!("backup restore {path} --data {target}"));

@@ -598,7 +598,7 @@ export const texts = {
     '{n} 个监听者将失去该配置。历史版本会保留，可随时恢复。',
   ],
   'gray.title': ['Publish for some clients', '灰度发布'],
-  'gray.why': ['All other clients keep the current text.', '其他客户端保持当前内容。'],
+  'gray.why': ['All other clients get the published text.', '其他客户端使用已发布的内容。'],
   'gray.by_ips': ['Clients with certain IP addresses', '指定 IP 的客户端'],
   'gray.by_tag': ['Clients with a tag', '带指定标签的客户端'],
   'gray.ips': ['IP addresses', 'IP 地址'],

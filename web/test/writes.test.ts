@@ -90,6 +90,10 @@ function interceptWrite(handle: (route: Route) => Promise<void>) {
 const loseReply = () => interceptWrite((route) => route.fetch().then(() => route.abort()))
 const kinds = Object.keys(WRITES)
 
+/** A service's `changed_at` follows from two clocks, so it can differ by a millisecond between two reads. */
+const stateOf = async (route: string) =>
+  JSON.stringify(await read(route), (key, value) => (key === 'changed_at' ? undefined : value))
+
 test.each(kinds.filter((kind) => WRITES[kind].colleague))('%s, overtaken by a colleague', async (kind) => {
   const write = named(WRITES[kind])
   const { calls, shown, kept, anyway, result = write.result[1] } = write.colleague!
@@ -98,7 +102,7 @@ test.each(kinds.filter((kind) => WRITES[kind].colleague))('%s, overtaken by a co
   let ofColleague: unknown
   interceptWrite(async (request) => {
     await call(calls, bob)
-    ofColleague = await read(route)
+    ofColleague = await stateOf(route)
     await request.continue()
   })
   await button(write.button).dblclick()
@@ -106,7 +110,7 @@ test.each(kinds.filter((kind) => WRITES[kind].colleague))('%s, overtaken by a co
     for (const text of shown) await alert(text)
     await inspect(`conflict-${kind}`)
     if (kept) await expectResult([route, kept])
-    else expect(await read(route)).toEqual(ofColleague)
+    else expect(await stateOf(route)).toEqual(ofColleague)
     for (const [label, text] of Object.entries(write.fields ?? {})) expect(await field(label).inputValue()).toBe(text)
     expect(
       await page

@@ -30,7 +30,7 @@ use tracing_subscriber::{
 
 /// Targets that log at the configured level. Libraries log only warnings and errors, because their
 /// lower levels may contain data of clients.
-const OURS: [&str; 3] = ["trine", "server", "host"];
+const OURS: [&str; 4] = ["trine", "server", "identity", "host"];
 
 /// Longest wait for standard error at the end of the process.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);

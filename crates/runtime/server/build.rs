@@ -1,4 +1,4 @@
-//! Lists the built files of the web console for `src/web_console.rs`, which embeds them.
+//! Lists the built files of the web console for `src/http/web_console.rs`, which embeds them.
 
 use std::{env, error::Error, fmt::Write, fs, path::Path};
 

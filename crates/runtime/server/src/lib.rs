@@ -54,9 +54,8 @@ pub use server::{
     new_password, start,
 };
 pub use settings::{
-    Advertise, Auth, BusSettings, CacheAcks, CacheBalance, CacheCluster, CacheMemory, CachePersist,
-    CacheSettings, ClusterSettings, Flags, ForwardedHeader, IdentitySettings, ImportSettings,
-    LimitFlags, Limits, Listen, LogFormat, LogLevel, Origin, PeerCertificates, Plaintext, Proxies,
-    Settings, SettingsError, ShardSettings, TlsSettings, misspelled_variables,
+    Auth, BusSettings, CacheCluster, CachePersist, CacheSettings, ClusterSettings, Flags,
+    ImportSettings, Limits, Listen, LogFormat, LogLevel, Origin, PeerCertificates, Plaintext,
+    Proxies, Settings, SettingsError, TlsSettings, misspelled_variables,
 };
 pub use tasks::threads::cores_used;

@@ -94,6 +94,10 @@ impl Machine {
                     self.host.disk_done(self.now, lane, done);
                 }
             }
+            while let Some(work) = self.host.work.take_from(host::WorkLane::Heavy) {
+                asked = true;
+                self.host.work_done(self.now, work.run());
+            }
             while let Some(sending) = self.host.connections.take_sending(self.connection) {
                 sent.push(sending);
             }

@@ -13,7 +13,8 @@
 //! * Operation: one file per operation under `op/`. It parses an HTTP request into a plan, which
 //!   names the required permission and how fresh the views must be. Then it runs as a chain of
 //!   `edge::Step`s, one for each reply from the node.
-//! * Route: method, path and parser of an operation, and its description in the OpenAPI document.
+//! * Route: method, path, `edge::Cost` and parser of an operation, and its description in the
+//!   OpenAPI document.
 //! * Stream: a response that stays open and sends events (server-sent events), for `watch=true` and
 //!   for tasks.
 //! * Task: work that takes longer than a request, for example the drain of an instance.
@@ -25,7 +26,7 @@
 //! 3. Parse path, query and body.
 //! 4. Wait until the views are fresh enough, unless the host can tell at once that they are.
 //! 5. Authorize the client with these views. Both are `edge::Requirement::admit`.
-//! 6. Run the operation, which may send requests to the node.
+//! 6. Run the operation, which may send requests to the node. A heavy one runs on a worker thread.
 //! 7. Send one response.
 //!
 //! If a step before the operation fails, the response is a `Problem`, and nothing was changed.
@@ -61,6 +62,7 @@ mod all_nodes;
 mod auth;
 mod condition;
 mod content_diff;
+mod detached;
 mod drain;
 mod event_data;
 mod event_text;

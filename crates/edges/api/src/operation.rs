@@ -4,12 +4,12 @@
 use crate::{ConsoleFacts, params::Params, problem::Problem, review::ReviewChoice, stream::Watch};
 use access::Principal;
 use api_types::WriteResult;
-use base::{Demand, Now};
+use base::{Demand, LogIndex, Now};
 use bytes::Bytes;
 use edge::{CallId, Condition, NodeResponse, QuotaOwner, Requirement, Right, Views, ask::Failure};
 use http::HeaderMap;
 use serde::{Serialize, de::DeserializeOwned};
-use std::{fmt::Debug, sync::Arc};
+use std::{cell::Cell, fmt::Debug, sync::Arc};
 
 pub(crate) const JSON: &str = "application/json";
 /// Media type of zip archives.
@@ -154,8 +154,11 @@ pub(crate) struct Context<'a> {
     pub(crate) principal: &'a Principal,
     /// The token of the request, if it has one.
     pub(crate) token: Option<&'a str>,
+    pub(crate) requirement: &'a Requirement,
     /// Receives the name of the user if the step completes a login.
-    pub(crate) logged_in: &'a std::cell::Cell<Option<Arc<str>>>,
+    pub(crate) logged_in: &'a Cell<Option<Arc<str>>>,
+    /// Receives the log index of the views that a step on a worker thread has read.
+    pub(crate) read_index: &'a Cell<LogIndex>,
 }
 
 impl Context<'_> {

@@ -76,9 +76,14 @@ impl Params {
         self.take("node").map(|text| names::member(&text, views)).transpose()
     }
 
+    /// Whether the query asks for a watch.
+    pub(crate) fn is_watch(&self) -> bool {
+        self.given.get("watch").is_some_and(|watch| watch != "false")
+    }
+
     /// Fails if the query asks for a watch, because nodes do not forward streams.
     pub(crate) fn refuse_watch(&self) -> Result<(), Problem> {
-        if self.given.get("watch").is_none_or(|watch| watch == "false") {
+        if !self.is_watch() {
             return Ok(());
         }
         Err(Problem::invalid(

@@ -20,7 +20,7 @@ use access::{Action, Authorization, DeniedRequest, Principal};
 use base::{Consistency, Demand, Duration, Freshness, Instant, Limit, LogIndex, Now, RequestId};
 use bytes::Bytes;
 use edge::{
-    Admission, CallId, Caller, Condition, Edge, INDEX_HEADER, Login, NodePhase, NodeRead,
+    Admission, CallId, Caller, Condition, Cost, Edge, INDEX_HEADER, Login, NodePhase, NodeRead,
     NotAdmitted, Notification, Requirement, Right, SessionEvent, Suspended, Unavailable, Views,
     ask::{self, Ask},
 };
@@ -76,7 +76,8 @@ pub(crate) enum PendingReply {
     Operation(Box<Call>, Suspended<Api>),
     /// The task of the stream with this id has sent the request.
     Task(CallId),
-    /// A request that ends a subscription, such as `Unsubscribe`. Its reply is ignored.
+    /// A request that ends a subscription, or the last one of a heavy call that was dropped. Its
+    /// reply is ignored.
     Ignored,
 }
 
@@ -113,6 +114,7 @@ pub(crate) struct Call {
     /// Set for the write of a user.
     authorization: Option<Authorization>,
     pub(crate) requirement: Requirement,
+    cost: Cost,
     review: Option<ReviewChoice>,
     /// The conditions for the call's first write, until that is sent.
     conditions: Vec<Condition>,
@@ -126,8 +128,8 @@ pub(crate) struct Call {
     /// Service that the call has subscribed to. If the call becomes a stream, the stream takes over
     /// the subscription.
     pub(crate) subscribed: Option<ServiceKey>,
-    /// Whether the client no longer waits for the response. The operation still continues, for
-    /// example to count a wrong password.
+    /// Whether the client no longer waits for the response. A light operation still continues,
+    /// for example to count a wrong password.
     pub(crate) dropped: bool,
 }
 
@@ -280,7 +282,10 @@ impl Session {
         let mut params = Params::parse(head.uri.query().unwrap_or_default())?;
         let node = if route.can_ask_node() { params.node(views)? } else { None };
         let node_only = of_node.is_some() || node.is_some();
-        let plan = match node.filter(|node| *node != self.facts.connection.node) {
+        let other_node = node.filter(|node| *node != self.facts.connection.node);
+        // A watch begins on this thread, because it would miss the changes during a worker's step.
+        let cost = if other_node.is_some() || params.is_watch() { Cost::Light } else { route.cost };
+        let plan = match other_node {
             Some(node) => {
                 params.refuse_watch()?;
                 let uri = format!("{}?{}", head.uri.path(), params.encode()).into();
@@ -322,6 +327,7 @@ impl Session {
             principal,
             authorization: authorization.filter(|_| !head.method.is_safe()),
             requirement: plan.requirement,
+            cost,
             review: plan.review,
             conditions: plan.conditions,
             freshness: None,
@@ -349,8 +355,13 @@ impl Session {
             self.release_watch(gone, &stream.watch);
         }
         for pending in self.pending.values_mut() {
-            if let PendingReply::Freshness(call, _) | PendingReply::Operation(call, _) = pending {
-                call.dropped |= call.id == gone;
+            if let PendingReply::Freshness(call, _) | PendingReply::Operation(call, _) = pending
+                && call.id == gone
+            {
+                call.dropped = true;
+                if call.cost == Cost::Heavy {
+                    *pending = PendingReply::Ignored;
+                }
             }
         }
     }
@@ -394,7 +405,11 @@ impl Session {
                 .send_request(edge::Request::Fresh(demand), PendingReply::Freshness(call, start)),
             Ok(Admission::Run(freshness)) => {
                 call.freshness = freshness;
-                self.run(views, call, |cx| start.0(cx));
+                let cost = call.cost;
+                self.run(views, call, |cx| match cost {
+                    Cost::Light => start.0(cx),
+                    Cost::Heavy => Step::heavy(cx, Box::new(|cx| start.0(cx))),
+                });
             }
             Err(why) => {
                 if let NotAdmitted::BelowFloor(below) = &why {
@@ -413,8 +428,9 @@ impl Session {
         mut call: Box<Call>,
         step: impl FnOnce(&mut Context<'_>) -> Next,
     ) {
-        let (now, Call { address, principal, .. }) = (self.now, &*call);
+        let (now, Call { address, principal, requirement, .. }) = (self.now, &*call);
         let logged_in = &Cell::new(None);
+        let read_index = &Cell::new(LogIndex(0));
         let token = call.token.as_deref();
         let next = step(&mut Context {
             now,
@@ -423,7 +439,9 @@ impl Session {
             views,
             principal,
             token,
+            requirement,
             logged_in,
+            read_index,
         });
         if let Some(user) = logged_in.take() {
             self.logins.push(audit::Event::login(&user, address, path_of(&call.location)));
@@ -432,6 +450,9 @@ impl Session {
             Some(choice) => next.and_then(|step| choice.add_to(views, principal.name(), step)),
             None => next,
         };
+        if let Some(freshness) = &mut call.freshness {
+            freshness.applied = freshness.applied.max(read_index.get());
+        }
         match next.map(|step| condition::add_to(step, &mut call.conditions)) {
             Ok(Step::Ask(request, operation)) => {
                 if let edge::Request::Naming(naming::Request::Subscribe { service, .. }) = &request

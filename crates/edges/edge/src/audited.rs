@@ -141,6 +141,7 @@ fn of_host(request: &HostRequest, right: &Right) -> Option<Event> {
         | R::Rehash { .. }
         | R::Inspect(_)
         | R::Compute(_)
+        | R::HeavyStep(_)
         | R::ReadBackup(_)
         | R::NewId
         | R::NewTokenKey

@@ -11,7 +11,7 @@ pub struct CallId(pub u64);
 
 /// Sender whose requests count against one limit: a user, or an IP address if the request has no
 /// user.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum QuotaOwner {
     /// Name of the user.
     User(Arc<str>),

@@ -1,5 +1,6 @@
-//! Long computations of an operation, such as a search. They run on a worker thread, so they delay
-//! neither the node nor the other connections of the session's thread.
+//! Long computations of a light operation, such as the syntax check of a publish. They run on a
+//! worker thread, so they delay neither the node nor the other connections of the session's thread.
+//! A heavy operation runs them at once, because it is on a worker thread already.
 
 use crate::{
     HostReply, HostRequest, Reply, Request, Views,

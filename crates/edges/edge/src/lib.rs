@@ -98,8 +98,9 @@ pub use load::{Load, LoadMinute};
 pub use names::{NameRule, is_invisible, shell_word, shorten_error};
 pub use node_read::{NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse, NodeWrite};
 pub use operation::{
-    Admission, BelowFloor, Caller, Edge, Next, NotAdmitted, PasswordCheck, PasswordRefusal,
-    PasswordStep, Requirement, Right, Source, Step, Suspended, Then, VerifiedUser,
+    Admission, BelowFloor, BoxedStep, Caller, Cost, Detach, Edge, HeavyStep, Next, NotAdmitted,
+    PasswordCheck, PasswordRefusal, PasswordStep, Requirement, Right, Source, Step, Suspended,
+    Then, VerifiedUser,
 };
 pub use output::{
     COUNTED_BYTES_MIN, OutputBudget, ReadProgress, Room, SLOW_CHECK_INTERVAL,

@@ -11,13 +11,16 @@
 //!
 //! The type of the request determines the type of the answer (see [`crate::ask`]). Steps are not
 //! futures, because they borrow the views only while they run. Before the first step,
-//! [`Requirement::admit`] decides whether and when it may run.
+//! [`Requirement::admit`] decides whether and when it may run. The [`Cost`] of its route decides
+//! on which thread.
 
 mod admission;
 mod external_login;
+mod heavy;
 mod password_check;
 
 pub use admission::{Admission, BelowFloor, Caller, NotAdmitted, Requirement, Right, Source};
+pub use heavy::{BoxedStep, Cost, Detach, HeavyStep};
 pub use password_check::{PasswordCheck, PasswordRefusal, PasswordStep, VerifiedUser};
 
 use crate::{

@@ -104,6 +104,8 @@ pub enum HostReply {
     Packed(Bytes),
     /// Reply to `Compute`.
     Computed(JobResult),
+    /// Reply to `HeavyStep`.
+    Stepped,
     /// Reply to `Request::Backup`.
     BackupBegun(Result<Backup, BackupRefusal>),
     /// Reply to `ReadBackup`: the next part, or `None` at the end.

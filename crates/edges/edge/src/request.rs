@@ -1,8 +1,8 @@
 //! Requests of sessions.
 
 use crate::{
-    Backup, CacheRequest, Condition, IdentityRequest, Job, MoveClients, NodeRead, Password,
-    QuotaOwner,
+    Backup, CacheRequest, Condition, HeavyStep, IdentityRequest, Job, MoveClients, NodeRead,
+    Password, QuotaOwner,
 };
 use base::{ConnectionId, Demand, HybridTime, NodeId};
 use bytes::Bytes;
@@ -175,6 +175,8 @@ pub enum HostRequest {
     Pack(Vec<(Arc<str>, Arc<str>)>),
     /// Runs a long computation on a worker thread.
     Compute(Job),
+    /// Runs a step of a heavy operation on a worker thread.
+    HeavyStep(HeavyStep),
     /// Reads the next part of a backup on a worker thread.
     ReadBackup(Backup),
     /// A random UUID: sessions have no randomness of their own.

@@ -3,13 +3,15 @@
 
 pub(crate) mod all_nodes;
 pub(crate) mod check;
+pub(crate) mod detached;
 pub(crate) mod filter;
 
 use crate::{
     NacosFacts,
     config_ops::fields::config_error,
     naming_ops::fields::registry_error,
-    session::{call::CallState, client::Client},
+    operation::detached::ClientAccess,
+    session::call::CallState,
     wire::{
         error::ApiError,
         response::{Response, Transport},
@@ -19,7 +21,7 @@ use access::{Action, Resource};
 use base::{Consistency, Demand, Instant, Now};
 use config::Audience;
 use edge::{
-    QuotaOwner, Requirement, Right, Source, Unavailable, Views,
+    Cost, QuotaOwner, Requirement, Right, Source, Unavailable, Views,
     ask::{Failure, lock::LockFailure},
 };
 use naming::ServiceKey;
@@ -77,7 +79,7 @@ pub(crate) fn respond(response: Response) -> Next {
 }
 
 /// First step of an operation.
-pub(crate) type Start = Box<dyn FnOnce(&mut Context<'_>) -> Next + Send>;
+pub(crate) type Start = edge::BoxedStep<Nacos>;
 
 /// A parsed request.
 pub(crate) struct Operation {
@@ -92,6 +94,20 @@ impl Operation {
         start: impl FnOnce(&mut Context<'_>) -> Next + Send + 'static,
     ) -> Self {
         Self { guard, attempt: Attempt::Other, start: Box::new(start) }
+    }
+
+    /// Applies the cost that the route declares.
+    pub(crate) fn costing(self, cost: Cost) -> Self {
+        match cost {
+            Cost::Light => self,
+            Cost::Heavy => self.heavy(),
+        }
+    }
+
+    /// Runs the operation on a worker thread, once it is admitted.
+    pub(crate) fn heavy(self) -> Self {
+        let start = self.start;
+        Self { start: Box::new(|context| Step::heavy(context, start)), ..self }
     }
 
     pub(crate) fn reported_as(self, attempt: Attempt) -> Self {
@@ -129,7 +145,7 @@ fn stale(right: Right, source: Source) -> Requirement {
 }
 
 /// Conditions for the first step of an operation.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Guard {
     /// Allowed for everyone at any time, even while the node starts.
     None,
@@ -197,7 +213,7 @@ impl Guard {
 }
 
 /// What the session reports about a call if it is denied.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Attempt {
     /// Login of this user.
     Login(String),
@@ -214,7 +230,7 @@ pub(crate) struct Context<'a> {
     pub(crate) facts: &'a NacosFacts,
     pub(crate) transport: &'a Transport,
     pub(crate) call: &'a mut CallState,
-    pub(crate) client: &'a mut Client,
+    pub(crate) client: ClientAccess<'a>,
 }
 
 impl Context<'_> {

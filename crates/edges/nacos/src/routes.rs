@@ -22,7 +22,7 @@ use crate::{
 };
 use base::LogIndex;
 use bytes::Bytes;
-use edge::INDEX_HEADER;
+use edge::{Cost, INDEX_HEADER};
 use http::{Method, StatusCode};
 use naming::ServerStatus;
 
@@ -56,24 +56,26 @@ pub fn accepts_configs(path: &str) -> bool {
 
 type Parse = fn(&Form) -> Result<Operation, ApiError>;
 
+/// Every supported route declares its [`Cost`]. The lookups of SDKs are light: they send a cached
+/// list, or one page of names.
 #[derive(Clone, Copy)]
 enum Handler {
     /// Supported; this function parses the request.
-    Served(Parse),
+    Served(Cost, Parse),
     /// Like `Served`, for a `GET` that has side effects.
-    SideEffect(Parse),
+    SideEffect(Cost, Parse),
     /// Like `Served`, but skips the parameter checks of `Form::filter`, for example because the
     /// names can be search patterns. The parse function must validate the names itself.
-    Unfiltered(Parse),
+    Unfiltered(Cost, Parse),
     /// Like `Served`, and the caller must also be an administrator.
-    ForAdministrators(Parse),
+    ForAdministrators(Cost, Parse),
     /// Like `Served`, but the caller needs write permission even if the operation only reads.
-    ForWriters(Parse),
+    ForWriters(Cost, Parse),
     /// The route's path ends with the placeholder `{key}`. This function parses the text that the
     /// request has in its place.
-    PathValue(fn(&str) -> Result<Operation, ApiError>),
+    PathValue(Cost, fn(&str) -> Result<Operation, ApiError>),
     /// Like `PathValue`, but the function also receives the request's parameters.
-    PathValueAndForm(fn(&str, &Form) -> Result<Operation, ApiError>),
+    PathValueAndForm(Cost, fn(&str, &Form) -> Result<Operation, ApiError>),
     /// Nacos has this route, but Trine refuses it with the given reason.
     Refused(&'static str),
 }
@@ -131,7 +133,7 @@ fn match_path<'a>(pattern: &str, below: &'a str) -> Option<&'a str> {
 pub fn has_side_effects(method: &Method, path: &str) -> bool {
     let below = below_nacos(path);
     let is_marked =
-        |(_, known, handler): &Route| matches!(handler, Handler::SideEffect(_)) && *known == below;
+        |(_, known, handler): &Route| matches!(handler, Handler::SideEffect(..)) && *known == below;
     [Method::GET, Method::HEAD].contains(method) && table_of(below).iter().any(is_marked)
 }
 
@@ -167,19 +169,25 @@ pub(crate) fn route(method: &Method, path: &str, form: &Form) -> Result<Operatio
             if *route_verb == verb {
                 let filtered =
                     |parse: &Parse| form.filter(reads_configs).and_then(|()| parse(form));
-                return match handler {
-                    Handler::Served(parse) | Handler::SideEffect(parse) => filtered(parse),
-                    Handler::Unfiltered(parse) => parse(form),
-                    Handler::ForAdministrators(parse) => {
-                        filtered(parse).map(Operation::for_administrators)
+                let (cost, operation) = match handler {
+                    Handler::Served(cost, parse) | Handler::SideEffect(cost, parse) => {
+                        (cost, filtered(parse)?)
                     }
-                    Handler::ForWriters(parse) => filtered(parse).map(Operation::for_writers),
-                    Handler::PathValue(parse) => parse(&decode_path_value(value)),
-                    Handler::PathValueAndForm(parse) => parse(&decode_path_value(value), form),
-                    Handler::Refused(reason) => Err(ApiError::unsupported(format!(
-                        "not supported: {method} {path}: {reason}"
-                    ))),
+                    Handler::Unfiltered(cost, parse) => (cost, parse(form)?),
+                    Handler::ForAdministrators(cost, parse) => {
+                        (cost, filtered(parse)?.for_administrators())
+                    }
+                    Handler::ForWriters(cost, parse) => (cost, filtered(parse)?.for_writers()),
+                    Handler::PathValue(cost, parse) => (cost, parse(&decode_path_value(value))?),
+                    Handler::PathValueAndForm(cost, parse) => {
+                        (cost, parse(&decode_path_value(value), form)?)
+                    }
+                    Handler::Refused(reason) => {
+                        let text = format!("not supported: {method} {path}: {reason}");
+                        return Err(ApiError::unsupported(text));
+                    }
                 };
+                return Ok(operation.costing(*cost));
             }
         }
     }

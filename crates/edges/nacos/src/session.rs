@@ -1,7 +1,7 @@
 //! One client connection: creates a `Call` for each request, sends pushes on the stream, and
 //! detects silent clients.
 
-mod admission;
+pub(crate) mod admission;
 pub(crate) mod call;
 pub(crate) mod client;
 pub(crate) mod config_listeners;
@@ -19,7 +19,7 @@ pub(crate) mod subscriptions;
 
 use crate::{
     Input, Metric, NacosFacts, Output, Payload, PushKind,
-    operation::{Context, End, Next, Start, Step},
+    operation::{Context, End, Next, Start, Step, detached::ClientAccess},
     routes::{self, grpc},
     session::{
         call::{Call, CallState, ReadOptions},
@@ -446,7 +446,7 @@ impl Session {
         step: impl FnOnce(&mut Context<'_>) -> Next,
     ) {
         let (id, Call { transport, state, .. }) = (call.state.id, &mut *call);
-        let (facts, client) = (&self.facts, &mut self.client);
+        let (facts, client) = (&self.facts, ClientAccess::of(&mut self.client));
         let next = step(&mut Context { views, now, facts, transport, call: state, client });
         self.metrics.extend(call.state.admitted.take().map(Metric::Admitted));
         self.metrics.extend(call.take_login(&self.facts));

@@ -79,6 +79,10 @@ struct TestSession {
     now: Now,
     calls: u64,
     outputs: VecDeque<Output>,
+    /// The session's ids of the requests in the transcript, which leaves out the heavy steps.
+    request_ids: Vec<RequestId>,
+    /// Whether the client has begun a fuzzy watch, the only light operation that reads a table.
+    has_watched: bool,
 }
 
 fn facts(login: Login) -> NacosFacts {
@@ -97,29 +101,58 @@ const BEGIN: Now = Now { instant: base::Instant::START, unix_ms: 1_795_232_693_9
 impl TestSession {
     fn new(login: Login) -> Self {
         let session = Session::new(BEGIN, facts(login));
-        Self { session, views: TestViews::new(), now: BEGIN, calls: 0, outputs: VecDeque::new() }
+        Self {
+            session,
+            views: TestViews::new(),
+            now: BEGIN,
+            calls: 0,
+            outputs: VecDeque::new(),
+            request_ids: Vec::new(),
+            has_watched: false,
+        }
     }
 
-    /// Attempts with a remembered password are answered here, and do not appear in the output.
+    /// Heavy steps and attempts with a remembered password are answered here, and do not appear in
+    /// the output.
     fn step(&mut self, input: impl Into<Input>) {
-        self.session.step(self.now, &self.views, input.into());
-        while let Some(output) = self.session.poll() {
-            match output {
-                Output::Request {
-                    id,
-                    request: edge::Request::Access(access::Request::Attempt(attempt)),
-                    ..
-                } if self.views.is_verified(attempt.password) => {
-                    let reply = edge::Reply::Access(access::Reply::KnownRight);
-                    self.session.step(
-                        self.now,
-                        &self.views,
-                        SessionEvent::Reply { id, reply }.into(),
-                    );
-                }
-                output => self.outputs.push_back(output),
-            }
+        let mut input = input.into();
+        if let Input::Event(SessionEvent::Reply { id, .. }) = &mut input {
+            let known = self.request_ids.get((id.0 as usize).wrapping_sub(1));
+            *id = known.copied().unwrap_or(RequestId(u64::MAX));
         }
+        self.step_session(input);
+        while let Some(mut output) = self.session.poll() {
+            if let Output::Request { id, request, .. } = &mut output {
+                if let edge::Request::Host(edge::HostRequest::HeavyStep(step)) = request {
+                    step.run(self.now, &self.views);
+                    let reply = edge::HostReply::Stepped.into();
+                    self.step_session(SessionEvent::Reply { id: *id, reply }.into());
+                    continue;
+                }
+                self.request_ids.push(*id);
+                if let edge::Request::Access(access::Request::Attempt(attempt)) = request
+                    && self.views.is_verified(attempt.password)
+                {
+                    let reply = edge::Reply::Access(access::Reply::KnownRight);
+                    self.step_session(SessionEvent::Reply { id: *id, reply }.into());
+                    continue;
+                }
+                *id = RequestId(self.request_ids.len() as u64);
+                self.has_watched |= matches!(
+                    request,
+                    edge::Request::Naming(::naming::Request::Watch { .. })
+                        | edge::Request::Config(config::Request::Watch { .. })
+                );
+            }
+            self.outputs.push_back(output);
+        }
+    }
+
+    fn step_session(&mut self, input: Input) {
+        self.views.scans.set(0);
+        self.session.step(self.now, &self.views, input);
+        let may_run = self.has_watched || self.views.scans.get() == 0;
+        assert!(may_run, "a route that reads a whole table must be heavy");
     }
 
     fn poll(&mut self) -> Option<Output> {

@@ -4,10 +4,7 @@
 use crate::{
     AcceptError, Arrival, BadFrame, CacheCall, Chunk, DiskDone, DiskLane, Flow, Host, IdentityCall,
     InboundId, KeyName, LinkId, OpenedBackup, PasswordReset, Reading, StreamId, TransportId,
-    WorkResult,
-    links::DialerInput,
-    panic_text,
-    work::{TaskResult, WorkOwner},
+    WorkResult, links::DialerInput, panic_text, work::TaskResult,
 };
 use access::KnownAddresses;
 use base::{Lane, Now};
@@ -401,11 +398,14 @@ impl Host {
                     self.driver.run(now);
                 }
             }
+            TaskResult::Step(step) => {
+                for (session, id) in done.owner.into_requests() {
+                    self.sessions.run_heavy_step(now, session, &step);
+                    self.driver.answer(now, session, id, HostReply::Stepped);
+                }
+            }
             TaskResult::Reply(reply) => {
-                let WorkOwner::Sessions(requests) = done.owner else {
-                    unreachable!("only sessions want replies")
-                };
-                self.driver.answer_all(now, requests, reply);
+                self.driver.answer_all(now, done.owner.into_requests(), reply);
             }
         }
     }

@@ -129,7 +129,9 @@ pub use start::{ClusterSettings, Settings, StartError, StartedHost};
 pub use stores::{PUBLISHED_BYTES_MAX, StoreInboxes};
 pub use timers::Timers;
 pub use view::ViewStore;
-pub use work::{BCRYPT_COST, WORK_LEN_MAX, Work, WorkLane, WorkQueue, WorkResult, hash_password};
+pub use work::{
+    BCRYPT_COST, HEAVY_LEN_MAX, WORK_LEN_MAX, Work, WorkLane, WorkQueue, WorkResult, hash_password,
+};
 
 use base::{Engine, NodeId};
 use driver::Driver;

@@ -21,6 +21,8 @@ pub const PUSH_BYTES_ALL: Limit = Limit::new("push_bytes_all");
 pub const LANE: Limit = Limit::new("lane");
 /// Jobs of one client address that wait for a worker thread, such as password checks.
 pub const PASSWORD_CHECKS: Limit = Limit::new("password_checks");
+/// Heavy requests of one client that wait for a worker thread.
+pub const HEAVY_REQUESTS: Limit = Limit::new("heavy_requests");
 /// Logins that wait for one identity provider, in total or from one client address.
 pub const PROVIDER_CALLS: Limit = Limit::new("provider_calls");
 /// Rate of the logins at one identity provider, in total or from one client address.

@@ -1,16 +1,16 @@
-//! Jobs for worker threads: bcrypt, config archives, searches and comparisons, parts of backups,
-//! computations of the node, and reads that other nodes have forwarded. Each job can take tens of
-//! milliseconds.
+//! Jobs for worker threads: bcrypt, syntax checks, the steps of heavy operations, config archives,
+//! parts of backups, computations of the node, and reads that other nodes have forwarded. Each job
+//! can take tens of milliseconds, and a heavy step even longer.
 
 use crate::{
-    Settings, Signal,
+    Settings, Signal, limits,
     mutex::{Mutex, lock},
     session::Slots,
     view::ViewStore,
 };
-use base::{ConnectionId, Deferred, Instant, NodeId, RequestId};
+use base::{ConnectionId, Deferred, Instant, Limit, NodeId, RequestId};
 use bytes::Bytes;
-use edge::{Backup, HostReply, Job};
+use edge::{Backup, HeavyStep, HostReply, Job, QuotaOwner};
 use node::{Computed, InitialSecrets, QueryId};
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -22,6 +22,10 @@ use std::{
 /// rejected as overloaded. With one worker and 60 ms per job, the last job of a full queue waits
 /// about four seconds.
 pub const WORK_LEN_MAX: usize = 64;
+
+/// Maximum number of heavy requests of one client that wait for a worker. Further ones are rejected
+/// as overloaded.
+pub const HEAVY_LEN_MAX: usize = 64;
 
 /// Default cost of new bcrypt hashes, about 60 ms each.
 pub const BCRYPT_COST: u32 = 10;
@@ -46,6 +50,13 @@ pub(crate) enum WorkOwner {
     Node,
 }
 
+impl WorkOwner {
+    pub(crate) fn into_requests(self) -> Vec<(ConnectionId, RequestId)> {
+        let Self::Sessions(requests) = self else { unreachable!("only sessions want replies") };
+        requests
+    }
+}
+
 /// A password to compare with a user's hash.
 #[derive(PartialEq, Eq)]
 pub(crate) struct Candidate {
@@ -61,6 +72,8 @@ pub(crate) enum Task {
     Pack(Vec<(Arc<str>, Arc<str>)>),
     ReadBackup(Backup),
     Job(Job, Arc<ViewStore>),
+    Step(HeavyStep),
+    ForwardedStep(HeavyStep),
     Secrets { token_key: access::Secret, password: String, cost: u32, salt: [u8; 16] },
     NodeRead(ForwardedRequest),
     Compute(Deferred<Box<Computed>>),
@@ -80,28 +93,45 @@ pub(crate) struct ForwardedRequest {
 pub enum WorkLane {
     /// Password hashes, parts of backups, and the node's own jobs.
     General,
-    /// Syntax checks, searches, comparisons and archives.
-    Contents,
+    /// Syntax checks of publishes.
+    Checks,
+    /// Steps of heavy operations, and archives.
+    Heavy,
+    /// Requests of other nodes, which wait only for `node::REPLY_TIMEOUT`.
+    Forwarded,
+}
+
+impl WorkLane {
+    const ALL: [Self; 4] = [Self::General, Self::Checks, Self::Heavy, Self::Forwarded];
 }
 
 impl Task {
     fn lane(&self) -> WorkLane {
         match self {
-            Self::Inspect(_) | Self::Pack(_) | Self::Job(..) => WorkLane::Contents,
+            Self::Job(..) => WorkLane::Checks,
+            Self::Step(_) | Self::Inspect(_) | Self::Pack(_) => WorkLane::Heavy,
+            Self::NodeRead(_) | Self::ForwardedStep(_) => WorkLane::Forwarded,
             Self::Verify(_)
             | Self::Hash { .. }
             | Self::ReadBackup(_)
             | Self::Secrets { .. }
-            | Self::NodeRead(_)
             | Self::Compute(_) => WorkLane::General,
+        }
+    }
+
+    /// Whether the job continues a request that has had a turn before.
+    fn is_continuation(&self) -> bool {
+        match self {
+            Self::Step(step) => !step.is_first,
+            Self::ForwardedStep(_) => true,
+            _ => false,
         }
     }
 }
 
 /// The jobs that wait for a worker thread.
 pub struct WorkQueue {
-    general: Mutex<FairQueue>,
-    contents: Mutex<FairQueue>,
+    queues: [Mutex<FairQueue>; WorkLane::ALL.len()],
     /// Raised when there is a job.
     pub signal: Signal,
 
@@ -110,25 +140,29 @@ pub struct WorkQueue {
 
 impl WorkQueue {
     pub(crate) fn new(settings: &Settings, slots: &Arc<Slots>) -> Self {
+        let queue = |lane| match lane {
+            WorkLane::General | WorkLane::Checks => {
+                FairQueue::new(limits::PASSWORD_CHECKS, settings.limits.work_len_max)
+            }
+            WorkLane::Heavy | WorkLane::Forwarded => {
+                FairQueue::new(limits::HEAVY_REQUESTS, HEAVY_LEN_MAX)
+            }
+        };
         Self {
-            general: Mutex::new(FairQueue::new(settings.limits.work_len_max)),
-            contents: Mutex::new(FairQueue::new(settings.limits.work_len_max)),
+            queues: WorkLane::ALL.map(queue).map(Mutex::new),
             signal: Signal::default(),
             slots: Arc::clone(slots),
         }
     }
 
     fn queue(&self, lane: WorkLane) -> &Mutex<FairQueue> {
-        match lane {
-            WorkLane::General => &self.general,
-            WorkLane::Contents => &self.contents,
-        }
+        &self.queues[lane as usize]
     }
 
     /// Takes the next job of any lane, for a caller without threads.
     #[must_use]
     pub fn take(&self) -> Option<Work> {
-        self.take_from(WorkLane::General).or_else(|| self.take_from(WorkLane::Contents))
+        WorkLane::ALL.into_iter().find_map(|lane| self.take_from(lane))
     }
 
     /// Takes the next job for a worker thread. Skips jobs of connections that are closed.
@@ -150,36 +184,50 @@ impl WorkQueue {
     }
 
     /// Queues a job of the client at `source`; see [`FairQueue::push`].
-    pub(crate) fn push(&self, source: Option<IpAddr>, work: Work) -> Result<(), ()> {
+    pub(crate) fn push(&self, source: Option<IpAddr>, work: Work) -> Result<(), Limit> {
         lock(self.queue(work.task.lane())).push(source, work)?;
         self.signal.raise();
         Ok(())
     }
 }
 
-/// Queued jobs, with one queue per client address. The queues are served round-robin, so a flood of
-/// jobs from one address delays only that address.
+/// The address of a connection, or `None` for the node itself. Heavy steps also name their user or
+/// forwarded address, because many clients can share a proxy.
+type Client = (Option<IpAddr>, Option<QuotaOwner>);
+
+/// Queued jobs, with one queue per client. The queues are served round-robin, so a flood of jobs
+/// delays another client by only one job.
 #[derive(Debug)]
 struct FairQueue {
+    limit: Limit,
     len_max: usize,
-    /// Queues by client address; `None` for the node itself. Invariant: no queue is empty.
-    queues: BTreeMap<Option<IpAddr>, VecDeque<Work>>,
-    /// Address whose job was started last.
-    last: Option<IpAddr>,
+    /// Invariant: no queue is empty.
+    queues: BTreeMap<Client, VecDeque<Work>>,
+    /// Client whose job was started last.
+    last: Client,
 }
 
 impl FairQueue {
-    fn new(len_max: usize) -> Self {
-        Self { len_max, queues: BTreeMap::new(), last: None }
+    fn new(limit: Limit, len_max: usize) -> Self {
+        Self { limit, len_max, queues: BTreeMap::new(), last: (None, None) }
     }
 
     /// Queues a job, or adds its request to an equal check of a password. So all instances of an
     /// application can start at once behind one address.
     ///
     /// # Errors
-    /// If too many jobs of this address wait. Jobs of the node itself are always accepted.
-    fn push(&mut self, source: Option<IpAddr>, work: Work) -> Result<(), ()> {
-        let queue = self.queues.entry(source).or_default();
+    /// If too many jobs of this client wait. Jobs of the node itself are always accepted. So are
+    /// continuations, which go first, so that few requests are in progress at once.
+    fn push(&mut self, source: Option<IpAddr>, work: Work) -> Result<(), Limit> {
+        let owner = match &work.task {
+            Task::Step(step) | Task::ForwardedStep(step) => Some(step.owner.clone()),
+            _ => None,
+        };
+        let queue = self.queues.entry((source, owner)).or_default();
+        if work.task.is_continuation() {
+            queue.push_front(work);
+            return Ok(());
+        }
         if let (Task::Verify(candidate), WorkOwner::Sessions(new)) = (&work.task, &work.owner) {
             let is_equal = |task: &Task| matches!(task, Task::Verify(other) if other == candidate);
             let equal = queue.iter_mut().find(|waiting| is_equal(&waiting.task));
@@ -189,21 +237,21 @@ impl FairQueue {
             }
         }
         if source.is_some() && queue.len() >= self.len_max {
-            return Err(());
+            return Err(self.limit);
         }
         queue.push_back(work);
         Ok(())
     }
 
     fn pop(&mut self) -> Option<Work> {
-        let after = (std::ops::Bound::Excluded(self.last), std::ops::Bound::Unbounded);
+        let after = (std::ops::Bound::Excluded(&self.last), std::ops::Bound::Unbounded);
         let next = self.queues.range(after).next().or_else(|| self.queues.iter().next());
-        let source = *next?.0;
-        let queue = self.queues.get_mut(&source).expect("just found");
+        let client = next?.0.clone();
+        let queue = self.queues.get_mut(&client).expect("just found");
         let mut work = queue.pop_front().expect("no queue is empty");
         self.merge_equal_checks(&mut work);
         self.queues.retain(|_, queue| !queue.is_empty());
-        self.last = source;
+        self.last = client;
         Some(work)
     }
 
@@ -242,6 +290,8 @@ pub(crate) enum TaskResult {
     Computed(Box<Computed>),
     /// Read for another node, which `Host::work_done` answers on the worker thread.
     NodeRead(ForwardedRequest),
+    /// Step of a heavy operation, which `Host::work_done` runs on the worker thread.
+    Step(HeavyStep),
 }
 
 impl Work {
@@ -274,6 +324,7 @@ impl Work {
             }
             Task::Compute(computation) => TaskResult::Computed(computation.into_value()),
             Task::NodeRead(read) => TaskResult::NodeRead(read),
+            Task::Step(step) | Task::ForwardedStep(step) => TaskResult::Step(step),
         };
         WorkResult { owner: self.owner, result }
     }
@@ -299,6 +350,8 @@ impl std::fmt::Debug for Task {
             Self::ReadBackup(_) => "ReadBackup(..)",
             Self::Compute(_) => "Compute(..)",
             Self::Job(..) => "Job(..)",
+            Self::Step(_) => "Step(..)",
+            Self::ForwardedStep(_) => "ForwardedStep(..)",
             Self::Secrets { .. } => "Secrets(..)",
             Self::NodeRead(_) => "NodeRead(..)",
         })
@@ -311,6 +364,7 @@ impl std::fmt::Debug for TaskResult {
             Self::Reply(HostReply::Verified(true)) => "Verified(true)",
             Self::Reply(HostReply::Verified(false)) => "Verified(false)",
             Self::Reply(_) => "Reply(..)",
+            Self::Step(_) => "Step(..)",
             Self::Computed(_) => "Computed(..)",
             Self::Secrets(_) => "Secrets(..)",
             Self::NodeRead(_) => "NodeRead(..)",
@@ -354,7 +408,7 @@ mod tests {
     #[test]
     fn work_queue_is_fair_between_addresses() {
         let (flood, other) = (IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2]));
-        let mut works = FairQueue::new(WORK_LEN_MAX);
+        let mut works = FairQueue::new(limits::PASSWORD_CHECKS, WORK_LEN_MAX);
         for _ in 0..WORK_LEN_MAX {
             works.push(Some(flood), hash("flood")).expect("below the limit");
         }

@@ -5,6 +5,7 @@ use crate::{
     problem::Problem,
     review::ReviewOptions,
 };
+use edge::Cost;
 use http::Method;
 #[cfg(test)]
 use schemars::{JsonSchema as HasSchema, Schema, SchemaGenerator};
@@ -22,8 +23,9 @@ pub(crate) struct Route {
     pub(crate) method: Method,
     /// Path pattern. `{}` matches one segment of any text.
     pub(crate) path: &'static str,
+    pub(crate) cost: Cost,
     /// Parses the request into a plan.
-    parse: fn(&mut HttpRequest) -> Result<Plan, Problem>,
+    parse: Parse,
     /// Whether the route is served before the node is ready.
     pub(crate) probe: bool,
     pub(crate) token: TokenRule,
@@ -93,11 +95,19 @@ pub(crate) enum TokenRule {
     Ignored,
 }
 
-pub(super) const fn route(
-    method: Method,
-    path: &'static str,
-    parse: fn(&mut HttpRequest) -> Result<Plan, Problem>,
-) -> Route {
+type Parse = fn(&mut HttpRequest) -> Result<Plan, Problem>;
+
+/// A route with [`Cost::Light`].
+pub(super) const fn light(method: Method, path: &'static str, parse: Parse) -> Route {
+    route(method, path, Cost::Light, parse)
+}
+
+/// A route with [`Cost::Heavy`].
+pub(super) const fn heavy(method: Method, path: &'static str, parse: Parse) -> Route {
+    route(method, path, Cost::Heavy, parse)
+}
+
+const fn route(method: Method, path: &'static str, cost: Cost, parse: Parse) -> Route {
     let description = Description {
         summary: "",
         query: "",
@@ -112,6 +122,7 @@ pub(super) const fn route(
     Route {
         method,
         path,
+        cost,
         parse,
         probe: false,
         token: TokenRule::Required,
@@ -121,11 +132,8 @@ pub(super) const fn route(
     }
 }
 
-pub(super) const fn probe(
-    path: &'static str,
-    parse: fn(&mut HttpRequest) -> Result<Plan, Problem>,
-) -> Route {
-    let mut route = route(Method::GET, path, parse).token(TokenRule::Ignored);
+pub(super) const fn probe(path: &'static str, parse: Parse) -> Route {
+    let mut route = light(Method::GET, path, parse).token(TokenRule::Ignored);
     route.probe = true;
     route
 }

@@ -36,6 +36,8 @@ pub(super) struct Fake {
     /// Whether a linearizable read needs a request to the node.
     pub(super) needs_waiting: bool,
     pub(super) caught_up: bool,
+    /// Number of reads of a whole table.
+    pub(super) scans: std::cell::Cell<usize>,
 }
 
 pub(super) fn key() -> ConfigKey {
@@ -70,6 +72,7 @@ impl Fake {
         };
         Self {
             state: NodePhase::Ready,
+            scans: 0.into(),
             output: edge::OutputBudget::default(),
             service: None,
             past_service: None,
@@ -449,6 +452,7 @@ impl Views for Fake {
     }
 
     fn all_grays(&self) -> Vec<Arc<config::Grays>> {
+        self.scans.update(|scans| scans + 1);
         Vec::from_iter(self.grays.clone())
     }
 
@@ -479,6 +483,7 @@ impl Views for Fake {
         offset: usize,
         limit: usize,
     ) -> Page<Arc<ServiceView>> {
+        self.scans.update(|scans| scans + 1);
         let wanted = |view: &&Arc<ServiceView>| {
             namespace.is_none_or(|namespace| &*view.key.namespace == namespace) && matches(view)
         };
@@ -501,6 +506,7 @@ impl Views for Fake {
         offset: usize,
         limit: usize,
     ) -> Page<Arc<Entry>> {
+        self.scans.update(|scans| scans + 1);
         let wanted = |entry: &&Arc<Entry>| {
             namespace.is_none_or(|namespace| &*entry.key.namespace == namespace) && matches(entry)
         };
@@ -518,6 +524,7 @@ impl Views for Fake {
         offset: usize,
         limit: usize,
     ) -> Page<Arc<lock::View>> {
+        self.scans.update(|scans| scans + 1);
         let all: Vec<_> = self.lock.iter().filter(|view| matches(&view.key)).cloned().collect();
         Page { count: all.len(), items: all.into_iter().skip(offset).take(limit).collect() }
     }

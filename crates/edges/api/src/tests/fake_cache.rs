@@ -5,8 +5,8 @@ use crate::{Input, Output};
 use base::NodeId;
 use edge::{
     CacheDisk, CacheKey, CacheReply, CacheStatus, HostReply, HotCacheKey, KeyRedirect, Login,
-    NodeRead, NodeResponse, OwnerChange, Session as _, SessionEvent, SlotState, StoreDescription,
-    StoreHealth, StoreOverview, WriteObstacle,
+    NodeRead, NodeResponse, OwnerChange, SessionEvent, SlotState, StoreDescription, StoreHealth,
+    StoreOverview, WriteObstacle,
 };
 use journal::{FailoverObstacle, OwnerCause};
 use std::sync::Arc;
@@ -51,7 +51,7 @@ fn respond(
     conversation.step(Input::NodeRead { call: call_id("1"), read: read.clone() });
     let mut answers = answers.split(" then ");
     loop {
-        match conversation.session.poll() {
+        match conversation.poll() {
             Some(Output::Request { id, .. }) => {
                 let reply = answer(answers.next().expect("an answer for each request"));
                 conversation.step(SessionEvent::Reply { id, reply });

@@ -6,9 +6,7 @@ use crate::{Input, Output};
 use access::{Permission, User, View};
 use base::NodeId;
 use bytes::Bytes;
-use edge::{
-    CacheRequest, HostRequest, Login, NodeRead, NodeResponse, Request, Session as _, SessionEvent,
-};
+use edge::{CacheRequest, HostRequest, Login, NodeRead, NodeResponse, Request, SessionEvent};
 use serde_json::{Map, Value};
 use std::{collections::BTreeSet, path::Path, sync::Arc};
 
@@ -135,8 +133,8 @@ fn send(user: &str, request: http::request::Builder, body: Bytes) -> http::Respo
 /// Gives the session a successful reply to each of its requests, until it responds.
 fn respond(mut conversation: Conversation, mut input: Input) -> http::Response<Bytes> {
     loop {
-        conversation.session.step(conversation.now, &conversation.views, input);
-        let (id, request) = match conversation.session.poll() {
+        conversation.step(input);
+        let (id, request) = match conversation.poll() {
             Some(Output::Http { response, .. }) => return response,
             Some(Output::StreamStart { head, .. }) => return head.map(|()| Bytes::new()),
             Some(Output::Request { id, request, .. }) => (id, request),
@@ -147,7 +145,6 @@ fn respond(mut conversation: Conversation, mut input: Input) -> http::Response<B
         }
         let reply = match request {
             Request::Read { read, .. } => own_response(read),
-            Request::Host(HostRequest::Compute(job)) => job.run(&conversation.views).into(),
             Request::Host(HostRequest::NewId) => edge::HostReply::NewId("secret".into()).into(),
             Request::Host(HostRequest::Identity(request, _)) => {
                 super::fake_provider::answer(&request)

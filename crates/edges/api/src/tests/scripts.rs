@@ -6,15 +6,16 @@ use access::View;
 use base::{Consistency, Duration, Freshness, LogIndex, NodeId, Now, RequestId, Revision, Term};
 use bytes::Bytes;
 use edge::{CallId, Login, NodePhase, Notification, Session as _, SessionEvent, Unavailable};
-use std::{fmt::Write, sync::Arc};
+use std::{collections::VecDeque, fmt::Write, sync::Arc};
 use testkit::{Subject, Wait};
 
 pub(super) struct Conversation {
     pub(super) session: Session,
     pub(super) views: Fake,
     pub(super) now: Now,
-    /// Result of the last requested computation.
-    computed: Option<edge::HostReply>,
+    outputs: VecDeque<Output>,
+    /// The session's ids of the requests in the transcript, which are numbered without gaps.
+    request_ids: Vec<RequestId>,
     /// The last read that the session has sent to other nodes.
     last_read: Option<edge::NodeRead>,
 }
@@ -35,13 +36,42 @@ impl Conversation {
             session: Session::new(facts),
             views: Fake::new(),
             now,
-            computed: None,
+            outputs: VecDeque::new(),
+            request_ids: Vec::new(),
             last_read: None,
         }
     }
 
+    /// Heavy steps run at once, and do not appear in the output.
     pub(super) fn step(&mut self, input: impl Into<Input>) {
-        self.session.step(self.now, &self.views, input.into());
+        let mut input = input.into();
+        if let Input::Event(SessionEvent::Reply { id, .. }) = &mut input {
+            *id = self.request_ids[id.0 as usize - 1];
+        }
+        self.step_session(input);
+        while let Some(mut output) = self.session.poll() {
+            if let Output::Request { id, request, .. } = &mut output {
+                if let edge::Request::Host(edge::HostRequest::HeavyStep(step)) = request {
+                    step.run(self.now, &self.views);
+                    let reply = edge::HostReply::Stepped.into();
+                    self.step_session(SessionEvent::Reply { id: *id, reply }.into());
+                    continue;
+                }
+                self.request_ids.push(*id);
+                *id = RequestId(self.request_ids.len() as u64);
+            }
+            self.outputs.push_back(output);
+        }
+    }
+
+    fn step_session(&mut self, input: Input) {
+        self.views.scans.set(0);
+        self.session.step(self.now, &self.views, input);
+        assert_eq!(self.views.scans.get(), 0, "a route that reads a whole table must be heavy");
+    }
+
+    pub(super) fn poll(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
     }
 
     fn forwarded_write(&mut self, call: &str, user: &str, method: &str, uri: &str) {
@@ -57,14 +87,7 @@ impl Conversation {
 
     pub(super) fn output(&mut self) -> String {
         let mut text = String::new();
-        while let Some(output) = self.session.poll() {
-            if let Output::Request {
-                request: edge::Request::Host(edge::HostRequest::Compute(job)),
-                ..
-            } = &output
-            {
-                self.computed = Some(job.run(&self.views));
-            }
+        while let Some(output) = self.poll() {
             if let Output::Request { request: edge::Request::Read { read, .. }, .. } = &output {
                 self.last_read = Some(read.clone());
             }
@@ -201,7 +224,6 @@ impl Conversation {
                 let outcome = config::Outcome::Conflicts(vec![conflict]);
                 edge::Reply::Config(config::Reply::Checked(Some(outcome)))
             }
-            "computed" => self.computed.clone().expect("a job was requested").into(),
             "rollout" => edge::Reply::Config(config::Reply::Rollout(Some(fake::rollout().into()))),
             "no rollout" => edge::Reply::Config(config::Reply::Rollout(None)),
             "no config" => rollout_refused(config::RolloutRefusal::NoConfig),

@@ -215,6 +215,26 @@ impl Requirement {
         Ok(Admission::Run(Some(met)))
     }
 
+    /// Checks the token and the right of an admitted call again, after it has waited for a worker.
+    /// Returns the log index of the views, which may have advanced meanwhile.
+    ///
+    /// # Errors
+    /// If the client has lost its access.
+    pub fn readmit(
+        &self,
+        now: Now,
+        views: &dyn Views,
+        principal: &Principal,
+        token: Option<&str>,
+    ) -> Result<LogIndex, NotAdmitted> {
+        if let Some(token) = token {
+            views.access().authenticate(token, now.unix_ms).map_err(NotAdmitted::Token)?;
+        }
+        self.right.check(views, principal)?;
+        let current = views.freshness(now, Consistency::Stale, LogIndex(0));
+        Ok(current.map_or(LogIndex(0), |it| it.applied))
+    }
+
     /// The demand on the log. Data from other sources gains nothing from waiting for the log.
     fn demand(&self, views: &dyn Views) -> Result<Option<Demand>, NotAdmitted> {
         match self.consistency {

@@ -63,10 +63,10 @@ pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiErro
 
 pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
     if form.flag("import", false)? {
-        return import::from_http(form);
+        return import::from_http(form).map(Operation::heavy);
     }
     if form.flag("clone", false)? {
-        return clone::from_http(form);
+        return clone::from_http(form).map(Operation::heavy);
     }
     from_http_v2(form)
 }

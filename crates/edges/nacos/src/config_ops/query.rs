@@ -100,10 +100,10 @@ pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
 
 pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
     if form.non_blank("search").is_some() {
-        return search::from_http(form);
+        return search::from_http(form).map(Operation::heavy);
     }
     if form.flag("export", false)? || form.flag("exportV2", false)? {
-        return export::from_http(form);
+        return export::from_http(form).map(Operation::heavy);
     }
     let part = if form.flag("beta", false)? {
         ConfigPart::Beta

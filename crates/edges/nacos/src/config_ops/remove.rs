@@ -37,7 +37,7 @@ pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiErro
 
 pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
     if form.non_blank("delType") == Some("ids") {
-        return remove_many::from_http(form);
+        return remove_many::from_http(form).map(Operation::heavy);
     }
     read(form, form.flag("beta", false)?)
 }

@@ -18,12 +18,13 @@ use crate::{
         request_json::RequestJson,
     },
 };
+use edge::Cost::{self, Heavy, Light};
 use http::StatusCode;
 
 #[derive(Clone, Copy)]
 enum Handler {
-    /// Supported: the response type, and the function that parses the request.
-    Served(&'static str, fn(&mut RequestJson<'_>) -> Result<Operation, ApiError>),
+    /// Supported: the response type, the cost, and the function that parses the request.
+    Served(&'static str, Cost, fn(&mut RequestJson<'_>) -> Result<Operation, ApiError>),
     /// Request for an AI resource type that Trine does not support. The refusal uses the given
     /// response type, because SDKs treat an `ErrorResponse` as a connection error.
     UnsupportedAi(&'static str),
@@ -33,29 +34,45 @@ enum Handler {
 
 use Handler::{Served, ServersOnly, UnsupportedAi};
 
-/// All known request types.
+/// All known request types. A fuzzy watch is light although it compares all names of a namespace,
+/// because no notification may come between that and the start of the watch.
 const TYPES: &[(&str, Handler)] = &[
-    ("AgentEndpointRequest", Served("AgentEndpointResponse", a2a::endpoint::from_grpc)),
-    ("BatchAgentEndpointRequest", Served("AgentEndpointResponse", a2a::endpoint::batch_from_grpc)),
-    ("BatchInstanceRequest", Served("BatchInstanceResponse", batch::from_grpc)),
-    ("ConfigBatchListenRequest", Served("ConfigChangeBatchListenResponse", listen::from_grpc)),
-    ("ConfigFuzzyWatchRequest", Served("ConfigFuzzyWatchResponse", watch_configs::from_grpc)),
-    ("ConfigPublishRequest", Served("ConfigPublishResponse", publish::from_grpc)),
-    ("ConfigQueryRequest", Served("ConfigQueryResponse", query::from_grpc)),
-    ("ConfigRemoveRequest", Served("ConfigRemoveResponse", remove::from_grpc)),
-    ("HealthCheckRequest", Served("HealthCheckResponse", health_check::from_grpc)),
-    ("InstanceRequest", Served("InstanceResponse", instance_request)),
-    ("LockOperationRequest", Served("LockOperationResponse", lock_ops::from_grpc)),
-    ("McpServerEndpointRequest", Served("McpServerEndpointResponse", mcp::endpoint::from_grpc)),
-    ("NamingFuzzyWatchRequest", Served("NamingFuzzyWatchResponse", watch_services::from_grpc)),
-    ("PersistentInstanceRequest", Served("InstanceResponse", persistent_request)),
-    ("QueryAgentCardRequest", Served("QueryAgentCardResponse", a2a::query::from_grpc)),
-    ("QueryMcpServerRequest", Served("QueryMcpServerResponse", mcp::query::from_grpc)),
-    ("ReleaseAgentCardRequest", Served("ReleaseAgentCardResponse", a2a::release::from_grpc)),
-    ("ReleaseMcpServerRequest", Served("ReleaseMcpServerResponse", mcp::publish::from_grpc)),
-    ("ServiceListRequest", Served("ServiceListResponse", service_list::from_grpc)),
-    ("ServiceQueryRequest", Served("QueryServiceResponse", query_service::from_grpc)),
-    ("SubscribeServiceRequest", Served("SubscribeServiceResponse", subscribe::from_grpc)),
+    ("AgentEndpointRequest", Served("AgentEndpointResponse", Light, a2a::endpoint::from_grpc)),
+    (
+        "BatchAgentEndpointRequest",
+        Served("AgentEndpointResponse", Light, a2a::endpoint::batch_from_grpc),
+    ),
+    ("BatchInstanceRequest", Served("BatchInstanceResponse", Light, batch::from_grpc)),
+    (
+        "ConfigBatchListenRequest",
+        Served("ConfigChangeBatchListenResponse", Light, listen::from_grpc),
+    ),
+    (
+        "ConfigFuzzyWatchRequest",
+        Served("ConfigFuzzyWatchResponse", Light, watch_configs::from_grpc),
+    ),
+    ("ConfigPublishRequest", Served("ConfigPublishResponse", Light, publish::from_grpc)),
+    ("ConfigQueryRequest", Served("ConfigQueryResponse", Light, query::from_grpc)),
+    ("ConfigRemoveRequest", Served("ConfigRemoveResponse", Light, remove::from_grpc)),
+    ("HealthCheckRequest", Served("HealthCheckResponse", Light, health_check::from_grpc)),
+    ("InstanceRequest", Served("InstanceResponse", Light, instance_request)),
+    ("LockOperationRequest", Served("LockOperationResponse", Light, lock_ops::from_grpc)),
+    (
+        "McpServerEndpointRequest",
+        Served("McpServerEndpointResponse", Heavy, mcp::endpoint::from_grpc),
+    ),
+    (
+        "NamingFuzzyWatchRequest",
+        Served("NamingFuzzyWatchResponse", Light, watch_services::from_grpc),
+    ),
+    ("PersistentInstanceRequest", Served("InstanceResponse", Light, persistent_request)),
+    ("QueryAgentCardRequest", Served("QueryAgentCardResponse", Light, a2a::query::from_grpc)),
+    ("QueryMcpServerRequest", Served("QueryMcpServerResponse", Heavy, mcp::query::from_grpc)),
+    ("ReleaseAgentCardRequest", Served("ReleaseAgentCardResponse", Light, a2a::release::from_grpc)),
+    ("ReleaseMcpServerRequest", Served("ReleaseMcpServerResponse", Heavy, mcp::publish::from_grpc)),
+    ("ServiceListRequest", Served("ServiceListResponse", Light, service_list::from_grpc)),
+    ("ServiceQueryRequest", Served("QueryServiceResponse", Light, query_service::from_grpc)),
+    ("SubscribeServiceRequest", Served("SubscribeServiceResponse", Light, subscribe::from_grpc)),
     ("AgentDiscoveryRpcRequest", UnsupportedAi("AgentDiscoveryResponse")),
     ("AgentEndpointDeregisterRpcRequest", UnsupportedAi("AgentEndpointOperationResponse")),
     ("AgentEndpointRegisterRpcRequest", UnsupportedAi("AgentEndpointOperationResponse")),
@@ -131,7 +148,9 @@ pub(crate) fn route(
             let text = "Connection is unregistered.".to_owned();
             Err(error(StatusCode::FORBIDDEN, 301, text))
         }
-        Served(response, parse) => Ok(Route { response, operation: parse(json) }),
+        Served(response, cost, parse) => {
+            Ok(Route { response, operation: parse(json).map(|it| it.costing(*cost)) })
+        }
     }
 }
 

@@ -103,11 +103,7 @@ fn continue_as(
 fn admit(context: &mut Context<'_>, waited: Option<Freshness>, start: Start) -> Next {
     let call = &mut *context.call;
     let Guard::Login(requirement) = &call.guard else { return start(context) };
-    let token = match (&call.credential, &call.principal) {
-        (Credential::Token(token), Principal::User(_)) => Some(token.as_str()),
-        (_, _) => None,
-    };
-    let caller = Caller { principal: &call.principal, token, seen: call.seen };
+    let caller = Caller { principal: &call.principal, token: call.token(), seen: call.seen };
     match requirement.admit(context.now, context.views, caller, waited) {
         Ok(Admission::Wait(consistency)) => {
             Step::ask(ask::Fresh { consistency }, |context, fresh| {
@@ -128,6 +124,23 @@ fn admit(context: &mut Context<'_>, waited: Option<Freshness>, start: Start) -> 
             Err(ApiError::below_floor(&below))
         }
     }
+}
+
+/// Checks a call again after it has waited for a worker.
+pub(crate) fn readmit(context: &mut Context<'_>) -> Result<(), ApiError> {
+    let call = &*context.call;
+    let Guard::Login(requirement) = &call.guard else { return Ok(()) };
+    match requirement.readmit(context.now, context.views, &call.principal, call.token()) {
+        Ok(applied) => {
+            if let Some(freshness) = &mut context.call.freshness {
+                freshness.applied = freshness.applied.max(applied);
+            }
+        }
+        Err(_) if guest_purpose(context).is_some() => context.call.principal = Principal::Guest,
+        Err(NotAdmitted::Token(error)) => return Err(token_error(error)),
+        Err(_) => return Err(ApiError::no_right()),
+    }
+    Ok(())
 }
 
 fn not_in_log(source: Source) -> ApiError {

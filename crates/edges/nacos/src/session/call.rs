@@ -29,7 +29,7 @@ pub(crate) struct Call {
 }
 
 /// The part of a call that its steps share with the session.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct CallState {
     pub(crate) id: CallId,
     pub(super) guard: Guard,
@@ -151,6 +151,19 @@ impl Call {
 }
 
 impl CallState {
+    /// A copy for a worker thread. It lacks the events that the session is about to report.
+    pub(crate) fn detach(&self) -> Self {
+        Self { admitted: None, login: None, ..self.clone() }
+    }
+
+    /// The token that proves the identity of the client, if there is one.
+    pub(super) fn token(&self) -> Option<&str> {
+        match (&self.credential, &self.principal) {
+            (Credential::Token(token), Principal::User(_)) => Some(token),
+            (_, _) => None,
+        }
+    }
+
     /// Address of the client: the address that a proxy reported, or else the remote end of the
     /// connection.
     pub(crate) fn client_ip(&self, facts: &NacosFacts) -> IpAddr {

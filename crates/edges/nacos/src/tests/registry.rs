@@ -115,6 +115,15 @@ impl Registry {
                     self.naming.step(self.now, request);
                     self.deliver_outputs(transcript);
                 }
+                Output::Request {
+                    id,
+                    request: edge::Request::Host(edge::HostRequest::HeavyStep(step)),
+                    ..
+                } => {
+                    step.run(self.now, &self.views);
+                    let reply = edge::HostReply::Stepped.into();
+                    self.step(client, SessionEvent::Reply { id, reply }, transcript);
+                }
                 Output::Opened { .. } => {
                     self.naming.step(self.now, ::naming::Input::Opened(connection(client)));
                 }

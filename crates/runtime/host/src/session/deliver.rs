@@ -7,10 +7,13 @@ use super::{
 };
 use base::{ConnectionId, Now, RequestId};
 use bytes::Bytes;
-use edge::{CallId, HostReply, SessionEvent};
+use edge::{CallId, HeavyStep, HostReply, SessionEvent};
 use nacos::Payload;
 use node::Input;
-use std::net::IpAddr;
+use std::{
+    net::IpAddr,
+    panic::{AssertUnwindSafe, catch_unwind},
+};
 use store::{AccountInput, AccountSession};
 
 /// Something received on a connection.
@@ -122,6 +125,20 @@ impl Sessions {
         slot.post(SessionEvent::Reply { id, reply: reply.into() });
         slot.step(self, now);
         true
+    }
+
+    /// Runs a step of a heavy operation without the lock of its session, unless nobody waits for
+    /// the response.
+    pub(crate) fn run_heavy_step(&self, now: Now, session: ConnectionId, step: &HeavyStep) {
+        let Some(slot) = self.slots.get(session) else { return };
+        let connection = slot.connection();
+        let waited = now.instant.since(connection.facts.accepted.instant);
+        if connection.answers.is_some() && waited >= node::REPLY_TIMEOUT {
+            return;
+        }
+        // After a panic, the session finds no result and panics too. That closes its connection,
+        // and the node goes on.
+        let _ = catch_unwind(AssertUnwindSafe(|| step.run(self.views.agreed(now), &*self.views)));
     }
 
     /// Lets the sessions of these connections send their clients to another node. Returns the

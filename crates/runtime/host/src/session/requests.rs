@@ -93,6 +93,10 @@ impl RequestRouter {
             HostRequest::Pack(files) => Task::Pack(files),
             HostRequest::ReadBackup(backup) => Task::ReadBackup(backup),
             HostRequest::Compute(job) => Task::Job(job, Arc::clone(&self.views)),
+            HostRequest::HeavyStep(step) if slot.connection().answers.is_some() => {
+                Task::ForwardedStep(step)
+            }
+            HostRequest::HeavyStep(step) => Task::Step(step),
             HostRequest::Hash(password) => self.hash_task(password, None),
             HostRequest::Rehash { password, current } => self.hash_task(password, Some(current)),
             HostRequest::NewId => {
@@ -132,12 +136,11 @@ impl RequestRouter {
                 return self.clients.queue(ClientsTask::Move { session, id, clients });
             }
         };
-        // If too many worker jobs from the client's address are already queued, the request is
-        // rejected immediately.
+        // If too many worker jobs of the client are queued, the request is rejected at once.
         let owner = WorkOwner::Sessions(vec![(slot.id(), id)]);
         let source = slot.connection().facts.source();
-        if self.work.push(Some(source), Work { owner, task }).is_err() {
-            self.overloaded(slot, id, limits::PASSWORD_CHECKS);
+        if let Err(limit) = self.work.push(Some(source), Work { owner, task }) {
+            self.overloaded(slot, id, limit);
         }
     }
 

@@ -23,6 +23,8 @@ const COUNTED_LIMITS: &[Limit] = &[
     naming::limits::INSTANCES,
     config::limits::CONFIG_DETAILS,
     config::limits::CHANGE_REQUESTS,
+    edge::limits::OUTPUT,
+    host::limits::HEAVY_REQUESTS,
 ];
 
 #[derive(Clone)]
@@ -63,9 +65,9 @@ pub struct Cost {
 }
 
 pub struct Server {
-    host: Arc<Host>,
+    pub host: Arc<Host>,
     workers: DiskWorkers,
-    now: Now,
+    pub now: Now,
     connections: Vec<TransportId>,
     /// The token that `send` uses, after `log_in`.
     token: Option<String>,
@@ -175,7 +177,8 @@ impl Server {
         }
     }
 
-    fn send_to(&mut self, login: Login, token: Option<&str>, call: Call) -> TransportId {
+    /// Like `send`, with this login mode and token.
+    pub fn send_to(&mut self, login: Login, token: Option<&str>, call: Call) -> TransportId {
         let address = ([127, 0, 0, 1], 8848).into();
         let connection = self.host.connections.open(self.now, address, address, login);
         self.connections.push(connection);

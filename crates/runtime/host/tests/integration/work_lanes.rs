@@ -1,7 +1,169 @@
-//! Jobs of different kinds do not wait for each other.
+//! Heavy requests run on a worker, and jobs of different kinds do not wait for each other.
 
 use crate::server::{Call, Server};
-use host::WorkLane;
+use edge::{CallId, Login};
+use host::{Arrival, HEAVY_LEN_MAX, Sending, TransportId, WorkLane};
+use serde_json::{Value, json};
+
+/// One heavy read of each edge.
+const LISTS: [&str; 2] = [
+    "GET /v1/configs",
+    "GET /nacos/v1/cs/configs?search=blur&dataId=&group=&pageNo=1&pageSize=500",
+];
+
+fn has_response(server: &Server, connection: TransportId) -> bool {
+    server.host.connections.take_sending(connection).is_some()
+}
+
+/// Runs one job of the heavy lane, and no other.
+fn run_heavy_job(server: &Server) {
+    server.host.work_done(server.now, server.take_work(WorkLane::Heavy).run());
+}
+
+/// Returns the token of a new login.
+fn log_in_as(server: &mut Server, user: &str, password: &str) -> String {
+    let body = json!({"username": user, "password": password}).to_string();
+    let login = server.call_as(Login::Required, None, Call::http("POST /v1/login", body));
+    let login: Value = serde_json::from_str(&login.expect("a login")).expect("JSON");
+    login["token"].as_str().expect("a token").to_owned()
+}
+
+#[test]
+fn heavy_reads_wait_for_a_worker_and_lookups_do_not() {
+    let mut server = Server::start();
+    server.succeed([Call::http("PUT /v1/configs/app", "a")]);
+    let others = ["GET /v1/services", "GET /v1/users", "GET /nacos/prometheus"];
+    let calls = LISTS.into_iter().chain(others).map(|line| Call::http(line, ""));
+    for call in calls.chain([Call::grpc("QueryMcpServerRequest", &json!({"mcpName": "m"}))]) {
+        let heavy = server.send(call);
+        assert!(!has_response(&server, heavy));
+        for line in [
+            "GET /v1/configs/app",
+            "GET /nacos/v1/cs/configs?dataId=app&group=DEFAULT_GROUP",
+            "GET /nacos/v1/ns/instance/list?serviceName=web",
+        ] {
+            let lookup = server.send(Call::http(line, ""));
+            server.response(lookup).expect(line);
+        }
+        run_heavy_job(&server);
+        assert!(has_response(&server, heavy));
+    }
+}
+
+#[test]
+fn syntax_check_does_not_wait_for_a_comparison() {
+    let mut server = Server::start();
+    server.succeed([Call::http("PUT /v1/namespaces/team", "{}")]);
+    let comparison = server.send(Call::http("GET /v1/config-comparison?from=public&to=team", ""));
+    let publish = server.send(Call::http("PUT /v1/configs/app.json", "x".repeat(100_000)));
+    server.host.work_done(server.now, server.take_work(WorkLane::Checks).run());
+    assert!(server.response(publish).expect_err("not JSON").contains("invalid-syntax"));
+    run_heavy_job(&server);
+    server.response(comparison).expect("a comparison");
+}
+
+#[test]
+fn flood_of_heavy_reads_delays_others_by_one_step() {
+    let mut server = Server::start();
+    server.log_in();
+    server.succeed([Call::http("PUT /v1/users/ann", r#"{"password": "her secret"}"#)]);
+    let ann = log_in_as(&mut server, "ann", "her secret");
+    let flood = Vec::from_iter((0..HEAVY_LEN_MAX).map(|_| server.send(Call::http(LISTS[0], ""))));
+    let surplus = server.send(Call::http(LISTS[0], ""));
+    assert!(server.response(surplus).expect_err("the queue is full").contains("overloaded"));
+    assert_eq!(server.limits_hit(), [host::limits::HEAVY_REQUESTS]);
+    // All calls come from one address.
+    let other = server.send_to(Login::Required, Some(&ann), Call::http("GET /v1/me", ""));
+    run_heavy_job(&server);
+    run_heavy_job(&server);
+    assert!(server.response(other).expect("a success").contains("ann"));
+    server.settle();
+    for connection in flood {
+        server.response(connection).expect("a list");
+    }
+}
+
+#[test]
+fn full_queue_rejects_no_request_that_has_begun() {
+    let mut server = Server::start();
+    server.succeed([Call::http("PUT /v1/namespaces/team", "{}")]);
+    let delete = server.send(Call::http("DELETE /v1/namespaces/team", ""));
+    run_heavy_job(&server);
+    for _ in 0..HEAVY_LEN_MAX {
+        server.send(Call::http(LISTS[0], ""));
+    }
+    server.settle();
+    assert!(server.response(delete).expect("a success").contains(r#""changed":true"#));
+}
+
+#[test]
+fn heavy_read_of_a_client_that_left_does_not_run() {
+    let mut server = Server::start();
+    server.succeed((0..200).map(|number| Call::http(format!("PUT /v1/configs/c{number}"), "a")));
+    for line in LISTS {
+        let allocated =
+            |server: &Server| allocation_counter::measure(|| run_heavy_job(server)).bytes_total;
+        server.send(Call::http(line, ""));
+        assert!(allocated(&server) > 20_000);
+
+        let dropped = server.send(Call::http(line, ""));
+        server.host.deliver(server.now, dropped, Arrival::Dropped(CallId(1)));
+        assert!(allocated(&server) < 2_000);
+        assert!(!has_response(&server, dropped));
+
+        let closed = server.send(Call::http(line, ""));
+        server.host.close(server.now, closed, "the client has left");
+        assert!(server.host.work.take().is_none());
+    }
+}
+
+#[test]
+fn heavy_read_without_room_for_output_is_rejected() {
+    let mut server = Server::start();
+    let budget = server.host.views.output_budget().clone();
+    let unread = budget.count(budget.max());
+    for line in LISTS {
+        let read = server.send(Call::http(line, ""));
+        run_heavy_job(&server);
+        assert!(server.response(read).expect_err("no room").contains("not read yet"));
+    }
+    assert_eq!(server.limits_hit(), [edge::limits::OUTPUT]);
+    drop(unread);
+    server.succeed(LISTS.map(|line| Call::http(line, "")));
+    assert_eq!(budget.used(), 0);
+}
+
+#[test]
+fn logout_ends_a_heavy_read_that_waits() {
+    let mut server = Server::start();
+    for line in LISTS {
+        let token = log_in_as(&mut server, "nacos", "simulated");
+        let read = server.send_to(Login::Required, Some(&token), Call::http(line, ""));
+        let job = server.take_work(WorkLane::Heavy);
+        let logout = Call::http("POST /v1/logout", "");
+        server.call_as(Login::Required, Some(&token), logout).expect("a logout");
+        server.finish_work(job);
+        assert!(server.response(read).expect_err("the login has ended").contains("token"));
+    }
+}
+
+#[test]
+fn heavy_read_reports_the_index_that_it_has_read() {
+    let mut server = Server::start();
+    for (number, line) in LISTS.into_iter().enumerate() {
+        let read = server.send(Call::http(line, ""));
+        let job = server.take_work(WorkLane::Heavy);
+        server.succeed([Call::http(format!("PUT /v1/configs/late-{number}"), "a")]);
+        let applied = server.gauges().applied.0;
+        server.finish_work(job);
+        let Some(Sending::Http { response, .. }) = server.host.connections.take_sending(read)
+        else {
+            panic!("no response");
+        };
+        assert!(String::from_utf8_lossy(response.body()).contains(&format!("late-{number}")));
+        assert_eq!(response.headers()[edge::INDEX_HEADER], applied.to_string());
+    }
+}
 
 #[test]
 fn login_does_not_wait_for_a_syntax_check() {
@@ -10,7 +172,7 @@ fn login_does_not_wait_for_a_syntax_check() {
     let check = server.send(Call::http("PUT /v1/configs/app.json", "x".repeat(100_000)));
     let login =
         server.send(Call::http("POST /v1/login", r#"{"username":"nacos","password":"wrong"}"#));
-    let job = server.take_work(WorkLane::Contents);
+    let job = server.take_work(WorkLane::Checks);
     server.settle();
     server.response(login).expect_err("the password is wrong");
     server.finish_work(job);

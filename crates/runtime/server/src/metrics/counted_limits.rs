@@ -28,6 +28,7 @@ pub(crate) const COUNTED_LIMITS: &[Limit] = &[
     edge::limits::LOG_ENTRY,
     naming::limits::QUERIES,
     host::limits::PASSWORD_CHECKS,
+    host::limits::HEAVY_REQUESTS,
     host::limits::PROVIDER_CALLS,
     host::limits::PROVIDER_RATE,
     access::limits::LOGIN_FAILURES,

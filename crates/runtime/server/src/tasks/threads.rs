@@ -55,9 +55,12 @@ impl Threads {
         unpark_on(&host.sessions.signal, vec![sessions]);
         let cores = cores_used();
         let mut job_threads = Vec::new();
-        for (lane, name, count) in
-            [(WorkLane::General, "bcrypt", cores / 2), (WorkLane::Contents, "contents", cores / 4)]
-        {
+        for (lane, name, count) in [
+            (WorkLane::General, "bcrypt", cores / 2),
+            (WorkLane::Checks, "checks", cores / 4),
+            (WorkLane::Heavy, "heavy", cores / 2),
+            (WorkLane::Forwarded, "forwarded", cores / 4),
+        ] {
             for number in 0..count.max(1) {
                 let name = format!("{name}-{number}");
                 job_threads.push(
@@ -163,10 +166,14 @@ const SLOW_INPUT_BYTES: usize = 256 << 10;
 /// Handles an input of this size. If it is large, another thread serves the other connections
 /// meanwhile.
 pub(crate) fn handle_input<T>(bytes: usize, handle: impl FnOnce() -> T) -> T {
-    if bytes >= SLOW_INPUT_BYTES && Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread
-    {
-        tokio::task::block_in_place(handle)
+    if bytes >= SLOW_INPUT_BYTES { run_slow(handle) } else { handle() }
+}
+
+/// Runs slow work of a task, while another thread serves the other connections.
+pub(crate) fn run_slow<T>(work: impl FnOnce() -> T) -> T {
+    if Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread {
+        tokio::task::block_in_place(work)
     } else {
-        handle()
+        work()
     }
 }

@@ -20,6 +20,8 @@ pub(in crate::tests) struct TestViews {
     /// Formats of the service lists that the session has requested from the cache of encoded lists.
     pub(in crate::tests) cached_formats: RefCell<Vec<Format>>,
     pub(in crate::tests) output: edge::OutputBudget,
+    /// Number of reads of a whole table.
+    pub(in crate::tests) scans: std::cell::Cell<usize>,
 }
 
 impl TestViews {
@@ -57,6 +59,7 @@ impl TestViews {
             verified_passwords: Vec::new(),
             cached_formats: RefCell::default(),
             output: edge::OutputBudget::default(),
+            scans: 0.into(),
         }
     }
 
@@ -147,6 +150,7 @@ impl Views for TestViews {
         offset: usize,
         limit: usize,
     ) -> Page<Arc<ServiceView>> {
+        self.scans.update(|scans| scans + 1);
         let all = self.services.values();
         let all = all.filter(|v| namespace.is_none_or(|n| *v.key.namespace == *n) && wanted(v));
         let all: Vec<Arc<ServiceView>> = all.cloned().collect();
@@ -169,6 +173,7 @@ impl Views for TestViews {
         offset: usize,
         limit: usize,
     ) -> Page<Arc<Entry>> {
+        self.scans.update(|scans| scans + 1);
         let all = self.configs.values();
         let all = all.filter(|e| namespace.is_none_or(|n| *e.key.namespace == *n) && wanted(e));
         let all: Vec<Arc<Entry>> = all.cloned().collect();
@@ -178,6 +183,7 @@ impl Views for TestViews {
         self.grays.get(key).cloned()
     }
     fn all_grays(&self) -> Vec<Arc<config::Grays>> {
+        self.scans.update(|scans| scans + 1);
         self.grays.values().cloned().collect()
     }
     fn config_count(&self, namespace: &str) -> usize {

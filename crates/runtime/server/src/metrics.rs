@@ -5,6 +5,9 @@
 //!
 //! Several nodes can run in one process, so there is no global registry. Each scrape creates a page
 //! from plain numbers.
+//!
+//! A scrape looks at all services and configs, so it leaves the network threads, one at a time. It
+//! does not queue with the heavy requests, because it must be able to report a flood of them.
 
 mod authorization;
 mod cache;
@@ -33,7 +36,7 @@ use nacos::PushKind;
 use page::Page;
 pub(crate) use process::record_start;
 use requests::RequestCounters;
-use std::sync::atomic::Ordering;
+use std::sync::{Arc, atomic::Ordering};
 
 const PATH: &str = "/metrics";
 /// Git revision and compiler version of this build, if known.
@@ -45,8 +48,8 @@ pub(crate) fn serves(path: &str) -> bool {
     path == PATH || path == legacy::PATH
 }
 
-pub(crate) fn serve(
-    connection: &HttpConnection,
+pub(crate) async fn serve(
+    connection: &Arc<HttpConnection>,
     request: &Request<Incoming>,
 ) -> Response<ResponseBody> {
     if ![Method::GET, Method::HEAD].contains(request.method()) {
@@ -58,13 +61,17 @@ pub(crate) fn serve(
     if let Err(denial) = authorization::check(connection, request.headers()) {
         return deny(connection, request, denial);
     }
-    let shared = &connection.shared;
-    let gauges = shared.host.gauges(shared.clock.now());
-    let page = if request.uri().path() == PATH {
-        page(&gauges, connection)
-    } else {
-        legacy::page(&gauges, &shared.host, &shared.request_counters)
+    let (asker, is_legacy) = (Arc::clone(connection), request.uri().path() != PATH);
+    let scrape = move || {
+        let shared = &asker.shared;
+        let gauges = shared.host.gauges(shared.clock.now());
+        if is_legacy {
+            legacy::page(&gauges, &shared.host, &shared.request_counters)
+        } else {
+            page(&gauges, &asker)
+        }
     };
+    let page = connection.shared.scrapes.run(scrape).await;
     let mut response = Response::new(ResponseBody::Full(Some(page.into())));
     let content_type =
         HeaderValue::from_static("application/openmetrics-text; version=1.0.0; charset=utf-8");

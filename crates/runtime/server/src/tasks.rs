@@ -3,4 +3,5 @@
 pub(crate) mod phase;
 pub(crate) mod spawn;
 pub(crate) mod threads;
+pub(crate) mod turns;
 pub(crate) mod waker;

@@ -19,6 +19,7 @@ use crate::{
     metrics::{MetricsAccess, requests::RequestCounters},
     peer::PeerLog,
     resp::CacheMetrics,
+    tasks::turns::Turns,
     tls::{acceptor::ClientTls, reload::Reload},
 };
 use base::{Budget, Limit};
@@ -43,6 +44,9 @@ use tokio::{
     sync::{Notify, oneshot},
 };
 
+/// Size from which a call takes so long to parse and check that it waits for a turn.
+const LARGE_CALL_BYTES: usize = 8 << 10;
+
 /// State shared by the connections of a listener. A reload of the settings creates an updated copy,
 /// which only new connections use.
 #[derive(Clone)]
@@ -57,6 +61,9 @@ pub(crate) struct SharedState {
     pub(crate) request_counters: Arc<RequestCounters>,
     pub(crate) proxies: Arc<Proxies>,
     pub(crate) metrics_access: MetricsAccess,
+    pub(crate) scrapes: Turns,
+    /// Calls of at least [`LARGE_CALL_BYTES`].
+    pub(crate) large_calls: Turns,
     pub(crate) origin_policy: Arc<OriginPolicy>,
     pub(crate) nacos_console: Option<Arc<NacosConsole>>,
     /// Routes under `/v1/lab/`, if the program has added some.
@@ -159,6 +166,9 @@ impl HttpConnection {
         bytes: usize,
         arrival: impl FnOnce(CallId) -> Arrival,
     ) -> Option<Sending> {
+        if bytes >= LARGE_CALL_BYTES {
+            self.shared.large_calls.wait().await;
+        }
         let call = CallId(self.last_call.fetch_add(1, Ordering::Relaxed) + 1);
         let (sender, receiver) = oneshot::channel();
         self.pending_calls().push((call, sender));

@@ -97,15 +97,12 @@ fn check_head(connection: &HttpConnection, request: &Request<Incoming>) -> Resul
     Ok(())
 }
 
-/// Serves metrics, `/primaryz` and the files of the consoles, and refuses paths that this listener
-/// does not serve.
+/// Serves `/primaryz` and the files of the consoles, and refuses paths that this listener does not
+/// serve.
 fn respond_without_session(
     connection: &Arc<HttpConnection>,
     request: &Request<Incoming>,
 ) -> Option<Response<ResponseBody>> {
-    if metrics::serves(request.uri().path()) {
-        return Some(metrics::serve(connection, request));
-    }
     if connection.shared.metrics_access.is_exclusive() {
         let message = "only /metrics is served here";
         return Some(text_response(StatusCode::NOT_FOUND, message.to_owned()));
@@ -142,6 +139,9 @@ async fn respond(
     log: &mut RequestLog,
 ) -> Result<Response<ResponseBody>, Rejection> {
     check_head(connection, &request)?;
+    if metrics::serves(request.uri().path()) {
+        return Ok(metrics::serve(connection, &request).await);
+    }
     if let Some(response) = respond_without_session(connection, &request) {
         return Ok(response);
     }

@@ -303,6 +303,7 @@ async fn measure(turn: Turn, source: &ServerSource, cli: &Cli) -> Result<Vec<Row
         Workload::ThreeCost => workload::three::cost(source, Network::Loopback, length).await,
         Workload::ThreeShaped => workload::three::cost(source, Network::Shaped, length).await,
         Workload::ThreeBurst => workload::burst::run(&source.cluster().await?).await,
+        Workload::ThreeHeavy => workload::heavy::run(source, length).await,
         Workload::Linearizable => workload::linearizable::run(source, length).await,
         Workload::ThreeListed => workload::three::listed(&source.cluster().await?, length).await,
         Workload::ThreePush => {

@@ -8,6 +8,7 @@ pub(crate) mod commit;
 pub(crate) mod config;
 pub(crate) mod disk;
 pub(crate) mod footprint;
+pub(crate) mod heavy;
 pub(crate) mod instructions;
 pub(crate) mod linearizable;
 pub(crate) mod list_http;
@@ -102,6 +103,8 @@ pub(crate) enum Workload {
     ThreeShaped,
     /// Three nodes: 100 clients register 1 000 instances each and disconnect; fails on an election
     ThreeBurst,
+    /// Three nodes: 16 of the heaviest request of each kind; fails on an election or a slow read
+    ThreeHeavy,
     /// Three nodes: writes and reads of the linearizable cache; also with etcd and Redis
     Linearizable,
     /// Three nodes with logins, TLS and a cache; one restarts, and needs a snapshot
@@ -166,6 +169,7 @@ impl Workload {
                     | Self::Steps
                     | Self::ConcurrentSteps
                     | Self::ThreeBurst
+                    | Self::ThreeHeavy
                     | Self::ThreeCost
                     | Self::ThreeShaped
                     | Self::Scale

@@ -88,15 +88,25 @@ async fn observe(
     drop(running);
     let mut stall = prober.join().expect("it does not panic")?;
     stall.check(result);
+    let stability = elections(cluster, name, term_before).await?;
+    Ok(vec![stall.with_measure(&format!("{name}: wait of a write"), Measure::Longest), stability])
+}
+
+/// A row that fails if the term has changed.
+pub(super) async fn elections(
+    cluster: &Cluster,
+    name: &str,
+    term_before: f64,
+) -> Result<Row, Problem> {
     let elections = term(cluster).await? - term_before;
     let mut stability = Row::of(&format!("{name}: elections"), elections, "terms");
     if elections > 0.0 {
         stability.check(Err(WrongReply::new("the burst has caused an election")));
     }
-    Ok(vec![stall.with_measure(&format!("{name}: wait of a write"), Measure::Longest), stability])
+    Ok(stability)
 }
 
-async fn term(cluster: &Cluster) -> Result<f64, Problem> {
+pub(super) async fn term(cluster: &Cluster) -> Result<f64, Problem> {
     let sum = cluster.metric("trine_raft_term").await?;
     Ok(sum.ok_or_else(|| WrongReply::new("the metrics have no term"))? / NODES as f64)
 }

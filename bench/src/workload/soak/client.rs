@@ -17,7 +17,8 @@ pub(crate) const ADMIN: &str = "nacos";
 /// The password of all users.
 pub(crate) const PASSWORD: &str = "soak-password";
 /// Its bcrypt hash with the lowest cost, so that the server does not spend the run on hashing.
-const PASSWORD_HASH: &str = "$2a$04$abcdefghijklmnopqrstuuZbELOaVYNhuOP0kMFX4Ys4jG11VmaQi";
+pub(crate) const PASSWORD_HASH: &str =
+    "$2a$04$abcdefghijklmnopqrstuuZbELOaVYNhuOP0kMFX4Ys4jG11VmaQi";
 /// One in this many clients also has a namespace, a user and an API token.
 const TENANT_INTERVAL: u64 = 4;
 /// Clients connect from successive loopback addresses.

@@ -1,4 +1,4 @@
-//! Routes of HTTP v1. A parameter of `/v1/cs/configs` can select a heavy operation, such as a search.
+//! Routes of HTTP v1. A parameter of `/v1/cs/configs` can select a heavy operation instead.
 
 use super::{Handler::*, Route, reason};
 use crate::{access_ops::*, config_ops::*, naming_ops::*, server_ops::*};

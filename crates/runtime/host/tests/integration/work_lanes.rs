@@ -1,6 +1,7 @@
 //! Heavy requests run on a worker, and jobs of different kinds do not wait for each other.
 
 use crate::server::{Call, Server};
+use base::Duration;
 use edge::{CallId, Login};
 use host::{Arrival, HEAVY_LEN_MAX, Sending, TransportId, WorkLane};
 use serde_json::{Value, json};
@@ -177,4 +178,25 @@ fn login_does_not_wait_for_a_syntax_check() {
     server.response(login).expect_err("the password is wrong");
     server.finish_work(job);
     assert!(server.response(check).expect_err("not JSON").contains("invalid-syntax"));
+}
+
+// A node also asks itself for its part of the warnings.
+#[test]
+fn forwarded_read_has_its_own_lane_and_expires() {
+    for (delay, succeeds) in [(Duration::ZERO, true), (node::REPLY_TIMEOUT, false)] {
+        let mut server = Server::start();
+        let read = server.send(Call::http("GET /v1/warnings", ""));
+        run_heavy_job(&server);
+        server.host.work_done(server.now, server.take_work(WorkLane::Forwarded).run());
+        assert!(server.host.work.take_from(WorkLane::Heavy).is_none());
+        let step = server.take_work(WorkLane::Forwarded);
+        server.now = server.now.after(delay);
+        server.host.work_done(server.now, step.run());
+        let next = server.host.work.take_from(WorkLane::Forwarded);
+        assert_eq!(next.is_some(), succeeds);
+        if let Some(step) = next {
+            server.finish_work(step);
+            server.response(read).expect("the warnings");
+        }
+    }
 }

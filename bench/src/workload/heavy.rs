@@ -29,6 +29,8 @@ use std::{
 use tokio::{task::JoinSet, time::sleep};
 
 const CLIENTS: usize = 16;
+/// A single publish is short, so it takes this many clients to delay the heartbeats.
+const PUBLISHERS: usize = 256;
 const AIM: Duration = Duration::from_millis(50);
 /// The last client of a flood waits for all others.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(300);
@@ -131,20 +133,20 @@ pub(crate) async fn run(source: &ServerSource, length: Duration) -> Result<Vec<R
         let read = async move |client: &mut Client, _| {
             client.expect((Method::GET, path, String::new()), text).await
         };
-        rows.extend(floods.observe(name, &log_in(leader.api, user).await?, read).await?);
+        rows.extend(floods.observe(name, CLIENTS, &log_in(leader.api, user).await?, read).await?);
     }
     let publish = async |client: &mut Client, number: u64| {
         let path = format!("/v1/configs/flood-{}.yaml", number % CLIENTS as u64);
         client.expect((Method::PUT, &path, yaml(number, PUBLISHED_BYTES)), "revision").await
     };
-    rows.extend(floods.observe("publishes of 100 kB", &admin, publish).await?);
+    rows.extend(floods.observe("publishes of 100 kB", CLIENTS, &admin, publish).await?);
     let publish = async |client: &mut Client, number: u64| {
-        let data_id = format!("flood-{}", number % CLIENTS as u64);
+        let data_id = format!("flood-{}", number % PUBLISHERS as u64);
         let content = yaml(number, PUBLISHED_BYTES);
         let body = form(&[("dataId", &data_id), ("group", "DEFAULT_GROUP"), ("content", &content)]);
         client.expect((Method::POST, "/nacos/v1/cs/configs", body), "true").await
     };
-    rows.extend(floods.observe("Nacos publishes of 100 kB", &admin, publish).await?);
+    rows.extend(floods.observe("Nacos publishes of 100 kB", PUBLISHERS, &admin, publish).await?);
     Ok(rows)
 }
 
@@ -155,10 +157,11 @@ struct Floods<'a> {
 }
 
 impl Floods<'_> {
-    /// Lets all clients repeat a request, each time with another number.
+    /// Lets `count` clients repeat a request, each time with another number.
     async fn observe(
         &self,
         name: &str,
+        count: usize,
         token: &str,
         request: impl AsyncFn(&mut Client, u64) -> Result<(), WrongReply> + Copy + 'static,
     ) -> Result<[Row; 2], Problem> {
@@ -169,12 +172,15 @@ impl Floods<'_> {
         let (runtime, admin) = (crate::runtime()?, self.admin.to_owned());
         let (running, stop) = channel();
         let prober = std::thread::spawn(move || runtime.block_on(probe(api, pid, &admin, stop)));
+        let mut connected = Vec::new();
+        for _ in 0..count {
+            connected.push(Client::open(api, token).await?);
+        }
         let end = Instant::now() + self.length;
         let mut clients = JoinSet::new();
-        for first in 0..CLIENTS as u64 {
-            let mut client = Client::open(api, token).await?;
+        for (first, mut client) in (0_u64..).zip(connected) {
             clients.spawn_local(async move {
-                for number in (first..).step_by(CLIENTS).take_while(|_| Instant::now() < end) {
+                for number in (first..).step_by(count).take_while(|_| Instant::now() < end) {
                     request(&mut client, number).await?;
                 }
                 Ok(())

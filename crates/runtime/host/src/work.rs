@@ -8,7 +8,7 @@ use crate::{
     session::Slots,
     view::ViewStore,
 };
-use base::{ConnectionId, Deferred, Instant, Limit, NodeId, RequestId};
+use base::{ConnectionId, Deferred, Limit, NodeId, Now, RequestId};
 use bytes::Bytes;
 use edge::{Backup, HeavyStep, HostReply, Job, QuotaOwner};
 use node::{Computed, InitialSecrets, QueryId};
@@ -85,19 +85,19 @@ pub(crate) struct ForwardedRequest {
     /// The other node, and its id for the query.
     pub(crate) query: (NodeId, QueryId),
     pub(crate) request: node::Forwarded,
-    pub(crate) received: Instant,
+    pub(crate) received: Now,
 }
 
 /// A kind of jobs with its own queue and threads, so that large contents do not delay logins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WorkLane {
-    /// Password hashes, parts of backups, and the node's own jobs.
+    /// Password hashes, parts of backups, the node's own jobs, and the start of forwarded requests.
     General,
     /// Syntax checks of publishes.
     Checks,
     /// Steps of heavy operations, and archives.
     Heavy,
-    /// Requests of other nodes, which wait only for `node::REPLY_TIMEOUT`.
+    /// Heavy steps for other nodes, which wait only for `node::REPLY_TIMEOUT`.
     Forwarded,
 }
 
@@ -110,11 +110,12 @@ impl Task {
         match self {
             Self::Job(..) => WorkLane::Checks,
             Self::Step(_) | Self::Inspect(_) | Self::Pack(_) => WorkLane::Heavy,
-            Self::NodeRead(_) | Self::ForwardedStep(_) => WorkLane::Forwarded,
+            Self::ForwardedStep(_) => WorkLane::Forwarded,
             Self::Verify(_)
             | Self::Hash { .. }
             | Self::ReadBackup(_)
             | Self::Secrets { .. }
+            | Self::NodeRead(_)
             | Self::Compute(_) => WorkLane::General,
         }
     }

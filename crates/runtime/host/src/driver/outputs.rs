@@ -83,8 +83,7 @@ impl OutputRouter {
                 self.clients.queue(ClientsTask::Query { from, id, query });
             }
             Output::Forwarded { from, id, request } => {
-                let received = now.instant;
-                let request = ForwardedRequest { query: (from, id), request, received };
+                let request = ForwardedRequest { query: (from, id), request, received: now };
                 self.work.push_for_node(Task::NodeRead(request));
             }
             Output::Compute(computation) => self.work.push_for_node(Task::Compute(computation)),

@@ -20,14 +20,15 @@ impl Sessions {
     #[must_use]
     pub(crate) fn answer_node_read(&self, now: Now, requested: ForwardedRequest) -> bool {
         let ForwardedRequest { query, request, received } = requested;
-        if now.instant.since(received) >= node::REPLY_TIMEOUT {
+        if now.instant.since(received.instant) >= node::REPLY_TIMEOUT {
             // The node that forwarded the read no longer waits for the response.
             return false;
         }
         let nobody = (Ipv4Addr::UNSPECIFIED, 0).into();
         // The other node has already authenticated the client.
         let facts = ConnectionFacts {
-            accepted: now,
+            // The time in the queue also counts against the timeout of heavy steps.
+            accepted: received,
             remote: nobody,
             local: nobody,
             login: Login::Required,

@@ -183,11 +183,13 @@ fn login_does_not_wait_for_a_syntax_check() {
 // A node also asks itself for its part of the warnings.
 #[test]
 fn forwarded_read_has_its_own_lane_and_expires() {
-    for (delay, succeeds) in [(Duration::ZERO, true), (node::REPLY_TIMEOUT, false)] {
+    for (delay, succeeds) in [(Duration::ZERO, true), (node::REPLY_TIMEOUT / 2, false)] {
         let mut server = Server::start();
         let read = server.send(Call::http("GET /v1/warnings", ""));
         run_heavy_job(&server);
-        server.host.work_done(server.now, server.take_work(WorkLane::Forwarded).run());
+        // The waits in both queues add up.
+        server.now = server.now.after(delay);
+        server.host.work_done(server.now, server.take_work(WorkLane::General).run());
         assert!(server.host.work.take_from(WorkLane::Heavy).is_none());
         let step = server.take_work(WorkLane::Forwarded);
         server.now = server.now.after(delay);
@@ -199,4 +201,16 @@ fn forwarded_read_has_its_own_lane_and_expires() {
             server.response(read).expect("the warnings");
         }
     }
+}
+
+#[test]
+fn light_forwarded_read_does_not_wait_for_a_heavy_one() {
+    let mut server = Server::start();
+    server.send(Call::http("GET /v1/warnings", ""));
+    run_heavy_job(&server);
+    server.host.work_done(server.now, server.take_work(WorkLane::General).run());
+    let _running = server.take_work(WorkLane::Forwarded);
+    let light = server.send(Call::http("GET /v1/cluster/agreement", ""));
+    server.host.work_done(server.now, server.take_work(WorkLane::General).run());
+    server.response(light).expect("the agreement");
 }

@@ -2,7 +2,7 @@
 
 use crate::{
     ConsoleFacts, auth,
-    operation::{Api, Context, Done, Next, Step},
+    operation::{Api, Context, Next},
     problem::Problem,
 };
 use access::Principal;
@@ -69,9 +69,5 @@ impl Detach for Api {
     fn attach(cx: &mut Context<'_>, copy: DetachedContext) {
         cx.logged_in.swap(&copy.logged_in);
         cx.read_index.swap(&copy.read_index);
-    }
-
-    fn no_room() -> Next {
-        Ok(Step::Done(Done::RespondCounted(None)))
     }
 }

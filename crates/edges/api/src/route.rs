@@ -67,7 +67,7 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Poll for the result of the device flow")
         .body::<DevicePoll>(r#"{"device_code": "Gm4R"}"#)
         .returns::<DeviceResult>(),
-    heavy(Method::GET, "/v1/me", op::accounts::me::parse)
+    light(Method::GET, "/v1/me", op::accounts::me::parse)
         .token(TokenRule::Optional)
         .summary("Show the user, and what the client may do")
         .returns::<Me>(),

@@ -8,7 +8,7 @@
 //!
 //! * The full queue rejects only the first step. No operation fails halfway because of that limit.
 //! * Until an operation has sent a request to a plane, each step first checks the client's token
-//!   and right again, and reserves room for its output.
+//!   and right again.
 //! * A step that waits does not run if its session has dropped the operation. A running step ends
 //!   normally, but no further one follows.
 
@@ -23,13 +23,11 @@ use std::{
     sync::{Arc, Mutex, PoisonError, Weak},
 };
 
-/// Room that a step reserves before it runs. The response is counted with its real size afterwards.
-const OUTPUT_RESERVED_BYTES: usize = 1 << 20;
-
 /// How the work of a route grows. Every route must declare it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cost {
     /// It depends on the request and on single objects. The steps run on the session's thread.
+    /// If only some requests scan a table, the operation calls [`Step::heavy`] for those.
     Light,
     /// It grows with the number of services, instances, configs, users, clients or past versions.
     /// The steps run on a worker thread.
@@ -66,12 +64,6 @@ pub trait Detach: Edge<Response: Send, Error: Send> {
 
     /// Takes over what the step has changed in the copy.
     fn attach(cx: &mut Self::Context<'_>, copy: Self::Detached);
-
-    /// Ends an operation for whose output there is no room.
-    ///
-    /// # Errors
-    /// If the edge reports this as an error.
-    fn no_room() -> Next<Self>;
 }
 
 /// A step that takes nothing but its context.
@@ -161,15 +153,9 @@ impl<E: Detach> Handoff<E> {
         views: &dyn Views,
         step: BoxedStep<E>,
     ) -> Next<E> {
-        let _room = if self.progress == Progress::MayHaveWritten {
-            None
-        } else {
+        if self.progress != Progress::MayHaveWritten {
             E::readmit(copy, now, views)?;
-            let Some(room) = views.output().reserve(OUTPUT_RESERVED_BYTES) else {
-                return E::no_room();
-            };
-            Some(room)
-        };
+        }
         let mut next = E::enter(copy, now, views, step);
         // A computation would only wait for another worker, and delay the syntax checks there.
         while let Ok(Step::Ask(Request::Host(HostRequest::Compute(job)), suspended)) = next {

@@ -76,8 +76,4 @@ impl Detach for Nacos {
     fn attach(context: &mut Context<'_>, copy: DetachedContext) {
         *context.call = copy.call;
     }
-
-    fn no_room() -> Next {
-        Err(ApiError::no_room())
-    }
 }

@@ -18,7 +18,7 @@ use crate::{
         request_json::RequestJson,
     },
 };
-use edge::Cost::{self, Heavy, Light};
+use edge::Cost::{self, Light};
 use http::StatusCode;
 
 #[derive(Clone, Copy)]
@@ -59,7 +59,7 @@ const TYPES: &[(&str, Handler)] = &[
     ("LockOperationRequest", Served("LockOperationResponse", Light, lock_ops::from_grpc)),
     (
         "McpServerEndpointRequest",
-        Served("McpServerEndpointResponse", Heavy, mcp::endpoint::from_grpc),
+        Served("McpServerEndpointResponse", Light, mcp::endpoint::from_grpc),
     ),
     (
         "NamingFuzzyWatchRequest",
@@ -67,9 +67,9 @@ const TYPES: &[(&str, Handler)] = &[
     ),
     ("PersistentInstanceRequest", Served("InstanceResponse", Light, persistent_request)),
     ("QueryAgentCardRequest", Served("QueryAgentCardResponse", Light, a2a::query::from_grpc)),
-    ("QueryMcpServerRequest", Served("QueryMcpServerResponse", Heavy, mcp::query::from_grpc)),
+    ("QueryMcpServerRequest", Served("QueryMcpServerResponse", Light, mcp::query::from_grpc)),
     ("ReleaseAgentCardRequest", Served("ReleaseAgentCardResponse", Light, a2a::release::from_grpc)),
-    ("ReleaseMcpServerRequest", Served("ReleaseMcpServerResponse", Heavy, mcp::publish::from_grpc)),
+    ("ReleaseMcpServerRequest", Served("ReleaseMcpServerResponse", Light, mcp::publish::from_grpc)),
     ("ServiceListRequest", Served("ServiceListResponse", Light, service_list::from_grpc)),
     ("ServiceQueryRequest", Served("QueryServiceResponse", Light, query_service::from_grpc)),
     ("SubscribeServiceRequest", Served("SubscribeServiceResponse", Light, subscribe::from_grpc)),

@@ -9,9 +9,9 @@ use edge::Cost::{Heavy, Light};
 macro_rules! management {
     ($api:literal) => {
         management! { $api:
-            "GET" "mcp" Served(Heavy, mcp::query::from_http),
-            "POST" "mcp" Served(Heavy, mcp::publish::create),
-            "PUT" "mcp" Served(Heavy, mcp::publish::update),
+            "GET" "mcp" Served(Light, mcp::query::from_http),
+            "POST" "mcp" Served(Light, mcp::publish::create),
+            "PUT" "mcp" Served(Light, mcp::publish::update),
             "DELETE" "mcp" Served(Heavy, mcp::remove::from_http),
             "GET" "mcp/list" Served(Heavy, mcp::list::from_http),
             "GET" "mcp/importToolsFromMcp" Refused(reason::AI_IMPORT),
@@ -45,13 +45,13 @@ pub(super) const CONSOLE_ROUTES: &[Route] = management!("console");
 
 pub(super) const CLIENT_ROUTES: &[Route] = &[
     ("GET", "/v3/client/ai/capabilities", Served(Light, capabilities::from_http)),
-    ("GET", "/v3/client/ai/mcp", Served(Heavy, mcp::query::from_http)),
-    ("POST", "/v3/client/ai/mcp", Served(Heavy, mcp::publish::from_client)),
+    ("GET", "/v3/client/ai/mcp", Served(Light, mcp::query::from_http)),
+    ("POST", "/v3/client/ai/mcp", Served(Light, mcp::publish::from_client)),
     ("POST", "/v3/client/ai/mcp/endpoints", Refused(reason::MCP_HEARTBEATS)),
     ("DELETE", "/v3/client/ai/mcp/endpoints", Refused(reason::MCP_HEARTBEATS)),
     ("PUT", "/v3/client/ai/mcp/endpoints/heartbeat", Refused(reason::MCP_HEARTBEATS)),
     ("GET", "/v3/client/ai/mcp/search", Refused(reason::AI_SEARCH)),
-    ("GET", "/v3/client/ai/skills", Served(Heavy, skills::download::from_client)),
+    ("GET", "/v3/client/ai/skills", Served(Light, skills::download::from_client)),
     ("GET", "/v3/client/ai/skills/search", Refused(reason::AI_SEARCH)),
     ("GET", "/v3/client/ai/{key}", Refused(reason::AI_KINDS)),
     ("POST", "/v3/client/ai/{key}", Refused(reason::AI_KINDS)),

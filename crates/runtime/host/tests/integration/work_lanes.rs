@@ -119,19 +119,60 @@ fn heavy_read_of_a_client_that_left_does_not_run() {
 }
 
 #[test]
-fn heavy_read_without_room_for_output_is_rejected() {
+fn full_output_budget_rejects_only_large_heavy_reads() {
     let mut server = Server::start();
+    server.succeed([
+        Call::http("PUT /v1/configs/large", "a".repeat(100_000)),
+        Call::http("PUT /v1/namespaces/team", "{}"),
+    ]);
     let budget = server.host.views.output_budget().clone();
     let unread = budget.count(budget.max());
-    for line in LISTS {
-        let read = server.send(Call::http(line, ""));
-        run_heavy_job(&server);
-        assert!(server.response(read).expect_err("no room").contains("not read yet"));
-    }
+    let small = [LISTS[0], "GET /v1/me", "GET /v1/warnings", "DELETE /v1/namespaces/team"];
+    server.succeed(small.map(|line| Call::http(line, "")));
+    // This list includes the contents.
+    let large = server.send(Call::http(LISTS[1], ""));
+    server.settle();
+    assert!(server.response(large).expect_err("no room").contains("not read yet"));
     assert_eq!(server.limits_hit(), [edge::limits::OUTPUT]);
     drop(unread);
     server.succeed(LISTS.map(|line| Call::http(line, "")));
     assert_eq!(budget.used(), 0);
+}
+
+#[test]
+fn login_page_waits_for_no_worker() {
+    let mut server = Server::start();
+    server.log_in();
+    let anonymous = server.send_to(Login::Required, None, Call::http("GET /v1/me", ""));
+    assert!(server.response(anonymous).expect("a success").contains(r#""namespaces":[]"#));
+    let admin = server.send(Call::http("GET /v1/me", ""));
+    assert!(!has_response(&server, admin));
+    run_heavy_job(&server);
+    assert!(server.response(admin).expect("a success").contains("public"));
+}
+
+#[test]
+fn sdk_calls_for_a_known_mcp_server_wait_for_no_worker() {
+    let mut server = Server::start();
+    let specification = json!({"name": "m", "version": "1", "protocol": "mcp-sse"});
+    let release =
+        Call::grpc("ReleaseMcpServerRequest", &json!({"serverSpecification": specification}));
+    server.succeed([release.clone()]);
+    let endpoint =
+        json!({"mcpName": "m", "type": "registerEndpoint", "address": "10.0.0.1", "port": 80});
+    for call in [
+        release,
+        Call::grpc("McpServerEndpointRequest", &endpoint),
+        Call::grpc("QueryMcpServerRequest", &json!({"mcpName": "m"})),
+        Call::http("GET /nacos/v3/client/ai/mcp?mcpName=m", ""),
+    ] {
+        let connection = server.send(call);
+        assert!(server.host.work.take_from(WorkLane::Heavy).is_none());
+        server.settle();
+        server.response(connection).expect("a success");
+    }
+    let skill = server.send(Call::http("GET /nacos/v3/client/ai/skills?name=s", ""));
+    assert!(server.response(skill).expect_err("no such skill").contains("not found"));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 
 use crate::{
     op::namespaces::list,
-    operation::{Context, HttpRequest, Next, Plan, json},
+    operation::{Context, HttpRequest, Next, Plan, Step, json},
     problem::Problem,
 };
 use access::{Action, Resource};
@@ -14,7 +14,15 @@ use std::sync::Arc;
 pub(crate) fn parse(_request: &mut HttpRequest) -> Result<Plan, Problem> {
     // Uses the current view, even if it is stale, because this node also authorizes requests with
     // it.
-    Ok(Plan::new(Right::Everyone, me))
+    Ok(Plan::new(Right::Everyone, start))
+}
+
+/// Only the namespaces grow with the data. A login page gets none, so it waits for no worker.
+fn start(cx: &Context<'_>) -> Next {
+    match access_level(&cx.views.access(), cx, &Resource::Namespaces) {
+        AccessLevel::None => me(cx),
+        AccessLevel::Read | AccessLevel::Write => Step::heavy(cx, Box::new(|cx| me(cx))),
+    }
 }
 
 fn me(cx: &Context<'_>) -> Next {

@@ -51,7 +51,7 @@ impl ChangeMcpEndpoint {
     /// endpoints is not known yet. Write permission for that service is checked later, in the
     /// method `services`.
     fn into_operation(self) -> Operation {
-        Operation::new(self.target.guard(Action::Read), move |context| {
+        self.target.clone().into_operation(Action::Read, move |context| {
             let services = self.services(context)?;
             self.change_each(context, services)
         })

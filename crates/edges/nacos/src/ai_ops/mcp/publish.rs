@@ -171,7 +171,7 @@ fn is_stored(context: &Context<'_>, change: &Change) -> Result<bool, ApiError> {
 
 impl PublishMcpServer {
     fn into_operation(self) -> Operation {
-        Operation::new(self.target.guard(Action::Write), move |context| {
+        self.target.clone().into_operation(Action::Write, move |context| {
             commit(context, move |context| self.plan(context))
         })
     }

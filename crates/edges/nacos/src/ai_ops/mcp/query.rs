@@ -46,7 +46,7 @@ pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiErro
 
 impl QueryMcpServer {
     fn into_operation(self) -> Operation {
-        Operation::new(self.target.guard(Action::Read), move |context| self.run(context))
+        self.target.clone().into_operation(Action::Read, move |context| self.run(context))
     }
 
     fn run(&self, context: &Context<'_>) -> Next {

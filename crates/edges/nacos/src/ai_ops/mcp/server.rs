@@ -5,7 +5,7 @@ use crate::{
     ai_ops::{commit::RegistryChange, store},
     config_ops,
     naming_ops::fields::resource,
-    operation::{Context, Guard, check},
+    operation::{Context, Guard, Next, Operation, Step, check},
     wire::{
         error::{ApiError, ErrorCode},
         form::{self, Form},
@@ -62,7 +62,7 @@ pub(super) fn put(key: ConfigKey, content: &impl serde::Serialize) -> Change {
 }
 
 /// The MCP server that a request refers to.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Target {
     pub(super) namespace: Arc<str>,
     /// `None` if the request has only the id.
@@ -93,14 +93,31 @@ impl Target {
         store::guard(action, &index_key(&self.namespace, &self.id))
     }
 
-    pub(super) fn find(&self, context: &Context<'_>) -> Result<Option<Server>, ApiError> {
+    /// Operation of a light route that calls `find`. It runs on a worker thread if `find` has to
+    /// search the namespace.
+    pub(super) fn into_operation(
+        self,
+        action: Action,
+        start: impl FnOnce(&mut Context<'_>) -> Next + Send + 'static,
+    ) -> Operation {
+        Operation::new(self.guard(action), move |context| {
+            if self.name.is_some() && self.find_by_id(context)?.is_none() {
+                return Step::heavy(context, Box::new(start));
+            }
+            start(context)
+        })
+    }
+
+    fn find_by_id(&self, context: &Context<'_>) -> Result<Option<Server>, ApiError> {
         let entry = store::find(context, &index_key(&self.namespace, &self.id))?;
         let found = entry.map(|entry| Server::of(&entry)).transpose()?;
-        let Some(name) = &self.name else { return Ok(found) };
+        Ok(found.filter(|server| self.name.as_ref().is_none_or(|name| server.index.name == *name)))
+    }
+
+    pub(super) fn find(&self, context: &Context<'_>) -> Result<Option<Server>, ApiError> {
+        let found = self.find_by_id(context)?;
+        let (None, Some(name)) = (&found, &self.name) else { return Ok(found) };
         let is_named = |server: &Server| server.index.name == *name;
-        if found.as_ref().is_some_and(is_named) {
-            return Ok(found);
-        }
         // Searches all servers by name, because servers that were migrated from Nacos have random
         // ids.
         Ok(Server::all(context, &self.namespace)?.into_iter().find(is_named))

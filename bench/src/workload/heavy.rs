@@ -49,8 +49,7 @@ const RESTRICTED: &str = "user-0";
 /// Description, user, path, and a text that the response must contain.
 const READS: [(&str, &str, &str, &str); 14] = [
     ("services of a restricted user", RESTRICTED, "/v1/services?limit=1000", "service-989"),
-    // In a flood, a node may answer too late for this merged list, which then names it as silent.
-    ("instances of a service", ADMIN, "/v1/services/large/instances", "silent"),
+    ("instances of a service", ADMIN, "/v1/services/large/instances", "10.0.0.1"),
     ("instance search", ADMIN, "/v1/instance-search?text=SPRING", "10.0.0.1"),
     ("configs", ADMIN, "/v1/configs?sort=changed&limit=1000", "config-9999."),
     ("config search", ADMIN, "/v1/config-search?text=.setting", "config-1."),
@@ -101,14 +100,20 @@ impl Client {
         self.http.call_within(REPLY_TIMEOUT, method, path, body, &headers).await
     }
 
+    /// Returns whether the response contains the text. Only a merged list that names silent nodes
+    /// may lack it, because in a flood the nodes can answer too late.
     async fn expect(
         &mut self,
         (method, path, body): (Method, &str, String),
         text: &str,
-    ) -> Result<(), WrongReply> {
+    ) -> Result<bool, WrongReply> {
         let reply = self.call(method, path, body).await?;
-        let is_found = String::from_utf8_lossy(&reply).contains(text);
-        if is_found { Ok(()) } else { Err(WrongReply::expected(text, &reply)) }
+        let json = String::from_utf8_lossy(&reply);
+        let is_found = json.contains(text);
+        if is_found || json.contains(r#""silent":[""#) {
+            return Ok(is_found);
+        }
+        Err(WrongReply::expected(text, &reply))
     }
 }
 
@@ -157,13 +162,14 @@ struct Floods<'a> {
 }
 
 impl Floods<'_> {
-    /// Lets `count` clients repeat a request, each time with another number.
+    /// Lets `count` clients repeat a request, each time with another number. At least one request
+    /// must return `true`.
     async fn observe(
         &self,
         name: &str,
         count: usize,
         token: &str,
-        request: impl AsyncFn(&mut Client, u64) -> Result<(), WrongReply> + Copy + 'static,
+        request: impl AsyncFn(&mut Client, u64) -> Result<bool, WrongReply> + Copy + 'static,
     ) -> Result<[Row; 2], Problem> {
         let leader = &self.cluster.nodes[self.cluster.expect_leader().await?];
         let (api, pid) = (leader.api, leader.pid);
@@ -180,10 +186,11 @@ impl Floods<'_> {
         let mut clients = JoinSet::new();
         for (first, mut client) in (0_u64..).zip(connected) {
             clients.spawn_local(async move {
+                let mut is_found = false;
                 for number in (first..).step_by(count).take_while(|_| Instant::now() < end) {
-                    request(&mut client, number).await?;
+                    is_found |= request(&mut client, number).await?;
                 }
-                Ok(())
+                Ok::<_, WrongReply>(is_found)
             });
         }
         let results = clients.join_all().await;
@@ -191,8 +198,12 @@ impl Floods<'_> {
         let longest = prober.join().expect("it does not panic")?;
 
         let mut wait = Row::of(&format!("{name}: wait of a read"), millis(longest), "ms CPU");
+        let mut is_found = false;
         for result in results {
-            wait.check(result);
+            wait.check(result.map(|found| is_found |= found));
+        }
+        if !is_found {
+            wait.check(Err(WrongReply::new("no response contained the expected text")));
         }
         if longest >= AIM {
             wait.check(Err(WrongReply::new(format!("not below the aim of {AIM:?}"))));

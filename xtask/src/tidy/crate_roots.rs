@@ -1,19 +1,23 @@
-//! Checks the attributes at the start of each crate.
+//! Checks the attributes at the start of each crate, and that one file has all `unsafe`.
 
 use super::Finding;
 use super::module_tree::is_root;
 use super::source::Source;
 use super::workspace::Workspace;
+use proc_macro2::TokenTree;
 
 /// Crates that must be `no_std`, so they cannot use clocks, sockets, threads, files or randomly
 /// seeded maps.
 const NO_STD: &[&str] = &["base", "journal", "gossip", "distro", "slots"];
+/// The only file that may use `unsafe`, and the root of its crate, which cannot forbid it.
+const UNSAFE_MODULE: &str = "crates/cache/lua/src/vm.rs";
+const UNSAFE_ROOT: &str = "crates/cache/lua/src/lib.rs";
 
 pub fn check(workspace: &Workspace) -> Vec<Finding> {
-    let mut findings = Vec::new();
+    let mut findings = find_unsafe(workspace);
     for manifest in &workspace.manifests {
         for source in workspace.sources.iter().filter(|source| is_root(manifest, &source.path)) {
-            if !forbids_unsafe_code(source) {
+            if source.path != UNSAFE_ROOT && !forbids_unsafe_code(source) {
                 findings.push(Finding {
                     path: source.path.clone(),
                     line: 1,
@@ -32,6 +36,24 @@ pub fn check(workspace: &Workspace) -> Vec<Finding> {
                 });
             }
         }
+    }
+    findings
+}
+
+fn find_unsafe(workspace: &Workspace) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for source in workspace.sources.iter().filter(|source| source.path != UNSAFE_MODULE) {
+        source.each_token(&mut |tokens| {
+            if matches!(&tokens[0], TokenTree::Ident(word) if word == "unsafe") {
+                findings.push(Finding {
+                    path: source.path.clone(),
+                    line: tokens[0].span().start().line,
+                    what: format!("`unsafe` outside of `{UNSAFE_MODULE}`"),
+                    why: "only that module is fuzzed under AddressSanitizer",
+                    what_to_do: "use a safe interface or a library",
+                });
+            }
+        });
     }
     findings
 }
@@ -68,5 +90,14 @@ mod tests {
         assert_eq!(root("distro", "#![deny(unsafe_code)]\n// #![no_std]"), 2);
         assert_eq!(root("naming", "#![forbid(unsafe_code)]"), 0);
         assert_eq!(root("naming", ""), 1);
+    }
+
+    #[test]
+    fn unsafe_outside_of_its_module_is_found() {
+        let manifest = ("crates/cache/lua/Cargo.toml", "[package]\nname = \"lua\"");
+        let count = |path| found(check, &[manifest, (path, "fn f() { unsafe { g() } }")]).len();
+        assert_eq!(count(UNSAFE_MODULE), 0);
+        assert_eq!(count(UNSAFE_ROOT), 1);
+        assert_eq!(count("crates/cache/lua/src/vm/tests.rs"), 1);
     }
 }

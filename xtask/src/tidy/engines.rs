@@ -28,7 +28,7 @@ const ENGINES: &[Engine] = &[
         why: "only `storage` and the reader of old logs know the database, so it can be replaced",
     },
     Engine {
-        crates: &["mlua", "corosensei"],
+        crates: &["mlua-sys", "corosensei"],
         owners: &["lua"],
         why: "only `lua` knows the interpreter, so it can be replaced",
     },

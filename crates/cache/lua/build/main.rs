@@ -1,15 +1,16 @@
-//! Compiles Lua 5.1 from the published `lua-src` crate, with four changes.
+//! Compiles Lua 5.1 from the published `lua-src` crate, with five changes.
 //!
 //! | file | change | without it |
 //! |---|---|---|
 //! | `ltable.c` | a table does not grow if too many of its keys would collide | one assignment takes minutes, and no time limit can end it |
 //! | `lstring.c` | the hash of a string covers all its bytes, as in Redis | long keys of honest scripts collide |
-//! | `lapi.c` | a C function without upvalues is allocated only once | each value that Rust passes to Lua leaves two closures as garbage |
+//! | `lapi.c` | two new functions protect a call cheaply, and enlarge a stack frame | each string or field that Rust creates costs a closure and a call |
+//! | `lobject.c`, `lvm.c` | integers are converted from and to text without the C library | `tonumber` and `..` take several times as long |
 //! | `lbaselib.c` | `tonumber` with a base uses `unsigned long long` and `strtoull` | it reads only 32 bits on Windows |
 //!
 //! A hash with a secret key would also help, but `pairs` and `cjson.encode` would then not have the
 //! order that they have in Redis. The `external` feature of `mlua-sys` leaves the build to this
-//! script. Switch to its `vendored` feature when `mlua` can interrupt the growth of a table.
+//! script.
 #![allow(clippy::disallowed_methods)] // a build script works with files and the environment
 
 use std::{
@@ -36,19 +37,20 @@ struct Insertion {
     text: &'static str,
 }
 
-const INSERTIONS: [Insertion; 7] = [
+const INSERTIONS: [Insertion; 8] = [
     Insertion {
         file: "lapi.c",
         before: "LUA_API void lua_pushcclosure",
-        text: include_str!("closures.h"),
-    },
-    Insertion {
-        file: "lapi.c",
-        before: "luaC_checkGC(L);\n  api_checknelems(L, n);\n  cl = ",
-        text: "if (n == 0) { pushsharedclosure(L, fn); lua_unlock(L); return; }\n",
+        text: include_str!("protect.h"),
     },
     Insertion { file: "lbaselib.c", before: "long n;", text: "long " },
     Insertion { file: "lbaselib.c", before: "(s1, &s2, base)", text: "l" },
+    Insertion {
+        file: "lobject.c",
+        before: "*result = lua_str2number(s, &endptr);",
+        text: "if (readinteger(s, result)) return 1;\n",
+    },
+    Insertion { file: "lvm.c", before: "lua_number2str(s, n);", text: "if (!writeinteger(s, n)) " },
     Insertion { file: "lstring.c", before: "for (l1=l;", text: "step = 1;\n" },
     Insertion {
         file: "ltable.c",
@@ -79,6 +81,7 @@ fn main() -> Result<()> {
     // With `luaall_c`, Lua is one translation unit, so the compiler can inline across its files.
     // `stdio.h` comes first, because Lua defines a macro named `getline`.
     let mut unit = "#define luaall_c\n#include <stdio.h>\n".to_owned();
+    unit += include_str!("integers.h");
     for file in files {
         writeln!(unit, "#include \"{}\"", file.display())?;
     }

@@ -4,13 +4,14 @@
 //! as an instruction. Both report to [`Budget::spend`], which pauses the script, or ends it. All
 //! bytes that a script produces are in a [`Buffer`], or are counted with [`Budget::keep`].
 
-use crate::{error::ScriptError, registry::Registered, surface::Clock};
-use base::{Duration, Instant};
-use mlua::{Lua, LuaString};
-use std::{
-    cell::{Cell, RefCell},
-    rc::Rc,
+use crate::{
+    error::{Result, ScriptError},
+    surface::{Clock, Input, Output},
+    vm::{Lua, Text},
 };
+use base::{Duration, Instant};
+use corosensei::Yielder;
+use std::cell::{Cell, RefCell};
 
 /// Whether a reply says that a script has exceeded a limit of memory, which Redis does not have.
 /// The text must decide, because Lua raises a full heap or stack as an ordinary string.
@@ -38,23 +39,31 @@ const SLICE_STEPS: usize = 100_000;
 const SLICE_TIME: Duration = Duration::from_millis(1);
 /// Number of bytes that one step copies or compares.
 const STEP_BYTES: usize = 32;
-/// A pause is a call, so it fails while the call stack is full. After this many failures in a row,
-/// the script ends.
-const FAILED_PAUSES_MAX: usize = 100;
 /// Initial capacity of a [`Buffer`], which is enough for most keys and replies.
 const BUFFER_BYTES: usize = 64;
-/// Size of caught errors at which the garbage is collected.
-const GARBAGE_BYTES_MAX: usize = 8 << 20;
 
-pub(crate) struct Budget {
-    clock: Clock,
-    created: Instant,
+/// The part of the budget that the caller of the interpreter sets and reads.
+pub(crate) struct Memory {
     /// Memory of the Lua state after the last collection between runs.
     pub live_bytes: Cell<usize>,
     /// Whether the last run has ended with an uncaught error of a memory limit.
     pub is_exceeded: Cell<bool>,
     /// See [`MEMORY_BYTES_MIN`].
     pub allowance: Cell<usize>,
+}
+
+impl Default for Memory {
+    fn default() -> Self {
+        let allowance = Cell::new(MEMORY_BYTES_MIN);
+        Self { live_bytes: Cell::default(), is_exceeded: Cell::default(), allowance }
+    }
+}
+
+pub(crate) struct Budget<'y> {
+    pub yielder: &'y Yielder<Option<Input>, Output>,
+    pub memory: &'y Memory,
+    clock: Clock,
+    created: Instant,
     /// The highest allowance of the run. It applies to the Lua state, which cannot give any back.
     heap_allowance: Cell<usize>,
     /// Memory of the Lua state at the start of the run.
@@ -64,38 +73,33 @@ pub(crate) struct Budget {
     /// Value of `steps` at which the clock is read next.
     next_check: Cell<usize>,
     slice_start: Cell<Instant>,
-    failed_pauses: Cell<usize>,
     output_bytes: Cell<usize>,
-    garbage_bytes: Cell<usize>,
     /// Error reply of a script that must end. Every later step raises it again, so the script
     /// cannot catch it.
     abort: RefCell<Option<String>>,
 }
 
-impl Budget {
-    pub fn new(clock: Clock) -> Self {
+impl<'y> Budget<'y> {
+    pub fn new(
+        yielder: &'y Yielder<Option<Input>, Output>,
+        memory: &'y Memory,
+        clock: Clock,
+    ) -> Self {
         let created = clock();
         Self {
+            yielder,
+            memory,
             created,
-            live_bytes: Cell::default(),
-            is_exceeded: Cell::default(),
-            allowance: Cell::new(MEMORY_BYTES_MIN),
             heap_allowance: Cell::default(),
             start_bytes: Cell::default(),
             slice_start: Cell::new(created),
             clock,
             steps: Cell::default(),
-            next_check: Cell::default(),
-            failed_pauses: Cell::default(),
+            // The sandbox is built before the first run, and must not pause.
+            next_check: Cell::new(usize::MAX),
             output_bytes: Cell::default(),
-            garbage_bytes: Cell::default(),
             abort: RefCell::default(),
         }
-    }
-
-    /// The budget of the script that runs in `lua`.
-    pub fn of(lua: &Lua) -> Rc<Self> {
-        lua.app_data_ref::<Rc<Self>>().expect("the engine has stored its budget").clone()
     }
 
     /// Time since the interpreter was created.
@@ -104,25 +108,23 @@ impl Budget {
     }
 
     /// Begins a run.
-    pub fn reset(&self, lua: &Lua) -> mlua::Result<()> {
+    pub fn reset(&self, lua: &Lua<'_>) {
         self.begin_slice();
-        self.failed_pauses.set(0);
         self.output_bytes.set(0);
-        self.is_exceeded.set(false);
+        self.memory.is_exceeded.set(false);
         self.abort.take();
         self.start_bytes.set(lua.used_memory());
         self.heap_allowance.set(0);
-        self.raise_heap_limit(lua)
+        self.raise_heap_limit(lua);
     }
 
     /// Applies a higher allowance to the Lua state.
-    pub fn raise_heap_limit(&self, lua: &Lua) -> mlua::Result<()> {
-        let allowance = self.allowance.get();
+    pub fn raise_heap_limit(&self, lua: &Lua<'_>) {
+        let allowance = self.memory.allowance.get();
         if allowance > self.heap_allowance.get() {
             self.heap_allowance.set(allowance);
-            lua.set_memory_limit(self.start_bytes.get() + allowance)?;
+            lua.set_memory_limit(self.start_bytes.get() + allowance);
         }
-        Ok(())
     }
 
     fn begin_slice(&self) {
@@ -136,44 +138,54 @@ impl Budget {
     /// # Errors
     /// If the script must end.
     #[inline]
-    pub fn spend(&self, lua: &Lua, steps: usize) -> mlua::Result<()> {
+    pub fn spend(&self, steps: usize) -> Result<()> {
         self.steps.set(self.steps.get() + steps);
         if self.steps.get() < self.next_check.get() {
             return Ok(());
         }
-        self.check_slice(lua)
+        self.check_slice()
     }
 
     #[cold]
-    fn check_slice(&self, lua: &Lua) -> mlua::Result<()> {
+    fn check_slice(&self) -> Result<()> {
         self.check_abort()?;
         self.next_check.set(self.steps.get() + CHECK_STEPS);
         let elapsed = (self.clock)().since(self.slice_start.get());
         if self.steps.get() >= SLICE_STEPS || elapsed >= SLICE_TIME {
-            self.pause(lua);
+            self.request(Output::Pause)?;
+            self.begin_slice();
         }
-        self.check_abort()
+        Ok(())
     }
 
     /// Counts the steps for copying or comparing `len` bytes.
-    pub fn spend_bytes(&self, lua: &Lua, len: usize) -> mlua::Result<()> {
-        self.spend(lua, 1 + len / STEP_BYTES)
+    #[inline]
+    pub fn spend_bytes(&self, len: usize) -> Result<()> {
+        self.spend(1 + len / STEP_BYTES)
     }
 
     /// Reads the clock. Follows work whose duration is unknown.
-    pub fn check(&self, lua: &Lua) -> mlua::Result<()> {
-        self.spend(lua, CHECK_STEPS)
+    pub fn check(&self) -> Result<()> {
+        self.spend(CHECK_STEPS)
     }
 
-    fn pause(&self, lua: &Lua) {
-        if Registered::Pause.get(lua).and_then(|pause| pause.call::<()>(())).is_ok() {
-            self.failed_pauses.set(0);
-            return self.begin_slice();
-        }
-        self.failed_pauses.set(self.failed_pauses.get() + 1);
-        if self.failed_pauses.get() >= FAILED_PAUSES_MAX {
-            self.abort("ERR stack overflow".to_owned());
-        }
+    /// Suspends the script, and passes `output` to the caller of the interpreter. Returns the reply
+    /// with which the caller resumes the script.
+    ///
+    /// # Errors
+    /// If the script must end.
+    pub fn request(&self, output: Output) -> Result<Vec<u8>> {
+        self.check_abort()?;
+        let error = match self.yielder.suspend(output) {
+            Some(Input::Reply(reply)) => return Ok(reply),
+            Some(Input::Continue) => return Ok(Vec::new()),
+            Some(Input::TimeOut(limit)) => format!(
+                "ERR Script stopped at the time limit of {limit:?} (cache.script_time_limit). Its earlier writes stay."
+            ),
+            _ => "ERR Script killed by user with SCRIPT KILL...".to_owned(),
+        };
+        self.abort(error.clone());
+        Err(ScriptError::Aborted(error).into())
     }
 
     /// Ends the script at its next step, with this error reply.
@@ -184,7 +196,7 @@ impl Budget {
 
     /// # Errors
     /// If the script must end.
-    pub fn check_abort(&self) -> mlua::Result<()> {
+    pub fn check_abort(&self) -> Result<()> {
         match &*self.abort.borrow() {
             Some(error) => Err(ScriptError::Aborted(error.clone()).into()),
             None => Ok(()),
@@ -194,30 +206,38 @@ impl Budget {
     /// # Errors
     /// If `len` more bytes would exceed the budget.
     #[inline]
-    pub fn check_room(&self, len: usize) -> mlua::Result<()> {
-        if len <= self.allowance.get().saturating_sub(self.output_bytes.get()) {
+    pub fn check_room(&self, len: usize) -> Result<()> {
+        if len <= self.memory.allowance.get().saturating_sub(self.output_bytes.get()) {
             return Ok(());
         }
-        Err(output_limit_error(self.allowance.get()))
+        Err(output_limit_error(self.memory.allowance.get()))
     }
 
     /// Counts bytes that stay in memory until the run ends.
     pub fn keep(&self, len: usize) {
         self.output_bytes.set(self.output_bytes.get().saturating_add(len));
     }
+}
 
-    /// Counts the size of an error that was caught. Lua frees it with its garbage, but does not
-    /// know its size.
-    pub fn add_garbage(&self, lua: &Lua, len: usize) {
-        self.garbage_bytes.set(self.garbage_bytes.get() + len);
-        if self.garbage_bytes.get() > GARBAGE_BYTES_MAX && lua.gc_collect().is_ok() {
-            self.garbage_bytes.set(0);
-        }
+/// Shortcuts to the budget of the running script.
+impl Lua<'_> {
+    #[inline]
+    pub fn spend(&self, steps: usize) -> Result<()> {
+        self.host().budget.spend(steps)
+    }
+
+    #[inline]
+    pub fn spend_bytes(&self, len: usize) -> Result<()> {
+        self.host().budget.spend_bytes(len)
+    }
+
+    pub fn check(&self) -> Result<()> {
+        self.host().budget.check()
     }
 }
 
 #[cold]
-fn output_limit_error(allowance: usize) -> mlua::Error {
+fn output_limit_error(allowance: usize) -> Box<ScriptError> {
     let mebibytes = allowance >> 20;
     ScriptError::Reply(format!(
         "ERR the script has produced more than {mebibytes} MiB of replies, strings, arguments and log lines: \
@@ -228,38 +248,28 @@ fn output_limit_error(allowance: usize) -> mlua::Error {
 
 /// Bytes that count against the budget until the buffer is dropped.
 pub(crate) struct Buffer<'l> {
-    pub lua: &'l Lua,
-    budget: Rc<Budget>,
+    budget: &'l Budget<'l>,
     bytes: Vec<u8>,
     reserved: usize,
 }
 
 impl<'l> Buffer<'l> {
-    pub fn new(lua: &'l Lua) -> Self {
-        Self::with_budget(lua, Budget::of(lua))
-    }
-
-    /// Like `new`, for a caller that already has the budget of `lua`.
-    pub fn with_budget(lua: &'l Lua, budget: Rc<Budget>) -> Self {
-        Self { lua, budget, bytes: Vec::with_capacity(BUFFER_BYTES), reserved: 0 }
+    #[inline]
+    pub fn new(lua: &Lua<'l>) -> Self {
+        Self { budget: &lua.host().budget, bytes: Vec::with_capacity(BUFFER_BYTES), reserved: 0 }
     }
 
     pub fn len(&self) -> usize {
         self.bytes.len()
     }
 
-    /// Counts a step that writes nothing.
-    pub fn spend(&self) -> mlua::Result<()> {
-        self.budget.spend(self.lua, 1)
-    }
-
     #[inline]
-    pub fn push(&mut self, bytes: &[u8]) -> mlua::Result<()> {
+    pub fn push(&mut self, bytes: &[u8]) -> Result<()> {
         self.write(bytes.len(), |output| output.extend_from_slice(bytes))
     }
 
     /// Appends a text in which invalid UTF-8 is replaced.
-    pub fn push_lossy(&mut self, bytes: &[u8]) -> mlua::Result<()> {
+    pub fn push_lossy(&mut self, bytes: &[u8]) -> Result<()> {
         for chunk in bytes.utf8_chunks() {
             self.push(chunk.valid().as_bytes())?;
             if !chunk.invalid().is_empty() {
@@ -271,7 +281,7 @@ impl<'l> Buffer<'l> {
 
     /// Calls `write`, which appends at most `len_max` bytes.
     #[inline]
-    pub fn write(&mut self, len_max: usize, write: impl FnOnce(&mut Vec<u8>)) -> mlua::Result<()> {
+    pub fn write(&mut self, len_max: usize, write: impl FnOnce(&mut Vec<u8>)) -> Result<()> {
         self.budget.check_room(len_max)?;
         let start = self.bytes.len();
         write(&mut self.bytes);
@@ -279,11 +289,11 @@ impl<'l> Buffer<'l> {
         debug_assert!(len <= len_max, "{len} bytes were written, but only {len_max} reserved");
         self.budget.keep(len);
         self.reserved += len;
-        self.budget.spend_bytes(self.lua, len)
+        self.budget.spend_bytes(len)
     }
 
-    pub fn into_string(self) -> mlua::Result<LuaString> {
-        self.lua.create_string(&self.bytes)
+    pub fn into_string<'s>(self, lua: &Lua<'s>) -> Result<Text<'s>> {
+        lua.create_string(&self.bytes)
     }
 
     pub fn into_bytes(mut self) -> Vec<u8> {

@@ -1,113 +1,92 @@
 //! Runs scripts in a Lua state, inside the coroutine of the interpreter.
 
 use crate::{
-    budget::{Budget, Buffer, CHECK_STEPS, MEMORY_BYTES_MIN, is_limit_error},
-    error::{ScriptError, message},
-    functions::{self, Host},
+    budget::{Budget, MEMORY_BYTES_MIN, is_limit_error},
+    error::{self, Result, ScriptError},
+    functions::Host,
     libraries,
     random::Random48,
     registration::Registration,
-    sandbox::{self, LIBRARY, SCRIPT, Sandbox},
+    sandbox::{self, Failure, LIBRARY, SCRIPT, Sandbox},
     surface::{Globals, Input, Invocation, Output, ScriptId},
-    tables::create_list,
-    value_to_reply::ResultWriter,
+    value_to_reply::{Names, ResultWriter},
+    vm::{self, Function, Lua, Table, Value},
 };
-use corosensei::Yielder;
 use keyspace::{Arguments, Protocol, ReplyWriter};
-use mlua::{
-    Function, HookTriggers, IntoLua, Lua, LuaOptions, RegistryKey, StdLib, Table, Value, VmState,
-};
-use std::{cell::Cell, collections::BTreeMap, fmt::Display, rc::Rc};
+use std::{collections::BTreeMap, fmt::Display};
 
 /// Growth of the Lua state that is tolerated between runs, besides a quarter of its size. Beyond
 /// it, garbage is collected.
 const GARBAGE_BYTES_MAX: usize = 4 << 20;
 
-pub(crate) struct Engine<'e> {
-    lua: &'e Lua,
-    host: &'e Host<'e>,
-    sandbox: Sandbox,
-    /// Compiled scripts, and the functions of each library, by id. They are in Lua's registry,
-    /// because Rust can hold references to only a few thousand Lua values.
-    scripts: BTreeMap<ScriptId, RegistryKey>,
+struct Engine<'l> {
+    sandbox: Sandbox<'l>,
+    names: Names<'l>,
+    /// Compiled scripts, and the functions of each library, by number.
+    stored: Table<'l>,
+    numbers: BTreeMap<ScriptId, i64>,
+    last_number: i64,
     /// Gives each run its own seed for `math.random`.
     seeds: Random48,
 }
 
-impl Engine<'_> {
-    /// Handles inputs until the interpreter is dropped, which sends `None`.
-    ///
-    /// # Panics
-    /// If there is not enough memory for an empty Lua state.
-    pub fn run(
-        yielder: &Yielder<Option<Input>, Output>,
-        budget: Rc<Budget>,
-        seed: u64,
-        first: Option<Input>,
-    ) {
-        let lua = new_state(&budget);
-        let seeds = Random48::new(seed as u32);
-        let host = Host {
-            yielder,
-            protocol: Cell::default(),
-            budget: budget.clone(),
-            random: Cell::new(seeds),
+/// Handles inputs until the interpreter is dropped, which sends `None`.
+///
+/// # Panics
+/// If there is not enough memory for the work between runs.
+pub(crate) fn run(budget: Budget<'_>, seed: u64, first: Option<Input>) {
+    let ended = vm::run(&Host::new(budget), (seed, first), |lua, (seed, mut next)| -> Result<()> {
+        let mut engine = Engine {
+            sandbox: Sandbox::new(lua)?,
+            names: Names::new(lua)?,
+            stored: lua.create_table(0, 0)?,
+            numbers: BTreeMap::new(),
+            last_number: 0,
+            seeds: Random48::new(seed as u32),
         };
-        let ended = lua.scope(|scope| {
-            let sandbox = Sandbox::new(&lua, functions::register(&lua, scope, &host)?)?;
-            let triggers = HookTriggers::new().every_nth_instruction(CHECK_STEPS as u32);
-            lua.set_global_hook(triggers, move |lua, _| {
-                budget.check(lua).map(|()| VmState::Continue)
-            })?;
-            let scripts = BTreeMap::new();
-            let mut engine = Engine { lua: &lua, host: &host, sandbox, scripts, seeds };
-            let mut next = first;
-            while let Some(input) = next {
-                let output = engine.handle(input)?;
-                next = yielder.suspend(output);
-            }
-            Ok(())
-        });
-        ended.expect("the sandbox is valid");
-    }
+        while let Some(input) = next {
+            let output = engine.handle(&mut lua.scope(), input)?;
+            engine.clean(lua)?;
+            next = lua.host().budget.yielder.suspend(output);
+        }
+        Ok(())
+    });
+    ended.expect("the sandbox is valid");
+}
 
-    fn handle(&mut self, input: Input) -> mlua::Result<Output> {
-        self.host.budget.reset(self.lua)?;
+impl Engine<'_> {
+    fn handle(&mut self, lua: &mut Lua<'_>, input: Input) -> Result<Output> {
+        let budget = &lua.host().budget;
+        budget.reset(lua);
         let output = match input {
-            Input::Define(id, code) => {
-                self.define(id, &code).unwrap_or_else(|error| Output::Invalid(message(&error)))
-            }
-            Input::Load(id, code, globals) => self
-                .load(id, &code, globals)
-                .unwrap_or_else(|error| Output::Invalid(message(&error))),
+            Input::Define(id, code) => self.define(lua, id, &code),
+            Input::Load(id, code, globals) => self.load(lua, id, &code, globals),
             Input::Forget(id) => {
-                self.forget(id)?;
-                Output::Done
+                self.forget(lua, id)?;
+                Ok(Output::Done)
             }
-            Input::Run(invocation) => Output::Result(self.invoke(&invocation, None)),
-            Input::RunFunction(name, invocation) => {
-                Output::Result(self.invoke(&invocation, Some(&name)))
-            }
-            Input::Reply(_) | Input::Continue | Input::Kill | Input::TimeOut(_) => Output::Done,
+            Input::Run(invocation) => Ok(self.invoke(lua, &invocation, None)),
+            Input::RunFunction(name, invocation) => Ok(self.invoke(lua, &invocation, Some(&name))),
+            Input::Reply(_) | Input::Continue | Input::Kill | Input::TimeOut(_) => Ok(Output::Done),
         };
-        self.host.budget.allowance.set(MEMORY_BYTES_MIN);
-        self.clean()?;
-        Ok(output)
+        budget.memory.allowance.set(MEMORY_BYTES_MIN);
+        Ok(output.unwrap_or_else(|error| Output::Invalid(error::message(lua, *error))))
     }
 
     /// Frees what runs have left behind, once that exceeds the tolerated growth.
-    fn clean(&mut self) -> mlua::Result<()> {
-        let live_bytes = &self.host.budget.live_bytes;
-        if self.lua.used_memory() > live_bytes.get() / 4 * 5 + GARBAGE_BYTES_MAX {
-            self.lua.set_memory_limit(self.lua.used_memory() + MEMORY_BYTES_MIN)?;
+    fn clean(&self, lua: &Lua<'_>) -> Result<()> {
+        let live_bytes = &lua.host().budget.memory.live_bytes;
+        if lua.used_memory() > live_bytes.get() / 4 * 5 + GARBAGE_BYTES_MAX {
+            lua.set_memory_limit(lua.used_memory() + MEMORY_BYTES_MIN);
             // Every run replaces these first, so only the collector needs them cleared.
-            self.sandbox.globals.raw_set("KEYS", false)?;
-            self.sandbox.globals.raw_set("ARGV", false)?;
+            lua.set(self.sandbox.globals, "KEYS", false)?;
+            lua.set(self.sandbox.globals, "ARGV", false)?;
+            lua.set_thrown(Value::Nil);
             // Each collection halves Lua's buffer for concatenations and its table of strings.
             loop {
-                let before = self.lua.used_memory();
-                self.lua.gc_collect()?;
-                live_bytes.set(self.lua.used_memory());
+                let before = lua.used_memory();
+                lua.collect_garbage()?;
+                live_bytes.set(lua.used_memory());
                 if before < live_bytes.get() + GARBAGE_BYTES_MAX / 4 {
                     break;
                 }
@@ -116,156 +95,174 @@ impl Engine<'_> {
         Ok(())
     }
 
-    fn store(&mut self, id: ScriptId, value: impl IntoLua) -> mlua::Result<()> {
-        let key = self.lua.create_registry_value(value)?;
-        self.scripts.insert(id, key).map_or(Ok(()), |old| self.lua.remove_registry_value(old))
+    fn store(&mut self, lua: &Lua<'_>, id: ScriptId, value: Value<'_>) -> Result<()> {
+        self.last_number += 1;
+        lua.set(self.stored, self.last_number, value)?;
+        self.forget(lua, id)?;
+        self.numbers.insert(id, self.last_number);
+        Ok(())
     }
 
-    fn forget(&mut self, id: ScriptId) -> mlua::Result<()> {
-        self.scripts.remove(&id).map_or(Ok(()), |key| self.lua.remove_registry_value(key))
+    fn forget(&mut self, lua: &Lua<'_>, id: ScriptId) -> Result<()> {
+        self.numbers.remove(&id).map_or(Ok(()), |number| lua.set(self.stored, number, Value::Nil))
     }
 
     /// Compiles and stores a script.
-    fn define(&mut self, id: ScriptId, code: &[u8]) -> mlua::Result<Output> {
-        let before = self.lua.used_memory();
-        let script = match libraries::compile(self.lua, code, SCRIPT.as_bytes())? {
+    fn define(&mut self, lua: &Lua<'_>, id: ScriptId, code: &[u8]) -> Result<Output> {
+        let before = lua.used_memory();
+        let script = match libraries::compile(lua, code, SCRIPT.as_bytes())? {
             Ok(script) => script,
             Err(reason) => {
-                return Ok(Output::Invalid(sandbox::text(self.lua, reason)?.unwrap_or_default()));
+                return Ok(Output::Invalid(sandbox::text(lua, reason)?.unwrap_or_default()));
             }
         };
         // Strings that Lua already has need no memory now, but the script keeps them alive.
-        let bytes = self.lua.used_memory().saturating_sub(before).max(code.len());
-        self.store(id, script)?;
+        let bytes = lua.used_memory().saturating_sub(before).max(code.len());
+        self.store(lua, id, script.into())?;
         Ok(Output::Defined(bytes))
     }
 
     /// Compiles and runs a library, and stores the functions that it registers.
-    fn load(&mut self, id: ScriptId, code: &[u8], globals: Globals) -> mlua::Result<Output> {
-        let invalid = |step: &str, reason: Value| {
-            let reason = sandbox::text(self.lua, reason)?.unwrap_or_default();
-            Ok(Output::Invalid(format!("Error {step}: {reason}")))
-        };
+    fn load(
+        &mut self,
+        lua: &mut Lua<'_>,
+        id: ScriptId,
+        code: &[u8],
+        globals: Globals,
+    ) -> Result<Output> {
         // Every store must get the same functions from this code.
-        self.host.random.set(Random48::new(0));
-        self.sandbox.json.reset();
-        self.lua.gc_collect()?;
-        let before = self.lua.used_memory();
-        let library = match libraries::compile(self.lua, code, LIBRARY.as_bytes())? {
+        lua.host().random.set(Random48::new(0));
+        self.sandbox.json.reset(lua)?;
+        lua.collect_garbage()?;
+        let before = lua.used_memory();
+        let callbacks = lua.create_table(0, 0)?;
+        lua.set(self.sandbox.loading, 1, callbacks)?;
+        let problem = self.run_library(&lua.scope(), code, globals);
+        let Registration { declarations, bytes } = lua.host().registration.take();
+        lua.set(self.sandbox.loading, 1, Value::Nil)?;
+        if let Some(problem) = problem? {
+            return Ok(Output::Invalid(problem));
+        }
+        self.store(lua, id, callbacks.into())?;
+        lua.collect_garbage()?;
+        Ok(Output::Loaded(declarations, lua.used_memory().saturating_sub(before) + bytes))
+    }
+
+    /// Returns why the library is invalid, if it is.
+    fn run_library(&self, lua: &Lua<'_>, code: &[u8], globals: Globals) -> Result<Option<String>> {
+        let library = match libraries::compile(lua, code, LIBRARY.as_bytes())? {
             Ok(library) => library,
-            Err(reason) => return invalid("compiling function", reason),
+            Err(reason) => {
+                let reason = sandbox::text(lua, reason)?.unwrap_or_default();
+                return Ok(Some(format!("Error compiling function: {reason}")));
+            }
         };
         if globals == Globals::Restricted {
-            library.set_environment(self.sandbox.loading_globals.clone())?;
+            lua.set_environment(library, self.sandbox.loading_globals)?;
         }
-        let callbacks = self.lua.create_table()?;
-        self.lua.set_app_data(Registration { callbacks, declarations: Vec::new(), bytes: 0 });
-        let outcome = self.sandbox.run_library.call(library);
-        let registration: Registration = self.lua.remove_app_data().expect("it was just stored");
-        match outcome? {
-            (true, _) => {}
-            (false, Value::Table(error)) => {
-                return invalid("registering functions", error.raw_get("err")?);
-            }
-            (false, reason) => return invalid("registering functions", reason),
-        }
-        self.store(id, registration.callbacks)?;
-        self.lua.gc_collect()?;
-        let bytes = self.lua.used_memory().saturating_sub(before) + registration.bytes;
-        Ok(Output::Loaded(registration.declarations, bytes))
+        let arguments = [library.into(), false.into(), false.into()];
+        let reason = match run_script(lua, self.sandbox.run_script, arguments) {
+            Ok(Ok(_)) => return Ok(None),
+            Ok(Err(failure)) => error::text(failure.message.as_bytes()),
+            Err(error) => error::message(lua, *error),
+        };
+        Ok(Some(format!("Error registering functions: {reason}")))
     }
 
     /// Runs a script, or this function of a library.
-    fn invoke(&mut self, invocation: &Invocation, function: Option<&str>) -> Vec<u8> {
-        self.host.protocol.set(Protocol::V2);
-        self.host.random.set(self.seeds.fork());
-        self.sandbox.json.reset();
+    fn invoke(
+        &mut self,
+        lua: &mut Lua<'_>,
+        invocation: &Invocation,
+        function: Option<&str>,
+    ) -> Output {
+        let host = lua.host();
+        host.protocol.set(Protocol::V2);
+        host.random.set(self.seeds.fork());
         let script: &dyn Display = match &function {
             Some(name) => name,
             None => &invocation.script,
         };
-        let text = match self.execute(invocation, function, script) {
-            Ok(Ok(reply)) => return reply,
-            Ok(Err(text)) => text,
-            Err(error) => match error.downcast_ref() {
-                Some(ScriptError::Reply(text) | ScriptError::Aborted(text)) => {
+        let text = match self.execute(lua, invocation, function) {
+            Ok(Ok(reply)) => return Output::Result(reply),
+            Ok(Err(Failure { message, place: None })) => message,
+            Ok(Err(Failure { message, place: Some(place) })) => {
+                format!("{message} script: {script}, on {place}.")
+            }
+            Err(error) => match *error {
+                ScriptError::Reply(text) | ScriptError::Aborted(text) => {
                     format!("{text} script: {script}")
                 }
-                _ => format!("ERR Error running script {script}, {}", message(&error)),
+                error => {
+                    format!("ERR Error running script {script}, {}", error::message(lua, error))
+                }
             },
         };
         let mut reply = Vec::new();
         ReplyWriter::new(&mut reply, invocation.protocol).error(&text);
-        self.host.budget.is_exceeded.set(is_limit_error(&reply));
-        reply
+        host.budget.memory.is_exceeded.set(is_limit_error(&reply));
+        Output::Result(reply)
     }
 
-    /// Returns the reply of a script, or the text of its error, which names the script by `label`.
+    /// Returns the reply of a script, or the error that it has not caught.
     fn execute(
         &self,
+        lua: &mut Lua<'_>,
         invocation: &Invocation,
         function: Option<&str>,
-        label: &dyn Display,
-    ) -> mlua::Result<Result<Vec<u8>, String>> {
-        let script = self.scripts.get(&invocation.script);
-        let script = script.ok_or_else(|| mlua::Error::runtime("the script is not defined"))?;
-        let keys = self.list(invocation.keys.borrow())?;
-        let arguments = self.list(invocation.arguments.borrow())?;
-        let outcome = if let Some(name) = function {
-            let function: Function = self.lua.registry_value::<Table>(script)?.raw_get(name)?;
-            self.sandbox.run_function.call((function, keys, arguments))?
-        } else {
-            self.sandbox.run_script.call((script, keys, arguments))?
+    ) -> Result<Outcome<Vec<u8>>> {
+        self.sandbox.json.reset(lua)?;
+        let Some(number) = self.numbers.get(&invocation.script) else {
+            return error::raise("the script is not defined");
         };
-        match outcome {
-            (true, result) => {
-                let mut writer = ResultWriter {
-                    output: Buffer::new(self.lua),
-                    protocol: invocation.protocol,
-                    script_protocol: self.host.protocol.get(),
-                };
-                writer.write(&result, 0)?;
-                Ok(Ok(writer.output.into_bytes()))
+        let (runner, script) = match (function, lua.get(self.stored, *number)?) {
+            (Some(name), Value::Table(library)) => {
+                (self.sandbox.run_function, lua.field(library, name)?)
             }
-            (false, Value::Table(error)) => describe(&error, label).map(Err),
-            (false, other) => {
-                self.host.budget.check_abort()?;
-                Err(mlua::Error::runtime(other.to_string()?))
-            }
-        }
-    }
-
-    /// Returns `None` for an empty list, which the sandbox creates without a further call into Lua.
-    fn list(&self, arguments: Arguments<'_>) -> mlua::Result<Option<Table>> {
-        if arguments.is_empty() {
-            return Ok(None);
-        }
-        let list = create_list(self.lua, arguments.len(), |offset| {
-            let argument = &arguments[offset];
-            // Strings can be chosen to collide in Lua's table of strings, which makes each one
-            // slow.
-            self.host.budget.spend_bytes(self.lua, argument.len())?;
-            self.lua.create_string(argument).map(Value::String)
-        })?;
-        Ok(Some(list))
+            (_, script) => (self.sandbox.run_script, script),
+        };
+        let keys = list(lua, invocation.keys.borrow())?;
+        let arguments = list(lua, invocation.arguments.borrow())?;
+        let result = match run_script(lua, runner, [script, keys.into(), arguments.into()])? {
+            Ok(result) => result,
+            Err(failure) => return Ok(Err(failure)),
+        };
+        let mut writer = ResultWriter::new(lua, &self.names, invocation.protocol);
+        writer.write(lua, result, 0)?;
+        Ok(Ok(writer.output.into_bytes()))
     }
 }
 
-/// Creates a Lua state with the libraries from which `sandbox.lua` takes its functions.
-fn new_state(budget: &Rc<Budget>) -> Lua {
-    let lua = Lua::new_with(StdLib::STRING | StdLib::MATH, LuaOptions::default())
-        .expect("an empty state");
-    lua.set_app_data(budget.clone());
-    lua
+type Outcome<T> = std::result::Result<T, Failure>;
+
+/// Calls one of the sandbox's runners with a function, its keys and its arguments.
+///
+/// # Errors
+/// If Lua has not called the error handler, as for a full heap.
+fn run_script<'l>(
+    lua: &Lua<'l>,
+    runner: Function<'_>,
+    arguments: [Value<'_>; 3],
+) -> Result<Outcome<Value<'l>>> {
+    let error = match lua.call(runner, &arguments) {
+        Ok(result) => return Ok(Ok(result)),
+        Err(error) => error,
+    };
+    if let Some(failure) = lua.host().failure.take() {
+        return Ok(Err(failure));
+    }
+    lua.host().budget.check_abort()?;
+    Err(error)
 }
 
-/// Text of the error reply for a script that has failed.
-fn describe(error: &Table, script: &dyn Display) -> mlua::Result<String> {
-    let message: String = error.raw_get("err")?;
-    Ok(match error.raw_get::<Option<String>>("place")? {
-        Some(place) => format!("{message} script: {script}, on {place}."),
-        None => message,
-    })
+fn list<'l>(lua: &Lua<'l>, arguments: Arguments<'_>) -> Result<Table<'l>> {
+    let list = lua.create_table(arguments.len(), 0)?;
+    for (offset, argument) in arguments.iter_from(0).enumerate() {
+        // Strings can be chosen to collide in Lua's table of strings, which makes each one slow.
+        lua.spend_bytes(argument.len())?;
+        lua.set(list, offset + 1, argument)?;
+    }
+    Ok(list)
 }
 
 #[cfg(test)]

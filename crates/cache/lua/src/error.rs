@@ -1,36 +1,32 @@
 //! Errors that Rust functions raise in a script.
 
-use crate::{budget::Budget, sandbox::SANDBOX};
-use mlua::{Lua, Value};
-use thiserror::Error;
+use crate::{
+    sandbox::SANDBOX,
+    vm::{Lua, Table, Value},
+};
 
 /// Maximum length of an error message that Rust handles. Longer ones are cut, because they can
 /// repeat the input of a script.
 const MESSAGE_BYTES_MAX: usize = 64 * 1024;
-/// Registry key of the value of [`ScriptError::Thrown`].
-const THROWN: &str = "thrown";
+
+/// The box keeps results small.
+pub(crate) type Result<T> = std::result::Result<T, Box<ScriptError>>;
 
 /// An error of a function that scripts call.
-#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[derive(Debug)]
 pub(crate) enum ScriptError {
     /// An error reply. Scripts catch it as a table with the field `err`.
-    #[error("{0}")]
     Reply(String),
-    /// A wrong argument. Scripts catch it as a string.
-    #[error("{0}")]
+    /// Scripts catch it as a string.
     Text(String),
-    /// A function of the script has raised a value, see [`throw`]. Scripts catch that value.
-    #[error("error in a function of the script")]
+    /// Like `Text`, behind the line of the script, as in the errors of Lua's own functions.
+    Located(String),
+    /// Like `Located`, for the argument with this number.
+    Argument(usize, String),
+    /// Lua or a function of the script has raised a value, see [`Lua::take_thrown`].
     Thrown,
     /// The script must end with this error reply. Scripts cannot catch it.
-    #[error("{0}")]
     Aborted(String),
-}
-
-impl From<ScriptError> for mlua::Error {
-    fn from(error: ScriptError) -> Self {
-        Self::external(error)
-    }
 }
 
 /// Converts the bytes of an error message.
@@ -38,75 +34,89 @@ pub(crate) fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(&bytes[..bytes.len().min(MESSAGE_BYTES_MAX)]).into_owned()
 }
 
-/// Raises an error whose message names the line of the script, like the errors of Lua's own
-/// functions.
-pub(crate) fn raise<T>(lua: &Lua, message: impl Into<String>) -> mlua::Result<T> {
-    let place_at = |level| {
-        lua.inspect_stack(level, |caller| {
-            let source = caller.source().short_src.unwrap_or_default().into_owned();
-            caller.current_line().map(|line| (source, line))
-        })?
+/// Fails with [`ScriptError::Located`].
+#[cold]
+pub(crate) fn raise<T>(message: impl Into<String>) -> Result<T> {
+    Err(ScriptError::Located(message.into()).into())
+}
+
+/// Fails with [`ScriptError::Argument`].
+#[cold]
+pub(crate) fn refuse<T>(number: usize, reason: &str) -> Result<T> {
+    Err(ScriptError::Argument(number, reason.to_owned()).into())
+}
+
+/// Makes the error of the running function the value that Lua raises.
+#[cold]
+pub(crate) fn throw(lua: &Lua<'_>, error: ScriptError) {
+    // If the value cannot be created, that failure has been thrown instead.
+    if let Ok(value) = to_value(lua, error) {
+        lua.set_thrown(value);
+    }
+}
+
+/// The value that a script catches for an error.
+fn to_value<'l>(lua: &Lua<'l>, error: ScriptError) -> Result<Value<'l>> {
+    let message = match error {
+        ScriptError::Reply(text) => return error_table(lua, text.as_bytes()).map(Value::Table),
+        ScriptError::Thrown => return lua.take_thrown(),
+        ScriptError::Text(message) | ScriptError::Aborted(message) => message,
+        ScriptError::Located(message) => locate(lua, &message),
+        ScriptError::Argument(number, reason) => locate(lua, &name_argument(lua, number, &reason)),
     };
-    let is_sandbox = |source: &str| SANDBOX.strip_prefix('=') == Some(source);
-    let place = (1..).map_while(place_at).find(|(source, _)| !is_sandbox(source));
-    let place = place.map_or_else(String::new, |(source, line)| format!("{source}:{line}: "));
-    Err(ScriptError::Text(place + &text(message.into().as_bytes())).into())
+    lua.create_string(message.as_bytes()).map(Value::String)
 }
 
-/// Raises a value of Lua again. It waits in the registry, because an error of Rust cannot contain
-/// it.
-pub(crate) fn throw<T>(lua: &Lua, value: Value) -> mlua::Result<T> {
-    lua.set_named_registry_value(THROWN, to_lua(lua, value)?)?;
-    Err(ScriptError::Thrown.into())
+/// Puts the line of the calling script before a message.
+fn locate(lua: &Lua<'_>, message: &str) -> String {
+    let mut callers = (1..u16::MAX).map_while(|level| lua.frame(level));
+    let caller = callers.find(|caller| caller.source != SANDBOX);
+    let place = caller.and_then(|it| Some(format!("{}:{}: ", it.short_source, it.line?)));
+    place.unwrap_or_default() + &text(message.as_bytes())
 }
 
-/// Converts an error of a Rust function to the value that the script catches. Other values stay as
-/// they are.
-///
-/// # Errors
-/// If the script must end.
-pub(crate) fn to_lua(lua: &Lua, value: Value) -> mlua::Result<Value> {
-    let budget = Budget::of(lua);
-    budget.check(lua)?;
-    let Value::Error(error) = value else { return Ok(value) };
-    let (message, traceback) = (message(&error), traceback_len(&error));
-    budget.add_garbage(lua, size_of::<mlua::Error>() + message.len() + traceback);
-    match error.downcast_ref() {
-        Some(ScriptError::Reply(text)) => error_table(lua, text.as_bytes()).map(Value::Table),
-        Some(ScriptError::Thrown) => {
-            let value = lua.named_registry_value(THROWN)?;
-            lua.unset_named_registry_value(THROWN)?;
-            Ok(value)
+/// Like Lua, uses the name by which the script has called the function.
+fn name_argument(lua: &Lua<'_>, number: usize, reason: &str) -> String {
+    let (name, is_method) = lua.called_name().unwrap_or_else(|| ("?".to_owned(), false));
+    if is_method && number == 1 {
+        return format!("calling '{name}' on bad self ({reason})");
+    }
+    let number = number.saturating_sub(usize::from(is_method));
+    format!("bad argument #{number} to '{name}' ({reason})")
+}
+
+/// The first line of an error that no script can catch.
+pub(crate) fn message(lua: &Lua<'_>, error: ScriptError) -> String {
+    match error {
+        ScriptError::Reply(message)
+        | ScriptError::Text(message)
+        | ScriptError::Located(message)
+        | ScriptError::Argument(_, message)
+        | ScriptError::Aborted(message) => message,
+        ScriptError::Thrown => {
+            let message = describe(lua, lua.take_thrown().unwrap_or_default());
+            message.lines().next().unwrap_or_default().to_owned()
         }
-        _ => lua.create_string(message).map(Value::String),
     }
 }
 
-/// Length of the stack traces in an error. They contain names that the script has chosen.
-fn traceback_len(error: &mlua::Error) -> usize {
-    match error {
-        mlua::Error::CallbackError { traceback, cause } => traceback.len() + traceback_len(cause),
-        mlua::Error::RuntimeError(message) => message.len(),
-        _ => 0,
-    }
-}
-
-/// The message of an error, without the stack trace.
-pub(crate) fn message(error: &mlua::Error) -> String {
-    match error {
-        mlua::Error::RuntimeError(message) | mlua::Error::MemoryError(message) => {
-            text(message.lines().next().unwrap_or_default().as_bytes())
+/// Text of a raised value. It calls no metamethod.
+pub(crate) fn describe(lua: &Lua<'_>, value: Value<'_>) -> String {
+    match value {
+        Value::Nil => "nil".to_owned(),
+        Value::Null => "null".to_owned(),
+        Value::Boolean(value) => value.to_string(),
+        Value::Number(number) => {
+            value.as_integer().map_or_else(|| number.to_string(), |it| it.to_string())
         }
-        mlua::Error::CallbackError { cause, .. } => message(cause),
-        other => other.to_string(),
+        Value::String(message) => text(&message),
+        _ => format!("{}: {:p}", value.type_name(), lua.address(value)),
     }
 }
 
 /// A table with the field `err`. Scripts can return it as an error reply.
-pub(crate) fn error_table(lua: &Lua, text: &[u8]) -> mlua::Result<mlua::Table> {
-    let table = lua.create_table()?;
-    table.raw_set("err", lua.create_string(text)?)?;
-    Ok(table)
+pub(crate) fn error_table<'l>(lua: &Lua<'l>, text: &[u8]) -> Result<Table<'l>> {
+    lua.create_single("err", text)
 }
 
 /// Normalizes the text of an error reply so that it begins with a code: `-CODE text` loses the `-`,

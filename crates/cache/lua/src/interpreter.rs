@@ -1,8 +1,8 @@
 //! The public interface of the interpreter, which runs in a coroutine.
 
 use crate::{
-    budget::Budget,
-    engine::Engine,
+    budget::{Budget, Memory},
+    engine,
     surface::{Clock, Input, Output},
 };
 use corosensei::{Coroutine, CoroutineResult, stack::DefaultStack};
@@ -20,7 +20,7 @@ type Routine = Coroutine<Option<Input>, Output, ()>;
 /// Runs scripts, one at a time. Belongs to one thread.
 pub struct Interpreter {
     routine: Routine,
-    budget: Rc<Budget>,
+    memory: Rc<Memory>,
     /// Whether a script or its compilation has started and not ended yet.
     is_running: bool,
 }
@@ -33,32 +33,32 @@ impl Interpreter {
     #[must_use]
     pub fn new(seed: u64, clock: Clock) -> Self {
         let stack = DefaultStack::new(STACK_BYTES).expect("memory for the stack of scripts");
-        let budget = Rc::new(Budget::new(clock));
-        let shared = budget.clone();
+        let memory = Rc::new(Memory::default());
+        let shared = memory.clone();
         let routine = Coroutine::with_stack(stack, move |yielder, first| {
-            Engine::run(yielder, shared, seed, first);
+            engine::run(Budget::new(yielder, &shared, clock), seed, first);
         });
-        Self { routine, budget, is_running: false }
+        Self { routine, memory, is_running: false }
     }
 
     /// Lets the next run use this much memory instead of [`crate::MEMORY_BYTES_MIN`]. Between an
     /// [`Output::Call`] and its reply, changes the allowance of the running script.
     pub fn allow_memory(&self, bytes: usize) {
-        self.budget.allowance.set(bytes);
+        self.memory.allowance.set(bytes);
     }
 
     /// Memory that has survived the last garbage collection between runs. Functions can keep data
     /// in local variables.
     #[must_use]
     pub fn live_bytes(&self) -> usize {
-        self.budget.live_bytes.get()
+        self.memory.live_bytes.get()
     }
 
     /// Whether a limit of memory has stopped the last script. An error that the script has returned
     /// as its result does not count.
     #[must_use]
     pub fn has_exceeded_memory(&self) -> bool {
-        self.budget.is_exceeded.get()
+        self.memory.is_exceeded.get()
     }
 
     /// Runs the interpreter with an input until it returns the next output.

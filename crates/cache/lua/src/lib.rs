@@ -9,7 +9,9 @@
 //! `sandbox.lua` lists. Library functions that the input of a script could make unsafe, or slower
 //! than one copy of a string, are written in Rust (`libraries`), and count their time and memory
 //! (`budget`). `tests/reachable.txt` lists all that a script can reach.
-#![forbid(unsafe_code)]
+//!
+//! Only `vm` uses Lua's C API, and `cargo tidy` rejects `unsafe` in every other file.
+#![deny(clippy::undocumented_unsafe_blocks)]
 
 mod arguments;
 mod budget;
@@ -20,12 +22,13 @@ mod interpreter;
 mod libraries;
 mod random;
 mod registration;
-mod registry;
 mod reply_to_lua;
 mod sandbox;
 mod surface;
-mod tables;
+mod value;
 mod value_to_reply;
+#[allow(unsafe_code)]
+mod vm;
 
 pub use budget::{MEMORY_BYTES_MIN, is_limit_error};
 pub use interpreter::Interpreter;

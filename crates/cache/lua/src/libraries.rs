@@ -15,9 +15,10 @@ mod table;
 pub(crate) use basic::compile;
 pub(crate) use json::SharedSettings as JsonSettings;
 
-use crate::budget::Budget;
-use mlua::{IntoLuaMulti, Lua, MultiValue, Table};
-use parameters::Parameters;
+use crate::{
+    error::Result,
+    vm::{Lua, Table},
+};
 
 /// Maximum nesting depth of the values that the libraries encode or decode. A script can lower the
 /// limit for `cjson`, but cannot raise it above this value.
@@ -26,29 +27,22 @@ const DEPTH_MAX: usize = 2000;
 const RESULTS_MAX: usize = 8000;
 
 /// Creates a table that maps the name of each library to the library.
-pub(crate) fn create(lua: &Lua, json: JsonSettings) -> mlua::Result<Table> {
-    let libraries = lua.create_table()?;
-    libraries.raw_set("basic", basic::create(lua)?)?;
-    libraries.raw_set("bit", bit::create(lua)?)?;
-    libraries.raw_set("cjson", json::create(lua, json)?)?;
-    libraries.raw_set("cmsgpack", message_pack::create(lua)?)?;
-    libraries.raw_set("math", math::create(lua)?)?;
-    libraries.raw_set("string", string::create(lua)?)?;
-    libraries.raw_set("struct", structure::create(lua)?)?;
-    libraries.raw_set("table", table::create(lua)?)?;
+pub(crate) fn create<'l>(lua: &mut Lua<'l>, json: JsonSettings<'_>) -> Result<Table<'l>> {
+    let libraries = lua.create_table(0, 0)?;
+    for (name, library) in [
+        ("basic", lua.create_library(&basic::FUNCTIONS, &[])?),
+        ("bit", lua.create_library(&bit::FUNCTIONS, &[])?),
+        ("cjson", json::create(lua, json)?),
+        ("cmsgpack", message_pack::create(lua)?),
+        ("math", lua.create_library(&math::FUNCTIONS, &[])?),
+        ("string", string::create(lua)?),
+        ("struct", lua.create_library(&structure::FUNCTIONS, &[])?),
+        ("table", lua.create_library(&table::FUNCTIONS, &[])?),
+    ] {
+        lua.set(libraries, name, library)?;
+    }
     Ok(libraries)
 }
 
-/// Adds a function to a library.
-fn add<R: IntoLuaMulti>(
-    lua: &Lua,
-    library: &Table,
-    name: &str,
-    function: impl Fn(&Parameters<'_>) -> mlua::Result<R> + 'static,
-) -> mlua::Result<()> {
-    let budget = Budget::of(lua);
-    let function = move |lua: &Lua, values: MultiValue| {
-        function(&Parameters::with_budget(lua, values, budget.clone()))
-    };
-    library.raw_set(name, lua.create_function(function)?)
-}
+#[cfg(test)]
+mod tests;

@@ -1,47 +1,38 @@
 //! Converts the replies of commands to Lua values.
 
 use crate::{
-    budget::Budget,
-    registry::{Names, Registry},
-    tables::create_list,
+    error::{Result, error_table},
+    vm::{Item, Lua, Value},
 };
-use mlua::{Lua, RegistryKey, Value};
-use std::rc::Rc;
 
 /// Reads encoded replies of the store.
-pub(crate) struct ReplyReader<'l, 'r> {
-    lua: &'l Lua,
-    budget: Rc<Budget>,
+pub(crate) struct ReplyReader<'r> {
     rest: &'r [u8],
 }
 
-impl<'l, 'r> ReplyReader<'l, 'r> {
-    pub fn new(lua: &'l Lua, reply: &'r [u8]) -> Self {
-        Self { lua, budget: Budget::of(lua), rest: reply }
+impl<'r> ReplyReader<'r> {
+    pub fn new(reply: &'r [u8]) -> Self {
+        Self { rest: reply }
     }
 
     /// Reads a reply with all its elements.
-    pub fn read(&mut self) -> mlua::Result<Value> {
-        self.budget.spend(self.lua, 1)?;
+    pub fn read<'l>(&mut self, lua: &mut Lua<'l>) -> Result<Value<'l>> {
+        lua.spend(1)?;
         let line = self.line();
         let (mark, text) = line.split_first().unwrap_or((&b'_', &[]));
         match mark {
-            b':' => Ok(Value::Number(number(text))),
-            b'$' if text == b"-1" => Ok(Value::Boolean(false)),
-            b'$' => {
-                let bytes = self.bytes(text);
-                self.lua.create_string(bytes).map(Value::String)
-            }
-            b'+' => self.single(|names| &names.ok, self.lua.create_string(text)?),
-            b'-' => crate::error::error_table(self.lua, text).map(Value::Table),
-            b'*' if text == b"-1" => Ok(Value::Boolean(false)),
-            b'*' | b'>' => create_list(self.lua, length(text), |_| self.read()).map(Value::Table),
+            b':' => Ok(Value::Number(integer(text))),
+            b'$' | b'*' if text == b"-1" => Ok(Value::Boolean(false)),
+            b'$' => lua.create_string(self.bytes(text)).map(Value::String),
+            b'+' => single(lua, "ok", text),
+            b'-' => error_table(lua, text).map(Value::Table),
+            b'*' | b'>' => self.list(lua, length(text)),
             b'#' => Ok(Value::Boolean(text == b"t")),
-            b',' => self.single(|names| &names.double, number(text)),
-            b'(' => self.single(|names| &names.big_number, self.lua.create_string(text)?),
-            b'=' => self.verbatim(text),
-            b'%' => self.map(length(text)),
-            b'~' => self.set(length(text)),
+            b',' => single(lua, "double", number(text)),
+            b'(' => single(lua, "big_number", text),
+            b'=' => self.verbatim(lua, text),
+            b'%' => self.map(lua, length(text)),
+            b'~' => self.set(lua, length(text)),
             _ => Ok(Value::Nil),
         }
     }
@@ -59,46 +50,57 @@ impl<'l, 'r> ReplyReader<'l, 'r> {
         bytes
     }
 
-    fn single(
-        &self,
-        name: fn(&Names) -> &RegistryKey,
-        value: impl mlua::IntoLua,
-    ) -> mlua::Result<Value> {
-        let table = self.lua.create_table_with_capacity(0, 1)?;
-        table.raw_set(name(&Registry::of(self.lua).names), value)?;
-        Ok(Value::Table(table))
+    fn list<'l>(&mut self, lua: &mut Lua<'l>, len: usize) -> Result<Value<'l>> {
+        let list = lua.create_table(len, 0)?;
+        for number in 1..=len {
+            let lua = &mut lua.scope();
+            let element = self.read(lua)?;
+            lua.set(list, number, element)?;
+        }
+        Ok(list.into())
     }
 
-    fn map(&mut self, len: usize) -> mlua::Result<Value> {
-        let table = self.lua.create_table_with_capacity(0, len)?;
+    fn map<'l>(&mut self, lua: &mut Lua<'l>, len: usize) -> Result<Value<'l>> {
+        let table = lua.create_table(0, len)?;
         for _ in 0..len {
-            let key = self.read()?;
-            table.raw_set(key, self.read()?)?;
+            let lua = &mut lua.scope();
+            let key = self.read(lua)?;
+            let value = self.read(lua)?;
+            lua.set(table, key, value)?;
         }
-        self.single(|names| &names.map, table)
+        single(lua, "map", table)
     }
 
-    fn set(&mut self, len: usize) -> mlua::Result<Value> {
-        let table = self.lua.create_table_with_capacity(0, len)?;
+    fn set<'l>(&mut self, lua: &mut Lua<'l>, len: usize) -> Result<Value<'l>> {
+        let table = lua.create_table(0, len)?;
         for _ in 0..len {
-            table.raw_set(self.read()?, true)?;
+            let lua = &mut lua.scope();
+            let member = self.read(lua)?;
+            lua.set(table, member, true)?;
         }
-        self.single(|names| &names.set, table)
+        single(lua, "set", table)
     }
 
     /// Reads a verbatim string: three letters that name its format, a colon, and the text.
-    fn verbatim(&mut self, len: &[u8]) -> mlua::Result<Value> {
+    fn verbatim<'l>(&mut self, lua: &Lua<'l>, len: &[u8]) -> Result<Value<'l>> {
         let bytes = self.bytes(len);
         let (format, text) = bytes.split_at(bytes.len().min(3));
-        let table = self.lua.create_table()?;
-        table.raw_set("format", self.lua.create_string(format)?)?;
-        table.raw_set("string", self.lua.create_string(text.get(1..).unwrap_or_default())?)?;
-        self.single(|names| &names.verbatim_string, table)
+        let table = lua.create_single("format", format)?;
+        lua.set(table, "string", text.get(1..).unwrap_or_default())?;
+        single(lua, "verbatim_string", table)
     }
 }
 
-fn length(text: &[u8]) -> usize {
-    number(text) as usize
+fn single<'l, 'i>(lua: &Lua<'l>, name: &'i str, value: impl Into<Item<'i>>) -> Result<Value<'l>> {
+    lua.create_single(name, value).map(Value::Table)
+}
+
+fn length(digits: &[u8]) -> usize {
+    keyspace::parse_integer(digits).map_or(0, |len| len.max(0) as usize)
+}
+
+fn integer(text: &[u8]) -> f64 {
+    keyspace::parse_integer(text).map_or_else(|| number(text), |integer| integer as f64)
 }
 
 fn number(text: &[u8]) -> f64 {

@@ -6,7 +6,7 @@ local native, libraries = ...
 
 local error, pcall, xpcall, type, tostring = error, pcall, xpcall, type, tostring
 local setmetatable, getmetatable = setmetatable, getmetatable
-local check, is_aborted, to_lua, explain = native.check, native.is_aborted, native.to_lua, native.explain
+local check, is_aborted, explain = native.check, native.is_aborted, native.explain
 
 -- Maximum nesting of coroutines. Each coroutine has its own limit of nested calls.
 local COROUTINES_MAX = 12
@@ -41,11 +41,11 @@ local function guard(change)
   end
 end
 
--- Errors. Rust functions raise userdata, which scripts must not see. `to_lua` converts it. If the script must end,
--- `to_lua` and `check` raise that error again, so the script cannot catch it.
+-- Errors. If the script must end, `check` raises that error again, so the script cannot catch it.
 local function result_of_pcall(ok, ...)
   if ok then return true, ... end
-  local reason = to_lua((...))
+  check()
+  local reason = ...
   if type(reason) == "table" and type(reason.err) == "string" then reason = reason.err end
   return false, reason
 end
@@ -59,7 +59,8 @@ local function xpcall_checked(call, handler)
   return result_of_xpcall(xpcall(call, function(reason)
     -- Lua counts no instructions in the handler of an error that its hook has raised.
     if is_aborted() then return reason end
-    return handler(to_lua(reason))
+    check()
+    return handler(reason)
   end))
 end
 
@@ -70,7 +71,8 @@ local depth = 0
 local function result_of_resume(outer, ok, ...)
   depth = outer
   if ok then return true, ... end
-  return false, to_lua((...))
+  check()
+  return false, (...)
 end
 
 local function resume_checked(routine, ...)
@@ -91,26 +93,13 @@ local function wrap(call)
   return function(...) return unwrap(resume_checked(routine, ...)) end
 end
 
--- Our `unpack` reads the arguments. Lua's receives only the range from 1 to a small count. Errors use the names of these
--- variables.
+-- Lua's `unpack` is safe only for a whole short list. Errors use the names of these variables.
 local spread, unpack = unpack, libraries.basic.unpack
 
 local function unpack_checked(...)
   local whole, first, last = ...
   if first == nil and last == nil and type(whole) == "table" and #whole <= SHORT_LIST_LEN then return spread(whole) end
-  local list, count = unpack(...)
-  -- Arguments and results share the limit of the stack.
-  if count == #list then return spread(list) end
-  return spread(list, 1, count)
-end
-
-local function iterator(next_match, text, pattern)
-  local offset = 0
-  local function advance(next_offset, ...)
-    offset = next_offset or offset
-    return ...
-  end
-  return function() return advance(next_match(text, pattern, offset)) end
+  return unpack(...)
 end
 
 -- These clamp their positions to the string. They copy it at most once, like `..`, or handle at most one stack of values.
@@ -165,20 +154,21 @@ local loading_redis = copy({}, redis, {
 })
 local loading_globals = protect(setmetatable({redis = protect(setmetatable(loading_redis, strict))}, strict))
 
+-- Returns the result of a run. Raises an error if it has failed, which `explain` may have described.
+local function run(call)
+  local ok, result = xpcall(call, explain)
+  if ok then return result end
+  error(result, 0)
+end
+
 return {
   globals = globals, loading_globals = loading_globals,
-  locked = locked, iterator = iterator, load = load, next = next, pcall = pcall,
-  index = function(table, key) return table[key] end,
   run_script = function(script, keys, arguments)
-    depth, globals.KEYS, globals.ARGV = 0, keys or {}, arguments or {}
-    return xpcall(script, explain)
+    depth, globals.KEYS, globals.ARGV = 0, keys, arguments
+    return run(script)
   end,
   run_function = function(callback, keys, arguments)
     depth, globals.KEYS, globals.ARGV = 0, false, false
-    return xpcall(function() return callback(keys or {}, arguments or {}) end, explain)
-  end,
-  run_library = function(library)
-    depth, globals.KEYS, globals.ARGV = 0, false, false
-    return xpcall(library, explain)
+    return run(function() return callback(keys, arguments) end)
   end,
 }

@@ -1,12 +1,11 @@
 //! The sandbox: the only globals that scripts can access, and calls from Rust back into a script.
 
 use crate::{
-    budget::Budget,
-    error::{self, ScriptError},
+    error::{self, Result, ScriptError},
+    functions,
     libraries::{self, JsonSettings},
-    registry::{Registered, Registry},
+    vm::{Function, Lua, Results, Table, Value},
 };
-use mlua::{Function, IntoLuaMulti, Lua, Table, Value};
 
 /// Chunk name of `sandbox.lua`. Error messages skip the stack frames of this chunk, so that they
 /// name a line of the user's script.
@@ -15,127 +14,123 @@ pub(crate) const SANDBOX: &str = "=sandbox";
 pub(crate) const SCRIPT: &str = "@user_script";
 /// Chunk name of function libraries.
 pub(crate) const LIBRARY: &str = "@user_function";
-/// Registry key of the table that `getmetatable` returns for all read-only tables.
-const LOCKED: &str = "locked";
 /// Number of stack levels that are searched for the line of an error. Each tail call counts as a
 /// level.
-const LEVELS_MAX: usize = 1000;
+const LEVELS_MAX: u16 = 1000;
 
-pub(crate) struct Sandbox {
+pub(crate) struct Sandbox<'l> {
     /// Global variables of scripts. `KEYS` and `ARGV` are added to this table.
-    pub globals: Table,
+    pub globals: Table<'l>,
     /// Global variables for [`Globals::Restricted`](crate::Globals::Restricted).
-    pub loading_globals: Table,
-    /// Runs a library. Returns true and the result, or false and an error from [`explain`].
-    pub run_library: Function,
-    /// Like `run_library`, for a function with its keys and arguments. Nil means an empty list.
-    pub run_function: Function,
-    /// Like `run_function`, but passes keys and arguments in `KEYS` and `ARGV`.
-    pub run_script: Function,
-    pub json: JsonSettings,
+    pub loading_globals: Table<'l>,
+    /// Runs a script or library with the values of `KEYS` and `ARGV`. If it fails, the host may
+    /// have a [`Failure`].
+    pub run_script: Function<'l>,
+    /// Like `run_script`, but passes keys and arguments as parameters.
+    pub run_function: Function<'l>,
+    /// While a library is loaded, its first element is the table for `redis.register_function`.
+    pub loading: Table<'l>,
+    pub json: JsonSettings<'l>,
 }
 
-impl Sandbox {
+/// An error that a script has not caught.
+pub(crate) struct Failure {
+    /// The error reply.
+    pub message: String,
+    /// Source and line.
+    pub place: Option<String>,
+}
+
+impl<'l> Sandbox<'l> {
     /// Creates the sandbox, and replaces the globals of the Lua state by it.
-    pub fn new(lua: &Lua, native: Table) -> mlua::Result<Self> {
-        Registry::install(lua)?;
-        let json = JsonSettings::default();
-        Registered::Pause.set(lua, native.raw_get("pause")?)?;
-        native.raw_set("explain", lua.create_function(explain)?)?;
-        native.raw_set("to_lua", lua.create_function(error::to_lua)?)?;
-        native.raw_set("check", lua.create_function(|lua, ()| Budget::of(lua).check(lua))?)?;
-        let is_aborted = |lua: &Lua, ()| Ok(Budget::of(lua).check_abort().is_err());
-        native.raw_set("is_aborted", lua.create_function(is_aborted)?)?;
-        let setup = lua.load(include_str!("sandbox.lua")).set_name(SANDBOX);
-        let parts: Table = setup.call((native, libraries::create(lua, json.clone())?))?;
-        for (function, name) in [
-            (Registered::Call, "pcall"),
-            (Registered::Index, "index"),
-            (Registered::Iterator, "iterator"),
-            (Registered::Load, "load"),
-            (Registered::Next, "next"),
-        ] {
-            function.set(lua, parts.raw_get(name)?)?;
-        }
-        lua.set_named_registry_value(LOCKED, parts.raw_get::<Table>(LOCKED)?)?;
-        let globals: Table = parts.raw_get("globals")?;
-        lua.set_globals(globals.raw_get("_G")?)?;
+    pub fn new(lua: &mut Lua<'l>) -> Result<Self> {
+        let loading = lua.create_table(1, 0)?;
+        let native = functions::create(lua, loading)?;
+        lua.set(native, "explain", lua.create_function(explain, &[])?)?;
+        lua.set(native, "check", lua.create_function(check, &[])?)?;
+        lua.set(native, "is_aborted", lua.create_function(is_aborted, &[])?)?;
+        let json = JsonSettings::new(lua)?;
+        let libraries = libraries::create(lua, json)?;
+        let setup =
+            lua.load(include_bytes!("sandbox.lua"), lua.create_string(SANDBOX.as_bytes())?)?;
+        let parts = lua.call(setup, &[native.into(), libraries.into()])?;
+        let table = |value: Value<'l>| value.as_table().expect("the sandbox has this table");
+        let function =
+            |value: Value<'l>| value.as_function().expect("the sandbox has this function");
+        let part = |name| lua.field(table(parts), name);
+        let globals = table(part("globals")?);
+        lua.set_globals(table(lua.field(globals, "_G")?))?;
         Ok(Self {
             globals,
-            loading_globals: parts.raw_get("loading_globals")?,
-            run_library: parts.raw_get("run_library")?,
-            run_function: parts.raw_get("run_function")?,
-            run_script: parts.raw_get("run_script")?,
+            loading_globals: table(part("loading_globals")?),
+            run_script: function(part("run_script")?),
+            run_function: function(part("run_function")?),
+            loading,
             json,
         })
     }
 }
 
-/// Whether a table is one of those that all scripts share.
-pub(crate) fn is_read_only(lua: &Lua, table: &Table) -> mlua::Result<bool> {
-    let Some(metatable) = table.metatable() else { return Ok(false) };
-    Ok(metatable.raw_get::<Value>("__metatable")? == lua.named_registry_value::<Value>(LOCKED)?)
+/// Whether a table is one of those that all scripts share. They hide their metatables behind the
+/// same table as the globals.
+pub(crate) fn is_read_only(lua: &Lua<'_>, table: Table<'_>) -> Result<bool> {
+    let Some(metatable) = lua.metatable(table)? else { return Ok(false) };
+    let of_globals = lua.metatable(lua.globals()?)?.expect("the globals are read-only");
+    let cover = |metatable| lua.field(metatable, "__metatable").map(|it| lua.address(it));
+    Ok(cover(metatable)? == cover(of_globals)?)
 }
 
-/// Calls a function of the script. Returns its first result, or the value that it has raised.
-pub(crate) fn try_call(
-    lua: &Lua,
-    function: &Function,
-    arguments: impl IntoLuaMulti,
-) -> mlua::Result<Result<Value, Value>> {
-    Budget::of(lua).check(lua)?;
-    match Registered::Call.get(lua)?.call((function, arguments))? {
-        (true, result) => Ok(Ok(result)),
-        (false, reason) => error::to_lua(lua, reason).map(Err),
-    }
+/// Calls a function of the script, and returns its first result.
+pub(crate) fn call<'l>(
+    lua: &Lua<'l>,
+    function: Function<'_>,
+    arguments: &[Value<'_>],
+) -> Result<Value<'l>> {
+    lua.check()?;
+    lua.call(function, arguments)
 }
 
-/// Like [`try_call`], but passes an error on to the script unchanged.
-pub(crate) fn call(
-    lua: &Lua,
-    function: &Function,
-    arguments: impl IntoLuaMulti,
-) -> mlua::Result<Value> {
-    try_call(lua, function, arguments)?.or_else(|reason| error::throw(lua, reason))
+/// Catches an error that Lua or the script has raised, and returns its value.
+///
+/// # Errors
+/// If the script must end, or for an error of Rust.
+pub(crate) fn catch<'l>(lua: &Lua<'l>, error: Box<ScriptError>) -> Result<Value<'l>> {
+    let ScriptError::Thrown = *error else { return Err(error) };
+    let value = lua.take_thrown()?;
+    lua.check()?;
+    Ok(value)
 }
 
-/// Error handler: returns a table with the error reply, and with the line of the script that caused
-/// the error.
-fn explain(lua: &Lua, reason: Value) -> mlua::Result<Table> {
-    let message = match error::to_lua(lua, reason) {
-        Ok(Value::Table(table)) => {
-            text(lua, table.raw_get("err")?)?.unwrap_or_else(|| "ERR unknown error".to_owned())
+fn check<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    lua.check().map(|()| Results::NONE)
+}
+
+fn is_aborted<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    Ok(lua.host().budget.check_abort().is_err().into())
+}
+
+/// Error handler: gives the host a [`Failure`], while the stack still shows the line of the script.
+fn explain<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let message = match (lua.check(), lua.argument(1).unwrap_or_default()) {
+        (Err(aborted), _) => error::message(lua, *aborted),
+        (_, Value::Table(table)) => {
+            text(lua, lua.field(table, "err")?)?.unwrap_or_else(|| "ERR unknown error".to_owned())
         }
-        Ok(Value::String(message)) => format!("ERR {}", error::text(&message.as_bytes())),
-        Ok(other) => format!("ERR {}", other.to_string()?),
-        Err(error) => match error.downcast_ref() {
-            Some(ScriptError::Aborted(message)) => message.clone(),
-            _ => return Err(error),
-        },
+        (_, other) => format!("ERR {}", error::describe(lua, other)),
     };
-    // A new table, because the script can raise one that all scripts share.
-    let table = error::error_table(lua, message.as_bytes())?;
-    table.raw_set("place", script_line(lua))?;
-    Ok(table)
+    lua.host().failure.set(Some(Failure { message, place: script_line(lua) }));
+    Ok(Results::NONE)
 }
 
 /// Text of a string or number in an error.
-pub(crate) fn text(lua: &Lua, value: Value) -> mlua::Result<Option<String>> {
-    Ok(lua.coerce_string(value)?.map(|text| error::text(&text.as_bytes())))
+pub(crate) fn text(lua: &Lua<'_>, value: Value<'_>) -> Result<Option<String>> {
+    Ok(lua.to_text(value)?.map(|text| error::text(&text)))
 }
 
 /// Source and line of the innermost function that belongs to a script. The search starts at level 1
 /// of the Lua call stack, because level 0 is the error handler `explain`.
-fn script_line(lua: &Lua) -> Option<String> {
-    for level in 1..LEVELS_MAX {
-        let found = lua.inspect_stack(level, |function| {
-            let line = function.current_line()?;
-            let source = function.source().source?;
-            (source != SANDBOX).then(|| format!("{}:{line}", error::text(source.as_bytes())))
-        })?;
-        if found.is_some() {
-            return found;
-        }
-    }
-    None
+fn script_line(lua: &Lua<'_>) -> Option<String> {
+    let frames = (1..LEVELS_MAX).map_while(|level| lua.frame(level));
+    let mut frames = frames.filter(|frame| frame.source != SANDBOX);
+    frames.find_map(|frame| Some(format!("{}:{}", frame.source, frame.line?)))
 }

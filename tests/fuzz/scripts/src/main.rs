@@ -2,7 +2,7 @@
 //! of the next one.
 //!
 //! An input that begins with `--` is the text of a script. Any other input chooses the parts of a
-//! valid script.
+//! valid script. Each script runs twice, the second time with a heap that is soon full.
 #![no_main]
 #![forbid(unsafe_code)]
 
@@ -10,14 +10,16 @@ mod grammar;
 
 use base::{Duration, Instant};
 use keyspace::{OwnedArguments, Protocol};
-use lua::{Input, Interpreter, Invocation, Output, ScriptId};
+use lua::{Input, Interpreter, Invocation, MEMORY_BYTES_MIN, Output, ScriptId};
 use std::{cell::Cell, rc::Rc};
 
 /// Number of pauses and commands after which a script is killed.
 const OUTPUTS_MAX: usize = 20;
+/// Maximum memory of the second run.
+const SMALL_HEAP_BYTES: usize = 4096;
 /// Reads state that an earlier script must not be able to change.
 const NEXT_SCRIPT: &str =
-    "return {cjson.encode({1.25}), ('a'):upper(), next(redis) or next(_G) or #KEYS}";
+    "return {cjson.encode({1.25}), ('a'):upper(), next(redis) or next(_G) or #KEYS - 1}";
 const NEXT_REPLY: &[u8] = b"*3\r\n$6\r\n[1.25]\r\n$1\r\nA\r\n:0\r\n";
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {
@@ -27,13 +29,18 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     let now = Cell::new(Instant::START);
     let clock = move || now.replace(now.get().after(Duration::from_micros(50)));
     let mut interpreter = Interpreter::new(1, Rc::new(clock));
-    let reply = run(&mut interpreter, &code);
+    let reply = run(&mut interpreter, &code, MEMORY_BYTES_MIN);
     let is_syntax_error = reply.starts_with(b"user_script:");
     assert!(code == data || !is_syntax_error, "invalid grammar: {}", reply.escape_ascii());
-    assert_eq!(run(&mut interpreter, NEXT_SCRIPT.as_bytes()), NEXT_REPLY);
+    run(
+        &mut interpreter,
+        &code,
+        1 + data.iter().copied().map(usize::from).sum::<usize>() % SMALL_HEAP_BYTES,
+    );
+    assert_eq!(run(&mut interpreter, NEXT_SCRIPT.as_bytes(), MEMORY_BYTES_MIN), NEXT_REPLY);
 });
 
-fn run(interpreter: &mut Interpreter, code: &[u8]) -> Vec<u8> {
+fn run(interpreter: &mut Interpreter, code: &[u8], memory_bytes: usize) -> Vec<u8> {
     let script = ScriptId::of(code);
     let mut input = Input::Define(script, code.to_vec());
     for outputs in 0.. {
@@ -44,7 +51,9 @@ fn run(interpreter: &mut Interpreter, code: &[u8]) -> Vec<u8> {
             Output::Failed => panic!("the interpreter has failed"),
             other if is_killed => panic!("a killed script has gone on: {other:?}"),
             Output::Defined(_) => {
-                let (keys, arguments) = (OwnedArguments::default(), OwnedArguments::default());
+                interpreter.allow_memory(memory_bytes);
+                let keys = OwnedArguments::from_iter([&b"key"[..]]);
+                let arguments = OwnedArguments::from_iter([&b"12"[..], b""]);
                 Input::Run(Invocation { script, keys, arguments, protocol: Protocol::V3 })
             }
             _ if outputs >= OUTPUTS_MAX => Input::Kill,

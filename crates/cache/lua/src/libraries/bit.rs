@@ -1,72 +1,56 @@
 //! `bit`: operations on 32 bits. Results are signed.
 
-use super::parameters::Parameters;
-use mlua::{Lua, MultiValue, Table};
+use crate::{
+    error::Result,
+    vm::{Lua, Native, Results},
+};
 
 /// Equals 2^52 + 2^51. Adding it to an `f64` rounds that number to an integer, and puts the integer
 /// into the lowest bits of the mantissa.
 const SHIFT: f64 = 6_755_399_441_055_744.0;
 
-fn bits(parameters: &Parameters<'_>, number: usize) -> mlua::Result<u32> {
-    Ok((parameters.number(number)? + SHIFT).to_bits() as u32)
-}
-
-type Fold = fn(u32, u32) -> u32;
-
-/// Functions that combine any number of arguments.
-const FOLDS: [(&str, Fold); 3] =
-    [("band", |a, b| a & b), ("bor", |a, b| a | b), ("bxor", |a, b| a ^ b)];
-
-/// Functions that shift or rotate a number by a count of bits.
-const SHIFTS: [(&str, Fold); 5] = [
-    ("lshift", |bits, count| bits << (count & 31)),
-    ("rshift", |bits, count| bits >> (count & 31)),
-    ("arshift", |bits, count| (bits as i32 >> (count & 31)) as u32),
-    ("rol", |bits, count| bits.rotate_left(count & 31)),
-    ("ror", |bits, count| bits.rotate_right(count & 31)),
+pub(super) const FUNCTIONS: [(&str, Native); 12] = [
+    ("band", |lua| fold(lua, |a, b| a & b)),
+    ("bor", |lua| fold(lua, |a, b| a | b)),
+    ("bxor", |lua| fold(lua, |a, b| a ^ b)),
+    ("lshift", |lua| shift(lua, |bits, count| bits << count)),
+    ("rshift", |lua| shift(lua, |bits, count| bits >> count)),
+    ("arshift", |lua| shift(lua, |bits, count| (bits as i32 >> count) as u32)),
+    ("rol", |lua| shift(lua, u32::rotate_left)),
+    ("ror", |lua| shift(lua, u32::rotate_right)),
+    ("tobit", |lua| Ok(signed(bits(lua, 1)?))),
+    ("bnot", |lua| Ok(signed(!bits(lua, 1)?))),
+    ("bswap", |lua| Ok(signed(bits(lua, 1)?.swap_bytes()))),
+    ("tohex", to_hex),
 ];
 
-type Convert = fn(u32) -> u32;
+fn bits(lua: &Lua<'_>, number: usize) -> Result<u32> {
+    Ok((lua.number(number)? + SHIFT).to_bits() as u32)
+}
 
-/// Functions of one number.
-const CONVERSIONS: [(&str, Convert); 3] =
-    [("tobit", |bits| bits), ("bnot", |bits| !bits), ("bswap", u32::swap_bytes)];
+fn signed<'l>(bits: u32) -> Results<'l> {
+    (bits as i32).into()
+}
 
-pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
-    let table = lua.create_table()?;
-    for (name, fold) in FOLDS {
-        let function = move |lua: &Lua, values: MultiValue| {
-            let parameters = Parameters::new(lua, values);
-            let mut result = bits(&parameters, 1)?;
-            for number in 2..=parameters.values.len() {
-                result = fold(result, bits(&parameters, number)?);
-            }
-            Ok(result as i32)
-        };
-        table.raw_set(name, lua.create_function(function)?)?;
+/// Combines any number of arguments.
+fn fold<'l>(lua: &Lua<'l>, combine: fn(u32, u32) -> u32) -> Result<Results<'l>> {
+    let mut result = bits(lua, 1)?;
+    for number in 2..=lua.arguments_len() {
+        result = combine(result, bits(lua, number)?);
     }
-    for (name, shift) in SHIFTS {
-        let function = move |lua: &Lua, values: MultiValue| {
-            let parameters = Parameters::new(lua, values);
-            Ok(shift(bits(&parameters, 1)?, bits(&parameters, 2)?) as i32)
-        };
-        table.raw_set(name, lua.create_function(function)?)?;
-    }
-    for (name, convert) in CONVERSIONS {
-        let function = move |lua: &Lua, values: MultiValue| {
-            Ok(convert(bits(&Parameters::new(lua, values), 1)?) as i32)
-        };
-        table.raw_set(name, lua.create_function(function)?)?;
-    }
-    table.raw_set("tohex", lua.create_function(to_hex)?)?;
-    Ok(table)
+    Ok(signed(result))
+}
+
+/// Shifts or rotates a number by a count of bits.
+fn shift<'l>(lua: &Lua<'l>, shift: fn(u32, u32) -> u32) -> Result<Results<'l>> {
+    Ok(signed(shift(bits(lua, 1)?, bits(lua, 2)? & 31)))
 }
 
 /// `bit.tohex(number [, digits])`: a negative number of digits selects upper case.
-fn to_hex(lua: &Lua, values: MultiValue) -> mlua::Result<String> {
-    let parameters = Parameters::new(lua, values);
-    let bits = bits(&parameters, 1)?;
-    let digits = if parameters.get(2).is_some() { self::bits(&parameters, 2)? as i32 } else { 8 };
-    let text = if digits < 0 { format!("{bits:08X}") } else { format!("{bits:08x}") };
-    Ok(text[8 - digits.unsigned_abs().min(8) as usize..].to_owned())
+fn to_hex<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let number = bits(lua, 1)?;
+    let digits = if lua.optional(2).is_some() { bits(lua, 2)? as i32 } else { 8 };
+    let text = if digits < 0 { format!("{number:08X}") } else { format!("{number:08x}") };
+    let text = &text[8 - digits.unsigned_abs().min(8) as usize..];
+    lua.create_string(text.as_bytes()).map(Results::from)
 }

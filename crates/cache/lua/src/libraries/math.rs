@@ -1,19 +1,21 @@
 //! `math.max` and `math.min`. Lua's own convert thousands of long strings to numbers in one call,
 //! which nothing can interrupt.
 
-use super::{add, parameters::Parameters};
-use mlua::{Lua, Table};
+use crate::{
+    error::Result,
+    vm::{Lua, Native, Results},
+};
 
-pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
-    let library = lua.create_table()?;
-    add(lua, &library, "max", |parameters| extreme(parameters, f64::gt))?;
-    add(lua, &library, "min", |parameters| extreme(parameters, f64::lt))?;
-    Ok(library)
-}
+pub(super) const FUNCTIONS: [(&str, Native); 2] =
+    [("max", |lua| extreme(lua, f64::gt)), ("min", |lua| extreme(lua, f64::lt))];
 
-fn extreme(parameters: &Parameters<'_>, beats: fn(&f64, &f64) -> bool) -> mlua::Result<f64> {
-    (2..=parameters.values.len()).try_fold(parameters.number(1)?, |best, number| {
-        let next = parameters.number(number)?;
-        Ok(if beats(&next, &best) { next } else { best })
-    })
+fn extreme<'l>(lua: &Lua<'l>, beats: impl Fn(&f64, &f64) -> bool) -> Result<Results<'l>> {
+    let mut best = lua.number(1)?;
+    for number in 2..=lua.arguments_len() {
+        let next = lua.number(number)?;
+        if beats(&next, &best) {
+            best = next;
+        }
+    }
+    Ok(best.into())
 }

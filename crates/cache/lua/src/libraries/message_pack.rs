@@ -1,13 +1,12 @@
 //! `cmsgpack`: MessagePack.
 
-use super::{DEPTH_MAX, parameters::Parameters};
+use super::DEPTH_MAX;
 use crate::{
     budget::{Budget, Buffer},
-    error::raise,
-    registry::Registry,
-    tables::{Constructors, TableBuilder},
+    error::{Result, raise, refuse},
+    vm::{Lua, Native, Results, Table, Value},
 };
-use mlua::{IntoLua, Lua, MultiValue, Table, Value};
+use std::ops::ControlFlow::Continue;
 
 /// Maximum nesting depth of tables. Deeper tables are written as nil. The limit is needed because a
 /// table can contain itself.
@@ -15,51 +14,53 @@ const NESTING_MAX: usize = 16;
 /// Maximum length of a number, or of the header of a string or table.
 const HEADER_BYTES_MAX: usize = 9;
 
-pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
-    let table = lua.create_table()?;
-    table.raw_set("pack", lua.create_function(pack)?)?;
-    table.raw_set("unpack", lua.create_function(unpack)?)?;
-    table.raw_set("unpack_one", lua.create_function(unpack_one)?)?;
-    table.raw_set("unpack_limit", lua.create_function(unpack_limit)?)?;
-    table.raw_set("_NAME", "cmsgpack")?;
-    table.raw_set("_VERSION", "lua-cmsgpack 0.4.0")?;
+const FUNCTIONS: [(&str, Native); 4] = [
+    ("pack", pack),
+    ("unpack", unpack),
+    ("unpack_one", unpack_one),
+    ("unpack_limit", unpack_limit),
+];
+
+pub(super) fn create<'l>(lua: &mut Lua<'l>) -> Result<Table<'l>> {
+    let table = lua.create_library(&FUNCTIONS, &[])?;
+    lua.set(table, "_NAME", "cmsgpack")?;
+    lua.set(table, "_VERSION", "lua-cmsgpack 0.4.0")?;
     Ok(table)
 }
 
 /// `cmsgpack.pack(value...)`
-fn pack(lua: &Lua, values: MultiValue) -> mlua::Result<mlua::LuaString> {
-    if values.is_empty() {
-        return Parameters::new(lua, values).refuse(0, "MessagePack pack needs input.");
+fn pack<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    if lua.arguments_len() == 0 {
+        return refuse(0, "MessagePack pack needs input.");
     }
     let mut output = Buffer::new(lua);
-    for value in &values {
-        write(value, 0, &mut output)?;
+    for number in 1..=lua.arguments_len() {
+        let value = lua.argument(number).unwrap_or_default();
+        write(lua, value, 0, &mut output)?;
     }
-    output.into_string()
+    output.into_string(lua).map(Results::from)
 }
 
-fn write(value: &Value, depth: usize, output: &mut Buffer<'_>) -> mlua::Result<()> {
+fn write(lua: &mut Lua<'_>, value: Value<'_>, depth: usize, output: &mut Buffer<'_>) -> Result<()> {
     match value {
         Value::String(text) => {
-            let text = text.as_bytes();
             write_length(text.len(), [(0xa0, 32), (0xd9, 1 << 8), (0xda, 1 << 16)], 0xdb, output)?;
             output.push(&text)
         }
-        Value::Table(table) if depth < NESTING_MAX => write_table(table, depth, output),
+        Value::Table(table) if depth < NESTING_MAX => write_table(lua, table, depth, output),
         _ => output.write(HEADER_BYTES_MAX, |output| write_scalar(value, output)),
     }
 }
 
-fn write_scalar(value: &Value, output: &mut Vec<u8>) {
+fn write_scalar(value: Value<'_>, output: &mut Vec<u8>) {
     match value {
-        Value::Boolean(value) => output.push(if *value { 0xc3 } else { 0xc2 }),
-        Value::Integer(number) => write_integer(*number, output),
-        Value::Number(number) if *number == (*number as i64) as f64 => {
-            write_integer(*number as i64, output)
+        Value::Boolean(value) => output.push(if value { 0xc3 } else { 0xc2 }),
+        Value::Number(number) if number == (number as i64) as f64 => {
+            write_integer(number as i64, output)
         }
-        Value::Number(number) if *number == f64::from(*number as f32) => {
+        Value::Number(number) if number == f64::from(number as f32) => {
             output.push(0xca);
-            output.extend((*number as f32).to_be_bytes());
+            output.extend((number as f32).to_be_bytes());
         }
         Value::Number(number) => {
             output.push(0xcb);
@@ -78,7 +79,7 @@ fn write_length(
     forms: [(u8, usize); 3],
     longest: u8,
     output: &mut Buffer<'_>,
-) -> mlua::Result<()> {
+) -> Result<()> {
     let [(short, short_end), (byte, byte_end), (word, word_end)] = forms;
     output.write(HEADER_BYTES_MAX, |output| {
         if len < short_end {
@@ -129,115 +130,113 @@ fn write_integer(number: i64, output: &mut Vec<u8>) {
 
 /// Writes a table. Tables whose keys are the integers from 1 to their length become arrays, other
 /// tables become maps.
-fn write_table(table: &Table, depth: usize, output: &mut Buffer<'_>) -> mlua::Result<()> {
+fn write_table(
+    lua: &mut Lua<'_>,
+    table: Table<'_>,
+    depth: usize,
+    output: &mut Buffer<'_>,
+) -> Result<()> {
     let (mut len, mut last, mut is_array) = (0, 0.0, true);
-    for pair in table.pairs::<Value, Value>() {
-        let number = match pair?.0 {
-            Value::Integer(number) => number as f64,
-            _ => 0.0,
-        };
+    lua.for_each(table, |lua, key, _| {
+        let number = key.as_integer().unwrap_or(0) as f64;
         is_array &= number > 0.0;
         last = f64::max(last, number);
         len += 1;
-        output.spend()?;
-    }
+        lua.spend(1).map(Continue)
+    })?;
     if is_array && last == len as f64 {
         write_length(len, [(0x90, 16), (0, 0), (0xdc, 1 << 16)], 0xdd, output)?;
         for number in 1..=len {
-            write(&table.raw_get::<Value>(number)?, depth + 1, output)?;
+            let lua = &mut lua.scope();
+            let element = lua.get(table, number)?;
+            write(lua, element, depth + 1, output)?;
         }
         return Ok(());
     }
     write_length(len, [(0x80, 16), (0, 0), (0xde, 1 << 16)], 0xdf, output)?;
-    for pair in table.pairs::<Value, Value>() {
-        let (key, value) = pair?;
-        write(&key, depth + 1, output)?;
-        write(&value, depth + 1, output)?;
-    }
-    Ok(())
+    lua.for_each(table, |lua, key, value| {
+        write(lua, key, depth + 1, output)?;
+        write(lua, value, depth + 1, output).map(Continue)
+    })
 }
 
 /// `cmsgpack.unpack(data)` returns all values.
-fn unpack(lua: &Lua, values: MultiValue) -> mlua::Result<MultiValue> {
-    let parameters = Parameters::new(lua, values);
-    read_values(lua, &parameters.text(1)?, None, 0.0)
+fn unpack<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let data = lua.text(1)?;
+    read_values(lua, data, None, 0.0)
 }
 
 /// `cmsgpack.unpack_one(data [, offset])` returns the next offset and a value.
-fn unpack_one(lua: &Lua, values: MultiValue) -> mlua::Result<MultiValue> {
-    let parameters = Parameters::new(lua, values);
-    read_values(lua, &parameters.text(1)?, Some(1.0), parameters.number_or(2, 0.0)?)
+fn unpack_one<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let (data, offset) = (lua.text(1)?, lua.number_or(2, 0.0)?);
+    read_values(lua, data, Some(1.0), offset)
 }
 
 /// `cmsgpack.unpack_limit(data, limit [, offset])` returns the next offset and up to `limit`
 /// values.
-fn unpack_limit(lua: &Lua, values: MultiValue) -> mlua::Result<MultiValue> {
-    let parameters = Parameters::new(lua, values);
-    let (limit, offset) = (parameters.number(2)?, parameters.number_or(3, 0.0)?);
+fn unpack_limit<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let (limit, offset) = (lua.number(2)?, lua.number_or(3, 0.0)?);
     let limit = (limit != 0.0 || offset != 0.0).then_some(limit);
-    read_values(lua, &parameters.text(1)?, limit, offset)
+    let data = lua.text(1)?;
+    read_values(lua, data, limit, offset)
 }
 
-fn read_values(
-    lua: &Lua,
+fn read_values<'l>(
+    lua: &mut Lua<'l>,
     data: &[u8],
     limit: Option<f64>,
     offset: f64,
-) -> mlua::Result<MultiValue> {
+) -> Result<Results<'l>> {
     let len = data.len();
     if offset < 0.0 || limit.is_some_and(|limit| limit < 0.0) {
         let text = format!("Invalid request to unpack with offset of {offset} and limit of {len}.");
-        return raise(lua, text);
+        return raise(text);
     }
     let Some(rest) = data.get(offset as usize..) else {
-        return raise(lua, format!("Start offset {offset} greater than input length {len}."));
+        return raise(format!("Start offset {offset} greater than input length {len}."));
     };
-    let constructors = &Registry::of(lua).constructors;
-    let mut reader = Reader { lua, constructors, budget: &Budget::of(lua), rest };
+    let mut reader = Reader { budget: &lua.host().budget, rest };
     let mut values = Vec::new();
     while !reader.rest.is_empty() && limit.is_none_or(|limit| (values.len() as f64) < limit) {
         if values.len() >= DEPTH_MAX {
             return raise(
-                lua,
                 "too many return values at once; use unpack_one or unpack_limit instead.",
             );
         }
-        values.push(reader.read(0)?);
+        values.push(reader.read(lua, 0)?);
     }
     if limit.is_some() {
         let rest = reader.rest.len();
         let next = if rest == 0 { -1 } else { (len - rest) as i64 };
-        values.insert(0, next.into_lua(lua)?);
+        values.insert(0, next.into());
     }
-    Ok(values.into_iter().collect())
+    Ok(Results::List(values))
 }
 
-struct Reader<'l, 'd> {
-    lua: &'l Lua,
-    constructors: &'l Constructors,
-    budget: &'l Budget,
+struct Reader<'d> {
+    budget: &'d Budget<'d>,
     rest: &'d [u8],
 }
 
-impl<'d> Reader<'_, 'd> {
-    fn take(&mut self, len: usize) -> mlua::Result<&'d [u8]> {
+impl<'d> Reader<'d> {
+    fn take(&mut self, len: usize) -> Result<&'d [u8]> {
         let Some((taken, rest)) = self.rest.split_at_checked(len) else {
-            return raise(self.lua, "Missing bytes in input.");
+            return raise("Missing bytes in input.");
         };
         self.rest = rest;
-        self.budget.spend_bytes(self.lua, len)?;
+        self.budget.spend_bytes(len)?;
         Ok(taken)
     }
 
-    fn array<const N: usize>(&mut self) -> mlua::Result<[u8; N]> {
+    fn array<const N: usize>(&mut self) -> Result<[u8; N]> {
         let mut bytes = [0; N];
         bytes.copy_from_slice(self.take(N)?);
         Ok(bytes)
     }
 
-    fn read(&mut self, depth: usize) -> mlua::Result<Value> {
+    fn read<'l>(&mut self, lua: &mut Lua<'l>, depth: usize) -> Result<Value<'l>> {
         if depth > DEPTH_MAX {
-            return raise(self.lua, "Too many nested values in input.");
+            return raise("Too many nested values in input.");
         }
         let [mark] = self.array()?;
         let number = match mark {
@@ -253,36 +252,36 @@ impl<'d> Reader<'_, 'd> {
             0xd3 => i64::from_be_bytes(self.array()?) as f64,
             0xca => f64::from(f32::from_be_bytes(self.array()?)),
             0xcb => f64::from_be_bytes(self.array()?),
-            _ => return self.read_other(mark, depth),
+            _ => return self.read_other(lua, mark, depth),
         };
         Ok(Value::Number(number))
     }
 
-    fn read_other(&mut self, mark: u8, depth: usize) -> mlua::Result<Value> {
+    fn read_other<'l>(&mut self, lua: &mut Lua<'l>, mark: u8, depth: usize) -> Result<Value<'l>> {
         match mark {
             0xc0 => Ok(Value::Nil),
             0xc2 | 0xc3 => Ok(Value::Boolean(mark == 0xc3)),
-            0xa0..=0xbf => self.text(usize::from(mark & 0x1f)),
+            0xa0..=0xbf => self.text(lua, usize::from(mark & 0x1f)),
             0xd9..=0xdb => {
                 let len = self.length(mark - 0xd9)?;
-                self.text(len)
+                self.text(lua, len)
             }
-            0x90..=0x9f => self.list(usize::from(mark & 15), depth),
+            0x90..=0x9f => self.list(lua, usize::from(mark & 15), depth),
             0xdc | 0xdd => {
                 let len = self.length(mark - 0xdc + 1)?;
-                self.list(len, depth)
+                self.list(lua, len, depth)
             }
-            0x80..=0x8f => self.map(usize::from(mark & 15), depth),
+            0x80..=0x8f => self.map(lua, usize::from(mark & 15), depth),
             0xde | 0xdf => {
                 let len = self.length(mark - 0xde + 1)?;
-                self.map(len, depth)
+                self.map(lua, len, depth)
             }
-            _ => raise(self.lua, "Bad data format in input."),
+            _ => raise("Bad data format in input."),
         }
     }
 
     /// Reads a length of 1, 2 or 4 bytes.
-    fn length(&mut self, form: u8) -> mlua::Result<usize> {
+    fn length(&mut self, form: u8) -> Result<usize> {
         Ok(match form {
             0 => usize::from(self.array::<1>()?[0]),
             1 => usize::from(u16::from_be_bytes(self.array()?)),
@@ -290,25 +289,29 @@ impl<'d> Reader<'_, 'd> {
         })
     }
 
-    fn text(&mut self, len: usize) -> mlua::Result<Value> {
+    fn text<'l>(&mut self, lua: &mut Lua<'l>, len: usize) -> Result<Value<'l>> {
         let text = self.take(len)?;
-        self.lua.create_string(text).map(Value::String)
+        lua.create_string(text).map(Value::String)
     }
 
-    fn list(&mut self, len: usize, depth: usize) -> mlua::Result<Value> {
-        let mut table = TableBuilder::new(self.constructors, depth);
+    fn list<'l>(&mut self, lua: &mut Lua<'l>, len: usize, depth: usize) -> Result<Value<'l>> {
+        let table = lua.create_table(0, 0)?;
         for number in 1..=len {
-            table.set(Value::Integer(number as i64), self.read(depth + 1)?)?;
+            let lua = &mut lua.scope();
+            let value = self.read(lua, depth + 1)?;
+            lua.set(table, number, value)?;
         }
-        table.finish()
+        Ok(table.into())
     }
 
-    fn map(&mut self, len: usize, depth: usize) -> mlua::Result<Value> {
-        let mut table = TableBuilder::new(self.constructors, depth);
+    fn map<'l>(&mut self, lua: &mut Lua<'l>, len: usize, depth: usize) -> Result<Value<'l>> {
+        let table = lua.create_table(0, 0)?;
         for _ in 0..len {
-            let key = self.read(depth + 1)?;
-            table.set(key, self.read(depth + 1)?)?;
+            let lua = &mut lua.scope();
+            let key = self.read(lua, depth + 1)?;
+            let value = self.read(lua, depth + 1)?;
+            lua.set(table, key, value)?;
         }
-        table.finish()
+        Ok(table.into())
     }
 }

@@ -5,26 +5,29 @@ mod format;
 mod pattern;
 mod search;
 
-use super::{add, parameters::Parameters};
-use crate::{error::raise, registry::Registered};
-use mlua::{Lua, LuaString, Table, Value};
+use crate::{
+    budget::Buffer,
+    error::{Result, raise, refuse},
+    vm::{Lua, Native, Results, Table},
+};
 
-pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
-    let library = lua.create_table()?;
-    add(lua, &library, "char", from_bytes)?;
-    add(lua, &library, "dump", dump)?;
-    add(lua, &library, "find", search::find)?;
-    add(lua, &library, "format", format::format)?;
-    add(lua, &library, "gmatch", search::all_matches)?;
-    add(lua, &library, "gsub", search::replace)?;
-    add(lua, &library, "lower", |parameters| convert(parameters, <[u8]>::make_ascii_lowercase))?;
-    add(lua, &library, "match", search::first_match)?;
-    add(lua, &library, "rep", repeat)?;
-    add(lua, &library, "reverse", |parameters| convert(parameters, <[u8]>::reverse))?;
-    add(lua, &library, "upper", |parameters| convert(parameters, <[u8]>::make_ascii_uppercase))?;
-    library.raw_set("gfind", library.raw_get::<Value>("gmatch")?)?;
-    let next_match = |lua: &Lua, values| search::next_match(&Parameters::new(lua, values));
-    Registered::NextMatch.set(lua, lua.create_function(next_match)?)?;
+const FUNCTIONS: [(&str, Native); 11] = [
+    ("char", from_bytes),
+    ("dump", dump),
+    ("find", search::find),
+    ("format", format::format),
+    ("gmatch", search::all_matches),
+    ("gsub", search::replace),
+    ("lower", |lua| convert(lua, <[u8]>::make_ascii_lowercase)),
+    ("match", search::first_match),
+    ("rep", repeat),
+    ("reverse", |lua| convert(lua, <[u8]>::reverse)),
+    ("upper", |lua| convert(lua, <[u8]>::make_ascii_uppercase)),
+];
+
+pub(super) fn create<'l>(lua: &mut Lua<'l>) -> Result<Table<'l>> {
+    let library = lua.create_library(&FUNCTIONS, &[])?;
+    lua.set(library, "gfind", lua.field(library, "gmatch")?)?;
     Ok(library)
 }
 
@@ -34,41 +37,41 @@ fn position(position: i64, len: usize) -> i64 {
 }
 
 /// `string.char(byte...)`
-fn from_bytes(parameters: &Parameters<'_>) -> mlua::Result<LuaString> {
-    let mut output = parameters.buffer();
-    for number in 1..=parameters.values.len() {
-        match u8::try_from(parameters.int(number)?) {
+fn from_bytes<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let mut output = Buffer::new(lua);
+    for number in 1..=lua.arguments_len() {
+        match u8::try_from(lua.int(number)?) {
             Ok(byte) => output.push(&[byte])?,
-            Err(_) => return parameters.refuse(number, "invalid value"),
+            Err(_) => return refuse(number, "invalid value"),
         }
     }
-    output.into_string()
+    output.into_string(lua).map(Results::from)
 }
 
 /// `string.lower`, `string.upper` and `string.reverse`
-fn convert(parameters: &Parameters<'_>, change: fn(&mut [u8])) -> mlua::Result<LuaString> {
-    let (text, mut output) = (parameters.text(1)?, parameters.buffer());
+fn convert<'l>(lua: &Lua<'l>, change: fn(&mut [u8])) -> Result<Results<'l>> {
+    let (text, mut output) = (lua.text(1)?, Buffer::new(lua));
     output.write(text.len(), |output| {
-        output.extend_from_slice(&text);
+        output.extend_from_slice(text);
         change(output);
     })?;
-    output.into_string()
+    output.into_string(lua).map(Results::from)
 }
 
 /// `string.rep(text, count)`
-fn repeat(parameters: &Parameters<'_>) -> mlua::Result<LuaString> {
-    let (text, count) = (parameters.text(1)?, parameters.int(2)?.max(0) as usize);
-    let mut output = parameters.buffer();
+fn repeat<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let (text, count) = (lua.text(1)?, lua.int(2)?.max(0) as usize);
+    let mut output = Buffer::new(lua);
     output.write(text.len().saturating_mul(count), |output| *output = text.repeat(count))?;
-    output.into_string()
+    output.into_string(lua).map(Results::from)
 }
 
 /// `string.dump(function)`. Scripts cannot load the result.
-fn dump(parameters: &Parameters<'_>) -> mlua::Result<LuaString> {
-    let code = parameters.function(1)?.dump(false);
+fn dump<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let code = lua.dump(lua.function(1)?)?;
     if code.is_empty() {
-        return raise(parameters.lua, "unable to dump given function");
+        return raise("unable to dump given function");
     }
-    parameters.spend_bytes(code.len())?;
-    parameters.lua.create_string(code)
+    lua.spend_bytes(code.len())?;
+    lua.create_string(&code).map(Results::from)
 }

@@ -1,8 +1,14 @@
 //! `struct`: converts values to and from the memory layout of C.
 
-use super::{RESULTS_MAX, parameters::Parameters};
-use crate::{budget::Buffer, error::raise};
-use mlua::{BorrowedBytes, IntoLua, Lua, MultiValue, Table, Value};
+use super::RESULTS_MAX;
+use crate::{
+    budget::{Budget, Buffer},
+    error::{Result, raise, refuse},
+    vm::{Lua, Native, Results, Value},
+};
+
+pub(super) const FUNCTIONS: [(&str, Native); 3] =
+    [("pack", pack), ("unpack", unpack), ("size", size)];
 
 /// Maximum length of an integer in bytes.
 const INTEGER_BYTES_MAX: usize = 32;
@@ -20,28 +26,26 @@ struct Element {
 
 /// Reads a format, element by element.
 struct Format<'l> {
-    lua: &'l Lua,
-    parameters: &'l Parameters<'l>,
-    rest: BorrowedBytes,
+    budget: &'l Budget<'l>,
+    rest: &'l [u8],
     next: usize,
     is_big_endian: bool,
     alignment: usize,
 }
 
 impl<'l> Format<'l> {
-    fn new(parameters: &'l Parameters<'l>) -> mlua::Result<Self> {
+    fn new(lua: &Lua<'l>) -> Result<Self> {
         let is_big_endian = cfg!(target_endian = "big");
         Ok(Self {
-            lua: parameters.lua,
-            parameters,
-            rest: parameters.text(1)?,
+            budget: &lua.host().budget,
+            rest: lua.text(1)?,
             next: 0,
             is_big_endian,
             alignment: 1,
         })
     }
 
-    fn number(&mut self, default: usize) -> mlua::Result<usize> {
+    fn number(&mut self, default: usize) -> Result<usize> {
         let digits = self.rest[self.next..].iter().take_while(|byte| byte.is_ascii_digit()).count();
         let text = &self.rest[self.next..self.next + digits];
         self.next += digits;
@@ -51,24 +55,24 @@ impl<'l> Format<'l> {
         let number = std::str::from_utf8(text).ok().and_then(|text| text.parse::<i32>().ok());
         match number {
             Some(number) => Ok(number as usize),
-            None => raise(self.lua, "integral size overflow"),
+            None => raise("integral size overflow"),
         }
     }
 
-    fn integer_size(&mut self) -> mlua::Result<usize> {
+    fn integer_size(&mut self) -> Result<usize> {
         let size = self.number(4)?;
         if size <= INTEGER_BYTES_MAX {
             return Ok(size);
         }
         let limit = INTEGER_BYTES_MAX;
-        raise(self.lua, format!("integral size {size} is larger than limit of {limit}"))
+        raise(format!("integral size {size} is larger than limit of {limit}"))
     }
 
     /// Returns the next element of the format. Its padding begins at `position`.
-    fn next(&mut self, position: usize) -> mlua::Result<Option<Element>> {
+    fn next(&mut self, position: usize) -> Result<Option<Element>> {
         while let Some(&option) = self.rest.get(self.next).filter(|option| **option != 0) {
             self.next += 1;
-            self.parameters.spend(1)?;
+            self.budget.spend(1)?;
             let size = match option {
                 b'b' | b'B' | b'x' => 1,
                 b'h' | b'H' => 2,
@@ -89,7 +93,7 @@ impl<'l> Format<'l> {
         Ok(None)
     }
 
-    fn control(&mut self, option: u8) -> mlua::Result<()> {
+    fn control(&mut self, option: u8) -> Result<()> {
         match option {
             b' ' => {}
             b'>' => self.is_big_endian = true,
@@ -98,28 +102,20 @@ impl<'l> Format<'l> {
                 self.alignment = self.number(ALIGNMENT)?;
                 if !self.alignment.is_power_of_two() {
                     let alignment = self.alignment;
-                    return raise(self.lua, format!("alignment {alignment} is not a power of 2"));
+                    return raise(format!("alignment {alignment} is not a power of 2"));
                 }
             }
             _ => {
                 let reason = format!("invalid format option '{}'", option.escape_ascii());
-                return self.parameters.refuse(1, &reason);
+                return refuse(1, &reason);
             }
         }
         Ok(())
     }
 }
 
-pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
-    let table = lua.create_table()?;
-    table.raw_set("pack", lua.create_function(pack)?)?;
-    table.raw_set("unpack", lua.create_function(unpack)?)?;
-    table.raw_set("size", lua.create_function(size)?)?;
-    Ok(table)
-}
-
 /// Appends the bytes of a little-endian number in the wanted byte order.
-fn push_bytes(output: &mut Buffer<'_>, bytes: &[u8], is_big_endian: bool) -> mlua::Result<()> {
+fn push_bytes(output: &mut Buffer<'_>, bytes: &[u8], is_big_endian: bool) -> Result<()> {
     if is_big_endian {
         output.write(bytes.len(), |output| output.extend(bytes.iter().rev()))
     } else {
@@ -127,37 +123,45 @@ fn push_bytes(output: &mut Buffer<'_>, bytes: &[u8], is_big_endian: bool) -> mlu
     }
 }
 
+/// Rejects a missing argument of `struct.pack` as nil, as Redis does.
+fn require(lua: &Lua<'_>, number: usize, kind: &str) -> Result<()> {
+    if number > lua.arguments_len() {
+        return refuse(number, &format!("{kind} expected, got nil"));
+    }
+    Ok(())
+}
+
 /// `struct.pack(format, value...)`
-fn pack(lua: &Lua, mut values: MultiValue) -> mlua::Result<mlua::LuaString> {
-    // Appends a nil, so that the error for a missing argument says "got nil", as in Redis.
-    values.push_back(Value::Nil);
-    let parameters = Parameters::new(lua, values);
-    let mut format = Format::new(&parameters)?;
+fn pack<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    require(lua, 1, "string")?;
+    let mut format = Format::new(lua)?;
     let (mut output, mut argument) = (Buffer::new(lua), 2);
     while let Some(element) = format.next(output.len())? {
         output.push(&[0; INTEGER_BYTES_MAX][..element.padding])?;
+        if element.option == b'x' {
+            output.push(&[0])?;
+            continue;
+        }
+        let is_text = matches!(element.option, b'c' | b's');
+        require(lua, argument, if is_text { "string" } else { "number" })?;
         let big = element.is_big_endian;
         match element.option {
-            b'x' => {
-                output.push(&[0])?;
-                continue;
-            }
             b'f' => {
-                let number = parameters.number(argument)? as f32;
+                let number = lua.number(argument)? as f32;
                 push_bytes(&mut output, &number.to_le_bytes(), big)?;
             }
-            b'd' => push_bytes(&mut output, &parameters.number(argument)?.to_le_bytes(), big)?,
+            b'd' => push_bytes(&mut output, &lua.number(argument)?.to_le_bytes(), big)?,
             b'c' | b's' => {
-                let text = parameters.text(argument)?;
+                let text = lua.text(argument)?;
                 let size = if element.size == 0 { text.len() } else { element.size };
                 let Some(text) = text.get(..size) else {
-                    return parameters.refuse(argument + 1, "string too short");
+                    return refuse(argument + 1, "string too short");
                 };
                 output.push(text)?;
                 output.push(if element.option == b's' { &[0] } else { &[] })?;
             }
             _ => {
-                let number = parameters.number(argument)?;
+                let number = lua.number(argument)?;
                 let number = if number < 0.0 { number as i64 as u64 } else { number as u64 };
                 let mut bytes = [0; INTEGER_BYTES_MAX];
                 bytes[..8].copy_from_slice(&number.to_le_bytes());
@@ -166,44 +170,42 @@ fn pack(lua: &Lua, mut values: MultiValue) -> mlua::Result<mlua::LuaString> {
         }
         argument += 1;
     }
-    output.into_string()
+    output.into_string(lua).map(Results::from)
 }
 
 /// `struct.unpack(format, data [, position])` returns the values and the next position.
-fn unpack(lua: &Lua, values: MultiValue) -> mlua::Result<MultiValue> {
-    let parameters = Parameters::new(lua, values);
-    let mut format = Format::new(&parameters)?;
-    let data = parameters.text(2)?;
-    let first = parameters.number_or(3, 1.0)?;
+fn unpack<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let mut format = Format::new(lua)?;
+    let data = lua.text(2)?;
+    let first = lua.number_or(3, 1.0)?;
     if first < 1.0 {
-        return parameters.refuse(3, "offset must be 1 or greater");
+        return refuse(3, "offset must be 1 or greater");
     }
     let mut at = first as usize - 1;
-    let mut results: Vec<Value> = Vec::new();
+    let mut results: Vec<Value<'l>> = Vec::new();
     while let Some(element) = format.next(at)? {
         if results.len() >= RESULTS_MAX {
-            return raise(lua, "stack overflow (too many results)");
+            return raise("stack overflow (too many results)");
         }
         at = at.saturating_add(element.padding);
         let mut size = element.size;
         if element.option == b'c' && size == 0 {
-            let Some(count) = results.pop().and_then(|size| crate::arguments::number(lua, &size))
-            else {
-                return raise(lua, "format 'c0' needs a previous size");
+            let Some(count) = results.pop().and_then(|size| lua.to_number(size)) else {
+                return raise("format 'c0' needs a previous size");
             };
             size = count as usize;
         }
         let Some(bytes) = data.get(at..at.saturating_add(size)) else {
-            return parameters.refuse(2, "data string too short");
+            return refuse(2, "data string too short");
         };
         at += size;
-        parameters.spend_bytes(size)?;
+        lua.spend_bytes(size)?;
         match element.option {
             b'x' => {}
             b'c' => results.push(Value::String(lua.create_string(bytes)?)),
             b's' => {
                 let Some(end) = memchr::memchr(0, &data[at..]) else {
-                    return raise(lua, "unfinished string in data");
+                    return raise("unfinished string in data");
                 };
                 results.push(Value::String(lua.create_string(&data[at..at + end])?));
                 at += end + 1;
@@ -211,8 +213,8 @@ fn unpack(lua: &Lua, values: MultiValue) -> mlua::Result<MultiValue> {
             _ => results.push(Value::Number(number(&element, bytes))),
         }
     }
-    results.push((at + 1).into_lua(lua)?);
-    Ok(results.into_iter().collect())
+    results.push((at + 1).into());
+    Ok(Results::List(results))
 }
 
 /// Reads an integer or a floating point number.
@@ -237,18 +239,17 @@ fn number(element: &Element, bytes: &[u8]) -> f64 {
 }
 
 /// `struct.size(format)`
-fn size(lua: &Lua, values: MultiValue) -> mlua::Result<usize> {
-    let parameters = Parameters::new(lua, values);
-    let mut format = Format::new(&parameters)?;
+fn size<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let mut format = Format::new(lua)?;
     let mut size = 0;
     while let Some(element) = format.next(size)? {
         if element.option == b's' {
-            return parameters.refuse(1, "option 's' has no fixed size");
+            return refuse(1, "option 's' has no fixed size");
         }
         if element.option == b'c' && element.size == 0 {
-            return parameters.refuse(1, "option 'c0' has no fixed size");
+            return refuse(1, "option 'c0' has no fixed size");
         }
         size += element.padding + element.size;
     }
-    Ok(size)
+    Ok(size.into())
 }

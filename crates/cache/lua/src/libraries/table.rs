@@ -2,137 +2,146 @@
 
 mod sort;
 
-use super::{
-    add,
-    parameters::{Parameters, to_string, type_name},
-};
 use crate::{
     budget::Buffer,
-    error::{ScriptError, raise},
-    registry::Registered,
+    error::{Result, ScriptError, raise},
     sandbox::{call, is_read_only},
+    vm::{Function, Lua, Native, Results, Table, Value},
 };
-use mlua::{Lua, LuaString, MultiValue, Table, Value};
+use std::ops::ControlFlow::{self, Break, Continue};
 
-pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
-    let library = lua.create_table()?;
-    add(lua, &library, "concat", concat)?;
-    add(lua, &library, "foreach", for_each)?;
-    add(lua, &library, "foreachi", for_each_element)?;
-    add(lua, &library, "getn", |parameters| Ok(parameters.table(1)?.raw_len()))?;
-    add(lua, &library, "insert", insert)?;
-    add(lua, &library, "maxn", highest_key)?;
-    add(lua, &library, "remove", remove)?;
-    add(lua, &library, "setn", |parameters| {
-        parameters.table(1)?;
-        raise::<()>(parameters.lua, "'setn' is obsolete")
-    })?;
-    add(lua, &library, "sort", sort::sort)?;
-    Ok(library)
-}
+pub(super) const FUNCTIONS: [(&str, Native); 9] = [
+    ("concat", concat),
+    ("foreach", for_each),
+    ("foreachi", for_each_element),
+    ("getn", |lua| Ok(lua.len(lua.table(1)?).into())),
+    ("insert", insert),
+    ("maxn", highest_key),
+    ("remove", remove),
+    ("setn", |lua| lua.table(1).and_then(|_| raise("'setn' is obsolete"))),
+    ("sort", sort::sort),
+];
 
 /// Returns the first argument, which the function will change, and its length.
-fn list<'p>(parameters: &'p Parameters<'_>) -> mlua::Result<(&'p Table, i64)> {
-    let list = parameters.table(1)?;
-    if is_read_only(parameters.lua, list)? {
+#[inline]
+fn list<'l>(lua: &Lua<'l>) -> Result<(Table<'l>, i64)> {
+    let list = lua.table(1)?;
+    if is_read_only(lua, list)? {
         return Err(ScriptError::Text("Attempt to modify a readonly table".to_owned()).into());
     }
-    Ok((list, list.raw_len() as i64))
+    Ok((list, lua.len(list) as i64))
 }
 
 /// `table.concat(list [, separator [, first [, last]]])`
-fn concat(parameters: &Parameters<'_>) -> mlua::Result<LuaString> {
-    let separator = parameters.get(2).map(|_| parameters.text(2)).transpose()?;
-    let (lua, list) = (parameters.lua, parameters.table(1)?);
-    let (first, last) = (parameters.int_or(3, 1)?, parameters.int_or(4, list.raw_len() as i64)?);
+fn concat<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let (separator, list) = (lua.text_or(2, b"")?, lua.table(1)?);
+    let (first, last) = (lua.int_or(3, 1)?, lua.int_or(4, lua.len(list) as i64)?);
     let mut output = Buffer::new(lua);
     for number in first..=last {
-        let value: Value = list.raw_get(number)?;
-        let Some(text) = to_string(lua, &value)? else {
-            let kind = type_name(&value);
-            return raise(
-                lua,
-                format!("invalid value ({kind}) at index {number} in table for 'concat'"),
-            );
+        let lua = lua.scope();
+        let value = lua.get(list, number)?;
+        let Some(text) = lua.to_text(value)? else {
+            let kind = value.type_name();
+            return raise(format!(
+                "invalid value ({kind}) at index {number} in table for 'concat'"
+            ));
         };
-        output.push(&text.as_bytes())?;
-        if let Some(separator) = separator.as_ref().filter(|_| number < last) {
+        output.push(&text)?;
+        if number < last && !separator.is_empty() {
             output.push(separator)?;
         }
     }
-    output.into_string()
+    output.into_string(lua).map(Results::from)
+}
+
+fn copy_element(lua: &mut Lua<'_>, list: Table<'_>, from: i64, to: i64) -> Result<()> {
+    let lua = lua.scope();
+    lua.spend(1)?;
+    lua.set(list, to, lua.get(list, from)?)
 }
 
 /// `table.insert(list, [position,] value)`
-fn insert(parameters: &Parameters<'_>) -> mlua::Result<()> {
-    let (list, len) = list(parameters)?;
-    let position = match parameters.values.len() {
+fn insert<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let (list, len) = list(lua)?;
+    let position = match lua.arguments_len() {
         2 => len + 1,
-        3 => parameters.int(2)?,
-        _ => return raise(parameters.lua, "wrong number of arguments to 'insert'"),
+        3 => lua.int(2)?,
+        _ => return raise("wrong number of arguments to 'insert'"),
     };
     for number in (position..=len).rev() {
-        parameters.spend(1)?;
-        list.raw_set(number + 1, list.raw_get::<Value>(number)?)?;
+        copy_element(lua, list, number, number + 1)?;
     }
-    list.raw_set(position, parameters.values.back())
+    lua.set(list, position, lua.argument(lua.arguments_len()).unwrap_or_default())?;
+    Ok(Results::NONE)
 }
 
 /// `table.remove(list [, position])`
-fn remove(parameters: &Parameters<'_>) -> mlua::Result<MultiValue> {
-    let (list, len) = list(parameters)?;
-    let position = parameters.int_or(2, len)?;
+fn remove<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let (list, len) = list(lua)?;
+    let position = lua.int_or(2, len)?;
     if !(1..=len).contains(&position) {
-        return Ok(MultiValue::new());
+        return Ok(Results::NONE);
     }
-    let removed: Value = list.raw_get(position)?;
+    let removed = lua.get(list, position)?;
     for number in position..len {
-        parameters.spend(1)?;
-        list.raw_set(number, list.raw_get::<Value>(number + 1)?)?;
+        copy_element(lua, list, number + 1, number)?;
     }
-    list.raw_set(len, Value::Nil)?;
-    Ok(MultiValue::from_iter([removed]))
+    lua.set(list, len, Value::Nil)?;
+    Ok(removed.into())
 }
 
 /// `table.maxn(table)`
-fn highest_key(parameters: &Parameters<'_>) -> mlua::Result<f64> {
+fn highest_key<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
     let mut highest = 0.0;
-    parameters.table(1)?.for_each(|key: Value, _: Value| {
-        match key {
-            Value::Integer(key) => highest = f64::max(highest, key as f64),
-            Value::Number(key) => highest = f64::max(highest, key),
-            _ => {}
+    lua.for_each(lua.table(1)?, |lua, key, _| {
+        if let Value::Number(key) = key {
+            highest = f64::max(highest, key);
         }
-        parameters.spend(1)
+        lua.spend(1).map(Continue)
     })?;
-    Ok(highest)
+    Ok(highest.into())
 }
 
-/// `table.foreach(table, visit)` returns the first result of `visit` that is not nil.
-fn for_each(parameters: &Parameters<'_>) -> mlua::Result<MultiValue> {
-    let (table, visit) = (parameters.table(1)?, parameters.function(2)?);
-    let mut key = Value::Nil;
-    loop {
-        let value: Value;
-        (key, value) = Registered::Next.get(parameters.lua)?.call((table, key))?;
-        if key.is_nil() {
-            return Ok(MultiValue::new());
-        }
-        let result = call(parameters.lua, visit, (&key, value))?;
-        if !result.is_nil() {
-            return Ok(MultiValue::from_iter([result]));
+/// Calls a function until it returns something other than nil.
+struct Search<'l> {
+    visit: Function<'l>,
+    /// Its first element is that result, which must outlive the scope of its call.
+    found: Table<'l>,
+}
+
+impl<'l> Search<'l> {
+    fn new(lua: &Lua<'l>) -> Result<Self> {
+        Ok(Self { visit: lua.function(2)?, found: lua.create_table(1, 0)? })
+    }
+
+    fn step(&self, lua: &Lua<'_>, key: Value<'_>, value: Value<'_>) -> Result<ControlFlow<()>> {
+        match call(lua, self.visit, &[key, value])? {
+            Value::Nil => Ok(Continue(())),
+            result => lua.set(self.found, 1, result).map(Break),
         }
     }
+
+    fn finish(self, lua: &Lua<'l>) -> Result<Results<'l>> {
+        let found = lua.get(self.found, 1)?;
+        Ok(if found.is_nil() { Results::NONE } else { found.into() })
+    }
+}
+
+/// `table.foreach(table, visit)`
+fn for_each<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let (table, search) = (lua.table(1)?, Search::new(lua)?);
+    lua.for_each(table, |lua, key, value| search.step(lua, key, value))?;
+    search.finish(lua)
 }
 
 /// `table.foreachi(list, visit)`
-fn for_each_element(parameters: &Parameters<'_>) -> mlua::Result<MultiValue> {
-    let (list, visit) = (parameters.table(1)?, parameters.function(2)?);
-    for number in 1..=list.raw_len() {
-        let result = call(parameters.lua, visit, (number, list.raw_get::<Value>(number)?))?;
-        if !result.is_nil() {
-            return Ok(MultiValue::from_iter([result]));
+fn for_each_element<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let (list, search) = (lua.table(1)?, Search::new(lua)?);
+    for number in 1..=lua.len(list) {
+        let lua = &lua.scope();
+        if search.step(lua, number.into(), lua.get(list, number)?)?.is_break() {
+            break;
         }
     }
-    Ok(MultiValue::new())
+    search.finish(lua)
 }

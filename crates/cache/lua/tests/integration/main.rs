@@ -1,4 +1,3 @@
 //! Integration tests of `lua`. A filter selects a module: `cargo test -p lua attacks::`.
 
 mod attacks;
-mod libraries;

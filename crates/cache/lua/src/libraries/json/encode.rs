@@ -1,13 +1,14 @@
 //! Writes values as JSON.
 
-use super::{InvalidNumbers, Settings};
+use super::{InvalidNumbers, Settings, settings_for_one_argument};
 use crate::{
     budget::Buffer,
-    error::raise,
-    libraries::{DEPTH_MAX, parameters::type_name},
+    error::{Result, raise},
+    libraries::DEPTH_MAX,
+    vm::{Lua, Results, Table, Value},
 };
 use keyspace::format_general;
-use mlua::{Lua, LuaString, Table, Value};
+use std::ops::ControlFlow::{Break, Continue};
 
 /// Strings are escaped in parts of this length.
 const TEXT_PART_BYTES: usize = 4096;
@@ -20,41 +21,39 @@ const NUMBER_BYTES_MAX: usize = 32;
 const DECIMAL_SCALE: u64 = 10_000;
 
 struct Encoder<'l> {
-    lua: &'l Lua,
     settings: Settings,
     output: Buffer<'l>,
 }
 
-pub(super) fn encode(lua: &Lua, settings: Settings, value: &Value) -> mlua::Result<LuaString> {
-    let mut encoder = Encoder { lua, settings, output: Buffer::new(lua) };
-    encoder.value(value, 0)?;
-    encoder.output.into_string()
+/// `cjson.encode(value)`
+pub(super) fn encode<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let mut encoder =
+        Encoder { settings: settings_for_one_argument(lua)?, output: Buffer::new(lua) };
+    let value = lua.argument(1).unwrap_or_default();
+    encoder.value(lua, value, 0)?;
+    encoder.output.into_string(lua).map(Results::from)
+}
+
+fn refuse<T>(kind: &str, reason: &str) -> Result<T> {
+    raise(format!("Cannot serialise {kind}: {reason}"))
 }
 
 impl Encoder<'_> {
-    fn refuse<T>(&self, value: &Value, reason: &str) -> mlua::Result<T> {
-        let kind = type_name(value);
-        raise(self.lua, format!("Cannot serialise {kind}: {reason}"))
-    }
-
-    fn value(&mut self, value: &Value, depth: usize) -> mlua::Result<()> {
+    fn value(&mut self, lua: &mut Lua<'_>, value: Value<'_>, depth: usize) -> Result<()> {
         match value {
-            Value::Nil => self.output.push(b"null")?,
-            Value::LightUserData(_) if value.is_null() => self.output.push(b"null")?,
-            Value::Boolean(value) => self.output.push(if *value { b"true" } else { b"false" })?,
-            Value::Integer(number) => self.number(value, *number as f64)?,
-            Value::Number(number) => self.number(value, *number)?,
-            Value::String(text) => self.text(&text.as_bytes())?,
-            Value::Table(table) => self.table(value, table, depth + 1)?,
-            _ => return self.refuse(value, "type not supported"),
+            Value::Nil | Value::Null => self.output.push(b"null"),
+            Value::Boolean(value) => self.output.push(if value { b"true" } else { b"false" }),
+            Value::Number(number) => self.number(number),
+            Value::String(text) => self.text(&text),
+            Value::Table(table) => self.table(lua, table, depth + 1),
+            _ => refuse(value.type_name(), "type not supported"),
         }
-        Ok(())
     }
 
-    fn number(&mut self, value: &Value, number: f64) -> mlua::Result<()> {
+    fn number(&mut self, number: f64) -> Result<()> {
         if !number.is_finite() {
             match self.settings.invalid_numbers {
-                InvalidNumbers::Refused => return self.refuse(value, "must not be NaN or Inf"),
+                InvalidNumbers::Refused => return refuse("number", "must not be NaN or Inf"),
                 InvalidNumbers::Written => {}
                 InvalidNumbers::Null => {
                     self.output.push(b"null")?;
@@ -66,7 +65,7 @@ impl Encoder<'_> {
         self.output.write(NUMBER_BYTES_MAX, |output| write_number(number, precision, output))
     }
 
-    fn text(&mut self, text: &[u8]) -> mlua::Result<()> {
+    fn text(&mut self, text: &[u8]) -> Result<()> {
         self.output.push(b"\"")?;
         for part in text.chunks(TEXT_PART_BYTES) {
             self.output.write(part.len() * ESCAPE_BYTES_MAX, |output| escape_all(part, output))?;
@@ -74,27 +73,30 @@ impl Encoder<'_> {
         self.output.push(b"\"")
     }
 
-    fn table(&mut self, value: &Value, table: &Table, depth: usize) -> mlua::Result<()> {
+    fn table(&mut self, lua: &mut Lua<'_>, table: Table<'_>, depth: usize) -> Result<()> {
         if depth as f64 > self.settings.encode_depth || depth > DEPTH_MAX {
-            return raise(self.lua, format!("Cannot serialise, excessive nesting ({depth})"));
+            return raise(format!("Cannot serialise, excessive nesting ({depth})"));
         }
-        match self.array_length(value, table)? {
-            Some(len) if len > 0 => self.array(table, len, depth),
-            _ => self.object(table, depth),
+        match self.array_length(lua, table)? {
+            Some(len) if len > 0 => self.array(lua, table, len, depth),
+            _ => self.object(lua, table, depth),
         }
     }
 
     /// Length of the array in a table, or `None` if the table must be written as an object.
-    fn array_length(&self, value: &Value, table: &Table) -> mlua::Result<Option<usize>> {
-        let (mut last, mut count) = (0.0, 0.0);
-        // Reading the values as booleans saves a reference to each.
-        for pair in table.pairs::<Value, bool>() {
-            match pair?.0 {
-                Value::Integer(key) if key > 0 => last = f64::max(last, key as f64),
-                _ => return Ok(None),
-            }
-            self.output.spend()?;
+    fn array_length(&self, lua: &mut Lua<'_>, table: Table<'_>) -> Result<Option<usize>> {
+        let (mut last, mut count, mut is_array) = (0.0, 0.0, true);
+        lua.for_each(table, |lua, key, _| {
+            let Some(key @ 1..) = key.as_integer() else {
+                is_array = false;
+                return Ok(Break(()));
+            };
+            last = f64::max(last, key as f64);
             count += 1.0;
+            lua.spend(1).map(Continue)
+        })?;
+        if !is_array {
+            return Ok(None);
         }
         let settings = &self.settings;
         let is_sparse = settings.sparse_ratio > 0.0
@@ -102,42 +104,47 @@ impl Encoder<'_> {
             && last > settings.sparse_safe;
         match is_sparse {
             true if settings.converts_sparse_arrays => Ok(None),
-            true => self.refuse(value, "excessively sparse array"),
+            true => refuse("table", "excessively sparse array"),
             false => Ok(Some(last as usize)),
         }
     }
 
-    fn array(&mut self, table: &Table, len: usize, depth: usize) -> mlua::Result<()> {
+    fn array(
+        &mut self,
+        lua: &mut Lua<'_>,
+        table: Table<'_>,
+        len: usize,
+        depth: usize,
+    ) -> Result<()> {
         for number in 1..=len {
             self.output.push(if number == 1 { b"[" } else { b"," })?;
-            self.value(&table.raw_get(number)?, depth)?;
+            let lua = &mut lua.scope();
+            let element = lua.get(table, number)?;
+            self.value(lua, element, depth)?;
         }
-        self.output.push(b"]")?;
-        Ok(())
+        self.output.push(b"]")
     }
 
-    fn object(&mut self, table: &Table, depth: usize) -> mlua::Result<()> {
+    fn object(&mut self, lua: &mut Lua<'_>, table: Table<'_>, depth: usize) -> Result<()> {
         self.output.push(b"{")?;
         let start = self.output.len();
-        for pair in table.pairs::<Value, Value>() {
-            let (key, value) = pair?;
+        lua.for_each(table, |lua, key, value| {
             if self.output.len() > start {
                 self.output.push(b",")?;
             }
-            match &key {
-                Value::String(text) => self.text(&text.as_bytes())?,
-                Value::Integer(_) | Value::Number(_) => {
+            match key {
+                Value::String(text) => self.text(&text)?,
+                Value::Number(number) => {
                     self.output.push(b"\"")?;
-                    self.value(&key, depth)?;
+                    self.number(number)?;
                     self.output.push(b"\"")?;
                 }
-                _ => return self.refuse(&key, "table key must be a number or string"),
+                _ => return refuse(key.type_name(), "table key must be a number or string"),
             }
             self.output.push(b":")?;
-            self.value(&value, depth)?;
-        }
-        self.output.push(b"}")?;
-        Ok(())
+            self.value(lua, value, depth).map(Continue)
+        })?;
+        self.output.push(b"}")
     }
 }
 

@@ -1,19 +1,13 @@
 //! Reads JSON. Also accepts numbers that JSON does not allow, such as hexadecimal ones, unless a
 //! script forbids them.
 
-use super::Settings;
+use super::{Settings, settings_for_one_argument};
 use crate::{
-    budget::Budget,
-    error::raise,
+    error::{Result, raise},
     libraries::DEPTH_MAX,
-    registry::Registry,
-    tables::{Constructors, TableBuilder},
+    vm::{Lua, Results, Value},
 };
-use mlua::{Lua, LuaString, Value};
 use std::borrow::Cow;
-
-/// Number of keys that the parser remembers.
-const KNOWN_KEYS_MAX: usize = 16;
 
 /// A token of JSON.
 #[derive(Debug)]
@@ -47,12 +41,7 @@ impl Token<'_> {
     }
 }
 
-struct Parser<'l, 't> {
-    lua: &'l Lua,
-    budget: &'l Budget,
-    constructors: &'l Constructors,
-    /// The first keys of nested objects. The objects of an array usually repeat them.
-    known_keys: Vec<(&'t [u8], LuaString)>,
+struct Parser<'t> {
     settings: Settings,
     text: &'t [u8],
     at: usize,
@@ -60,34 +49,25 @@ struct Parser<'l, 't> {
     token_at: usize,
 }
 
-pub(super) fn parse(lua: &Lua, settings: Settings, text: &[u8]) -> mlua::Result<Value> {
+/// `cjson.decode(text)`
+pub(super) fn parse<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let (settings, text) = (settings_for_one_argument(lua)?, lua.text(1)?);
     if text.len() >= 2 && text[..2].contains(&0) {
-        return raise(lua, "JSON parser does not support UTF-16 or UTF-32");
+        return raise("JSON parser does not support UTF-16 or UTF-32");
     }
-    let budget = &Budget::of(lua);
-    let constructors = &Registry::of(lua).constructors;
-    let mut parser = Parser {
-        lua,
-        budget,
-        constructors,
-        known_keys: Vec::new(),
-        settings,
-        text,
-        at: 0,
-        token_at: 0,
-    };
+    let mut parser = Parser { settings, text, at: 0, token_at: 0 };
     let first = parser.next();
-    let value = parser.value(first, 0)?;
+    let value = parser.value(lua, first, 0)?;
     match parser.next() {
-        Token::End => Ok(value),
+        Token::End => Ok(value.into()),
         other => parser.refuse("the end", &other),
     }
 }
 
-impl<'t> Parser<'_, 't> {
-    fn refuse<T>(&self, expected: &str, found: &Token<'_>) -> mlua::Result<T> {
+impl<'t> Parser<'t> {
+    fn refuse<T>(&self, expected: &str, found: &Token<'_>) -> Result<T> {
         let (found, at) = (found.name(), self.token_at + 1);
-        raise(self.lua, format!("Expected {expected} but found {found} at character {at}"))
+        raise(format!("Expected {expected} but found {found} at character {at}"))
     }
 
     fn peek(&self, offset: usize) -> u8 {
@@ -147,7 +127,7 @@ impl<'t> Parser<'_, 't> {
 
     /// Reads a string. The position must be at the opening quote. After an error, the position is
     /// at the invalid character.
-    fn string(&mut self) -> Result<Cow<'t, [u8]>, &'static str> {
+    fn string(&mut self) -> std::result::Result<Cow<'t, [u8]>, &'static str> {
         let rest = &self.text[self.at + 1..];
         let plain = &rest[..memchr::memchr3(b'"', b'\\', 0, rest).unwrap_or(rest.len())];
         self.at += 1 + plain.len();
@@ -158,7 +138,7 @@ impl<'t> Parser<'_, 't> {
     }
 
     /// Appends the rest of a string to `text`.
-    fn unescape(&mut self, mut text: Vec<u8>) -> Result<Vec<u8>, &'static str> {
+    fn unescape(&mut self, mut text: Vec<u8>) -> std::result::Result<Vec<u8>, &'static str> {
         loop {
             match self.peek(0) {
                 b'"' => {
@@ -206,48 +186,40 @@ impl<'t> Parser<'_, 't> {
         Some(letter)
     }
 
-    fn value(&mut self, token: Token<'_>, depth: usize) -> mlua::Result<Value> {
-        self.budget.spend_bytes(self.lua, self.at - self.token_at)?;
+    fn value<'l>(
+        &mut self,
+        lua: &mut Lua<'l>,
+        token: Token<'_>,
+        depth: usize,
+    ) -> Result<Value<'l>> {
+        lua.spend_bytes(self.at - self.token_at)?;
         match token {
-            Token::Text(text) => self.lua.create_string(text).map(Value::String),
+            Token::Text(text) => lua.create_string(&text).map(Value::String),
             Token::Number(number) => Ok(Value::Number(number)),
             Token::Boolean(value) => Ok(Value::Boolean(value)),
-            Token::Null => Ok(Value::NULL),
-            Token::Mark(b'{') => self.object(depth + 1),
-            Token::Mark(b'[') => self.array(depth + 1),
+            Token::Null => Ok(Value::Null),
+            Token::Mark(b'{') => self.object(lua, depth + 1),
+            Token::Mark(b'[') => self.array(lua, depth + 1),
             other => self.refuse("value", &other),
         }
     }
 
-    fn check_depth(&self, depth: usize) -> mlua::Result<()> {
+    fn check_depth(&self, depth: usize) -> Result<()> {
         if depth as f64 <= self.settings.decode_depth && depth <= DEPTH_MAX {
             return Ok(());
         }
         let at = self.at;
-        raise(
-            self.lua,
-            format!("Found too many nested data structures ({depth}) at character {at}"),
-        )
+        raise(format!("Found too many nested data structures ({depth}) at character {at}"))
     }
 
-    fn key(&mut self, key: Cow<'t, [u8]>, depth: usize) -> mlua::Result<LuaString> {
-        let (&Cow::Borrowed(key), 2..) = (&key, depth) else { return self.lua.create_string(key) };
-        if let Some((_, known)) = self.known_keys.iter().find(|(text, _)| *text == key) {
-            return Ok(known.clone());
-        }
-        let created = self.lua.create_string(key)?;
-        if self.known_keys.len() < KNOWN_KEYS_MAX {
-            self.known_keys.push((key, created.clone()));
-        }
-        Ok(created)
-    }
-
-    fn object(&mut self, depth: usize) -> mlua::Result<Value> {
+    /// Tables grow field by field, as in Redis, because their growth determines the order of
+    /// `pairs`.
+    fn object<'l>(&mut self, lua: &mut Lua<'l>, depth: usize) -> Result<Value<'l>> {
         self.check_depth(depth)?;
-        let mut table = TableBuilder::new(self.constructors, depth);
+        let table = lua.create_table(0, 0)?;
         let mut token = self.next();
         if matches!(token, Token::Mark(b'}')) {
-            return table.finish();
+            return Ok(table.into());
         }
         loop {
             let Token::Text(key) = token else { return self.refuse("object key string", &token) };
@@ -256,32 +228,35 @@ impl<'t> Parser<'_, 't> {
                 return self.refuse("colon", &colon);
             }
             let first = self.next();
-            let value = self.value(first, depth)?;
-            table.set(Value::String(self.key(key, depth)?), value)?;
+            let lua = &mut lua.scope();
+            let value = self.value(lua, first, depth)?;
+            lua.set(table, &*key, value)?;
             match self.next() {
-                Token::Mark(b'}') => return table.finish(),
+                Token::Mark(b'}') => return Ok(table.into()),
                 Token::Mark(b',') => token = self.next(),
                 other => return self.refuse("comma or object end", &other),
             }
         }
     }
 
-    fn array(&mut self, depth: usize) -> mlua::Result<Value> {
+    fn array<'l>(&mut self, lua: &mut Lua<'l>, depth: usize) -> Result<Value<'l>> {
         self.check_depth(depth)?;
-        let mut table = TableBuilder::new(self.constructors, depth);
+        let table = lua.create_table(0, 0)?;
         let mut token = self.next();
         if matches!(token, Token::Mark(b']')) {
-            return table.finish();
+            return Ok(table.into());
         }
-        for number in 1.. {
-            table.set(Value::Integer(number), self.value(token, depth)?)?;
+        for number in 1_usize.. {
+            let lua = &mut lua.scope();
+            let value = self.value(lua, token, depth)?;
+            lua.set(table, number, value)?;
             match self.next() {
                 Token::Mark(b']') => break,
                 Token::Mark(b',') => token = self.next(),
                 other => return self.refuse("comma or array end", &other),
             }
         }
-        table.finish()
+        Ok(table.into())
     }
 }
 

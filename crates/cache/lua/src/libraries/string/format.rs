@@ -2,10 +2,10 @@
 
 use crate::{
     budget::Buffer,
-    error::raise,
-    libraries::parameters::{Parameters, c_string, to_long},
+    error::{Result, raise, refuse},
+    libraries::parameters::{c_string, to_long},
+    vm::{Lua, Results},
 };
-use mlua::{Lua, LuaString};
 
 const FLAGS: &[u8] = b"-+ #0";
 /// Lua copies a string of this length unchanged, unless the conversion has a precision.
@@ -20,9 +20,9 @@ struct Conversion<'f> {
 }
 
 /// `string.format(format, value...)`
-pub(super) fn format(parameters: &Parameters<'_>) -> mlua::Result<LuaString> {
-    let format = parameters.text(1)?;
-    let (mut rest, mut output, mut number) = (&*format, parameters.buffer(), 1);
+pub(super) fn format<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let format = lua.text(1)?;
+    let (mut rest, mut output, mut number) = (format, Buffer::new(lua), 1);
     while let Some(mark) = memchr::memchr(b'%', rest) {
         output.push(&rest[..mark])?;
         rest = &rest[mark + 1..];
@@ -32,13 +32,13 @@ pub(super) fn format(parameters: &Parameters<'_>) -> mlua::Result<LuaString> {
             continue;
         }
         number += 1;
-        if number > parameters.values.len() {
-            return parameters.refuse(number, "no value");
+        if number > lua.arguments_len() {
+            return refuse(number, "no value");
         }
-        Conversion::parse(parameters.lua, &mut rest)?.write(parameters, number, &mut output)?;
+        Conversion::parse(&mut rest)?.write(lua, number, &mut output)?;
     }
     output.push(rest)?;
-    output.into_string()
+    output.into_string(lua).map(Results::from)
 }
 
 /// Removes up to `len_max` bytes of a kind from the start of `rest`.
@@ -55,21 +55,21 @@ fn take_number(rest: &mut &[u8]) -> usize {
 }
 
 impl<'f> Conversion<'f> {
-    fn parse(lua: &Lua, rest: &mut &'f [u8]) -> mlua::Result<Self> {
+    fn parse(rest: &mut &'f [u8]) -> Result<Self> {
         if let [letter @ b'a'..=b'z', next @ ..] = *rest {
             *rest = next;
             return Ok(Self { flags: &[], width: 0, precision: None, letter: *letter });
         }
         let flags = take(rest, FLAGS.len() + 1, |byte| FLAGS.contains(byte));
         if flags.len() > FLAGS.len() {
-            return raise(lua, "invalid format (repeated flags)");
+            return raise("invalid format (repeated flags)");
         }
         let width = take_number(rest);
         let has_precision = !take(rest, 1, |byte| *byte == b'.').is_empty();
         let precision = has_precision.then(|| take_number(rest));
         let letter = take(rest, 1, |_| true).first().copied().unwrap_or(0);
         if letter.is_ascii_digit() {
-            return raise(lua, "invalid format (width or precision too long)");
+            return raise("invalid format (width or precision too long)");
         }
         Ok(Self { flags, width, precision, letter })
     }
@@ -83,39 +83,33 @@ impl<'f> Conversion<'f> {
         self.flags.contains(&flag)
     }
 
-    fn write(
-        &self,
-        parameters: &Parameters<'_>,
-        number: usize,
-        output: &mut Buffer<'_>,
-    ) -> mlua::Result<()> {
+    fn write(&self, lua: &Lua<'_>, number: usize, output: &mut Buffer<'_>) -> Result<()> {
         let text = match self.letter {
             b'd' | b'i' if self.is_plain() => {
-                return output
-                    .push(itoa::Buffer::new().format(parameters.long(number)?).as_bytes());
+                return output.push(itoa::Buffer::new().format(lua.long(number)?).as_bytes());
             }
-            b'c' => self.pad("", &[parameters.long(number)? as u8], false),
+            b'c' => self.pad("", &[lua.long(number)? as u8], false),
             b'd' | b'i' => {
-                let value = parameters.long(number)?;
+                let value = lua.long(number)?;
                 self.integer(self.sign(value < 0), value.unsigned_abs())
             }
-            b'o' | b'u' | b'x' | b'X' => self.integer("", to_unsigned(parameters.number(number)?)),
-            b'e' | b'E' | b'f' | b'g' | b'G' => self.float(parameters.number(number)?),
-            b'q' => return quote(&parameters.text(number)?, output),
+            b'o' | b'u' | b'x' | b'X' => self.integer("", to_unsigned(lua.number(number)?)),
+            b'e' | b'E' | b'f' | b'g' | b'G' => self.float(lua.number(number)?),
+            b'q' => return quote(lua.text(number)?, output),
             b's' => {
-                let text = parameters.text(number)?;
+                let text = lua.text(number)?;
                 if self.precision.is_none() && text.len() >= LONG_STRING_BYTES {
-                    return output.push(&text);
+                    return output.push(text);
                 }
                 if self.is_plain() {
-                    return output.push(c_string(&text));
+                    return output.push(c_string(text));
                 }
                 let len = text.len().min(self.precision.unwrap_or(usize::MAX));
                 self.pad("", c_string(&text[..len]), false)
             }
             letter => {
                 let letter = String::from_utf8_lossy(c_string(&[letter])).into_owned();
-                return raise(parameters.lua, format!("invalid option '%{letter}' to 'format'"));
+                return raise(format!("invalid option '%{letter}' to 'format'"));
             }
         };
         output.push(c_string(&text))
@@ -215,7 +209,7 @@ fn to_unsigned(number: f64) -> u64 {
 }
 
 /// `%q`: writes a string as Lua reads it.
-fn quote(text: &[u8], output: &mut Buffer<'_>) -> mlua::Result<()> {
+fn quote(text: &[u8], output: &mut Buffer<'_>) -> Result<()> {
     output.push(b"\"")?;
     for byte in text {
         match byte {

@@ -3,8 +3,11 @@
 //! A pattern is interpreted while it is matched, as in Lua. So a malformed part is an error only if
 //! the match reaches it.
 
-use crate::{error::raise, libraries::parameters::Parameters};
-use mlua::Value;
+use crate::{
+    budget::Budget,
+    error::{Result, raise},
+    vm::{Item, Lua},
+};
 use std::ops::Range;
 
 const CAPTURES_MAX: usize = 32;
@@ -22,7 +25,7 @@ enum Capture {
 }
 
 pub(super) struct Matcher<'m> {
-    parameters: &'m Parameters<'m>,
+    budget: &'m Budget<'m>,
     text: &'m [u8],
     pattern: &'m [u8],
     captures: Vec<Capture>,
@@ -30,11 +33,11 @@ pub(super) struct Matcher<'m> {
 }
 
 /// Offset of the end of a match, or `None` if there is no match.
-type End = mlua::Result<Option<usize>>;
+type End = Result<Option<usize>>;
 
 impl<'m> Matcher<'m> {
-    pub fn new(parameters: &'m Parameters<'m>, text: &'m [u8], pattern: &'m [u8]) -> Self {
-        Self { parameters, text, pattern, captures: Vec::new(), depth: 0 }
+    pub fn new(lua: &Lua<'m>, text: &'m [u8], pattern: &'m [u8]) -> Self {
+        Self { budget: &lua.host().budget, text, pattern, captures: Vec::new(), depth: 0 }
     }
 
     /// Matches the whole pattern at one offset of the text.
@@ -44,7 +47,7 @@ impl<'m> Matcher<'m> {
     }
 
     /// Finds the first match that begins at one of `starts`.
-    pub fn find(&mut self, starts: Range<usize>) -> mlua::Result<Option<Range<usize>>> {
+    pub fn find(&mut self, starts: Range<usize>) -> Result<Option<Range<usize>>> {
         for start in starts {
             if let Some(end) = self.match_at(start)? {
                 return Ok(Some(start..end));
@@ -60,25 +63,21 @@ impl<'m> Matcher<'m> {
 
     /// A capture of the last match, from 0. In a pattern without captures, the first one is the
     /// whole match.
-    pub fn capture(&self, index: usize, whole: &Range<usize>) -> mlua::Result<Value> {
+    pub fn capture(&self, index: usize, whole: &Range<usize>) -> Result<Item<'m>> {
         let bytes = match self.captures.get(index) {
             None if index == 0 => &self.text[whole.clone()],
-            None => return self.refuse("invalid capture index"),
-            Some(Capture::Open(_)) => return self.refuse("unfinished capture"),
-            Some(Capture::Position(at)) => return Ok(Value::Integer(*at as i64 + 1)),
+            None => return raise("invalid capture index"),
+            Some(Capture::Open(_)) => return raise("unfinished capture"),
+            Some(Capture::Position(at)) => return Ok((at + 1).into()),
             Some(Capture::Closed(start, end)) => &self.text[*start..*end],
         };
-        self.parameters.spend_bytes(bytes.len())?;
-        self.parameters.lua.create_string(bytes).map(Value::String)
-    }
-
-    fn refuse<T>(&self, message: &str) -> mlua::Result<T> {
-        raise(self.parameters.lua, message)
+        self.budget.spend_bytes(bytes.len())?;
+        Ok(Item::Bytes(bytes))
     }
 
     fn descend(&mut self, at: usize, pattern: &[u8]) -> End {
         if self.depth == DEPTH_MAX {
-            return self.refuse("pattern too complex");
+            return raise("pattern too complex");
         }
         self.depth += 1;
         let end = self.match_rest(at, pattern);
@@ -88,7 +87,7 @@ impl<'m> Matcher<'m> {
 
     fn match_rest(&mut self, mut at: usize, mut pattern: &[u8]) -> End {
         loop {
-            self.parameters.spend(1)?;
+            self.budget.spend(1)?;
             let (end, rest) = match pattern {
                 [] => return Ok(Some(at)),
                 [b'$'] => return Ok((at == self.text.len()).then_some(at)),
@@ -96,7 +95,7 @@ impl<'m> Matcher<'m> {
                 [b'(', rest @ ..] => return self.open(Capture::Open(at), at, rest),
                 [b')', rest @ ..] => return self.close(at, rest),
                 [b'%', b'b', open, close, rest @ ..] => (self.balanced(at, *open, *close)?, rest),
-                [b'%', b'b', ..] => return self.refuse("unbalanced pattern"),
+                [b'%', b'b', ..] => return raise("unbalanced pattern"),
                 [b'%', b'f', rest @ ..] => self.frontier(at, rest)?,
                 [b'%', digit @ b'0'..=b'9', rest @ ..] => (self.repetition(at, *digit)?, rest),
                 _ => match self.split_class(pattern)? {
@@ -120,9 +119,9 @@ impl<'m> Matcher<'m> {
     }
 
     /// Splits off the first class, such as `a`, `%d` or `[a-z]`.
-    fn split_class<'p>(&self, pattern: &'p [u8]) -> mlua::Result<(&'p [u8], &'p [u8])> {
+    fn split_class<'p>(&self, pattern: &'p [u8]) -> Result<(&'p [u8], &'p [u8])> {
         let mut len = match pattern {
-            [b'%'] => return self.refuse("malformed pattern (ends with '%')"),
+            [b'%'] => return raise("malformed pattern (ends with '%')"),
             [b'%', ..] => return Ok(pattern.split_at(2)),
             [b'[', b'^', ..] => 2,
             [b'[', ..] => 1,
@@ -132,16 +131,16 @@ impl<'m> Matcher<'m> {
         while let Some(byte) = pattern.get(len) {
             len += if *byte == b'%' { 2 } else { 1 };
             if pattern.get(len) == Some(&b']') {
-                self.parameters.spend(len)?;
+                self.budget.spend(len)?;
                 return Ok(pattern.split_at(len + 1));
             }
         }
-        self.refuse("malformed pattern (missing ']')")
+        raise("malformed pattern (missing ']')")
     }
 
     /// Whether the text has a byte of `class` at an offset.
-    fn has(&self, at: usize, class: &[u8]) -> mlua::Result<bool> {
-        self.parameters.spend(class.len())?;
+    fn has(&self, at: usize, class: &[u8]) -> Result<bool> {
+        self.budget.spend(class.len())?;
         Ok(self.text.get(at).is_some_and(|byte| is_in_class(*byte, class)))
     }
 
@@ -172,7 +171,7 @@ impl<'m> Matcher<'m> {
 
     fn open(&mut self, capture: Capture, at: usize, rest: &[u8]) -> End {
         if self.captures.len() == CAPTURES_MAX {
-            return self.refuse("too many captures");
+            return raise("too many captures");
         }
         self.captures.push(capture);
         let end = self.descend(at, rest)?;
@@ -187,7 +186,7 @@ impl<'m> Matcher<'m> {
             Capture::Open(start) => Some((index, *start)),
             _ => None,
         });
-        let Some((index, start)) = open else { return self.refuse("invalid pattern capture") };
+        let Some((index, start)) = open else { return raise("invalid pattern capture") };
         self.captures[index] = Capture::Closed(start, at);
         let end = self.descend(at, rest)?;
         if end.is_none() {
@@ -203,7 +202,7 @@ impl<'m> Matcher<'m> {
         }
         let mut depth = 1_usize;
         for (offset, byte) in self.text.iter().enumerate().skip(at + 1) {
-            self.parameters.spend(1)?;
+            self.budget.spend(1)?;
             if *byte == close {
                 depth -= 1;
             } else if *byte == open {
@@ -217,9 +216,9 @@ impl<'m> Matcher<'m> {
     }
 
     /// `%f[set]`. Also returns the pattern behind the set.
-    fn frontier<'p>(&self, at: usize, rest: &'p [u8]) -> mlua::Result<(Option<usize>, &'p [u8])> {
+    fn frontier<'p>(&self, at: usize, rest: &'p [u8]) -> Result<(Option<usize>, &'p [u8])> {
         if !rest.starts_with(b"[") {
-            return self.refuse("missing '[' after '%f' in pattern");
+            return raise("missing '[' after '%f' in pattern");
         }
         let (set, rest) = self.split_class(rest)?;
         let previous = at.checked_sub(1).map_or(0, |at| self.text[at]);
@@ -230,11 +229,11 @@ impl<'m> Matcher<'m> {
     /// `%1` to `%9`
     fn repetition(&self, at: usize, digit: u8) -> End {
         match digit.checked_sub(b'1').and_then(|index| self.captures.get(usize::from(index))) {
-            None | Some(Capture::Open(_)) => self.refuse("invalid capture index"),
+            None | Some(Capture::Open(_)) => raise("invalid capture index"),
             Some(Capture::Position(_)) => Ok(None),
             Some(Capture::Closed(start, end)) => {
                 let capture = &self.text[*start..*end];
-                self.parameters.spend_bytes(capture.len())?;
+                self.budget.spend_bytes(capture.len())?;
                 Ok(self.text[at..].starts_with(capture).then_some(at + capture.len()))
             }
         }

@@ -2,65 +2,62 @@
 //! order as in Redis.
 
 use crate::{
-    error::{ScriptError, raise},
-    libraries::parameters::{Parameters, is_true, type_name},
+    error::{Result, ScriptError, raise},
     sandbox::call,
+    vm::{Function, Lua, Results, Table, Value},
 };
-use mlua::{Function, Table, Value};
 
-struct Sort<'p> {
-    parameters: &'p Parameters<'p>,
-    list: &'p Table,
-    order: Option<&'p Function>,
+struct Sort<'l> {
+    list: Table<'l>,
+    order: Option<Function<'l>>,
 }
 
 /// `table.sort(list [, is_less])`
-pub(super) fn sort(parameters: &Parameters<'_>) -> mlua::Result<()> {
-    let (list, len) = super::list(parameters)?;
-    let order = parameters.get(2).map(|_| parameters.function(2)).transpose()?;
-    Sort { parameters, list, order }.sort(1, len)
+pub(super) fn sort<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
+    let (list, len) = super::list(lua)?;
+    let order = lua.optional(2).map(|_| lua.function(2)).transpose()?;
+    Sort { list, order }.sort(lua, 1, len)?;
+    Ok(Results::NONE)
 }
 
 impl Sort<'_> {
-    fn get(&self, number: i64) -> mlua::Result<Value> {
-        self.list.raw_get(number)
-    }
-
-    fn swap(&self, one: i64, other: i64) -> mlua::Result<()> {
-        let (first, second) = (self.get(one)?, self.get(other)?);
-        self.list.raw_set(one, second)?;
-        self.list.raw_set(other, first)
+    fn swap(&self, lua: &mut Lua<'_>, one: i64, other: i64) -> Result<()> {
+        let lua = lua.scope();
+        let (first, second) = (lua.get(self.list, one)?, lua.get(self.list, other)?);
+        lua.set(self.list, one, second)?;
+        lua.set(self.list, other, first)
     }
 
     /// Swaps two elements if the one at `high` is less. Returns whether it was.
-    fn order_pair(&self, low: i64, high: i64) -> mlua::Result<bool> {
-        let is_less = self.is_less(&self.get(high)?, &self.get(low)?)?;
+    fn order_pair(&self, lua: &mut Lua<'_>, low: i64, high: i64) -> Result<bool> {
+        let lua = &mut lua.scope();
+        let is_less = self.is_less(lua, lua.get(self.list, high)?, lua.get(self.list, low)?)?;
         if is_less {
-            self.swap(low, high)?;
+            self.swap(lua, low, high)?;
         }
         Ok(is_less)
     }
 
     /// Recurses only into the smaller part, so the depth is logarithmic.
-    fn sort(&self, mut low: i64, mut high: i64) -> mlua::Result<()> {
+    fn sort(&self, lua: &mut Lua<'_>, mut low: i64, mut high: i64) -> Result<()> {
         while low < high {
-            self.order_pair(low, high)?;
+            self.order_pair(lua, low, high)?;
             if high - low == 1 {
                 break;
             }
             let middle = (low + high) / 2;
-            if !self.order_pair(low, middle)? {
-                self.order_pair(middle, high)?;
+            if !self.order_pair(lua, low, middle)? {
+                self.order_pair(lua, middle, high)?;
             }
             if high - low == 2 {
                 break;
             }
-            let pivot = self.partition(low, middle, high)?;
+            let pivot = self.partition(&mut lua.scope(), low, middle, high)?;
             if pivot - low < high - pivot {
-                self.sort(low, pivot - 1)?;
+                self.sort(lua, low, pivot - 1)?;
                 low = pivot + 1;
             } else {
-                self.sort(pivot + 1, high)?;
+                self.sort(lua, pivot + 1, high)?;
                 high = pivot - 1;
             }
         }
@@ -68,54 +65,54 @@ impl Sort<'_> {
     }
 
     /// Moves the element at `middle` to its final position, and returns that position.
-    fn partition(&self, low: i64, middle: i64, high: i64) -> mlua::Result<i64> {
-        let invalid = || raise(self.parameters.lua, "invalid order function for sorting");
-        let pivot = self.get(middle)?;
-        self.swap(middle, high - 1)?;
+    fn partition(&self, lua: &mut Lua<'_>, low: i64, middle: i64, high: i64) -> Result<i64> {
+        let invalid = || raise("invalid order function for sorting");
+        let pivot = lua.get(self.list, middle)?;
+        let is_before = |lua: Lua<'_>, at| self.is_less(&lua, lua.get(self.list, at)?, pivot);
+        let is_behind = |lua: Lua<'_>, at| self.is_less(&lua, pivot, lua.get(self.list, at)?);
+        self.swap(lua, middle, high - 1)?;
         let (mut up, mut down) = (low, high - 1);
         loop {
             up += 1;
-            while self.is_less(&self.get(up)?, &pivot)? {
+            while is_before(lua.scope(), up)? {
                 if up > high {
                     return invalid();
                 }
                 up += 1;
             }
             down -= 1;
-            while self.is_less(&pivot, &self.get(down)?)? {
+            while is_behind(lua.scope(), down)? {
                 if down < low {
                     return invalid();
                 }
                 down -= 1;
             }
             if down < up {
-                self.swap(high - 1, up)?;
+                self.swap(lua, high - 1, up)?;
                 return Ok(up);
             }
-            self.swap(up, down)?;
+            self.swap(lua, up, down)?;
         }
     }
 
-    fn is_less(&self, one: &Value, other: &Value) -> mlua::Result<bool> {
-        let by = |order| call(self.parameters.lua, order, (one, other)).map(|it| is_true(&it));
+    fn is_less(&self, lua: &Lua<'_>, one: Value<'_>, other: Value<'_>) -> Result<bool> {
         if let Some(order) = self.order {
-            return by(order);
+            return call(lua, order, &[one, other]).map(Value::is_true);
         }
-        if let (Some(one), Some(other)) = (number(one), number(other)) {
-            self.parameters.spend(1)?;
+        if let (Value::Number(one), Value::Number(other)) = (one, other) {
+            lua.spend(1)?;
             return Ok(one < other);
         }
         if let (Value::String(one), Value::String(other)) = (one, other) {
-            let (one, other) = (one.as_bytes(), other.as_bytes());
-            self.parameters.spend_bytes(one.len().min(other.len()))?;
+            lua.spend_bytes(one.len().min(other.len()))?;
             return Ok(*one < *other);
         }
-        if let Some(order) = metamethod(one)?
-            && metamethod(other)?.as_ref() == Some(&order)
+        if let Value::Function(order) = metamethod(lua, one)?
+            && lua.address(metamethod(lua, other)?) == lua.address(order.into())
         {
-            return by(&order);
+            return call(lua, order, &[one, other]).map(Value::is_true);
         }
-        let message = match (type_name(one), type_name(other)) {
+        let message = match (one.type_name(), other.type_name()) {
             (one, other) if one == other => format!("attempt to compare two {one} values"),
             (one, other) => format!("attempt to compare {one} with {other}"),
         };
@@ -123,12 +120,8 @@ impl Sort<'_> {
     }
 }
 
-fn number(value: &Value) -> Option<f64> {
-    value.as_number().or(value.as_integer().map(|number| number as f64))
-}
-
-/// The function `__lt` of a table.
-fn metamethod(value: &Value) -> mlua::Result<Option<Function>> {
-    let Some(metatable) = value.as_table().and_then(Table::metatable) else { return Ok(None) };
-    Ok(metatable.raw_get::<Value>("__lt")?.as_function().cloned())
+/// The `__lt` of a table, or nil.
+fn metamethod<'l>(lua: &Lua<'l>, value: Value<'_>) -> Result<Value<'l>> {
+    let Value::Table(table) = value else { return Ok(Value::Nil) };
+    lua.metatable(table)?.map_or(Ok(Value::Nil), |metatable| lua.field(metatable, "__lt"))
 }

@@ -4,9 +4,11 @@
 //! Numbers out of the range of `long` are left out, because C converts them differently on each
 //! processor.
 
+use crate::{
+    Input, Interpreter, Invocation, Output, ScriptId, sandbox::SCRIPT, vm::tests::in_state,
+};
 use base::Instant;
 use keyspace::{OwnedArguments, Protocol};
-use lua::{Input, Interpreter, Invocation, Output, ScriptId};
 use std::rc::Rc;
 
 /// Defines `show`, which records the results or the error of a call, and generators of random
@@ -59,9 +61,10 @@ fn in_rust(code: &str) -> Vec<u8> {
 }
 
 fn in_c(code: &str) -> Vec<u8> {
-    let lua = mlua::Lua::new();
-    let text: mlua::LuaString = lua.load(code).set_name("@user_script").eval().expect("valid code");
-    let text = text.as_bytes();
+    let text = in_state(code.to_owned(), |lua, code| {
+        let script = lua.load(code.as_bytes(), lua.create_string(SCRIPT.as_bytes())?)?;
+        Ok(lua.call(script, &[])?.as_text().expect("a string").to_vec())
+    });
     [format!("${}\r\n", text.len()).as_bytes(), &text, b"\r\n"].concat()
 }
 
@@ -149,6 +152,20 @@ fn json_numbers_are_written_like_printf() {
           local precision = cjson.encode_number_precision(pick(14, below(14) + 1))
           assert(cjson.encode(number) == ('%.' .. precision .. 'g'):format(number), number)
         end",
+    );
+}
+
+// A leading blank leaves the conversion to the C library.
+#[test]
+fn integers_are_converted_as_by_the_c_library() {
+    check(
+        "for _ = 1, 2000 do
+          local number = pick(10 ^ below(17), below(10 ^ below(10)) * pick(1, 100003)) + pick(0, 0, 1, -1, 0.5)
+          assert(tostring(number) == ('%.14g'):format(number), number)
+          local digits = join(2, '0') .. ('%.0f'):format(number) .. pick('', '', '', 'e1', 'x', '.5')
+          assert(tonumber(digits) == tonumber(' ' .. digits), digits)
+        end
+        assert(tonumber('') == nil)",
     );
 }
 

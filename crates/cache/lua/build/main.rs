@@ -37,11 +37,25 @@ struct Insertion {
     text: &'static str,
 }
 
-const INSERTIONS: [Insertion; 8] = [
+/// `pcall` and `xpcall` push their status into the slots that Lua keeps beyond each frame. That is
+/// harmless, but fails the checks of the API, which only the fuzzer enables.
+const ROOM_FOR_STATUS: &str = "\n#ifdef LUA_USE_APICHECK\nlua_reserve(L, 1);\n#endif\n";
+
+const INSERTIONS: [Insertion; 10] = [
     Insertion {
         file: "lapi.c",
         before: "LUA_API void lua_pushcclosure",
         text: include_str!("protect.h"),
+    },
+    Insertion {
+        file: "lbaselib.c",
+        before: "lua_pushboolean(L, (status == 0));\n  lua_insert",
+        text: ROOM_FOR_STATUS,
+    },
+    Insertion {
+        file: "lbaselib.c",
+        before: "lua_pushboolean(L, (status == 0));\n  lua_replace",
+        text: ROOM_FOR_STATUS,
     },
     Insertion { file: "lbaselib.c", before: "long n;", text: "long " },
     Insertion { file: "lbaselib.c", before: "(s1, &s2, base)", text: "l" },

@@ -93,8 +93,8 @@ fn check_rights<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
     Ok(reply.starts_with(b":1").into())
 }
 
-fn first_number(lua: &Lua<'_>) -> Option<f64> {
-    lua.to_number(lua.argument(1)?)
+fn number_at(lua: &Lua<'_>, number: usize) -> Result<Option<f64>> {
+    lua.to_number(lua.argument(number).unwrap_or_default())
 }
 
 /// `redis.log`
@@ -102,7 +102,7 @@ fn log<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
     if lua.arguments_len() < 2 {
         return Err(reply_error("redis.log() requires two arguments or more."));
     }
-    let level = match first_number(lua) {
+    let level = match number_at(lua, 1)? {
         Some(0.0) => LogLevel::Debug,
         Some(1.0) => LogLevel::Verbose,
         Some(2.0) => LogLevel::Notice,
@@ -130,7 +130,7 @@ fn choose_protocol<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
     if lua.arguments_len() != 1 {
         return Err(reply_error("redis.setresp() requires one argument."));
     }
-    lua.host().protocol.set(match first_number(lua) {
+    lua.host().protocol.set(match number_at(lua, 1)? {
         Some(2.0) => Protocol::V2,
         Some(3.0) => Protocol::V3,
         _ => return Err(reply_error("RESP version must be 2 or 3.")),
@@ -144,7 +144,7 @@ fn check_replication<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
     if lua.arguments_len() != 1 {
         return Err(reply_error("redis.set_repl() requires two arguments."));
     }
-    if !(0.0..=REPLICATE_ALL).contains(&first_number(lua).unwrap_or(0.0).trunc()) {
+    if !(0.0..=REPLICATE_ALL).contains(&number_at(lua, 1)?.unwrap_or(0.0).trunc()) {
         return Err(reply_error(
             "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.",
         ));
@@ -157,14 +157,15 @@ fn random<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
     let mut random = lua.host().random.get();
     let part = random.next();
     lua.host().random.set(random);
-    let bounds: Option<Vec<f64>> =
-        lua.arguments().map(|value| Some(lua.to_number(value)?.trunc())).collect();
-    let (low, high) = match bounds.as_deref() {
-        Some([]) => return Ok(part.into()),
-        Some([high]) => (1.0, *high),
-        Some([low, high]) => (*low, *high),
-        Some(_) => return raise("wrong number of arguments"),
-        None => return raise("bad argument #1 to 'random' (number expected)"),
+    let bound = |number| match number_at(lua, number)? {
+        Some(bound) => Ok(bound.trunc()),
+        None => raise("bad argument #1 to 'random' (number expected)"),
+    };
+    let (low, high) = match lua.arguments_len() {
+        0 => return Ok(part.into()),
+        1 => (1.0, bound(1)?),
+        2 => (bound(1)?, bound(2)?),
+        _ => return raise("wrong number of arguments"),
     };
     if low > high {
         let number = lua.arguments_len();
@@ -175,7 +176,7 @@ fn random<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
 
 /// `math.randomseed`
 fn seed<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
-    let Some(seed) = first_number(lua) else {
+    let Some(seed) = number_at(lua, 1)? else {
         return raise("bad argument #1 to 'randomseed' (number expected)");
     };
     lua.host().random.set(Random48::new(seed as i64 as u32));

@@ -58,6 +58,15 @@ impl<'l> Lua<'l> {
         (1..=self.arguments_len()).filter_map(|number| self.argument(number))
     }
 
+    /// Converts a number or a string to a number, as Lua does. Each byte of a string is a step.
+    #[inline]
+    pub fn to_number(&self, value: Value<'_>) -> Result<Option<f64>> {
+        if let Value::String(text) = value {
+            self.spend(text.len())?;
+        }
+        Ok(self.read_number(value))
+    }
+
     pub fn create(&self, item: Item<'l>) -> Result<Value<'l>> {
         match item {
             Item::Value(value) => Ok(value),

@@ -17,8 +17,8 @@
 //! A script is suspended with all its frames, so a `longjmp` never leaves its stack. If a suspended
 //! interpreter is dropped, its stack unwinds with a panic, to which rule 4 applies.
 //!
-//! Lua's own libraries are trusted only as far as `sandbox.lua` passes them on: scripts must get
-//! neither compiled code nor finalizers.
+//! No state has the functions of Lua that load compiled code or create finalizers. Beyond that,
+//! Lua's own libraries are trusted only as far as `sandbox.lua` passes them on.
 
 use crate::{
     budget::CHECK_STEPS,
@@ -179,6 +179,10 @@ pub(crate) fn run<T: 'static, R>(host: &Host<'_>, input: T, main: fn(&mut Lua<'_
             {
                 ffi::lua_pushcclosure(state, library, 0);
                 ffi::lua_call(state, 0, 0);
+            }
+            for name in [c"dofile", c"load", c"loadfile", c"loadstring", c"newproxy"] {
+                ffi::lua_pushnil(state);
+                ffi::lua_setfield(state, ffi::LUA_GLOBALSINDEX, name.as_ptr());
             }
             // A failed call creates this message after its protection has ended. That cannot fail
             // while the string exists.
@@ -393,9 +397,9 @@ impl<'l> Lua<'l> {
         }
     }
 
-    /// Converts a number or a string to a number, as Lua does.
+    /// [`Self::to_number`] without counting its steps.
     #[inline]
-    pub fn to_number(&self, value: Value<'_>) -> Option<f64> {
+    pub fn read_number(&self, value: Value<'_>) -> Option<f64> {
         match value {
             Value::Number(number) => Some(number),
             // SAFETY: both functions only read the slot.

@@ -93,7 +93,8 @@ fn unpack<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
     let list = lua.table(1)?;
     let (first, last) = (lua.int_or(2, 1)?, lua.int_or(3, lua.len(list) as i64)?);
     let len = (last - first + 1).max(0) as usize;
-    if len >= RESULTS_MAX {
+    // In C, arguments and results share the limit of the stack.
+    if lua.arguments_len() + len > RESULTS_MAX {
         return raise("too many results to unpack");
     }
     lua.spend(len)?;

@@ -21,11 +21,8 @@ impl<'l> Lua<'l> {
 
     #[inline]
     pub(super) fn number(&self, number: usize) -> Result<f64> {
-        let value = self.argument(number).unwrap_or_default();
-        if let Value::String(text) = value {
-            self.spend(text.len())?;
-        }
-        self.to_number(value).map_or_else(|| self.expected(number, "number"), Ok)
+        let value = self.to_number(self.argument(number).unwrap_or_default())?;
+        value.map_or_else(|| self.expected(number, "number"), Ok)
     }
 
     pub(super) fn number_or(&self, number: usize, default: f64) -> Result<f64> {

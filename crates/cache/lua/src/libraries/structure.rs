@@ -190,7 +190,7 @@ fn unpack<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
         at = at.saturating_add(element.padding);
         let mut size = element.size;
         if element.option == b'c' && size == 0 {
-            let Some(count) = results.pop().and_then(|size| lua.to_number(size)) else {
+            let Some(count) = lua.to_number(results.pop().unwrap_or_default())? else {
                 return raise("format 'c0' needs a previous size");
             };
             size = count as usize;

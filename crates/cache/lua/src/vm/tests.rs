@@ -99,6 +99,12 @@ fn dropped_stack_of_suspended_script_runs_destructors() {
 }
 
 #[test]
+fn state_has_no_loader_and_no_finalizers() {
+    let code = "return dofile or load or loadfile or loadstring or newproxy";
+    assert!(in_state(code, |lua, code| Ok(evaluate(lua, code)?.is_nil())));
+}
+
+#[test]
 fn handles_survive_collection_and_growth_of_the_stack() {
     in_state((), |lua, ()| {
         let create = |number: usize| lua.create_string(number.to_string().as_bytes());
@@ -106,7 +112,7 @@ fn handles_survive_collection_and_growth_of_the_stack() {
         lua.collect_garbage()?;
         for (number, text) in texts.into_iter().enumerate() {
             assert_eq!(*text, *number.to_string().as_bytes());
-            assert_eq!(lua.to_number(text.into()), Some(number as f64));
+            assert_eq!(lua.read_number(text.into()), Some(number as f64));
         }
         Ok(())
     });

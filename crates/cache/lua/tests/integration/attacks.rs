@@ -121,6 +121,9 @@ fn hostile_scripts_end_with_an_error() {
             ("cjson.encode_max_depth(1e6) local t = {} t.a = t cjson.encode(t)", "nesting"),
             ("local t = {} t.map = {[t] = 1} return t", "reached lua stack limit"),
             ("return select('#', pcall(unpack, {}, 1, 99))", ":100"),
+            ("return math.random(1, 2, {})", "wrong number"),
+            ("return select('#', unpack({}, 1, 7997))", ":7997"),
+            ("return select('#', unpack({}, 1, 7998))", "too many results"),
             ("return cmsgpack.unpack(('\\145'):rep(100000))", "Too many nested"),
             ("return struct.unpack(('b'):rep(1e6), ('x'):rep(1e6))", "too many results"),
             ("return ('x'):rep(1e6):byte(1, -1)", "string slice too long"),
@@ -169,6 +172,7 @@ fn endless_work_can_be_killed() {
     let coroutines =
         "local function f(n) for i = 1, 2 do if n > 0 then coroutine.wrap(f)(n - 1) end end end
         while true do f(11) end";
+    let digits = "local s, t = ('0'):rep(1e5), {} for i = 1, 7000 do t[i] = s end";
     let sparse = "local t = {} for i = 30, 0, -1 do t[2^i] = 1 end";
     let cases = [
         "while true do end",
@@ -186,6 +190,10 @@ fn endless_work_can_be_killed() {
         "local t = {} for i = 1, 40 do t = {t, t} end return t",
         "local t = {} for i = 1, 16 do t = {t, t, t, t} end return cmsgpack.pack(t)",
         "return struct.size(('i0'):rep(5e5))",
+        &format!("{digits} while true do pcall(math.random, unpack(t)) end"),
+        &format!("{digits} math.random(s, s) math.random(s, s)"),
+        &format!("{digits} for i = 1, 3 do math.randomseed(s) end"),
+        &format!("{digits} for i = 1, 3 do redis.set_repl(s) end"),
     ];
     check(1, &cases.map(|code| (code, "killed")));
 }
@@ -256,8 +264,7 @@ fn many_arguments_and_scripts_are_accepted() {
     let numbers = "local t = {} for i = 1, 7999 do t[i] = i end return #{unpack(t)}";
     assert_eq!(run(&mut interpreter, numbers), ":7999\r\n");
     let more = "local t = {} for i = 1, 7999 do t[i] = 'v' .. i end return redis.call('rpush', 'k', unpack(t))";
-    let reply = run(&mut interpreter, more);
-    assert!(reply == "+OK\r\n" || reply.starts_with("-ERR"), "{reply}");
+    assert_eq!(run(&mut interpreter, more), "+OK\r\n");
     for number in 0..10_000 {
         assert_eq!(run(&mut interpreter, &format!("return {number}")), format!(":{number}\r\n"));
     }

@@ -645,7 +645,7 @@ impl<'l> Lua<'l> {
     /// The function at a level of the call stack. Level 0 is the running [`Native`].
     pub fn frame(&self, level: u16) -> Option<Frame> {
         let info = self.inspect(level, c"Sl")?;
-        // SAFETY: `S` has set both to C strings. The function is active, and keeps its source alive.
+        // SAFETY: `S` has set both to C strings. The active function keeps its source alive.
         let [source, short_source] =
             [info.source, info.short_src.as_ptr()].map(|text| unsafe { copy_text(text) });
         Some(Frame { source, short_source, line: info.currentline.try_into().ok() })

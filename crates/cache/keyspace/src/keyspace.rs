@@ -50,6 +50,9 @@ pub struct Keyspace {
     pub(crate) observers: Observers,
     pub(crate) waiting: Waiting,
     pub(crate) effects: Effects,
+    /// The buffer of the running request, if it is so long that a copy matters. A string that fills
+    /// nearly all of it keeps the buffer.
+    pub long_request: Option<std::sync::Arc<Vec<u8>>>,
     /// Whether the store is loading its keys from a file or a log. No key expires during loading.
     pub is_loading: bool,
     /// Whether the store is a replica. A replica does not remove expired keys itself, but waits for
@@ -123,6 +126,7 @@ impl Keyspace {
             observers: Observers::default(),
             waiting: Waiting::default(),
             effects: Effects::default(),
+            long_request: None,
             is_loading: false,
             is_replica: false,
             is_paused: false,

@@ -98,6 +98,10 @@ impl Keyspace {
         value: &[u8],
         expires_at: u64,
     ) {
-        self.set(at, key, Content::Bytes(value), expires_at);
+        let content = match self.long_request.as_ref().and_then(|it| Text::within(it, value)) {
+            Some(text) => Content::Object(Value::Text(text)),
+            None => Content::Bytes(value),
+        };
+        self.set(at, key, content, expires_at);
     }
 }

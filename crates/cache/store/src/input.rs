@@ -11,6 +11,7 @@ use keyspace::{
     command::{self, Command},
     request::{Parsed, Progress, ProtocolError, RequestLimits, parse},
 };
+use std::sync::Arc;
 
 /// Maximum number of requests in a batch. A batch is parsed before its first request runs, so that
 /// the keys of all its requests can be prefetched into the CPU cache together.
@@ -27,6 +28,9 @@ const TURN_BYTES_SCARCE: usize = 16 * 1024;
 const TURN_TIME: Duration = Duration::from_millis(100);
 /// Like `TURN_BYTES`, for the writes of all clients in the log.
 const TURN_LOG_BYTES: usize = 64 * 1024 * 1024;
+/// From this size, a request lends its buffer to the string that it stores. The allocator shrinks
+/// such a block without a copy.
+const LONG_REQUEST_BYTES_MIN: usize = 16 * 1024 * 1024;
 /// A connection may always use this much memory for its input, transaction, subscriptions and
 /// watched keys.
 const USUAL_MEMORY_BYTES: usize = 16 * 1024;
@@ -104,7 +108,7 @@ impl Session {
 
     fn receive_rest(
         &mut self,
-        bytes: Vec<u8>,
+        mut bytes: Vec<u8>,
         mut spans: Vec<Span>,
         mut progress: Progress,
         state: &mut StoreState,
@@ -134,6 +138,16 @@ impl Session {
                     return;
                 }
                 let (command, at) = find(args, &state.keyspace);
+                if end >= LONG_REQUEST_BYTES_MIN {
+                    let rest = bytes.split_off(end);
+                    bytes.shrink_to_fit();
+                    let request = Arc::new(bytes);
+                    state.keyspace.long_request = Some(Arc::clone(&request));
+                    self.run(Arguments::new(&request, &spans), command, at, state, output);
+                    state.keyspace.long_request = None;
+                    let handled = self.serve(&rest, state, scratch, output);
+                    return self.hold(rest, handled, output);
+                }
                 self.run(args, command, at, state, output);
                 let handled = end + self.serve(&bytes[end..], state, scratch, output);
                 self.hold(bytes, handled, output);

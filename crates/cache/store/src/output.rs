@@ -3,7 +3,7 @@
 use crate::Part;
 use base::{Budget, Reservation};
 use keyspace::{ClientId, SMALL_REPLY_BYTES_MAX};
-use std::{collections::VecDeque, ops::Range, rc::Rc};
+use std::{collections::VecDeque, mem, ops::Range, rc::Rc};
 
 /// Maximum capacity that the output buffer keeps between turns, in bytes. A larger buffer is
 /// shrunk.
@@ -55,6 +55,38 @@ impl TurnOutput {
         }
         if self.bytes.len() > SMALL_REPLY_BYTES_MAX {
             self.room.get_or_insert_with(|| budget.count(0)).resize(self.bytes.len());
+        }
+    }
+
+    /// Turns a reply that fills most of a very large buffer into a part. It would otherwise be
+    /// copied, because no socket accepts it at once. Earlier ranges stay valid, but later ones
+    /// move, so this must precede [`Self::pop`].
+    pub fn detach_long_reply(&mut self, budget: &Budget) {
+        if self.bytes.len() <= OUTPUT_KEPT_BYTES {
+            return;
+        }
+        let long = self.queue.iter().find_map(|(_, outgoing)| match outgoing {
+            Outgoing::Range(range) if range.len() > self.bytes.len() / 2 => Some(range.clone()),
+            Outgoing::Range(_) | Outgoing::Part(_) => None,
+        });
+        let Some(long) = long else { return };
+        let others = [&self.bytes[..long.start], &self.bytes[long.end..]].concat();
+        let mut bytes = mem::replace(&mut self.bytes, others);
+        bytes.truncate(long.end);
+        bytes.drain(..long.start);
+        self.room = Some(budget.count(self.bytes.len()));
+        let part = Part::for_clients(bytes, budget);
+        for (_, outgoing) in &mut self.queue {
+            match outgoing {
+                Outgoing::Range(range) if *range == long => {
+                    *outgoing = Outgoing::Part(Rc::clone(&part));
+                }
+                Outgoing::Range(range) if range.end > long.start => {
+                    assert!(range.start >= long.end, "ranges are equal or disjoint");
+                    *range = range.start - long.len()..range.end - long.len();
+                }
+                Outgoing::Range(_) | Outgoing::Part(_) => {}
+            }
         }
     }
 

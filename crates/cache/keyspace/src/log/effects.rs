@@ -114,7 +114,12 @@ impl Effects {
             append(exported, &self.named);
         }
         self.begin(self.named_len.max(1));
-        append(&mut self.log, &self.named);
+        if self.named.len() > COPIED_BYTES_MAX.max(self.log.len()) {
+            let earlier = mem::replace(&mut self.log, mem::take(&mut self.named));
+            self.log.splice(..0, earlier);
+        } else {
+            append(&mut self.log, &self.named);
+        }
         self.discard();
     }
 

@@ -45,6 +45,10 @@ impl Part {
         Rc::new(Self { bytes, room: None })
     }
 
+    pub(crate) fn for_clients(bytes: Vec<u8>, budget: &Budget) -> Rc<Self> {
+        Rc::new(Self { room: Some(budget.count(bytes.len())), bytes })
+    }
+
     /// The output.
     #[must_use]
     pub fn bytes(&self) -> &[u8] {
@@ -102,10 +106,7 @@ impl<'a> ReplyBytes<'a> {
         match self.0 {
             Content::Kept(part) => part,
             Content::Borrowed { output, range, budget, copies } => {
-                let copy = || {
-                    let room = Some(budget.count(range.len()));
-                    Rc::new(Part { room, bytes: output[range.clone()].to_vec() })
-                };
+                let copy = || Part::for_clients(output[range.clone()].to_vec(), budget);
                 if range.len() < SHARED_BYTES_MIN {
                     return copy();
                 }
@@ -351,6 +352,7 @@ impl Replies {
         if holds || !self.barred.is_empty() {
             writers.sort_unstable();
         }
+        store.output.detach_long_reply(store.state.clients.output_budget());
         while let Some((client, outgoing)) = store.take_outgoing() {
             let is_barred = self.barred.contains(&client);
             if !holds && !is_barred {

@@ -2,6 +2,7 @@
 
 mod anonymous;
 mod applications;
+mod large_values;
 mod shard;
 
 use crate::{

@@ -17,6 +17,9 @@ pub struct InstanceList {
     /// The addresses that show a fallback.
     fallbacks: Set<Arc<InstanceAddress>, CHUNK_LEN>,
     persistent_len: usize,
+    /// Numbers of instances that are healthy, and that take traffic. Both include fallbacks.
+    healthy_len: usize,
+    serving_len: usize,
     /// Sum of the sizes of all instances.
     bytes: u64,
     /// Sum of the checksums of all instances.
@@ -100,13 +103,17 @@ impl InstanceList {
     /// Number of instances that are [known to be healthy](Self::is_known_healthy).
     #[must_use]
     pub fn healthy_len(&self) -> usize {
-        self.iter().filter(|instance| self.is_known_healthy(instance)).count()
+        self.healthy_len - self.fallbacks().filter(|it| it.healthy).count()
     }
 
     /// Number of instances that [take traffic](Instance::takes_traffic), without fallbacks.
     #[must_use]
     pub fn serving_len(&self) -> usize {
-        self.iter().filter(|it| it.takes_traffic() && !self.is_fallback(it)).count()
+        self.serving_len - self.fallbacks().filter(|it| it.takes_traffic()).count()
+    }
+
+    fn fallbacks(&self) -> impl Iterator<Item = &Arc<Instance>> {
+        self.fallbacks.into_iter().filter_map(|address| self.get(address))
     }
 
     /// Returns whether the mark has changed.
@@ -145,6 +152,8 @@ impl InstanceList {
             self.removed_bytes += size_of::<Instance>() as u64 + former.size();
             self.bytes -= former.size();
             self.persistent_len -= usize::from(!former.ephemeral);
+            self.healthy_len -= usize::from(former.healthy);
+            self.serving_len -= usize::from(former.takes_traffic());
             self.checksum = self.checksum.wrapping_sub(checksum(&former));
             if instance.is_none() {
                 self.instances.remove_cow(&ByAddress(former));
@@ -153,6 +162,8 @@ impl InstanceList {
         if let Some(instance) = instance {
             self.bytes += instance.size();
             self.persistent_len += usize::from(!instance.ephemeral);
+            self.healthy_len += usize::from(instance.healthy);
+            self.serving_len += usize::from(instance.takes_traffic());
             self.checksum = self.checksum.wrapping_add(checksum(&instance));
             // This replaces an instance with the same address.
             self.instances.insert_cow(ByAddress(instance));
@@ -266,10 +277,11 @@ mod tests {
             let sample: Instance = testkit::samples().remove(0);
             let (mut list, mut model, mut past) = (InstanceList::default(), BTreeMap::new(), Vec::new());
             for (port, kind) in changes {
-                let instance = Arc::new(Instance { port, ephemeral: kind == Some(true), ..sample.clone() });
+                let instance = Arc::new(Instance { port, ephemeral: kind == Some(true), healthy: kind == Some(port % 2 == 0), enabled: port % 3 > 0, weight: 1.0, ..sample.clone() });
                 let (address, instance) = (InstanceAddress::of(&instance), kind.and(Some(instance)));
                 let former = model.insert(port, instance.clone()).flatten();
                 prop_assert_eq!(former != instance, list.set(&address, instance.clone()));
+                list.mark_fallback(&Arc::new(address.clone()), port % 5 == 0);
                 let later = model.range(port..).filter_map(|(_, instance)| instance.as_ref());
                 prop_assert!(list.iter_from(address).eq(later));
                 past.push((list.clone(), model.clone()));
@@ -280,6 +292,8 @@ mod tests {
                 prop_assert_eq!(list.size(), list.iter().map(Size::size).sum::<u64>());
                 prop_assert_eq!(list.len(), list.iter().count());
                 prop_assert_eq!(list.persistent_len(), list.iter().filter(|it| !it.ephemeral).count());
+                prop_assert_eq!(list.healthy_len(), list.iter().filter(|it| list.is_known_healthy(it)).count());
+                prop_assert_eq!(list.serving_len(), list.iter().filter(|it| it.takes_traffic() && !list.is_fallback(it)).count());
             }
         }
     }

@@ -1,8 +1,8 @@
 //! Publishes many configs, for imports and clones.
 //!
 //! Configs are published in batches, each in one log entry. If a batch is refused, none of its
-//! configs was published, and they are published one after another. The result is the same as if
-//! all had been published one by one.
+//! configs was published. It is repeated without the configs that exist, or after other refusals
+//! one config after another. The result is the same as if all had been published one by one.
 //!
 //! The transfer is not atomic. Its result contains each config that was not published.
 
@@ -14,8 +14,14 @@ use crate::{
     },
 };
 use archive::Archive;
-use config::{Author, CHANGES_MAX, ConfigKey, Details, DetailsPatch, Entry, Patch, Refusal};
-use std::{collections::VecDeque, mem, sync::Arc};
+use config::{
+    Author, CHANGES_MAX, ConfigKey, Conflict, Details, DetailsPatch, Entry, Patch, Refusal,
+};
+use std::{
+    collections::{BTreeSet, VecDeque},
+    mem,
+    sync::Arc,
+};
 
 /// Maximum size of the contents in one batch.
 const BATCH_BYTES_MAX: u64 = 4 << 20;
@@ -278,7 +284,8 @@ impl ConfigTransfer {
         unsuitable: Vec<UnpublishedConfig>,
         then: impl Then<E, (Self, Option<Failure>)>,
     ) -> Next<E> {
-        Step::try_ask(PatchMany { patches, author: self.author.clone() }, |cx, published| {
+        let request = PatchMany { patches: patches.clone(), author: self.author.clone() };
+        Step::try_ask(request, move |cx, published| {
             match published {
                 Ok(Ok(_)) => {
                     self.published += self.unbatched - unsuitable.len();
@@ -289,11 +296,37 @@ impl ConfigTransfer {
                 Err(failure @ Failure::Config(Refusal::Review(_))) => {
                     return then(cx, (self, Some(failure)));
                 }
+                Ok(Err(NotPublished::Conflicts(conflicts))) if !self.ends_at_conflict() => {
+                    self.leave_out_conflicts(&patches, conflicts);
+                }
                 Ok(Err(_)) | Err(Failure::Config(_)) => {}
                 Err(failure) => return then(cx, (self, Some(failure))),
             }
             self.run(cx, then)
         })
+    }
+
+    /// Removes the items of a refused batch that exist, so that the others form a new batch.
+    fn leave_out_conflicts(&mut self, patches: &[Patch], conflicts: Vec<Conflict>) {
+        let mut existing = BTreeSet::new();
+        for conflict in conflicts {
+            let Patch { key, to, .. } = &patches[conflict.at];
+            let text = to.as_ref().map_or("", |(content, _)| content);
+            self.leave_out(key, text, &NotPublished::Conflicts(vec![conflict]));
+            existing.insert(key);
+        }
+        let batch: Vec<_> = self.remaining.drain(..mem::take(&mut self.unbatched)).collect();
+        // An item without a patch is reported by a later batch, even if it has the same key.
+        let is_left_out = |it: &TransferItem| {
+            existing.contains(&it.key) && it.content.read(self.archive.as_ref()).is_ok()
+        };
+        let others: Vec<_> = batch.into_iter().filter(|it| !is_left_out(it)).collect();
+        others.into_iter().rev().for_each(|item| self.remaining.push_front(item));
+    }
+
+    /// After the comparison, it is too late to import nothing, so the other configs follow.
+    fn ends_at_conflict(&self) -> bool {
+        self.policy != TransferPolicy::Skip && !self.is_compared
     }
 
     /// Takes the next item. Returns `None` if it is left out for its content.
@@ -379,8 +412,7 @@ impl ConfigTransfer {
             return self.skipped.push(config);
         }
         self.failed.push(config);
-        // After the comparison, it is too late to import nothing, so the other configs follow.
-        if !self.is_compared {
+        if self.ends_at_conflict() {
             self.skipped.extend(self.remaining.drain(..).map(|item| unpublished(&item.key, "")));
         }
     }

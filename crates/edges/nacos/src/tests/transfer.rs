@@ -287,7 +287,8 @@ fn import_counts_match_policy() {
         let expected = format!(r#"200 {{"code":200,"message":"导入成功","data":{told}}}"#);
         assert_eq!(answer, expected, "{policy}");
         assert_eq!(driver.published.len(), published, "{policy}");
-        assert_eq!(driver.batch_requests, 1, "{policy}: all together first");
+        let batches = if policy == "SKIP" { 2 } else { 1 };
+        assert_eq!(driver.batch_requests, batches, "{policy}: all together, then all that are new");
     }
     let mut driver = open();
     driver.refused.push("b");

@@ -73,6 +73,28 @@ fn repeated_import_completes_in_few_log_entries() {
     assert_eq!(revisions.collect::<BTreeSet<_>>().len(), 3);
 }
 
+#[test]
+fn clone_that_skips_existing_configs_stays_in_batches() {
+    let mut server = Server::start();
+    let files: Vec<_> = (0..300).map(|number| (format!("source/{number}"), "x")).collect();
+    ok(&mut server, import_call("abort", &files));
+    let search = "GET /nacos/v1/cs/configs?search=blur&dataId=&group=&pageNo=1&pageSize=500";
+    let page = ok(&mut server, Call::http(search, ""));
+    let items = page["pageItems"].as_array().expect("a list").iter();
+    let copies: Value = items.map(|it| json!({"cfgId": it["id"], "group": "G"})).collect();
+    put(&mut server, "7", "", "kept");
+    let before = put(&mut server, "100", "", "kept")["revision"].as_u64().expect("a number");
+
+    let clone = "POST /nacos/v1/cs/configs?clone=true&tenant=&policy=SKIP";
+    let result = ok(&mut server, Call::http(clone, copies.to_string()))["data"].take();
+    let skipped = ["100", "7"].map(|data_id| json!({"dataId": data_id, "group": "G"}));
+    assert_eq!(result, json!({"succCount": 298, "skipCount": 2, "skipData": skipped}));
+    assert_eq!(count(&mut server), 600);
+    assert_eq!(get(&mut server, "7")["content"], "kept");
+    let after = put(&mut server, "last", "", "x")["revision"].as_u64().expect("a number");
+    assert!(after - before <= 5, "{} log entries", after - before - 1);
+}
+
 /// The client has given up on its first attempt, which is still running.
 #[test]
 fn concurrent_imports_of_one_archive_both_complete() {

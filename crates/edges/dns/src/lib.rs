@@ -27,12 +27,14 @@
 //! returns the response.
 #![forbid(unsafe_code)]
 
+mod endpoints;
 mod lookup;
 mod records;
 mod respond;
 #[cfg(test)]
 mod tests;
 
+pub use endpoints::RecordKind;
 pub use lookup::Registry;
 pub use records::RECORDS_MAX;
 pub use respond::{QUERY_BYTES_MAX, Transport};

@@ -1,6 +1,7 @@
 //! Resolves a queried name to a service, a group, an address or the domain itself.
 
-use crate::{Zone, records};
+use crate::{RecordKind, Zone, records};
+use bytes::Bytes;
 use naming::{ServiceKey, ServiceView};
 use std::{net::IpAddr, sync::Arc};
 
@@ -18,6 +19,10 @@ pub trait Registry {
     fn awaits_providers(&self) -> bool;
     /// Returns the first service whose key is greater than or equal to `key`.
     fn first_service_from(&self, key: &ServiceKey) -> Option<Arc<ServiceView>>;
+    /// Returns the result of `make`, which may be kept for as long as the view is current.
+    fn cached(&self, _view: &ServiceView, _kind: RecordKind, make: &dyn Fn() -> Bytes) -> Bytes {
+        make()
+    }
 }
 
 #[derive(Debug)]

@@ -1,8 +1,11 @@
 //! Resource records for instances, and for the zone.
 
-use crate::Zone;
+use crate::{
+    RecordKind, Registry, Zone,
+    endpoints::{self, Endpoint},
+};
 use base::Rng;
-use naming::{Instance, ServiceView};
+use naming::ServiceView;
 use simple_dns::{
     CLASS, Label, Name, ResourceRecord, TYPE,
     rdata::{RData, SOA, SRV},
@@ -24,35 +27,27 @@ pub(crate) struct AnswerRecord {
 }
 
 impl Zone {
-    /// Answers for the instances of a service. Instances with a host name instead of an IP address
-    /// are left out, as in Nacos.
+    /// Answers for the instances of a service.
     pub(crate) fn instances(
         &self,
+        registry: &dyn Registry,
         name: &Name<'static>,
         kind: TYPE,
         service: &ServiceView,
         rng: &mut Rng,
     ) -> Vec<AnswerRecord> {
-        let selected = service.select(&[]);
-        let mut usable: Vec<(IpAddr, &Instance)> = selected
-            .callable()
-            .filter_map(|instance| Some((base::bare_host(&instance.ip).parse().ok()?, instance)))
-            .filter(|(ip, _)| kind == TYPE::SRV || kind == address_type(*ip))
-            .collect();
-        // A set of records contains no duplicates (RFC 2181 §5).
-        let identity = |(ip, instance): &(IpAddr, &Instance)| {
-            (*ip, (kind == TYPE::SRV).then_some(instance.port))
+        let kind = match kind {
+            TYPE::A => RecordKind::A,
+            TYPE::AAAA => RecordKind::Aaaa,
+            TYPE::SRV => RecordKind::Srv,
+            _ => return Vec::new(),
         };
-        usable.sort_by_key(identity);
-        usable.dedup_by_key(|entry| identity(entry));
-        let scale = weight_scale(usable.iter().map(|(_, instance)| instance.weight));
-        let chosen = (0..usable.len().min(RECORDS_MAX))
-            .map(|_| usable.swap_remove(rng.below(usable.len() as u64) as usize));
-        let answer = |(ip, instance)| match kind {
-            TYPE::SRV => self.service_record(name, ip, instance, scale),
-            _ => self.address(name, ip),
+        let answer = |endpoint: Endpoint| match kind {
+            RecordKind::Srv => self.service_record(name, endpoint),
+            RecordKind::A | RecordKind::Aaaa => self.address(name, endpoint.ip),
         };
-        chosen.map(answer).collect()
+        let chosen = endpoints::choose(registry, service, kind, RECORDS_MAX, rng);
+        chosen.into_iter().map(answer).collect()
     }
 
     pub(crate) fn address(&self, name: &Name<'static>, ip: IpAddr) -> AnswerRecord {
@@ -63,17 +58,11 @@ impl Zone {
         AnswerRecord { record: self.record(name, data), additional: None }
     }
 
-    fn service_record(
-        &self,
-        name: &Name<'static>,
-        ip: IpAddr,
-        instance: &Instance,
-        scale: f64,
-    ) -> AnswerRecord {
+    fn service_record(&self, name: &Name<'static>, endpoint: Endpoint) -> AnswerRecord {
+        let Endpoint { ip, port, weight } = endpoint;
         let target = self.name(Some(&target_label(ip)));
         let additional = Some(self.address(&target, ip).record);
-        let weight = ((instance.weight * scale).round() as u16).max(1);
-        let data = RData::SRV(SRV { priority: 0, weight, port: instance.port, target });
+        let data = RData::SRV(SRV { priority: 0, weight, port, target });
         AnswerRecord { record: self.record(name, data), additional }
     }
 
@@ -102,15 +91,6 @@ impl Zone {
         let labels: Vec<_> = labels.map(|label| Label::new_unchecked(label.as_bytes())).collect();
         Name::new_with_labels(&labels).into_owned()
     }
-}
-
-/// Factor that converts the instance weights of a service to SRV weights. SRV weights are integers,
-/// so fractional weights are scaled up to keep their proportions. Nacos drops the fraction, so a
-/// canary with weight 0.01 gets the same share of the traffic as the other instances.
-fn weight_scale(weights: impl Iterator<Item = f64> + Clone) -> f64 {
-    const LARGEST_SCALED: f64 = 10_000.0;
-    let are_whole = weights.clone().all(|weight| weight.fract() == 0.0);
-    if are_whole { 1.0 } else { LARGEST_SCALED / weights.fold(0.0, f64::max) }
 }
 
 pub(crate) fn address_type(ip: IpAddr) -> TYPE {

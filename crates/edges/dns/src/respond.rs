@@ -7,8 +7,8 @@ use crate::{
 };
 use base::Rng;
 use simple_dns::{
-    CLASS, OPCODE, Packet, PacketFlag, QCLASS, QTYPE, Question, RCODE, TYPE, header_buffer,
-    rdata::OPT,
+    CLASS, OPCODE, Packet, PacketFlag, QCLASS, QTYPE, Question, RCODE, ResourceRecord, TYPE,
+    header_buffer, rdata::OPT,
 };
 
 /// Maximum size of a query, and of a UDP response with EDNS. Larger datagrams risk IP
@@ -106,7 +106,7 @@ impl Zone {
                 return Err(RCODE::ServerFailure);
             }
             Target::Missing => return Err(RCODE::NameError),
-            Target::Service(service) => self.instances(&name, kind, &service, rng),
+            Target::Service(service) => self.instances(registry, &name, kind, &service, rng),
             Target::Address(ip) if kind == address_type(ip) => vec![self.address(&name, ip)],
             Target::Apex if kind == TYPE::SOA => {
                 vec![AnswerRecord { record: self.start_of_authority(), additional: None }]
@@ -151,16 +151,46 @@ fn encode(
         let additional = additional.filter(is_new);
         response.additional_records.extend(additional);
     }
-    loop {
-        let bytes = response.build_bytes_vec_compressed().ok()?;
+    let whole = response.build_bytes_vec_compressed().ok()?;
+    if whole.len() <= bytes_max {
+        return Some(whole);
+    }
+    // A binary search, because each attempt encodes the whole response.
+    let (mut low, mut high) = (0_usize, sections(&mut response).iter().map(|it| it.len()).sum());
+    let mut longest = None;
+    while low < high {
+        let count = low.midpoint(high);
+        let bytes = encode_first(&mut response, count)?;
         if bytes.len() <= bytes_max {
-            return Some(bytes);
-        }
-        // Additional records are dropped first, because omitting them does not require the TC flag
-        // (RFC 2181 §9).
-        if response.additional_records.pop().is_none() {
-            response.set_flags(PacketFlag::TRUNCATION);
-            response.answers.pop().or_else(|| response.name_servers.pop())?;
+            (low, longest) = (count + 1, Some(bytes));
+        } else {
+            high = count;
         }
     }
+    longest
+}
+
+/// Encodes a response with only `count` of its records. Additional records are left out first,
+/// because omitting them does not require the TC flag (RFC 2181 §9).
+fn encode_first(response: &mut Packet<'_>, mut count: usize) -> Option<Vec<u8>> {
+    if count < response.name_servers.len() + response.answers.len() {
+        response.set_flags(PacketFlag::TRUNCATION);
+    } else {
+        response.remove_flags(PacketFlag::TRUNCATION);
+    }
+    let left_out = sections(response).map(|records| {
+        let kept = count.min(records.len());
+        count -= kept;
+        records.split_off(kept)
+    });
+    let bytes = response.build_bytes_vec_compressed().ok();
+    for (records, left_out) in sections(response).into_iter().zip(left_out) {
+        records.extend(left_out);
+    }
+    bytes
+}
+
+/// The sections of a response, the most important one first.
+fn sections<'a, 'b>(response: &'a mut Packet<'b>) -> [&'a mut Vec<ResourceRecord<'b>>; 3] {
+    [&mut response.name_servers, &mut response.answers, &mut response.additional_records]
 }

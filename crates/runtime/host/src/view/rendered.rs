@@ -4,9 +4,15 @@ use crate::mutex::{Mutex, lock};
 use bytes::Bytes;
 use edge::Format;
 use naming::{ClusterNames, ServiceKey, ServiceView};
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
 
-type Key = (ServiceKey, Format, ClusterNames);
+type Key = (ServiceKey, Rendering, ClusterNames);
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Rendering {
+    List(Format),
+    Dns(dns::RecordKind),
+}
 
 /// Estimated size of an entry without its content.
 const ENTRY_BYTES: usize = 192;
@@ -49,7 +55,7 @@ impl Generation {
     }
 
     fn forget(&mut self, service: &ServiceKey) {
-        let first = (service.clone(), Format::Grpc, ClusterNames::from([]));
+        let first = (service.clone(), Rendering::List(Format::Grpc), ClusterNames::from([]));
         let of_service = self.entries.range(first..).map(|(key, _)| key);
         let gone: Vec<Key> = of_service.take_while(|key| key.0 == *service).cloned().collect();
         for key in gone {
@@ -88,8 +94,8 @@ impl RenderedBytes {
 
     pub(crate) fn get(
         &self,
-        view: &Arc<ServiceView>,
-        format: Format,
+        view: &ServiceView,
+        format: Rendering,
         clusters: &ClusterNames,
         make: &mut dyn FnMut() -> Bytes,
     ) -> Bytes {
@@ -122,6 +128,7 @@ impl RenderedBytes {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::sync::Arc;
 
     fn view(name: &str, version: u64) -> Arc<ServiceView> {
         let key = ServiceKey { namespace: "public".into(), group: "G".into(), name: name.into() };
@@ -140,7 +147,7 @@ mod tests {
         let all = ClusterNames::from([]);
         let mut made = 0;
         let mut get = |version, text: &'static str| {
-            cache.get(&view("a", version), Format::Grpc, &all, &mut || {
+            cache.get(&view("a", version), Rendering::List(Format::Grpc), &all, &mut || {
                 made += 1;
                 Bytes::from_static(text.as_bytes())
             })
@@ -162,7 +169,7 @@ mod tests {
         let all = ClusterNames::from([]);
         let made = std::cell::Cell::new(0);
         let get = |name: &str| {
-            cache.get(&view(name, 1), Format::Http, &all, &mut || {
+            cache.get(&view(name, 1), Rendering::List(Format::Http), &all, &mut || {
                 made.set(made.get() + 1);
                 Bytes::from_static(b"made")
             })

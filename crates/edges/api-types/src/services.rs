@@ -138,7 +138,7 @@ pub struct Instance {
     /// Whether the instance is removed when its client is gone.
     pub ephemeral: bool,
     /// Metadata from the application.
-    pub metadata: BTreeMap<Arc<str>, Arc<str>>,
+    pub metadata: Arc<BTreeMap<Arc<str>, Arc<str>>>,
 }
 
 /// Request to create a service, or to change its settings. Absent values stay unchanged.
@@ -276,7 +276,7 @@ impl From<&naming::Instance> for Instance {
             fallback: false,
             enabled: instance.enabled,
             ephemeral: instance.ephemeral,
-            metadata: (*instance.metadata).clone(),
+            metadata: Arc::clone(&instance.metadata),
         }
     }
 }

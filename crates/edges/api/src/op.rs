@@ -10,7 +10,7 @@ pub(crate) mod events;
 pub(crate) mod explain;
 pub(crate) mod history;
 pub(crate) mod instances;
-mod listing;
+pub(crate) mod listing;
 pub(crate) mod locks;
 pub(crate) mod namespaces;
 pub(crate) mod node;

@@ -58,6 +58,15 @@ impl Needle {
             || self.folded.find(fold(text, self.needs_unicode).as_bytes()).is_some()
     }
 
+    /// Like [`Self::is_in`], but may change the text to spare a copy.
+    pub(crate) fn is_in_scratch(&self, text: &mut str) -> bool {
+        if self.needs_unicode {
+            return self.is_in(text);
+        }
+        text.make_ascii_lowercase();
+        self.folded.find(text.as_bytes()).is_some()
+    }
+
     /// Number of characters before the first match.
     fn position(&self, text: &str) -> Option<usize> {
         let folded = fold(text, self.needs_unicode);

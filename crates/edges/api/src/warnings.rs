@@ -6,8 +6,8 @@ mod node;
 pub(crate) mod shards;
 mod webhooks;
 
-use crate::op::{config_resource, service_resource};
-use access::{Action, Principal, Resource};
+use crate::op::listing::Visibility;
+use access::Principal;
 use api_types::Warning;
 use base::Now;
 use edge::{CacheUse, Views};
@@ -40,8 +40,9 @@ impl Observer<'_> {
         found.extend(node::of_certificates(status, now.unix_ms));
         found.extend(node::of_backup(status, now.instant));
         found.extend(node::of_providers(this(), &self.views.provider_probes()));
-        found.extend(node::of_kept_configs(status, |key| self.may_read(&config_resource(key))));
-        found.extend(node::of_unencrypted_configs(&self.unencrypted_configs()));
+        let visibility = self.visibility();
+        found.extend(node::of_kept_configs(status, |key| visibility.shows_config(key)));
+        found.extend(node::of_unencrypted_configs(&self.unencrypted_configs(&visibility)));
         for silence in &status.silences {
             found.push(node::of_silence(names.of(silence.node), silence, now.unix_ms));
         }
@@ -58,26 +59,27 @@ impl Observer<'_> {
     /// Looks at the services that have instances, but none that gets traffic. Returns warnings
     /// about those without a healthy instance, and the other ones for [`of_disabled`].
     pub(crate) fn of_services(&self) -> (Vec<Warning>, Vec<Arc<ServiceView>>) {
+        let visibility = self.visibility();
         let matches = |view: &ServiceView| {
             !view.instances.is_empty()
                 && !view.instances.iter().any(|instance| instance.takes_traffic())
-                && self.may_read(&service_resource(&view.key))
+                && visibility.shows_service(&view.key)
         };
         split_services(self.views.services(None, &matches, 0, usize::MAX).items)
     }
 
     /// Finds the `cipher-` configs without a data key.
-    fn unencrypted_configs(&self) -> edge::Page<Arc<config::Entry>> {
+    fn unencrypted_configs(&self, visibility: &Visibility) -> edge::Page<Arc<config::Entry>> {
         let matches = |entry: &config::Entry| {
             entry.key.has_cipher_prefix()
                 && entry.details.encrypted_data_key.is_empty()
-                && self.may_read(&config_resource(&entry.key))
+                && visibility.shows_config(&entry.key)
         };
         self.views.configs(None, &matches, 0, CONFIGS_MAX)
     }
 
-    fn may_read(&self, resource: &Resource) -> bool {
-        self.reader.is_none_or(|it| self.views.access().allows(it, Action::Read, resource).is_ok())
+    fn visibility(&self) -> Visibility {
+        Visibility::new(self.views, self.reader.unwrap_or(&Principal::Open))
     }
 }
 

@@ -114,4 +114,4 @@ pub use session::{Notification, Session, SessionEvent};
 pub use status::{
     Certificate, CertificateUse, Counters, ListenAddress, ListenerKind, ServerInfo, Status,
 };
-pub use views::{Format, NodePhase, Page, Views};
+pub use views::{Folding, Format, NodePhase, Page, Views};

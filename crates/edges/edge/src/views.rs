@@ -45,6 +45,15 @@ pub struct Page<T> {
     pub items: Vec<T>,
 }
 
+/// The result of comparing two configs without their own keys.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Folding {
+    /// Whether no difference is left.
+    pub is_folded: bool,
+    /// Share of a request's budget that the comparison takes.
+    pub cost: f64,
+}
+
 /// Immutable views that a session reads on its own thread. They include everything that a reply has
 /// reported. Implemented by `host`. `services` and `configs` read their lists in pieces, so that a
 /// search delays writers only briefly. The entries of one list can therefore be from different
@@ -138,6 +147,11 @@ pub trait Views {
         offset: usize,
         limit: usize,
     ) -> Page<Arc<config::Entry>>;
+    /// The result for a config in a source and in a target namespace. `compare` is called if it is
+    /// not cached.
+    fn folding(&self, _pair: [&Arc<config::Entry>; 2], compare: &dyn Fn() -> Folding) -> Folding {
+        compare()
+    }
     /// Limits of the config history.
     fn config_retention(&self) -> config::Retention;
     /// Number of configs in a namespace.

@@ -12,7 +12,7 @@ const ALL_LOCKS: &str = "grpc/lock";
 /// The type of resource that a permission is about. A pattern never matches a resource of another
 /// type, whatever the name of that resource is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Scope<'a> {
+pub(crate) enum Scope<'a> {
     /// `cache/PATTERN`
     CacheKeys(&'a str),
     /// `cache-acl/RULES`
@@ -127,15 +127,13 @@ impl View {
             || match resource {
                 Resource::Service { namespace, group, name } => {
                     let name = resource_name(namespace, group, "naming", name);
-                    self.scopes(user, action).any(|scope| {
-                        matches!(scope, Scope::Services(it) | Scope::Nacos(it) if matches_resource(it, &name))
-                    })
+                    self.scopes_matching(user, action, &name)
+                        .any(|scope| matches!(scope, Scope::Services(_) | Scope::Nacos(_)))
                 }
                 Resource::Config { namespace, group, data_id } => {
                     let name = resource_name(namespace, group, "config", data_id);
-                    self.scopes(user, action).any(|scope| {
-                        matches!(scope, Scope::Configs(it) | Scope::Nacos(it) if matches_resource(it, &name))
-                    })
+                    self.scopes_matching(user, action, &name)
+                        .any(|scope| matches!(scope, Scope::Configs(_) | Scope::Nacos(_)))
                 }
                 Resource::Lock(key) => self.scopes(user, action).any(|scope| match scope {
                     Scope::Locks(it) => matches_pattern(it, key),
@@ -176,7 +174,7 @@ impl View {
 
     /// Checks whether a principal may list the services or configs of a scope, whose namespace and
     /// group can be `*`. A permission for a part of the scope is enough, so the caller must check
-    /// each item with [`Self::allows`].
+    /// each item with [`Self::readable`].
     ///
     /// # Errors
     /// The reason why the principal may read nothing there.
@@ -248,8 +246,20 @@ impl View {
         roles.filter_map(|role| self.permissions.get(role)).flatten()
     }
 
-    fn scopes(&self, user: &str, action: Action) -> impl Iterator<Item = Scope<'_>> {
+    pub(crate) fn scopes(&self, user: &str, action: Action) -> impl Iterator<Item = Scope<'_>> {
         self.permissions_of(user).filter(move |right| includes(right, action)).map(Scope::of)
+    }
+
+    /// The scopes whose whole text matches a resource name. The match comes first, because most
+    /// patterns fail it after a few bytes, whereas parsing reads all of them.
+    fn scopes_matching(
+        &self,
+        user: &str,
+        action: Action,
+        name: &str,
+    ) -> impl Iterator<Item = Scope<'_>> {
+        let matching = self.permissions_of(user).filter(|it| matches_resource(&it.resource, name));
+        matching.filter(move |right| includes(right, action)).map(Scope::of)
     }
 }
 

@@ -85,6 +85,8 @@ mod logins;
 mod model;
 mod origin;
 mod password;
+mod pattern_set;
+mod readable;
 mod request;
 mod review;
 mod session;
@@ -114,6 +116,7 @@ pub use origin::Origin;
 pub use password::{
     PASSWORD_BYTES_MAX, PASSWORD_CHARS_MIN, check_new_password, password_fingerprint,
 };
+pub use readable::Readable;
 pub use request::{Change, Command, LoginAttempt, Outcome, PasswordDigest, Reply, Request};
 pub use review::{Person, Protection, ReviewTables};
 pub use session::{ENDED_SESSIONS_MAX, EndedSessions, LoginStatus, SessionId, VerifiedLogin};

@@ -5,6 +5,7 @@ mod check;
 mod formats;
 mod laws;
 mod origins;
+mod readable;
 mod roles;
 mod scripts;
 mod sessions;

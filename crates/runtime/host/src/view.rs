@@ -5,6 +5,7 @@
 mod audit;
 mod credentials;
 mod dns_registry;
+mod foldings;
 mod freshness;
 mod http_users;
 mod past_lists;
@@ -23,12 +24,12 @@ use access::{PasswordDigest, Provider, View as AccessView};
 use base::{Budget, Consistency, Duration, Freshness, HybridTime, LogIndex, NodeId, Now};
 use bytes::Bytes;
 use config::{ConfigKey, Entry, Grays};
-use edge::{Format, Health, NodePhase, OutputBudget, Page, ServerInfo, Views};
+use edge::{Folding, Format, Health, NodePhase, OutputBudget, Page, ServerInfo, Views};
 use membership::Introduction;
 use naming::{ClusterNames, ServiceKey, ServiceView, Switches};
 use node::{ReadStatus, ViewUpdate};
 use past_lists::PastLists;
-use rendered::RenderedBytes;
+use rendered::{RenderedBytes, Rendering};
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet, btree_map},
@@ -54,6 +55,7 @@ pub struct ViewStore {
     draining: AtomicBool,
     last_version: AtomicU64,
     rendered: RenderedBytes,
+    foldings: foldings::Foldings,
     output: OutputBudget,
     credentials: Credentials,
     pub(crate) http_users: http_users::HttpUsers,
@@ -100,6 +102,7 @@ impl ViewStore {
             // its current list.
             last_version: AtomicU64::new(boot.unix_ms()),
             rendered: RenderedBytes::new(limits.rendered_bytes_max),
+            foldings: foldings::Foldings::default(),
             output: OutputBudget::new(limits.streams.all_bytes_max),
             credentials,
             http_users: http_users::HttpUsers::default(),
@@ -482,6 +485,10 @@ impl Views for ViewStore {
         }
     }
 
+    fn folding(&self, pair: [&Arc<Entry>; 2], compare: &dyn Fn() -> Folding) -> Folding {
+        self.foldings.get(pair, compare)
+    }
+
     fn grays(&self, key: &ConfigKey) -> Option<Arc<Grays>> {
         read(&self.planes.grays).get(key).cloned()
     }
@@ -562,7 +569,7 @@ impl Views for ViewStore {
         clusters: &ClusterNames,
         make: &mut dyn FnMut() -> Bytes,
     ) -> Bytes {
-        self.rendered.get(view, format, clusters, make)
+        self.rendered.get(view, Rendering::List(format), clusters, make)
     }
 
     fn last_version(&self) -> u64 {

@@ -497,7 +497,7 @@ mod tests {
             fallback: false,
             enabled: true,
             ephemeral: true,
-            metadata: BTreeMap::new(),
+            metadata: BTreeMap::new().into(),
         }
     }
 

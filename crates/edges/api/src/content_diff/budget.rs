@@ -46,8 +46,17 @@ impl Budget {
         Self {
             content_bytes: SCAN_FACTOR * CONTENT_BYTES_MAX,
             key_bytes: SCAN_FACTOR * KEY_BYTES_MAX,
-            ..Self::default()
+            lines: LINES_MAX,
+            // Texts differ or not, however their lines are aligned.
+            aligned_lines: 0,
         }
+    }
+
+    /// The largest share that is spent of any amount, from 0 to 1.
+    pub(crate) fn spent_share_of(&self, full: &Self) -> f64 {
+        let amounts = |it: &Self| [it.content_bytes, it.key_bytes, it.lines];
+        let shares = amounts(self).into_iter().zip(amounts(full));
+        shares.map(|(left, full)| (full - left) as f64 / full as f64).fold(0.0, f64::max)
     }
 
     /// The keys of a content, or the reason why they cannot be read.

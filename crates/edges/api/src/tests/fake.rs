@@ -665,7 +665,7 @@ pub(super) fn provided(node: u64, owner: &str) -> String {
         fallback: false,
         enabled: true,
         ephemeral: true,
-        metadata: BTreeMap::new(),
+        metadata: Arc::default(),
     };
     let item = ProvidedInstance { instance, listed_by: vec![node], provider: Some(provider) };
     let found = ProvidedInstances { items: vec![item], silent: Vec::new() };

@@ -1,7 +1,6 @@
 //! Targets for Prometheus's HTTP service discovery: `GET /prometheus`,
 //! `/prometheus/namespaceId/{id}` and `/prometheus/namespaceId/{id}/service/{name}`.
 
-use super::fields::resource;
 use crate::{
     operation::{Context, Guard, Next, Operation, respond},
     wire::{
@@ -10,7 +9,6 @@ use crate::{
         response::Response,
     },
 };
-use access::Action;
 use naming::{Instance, ServiceKey, ServiceView};
 use serde::Serialize;
 use std::{collections::BTreeMap, sync::Arc};
@@ -25,28 +23,90 @@ struct ListTargets {
     service: Option<String>,
 }
 
-#[derive(Serialize)]
-struct Target<'a> {
-    targets: [String; 1],
-    labels: BTreeMap<String, &'a str>,
+/// Labels that every target has. `Targets::add` has their values in the same order.
+const OWN_LABELS: [&str; 5] = [
+    "__meta_namespaceId",
+    "__meta_groupName",
+    "__meta_serviceName",
+    "__meta_clusterName",
+    "__meta_healthy",
+];
+/// Size of a target without its names, its address and its metadata.
+const TARGET_BYTES: usize = 160;
+
+/// Writes the list as JSON, without an allocation for each instance.
+struct Targets<'a> {
+    json: Vec<u8>,
+    /// The metadata keys of the last instance. The instances of a service mostly have the same.
+    keys: Vec<&'a str>,
+    /// The sorted labels for these keys, each with its place in `values`.
+    labels: Vec<(String, usize)>,
+    values: Vec<&'a str>,
 }
 
-impl<'a> Target<'a> {
-    fn of(service: &'a ServiceKey, instance: &'a Instance) -> Self {
-        let pairs = instance.metadata.iter().map(|(name, value)| (label(name), &**value));
-        let mut labels: BTreeMap<String, &str> = pairs.collect();
-        let own: [(&str, &str); 5] = [
-            ("__meta_namespaceId", &service.namespace),
-            ("__meta_groupName", &service.group),
-            ("__meta_serviceName", &service.name),
-            ("__meta_clusterName", &instance.cluster_name),
-            ("__meta_healthy", if instance.healthy { "true" } else { "false" }),
-        ];
-        labels.extend(own.map(|(name, value)| (name.to_owned(), value)));
-        let Instance { ip, port, .. } = instance;
-        let target = base::join_host_port(base::bare_host(ip), *port);
-        Self { targets: [target], labels }
+impl<'a> Targets<'a> {
+    fn encode(services: &'a [Arc<ServiceView>]) -> Vec<u8> {
+        let instances =
+            || services.iter().flat_map(|view| view.instances.iter().map(|it| (&view.key, &**it)));
+        let size = instances().map(|(service, instance)| size_of_target(service, instance)).sum();
+        let (json, labels) = (Vec::with_capacity(size), labels(&[]));
+        let mut targets = Self { json, keys: Vec::new(), labels, values: Vec::new() };
+        targets.json.push(b'[');
+        instances().for_each(|(service, instance)| targets.add(service, instance));
+        targets.close(b"]");
+        targets.json
     }
+
+    fn add(&mut self, service: &'a ServiceKey, instance: &'a Instance) {
+        let keys = instance.metadata.keys().map(|key| &**key);
+        if !keys.clone().eq(self.keys.iter().copied()) {
+            self.keys = keys.collect();
+            self.labels = labels(&self.keys);
+        }
+        let healthy = if instance.healthy { "true" } else { "false" };
+        let ServiceKey { namespace, group, name } = service;
+        self.values.clear();
+        self.values.extend(instance.metadata.values().map(|value| &**value));
+        self.values.extend([&**namespace, group, name, &instance.cluster_name, healthy]);
+
+        let (host, port) = (base::bare_host(&instance.ip), instance.port);
+        let (open, close) = if host.contains(':') { ("[", "]") } else { ("", "") };
+        self.json.extend_from_slice(br#"{"targets":["#);
+        write_text(&mut self.json, &format_args!("{open}{host}{close}:{port}"));
+        self.json.extend_from_slice(br#"],"labels":{"#);
+        for (label, place) in &self.labels {
+            self.json.extend_from_slice(label.as_bytes());
+            write_text(&mut self.json, self.values[*place]);
+            self.json.push(b',');
+        }
+        self.close(b"}},");
+    }
+
+    /// Ends a list or an object, in place of the comma after its last item.
+    fn close(&mut self, end: &[u8]) {
+        self.json.pop_if(|last| *last == b',');
+        self.json.extend_from_slice(end);
+    }
+}
+
+fn write_text(json: &mut Vec<u8>, text: &(impl Serialize + ?Sized)) {
+    serde_json::to_writer(json, text).expect("a text is written to memory");
+}
+
+/// An estimate, which spares the copies of a growing buffer.
+fn size_of_target(service: &ServiceKey, instance: &Instance) -> usize {
+    let names = [&service.namespace, &service.group, &service.name];
+    let texts = names.into_iter().chain([&instance.ip, &instance.cluster_name]);
+    let pairs = instance.metadata.iter().map(|(key, value)| key.len() + value.len() + 8);
+    TARGET_BYTES + texts.map(|text| text.len()).chain(pairs).sum::<usize>()
+}
+
+/// Each label as a key of JSON, which needs no escapes. Of keys with the same label, the last
+/// counts.
+fn labels(keys: &[&str]) -> Vec<(String, usize)> {
+    let names = keys.iter().map(|key| label(key)).chain(OWN_LABELS.map(str::to_owned));
+    let places: BTreeMap<String, usize> = names.zip(0..).collect();
+    places.into_iter().map(|(name, place)| (format!("\"{name}\":"), place)).collect()
 }
 
 /// Converts a metadata key to a valid label name. One invalid name would make Prometheus refuse the
@@ -93,19 +153,12 @@ impl ListTargets {
     }
 
     fn run(&self, context: &Context<'_>) -> Next {
-        let access = context.views.access();
-        let matches = |view: &ServiceView| {
-            let has_name = self.service.as_ref().is_none_or(|name| **name == *view.key.name);
-            let may_read = || {
-                access.allows(&context.call.principal, Action::Read, &resource(&view.key)).is_ok()
-            };
-            has_name && may_read()
+        let readable = context.views.access().readable(&context.call.principal);
+        let matches = |ServiceView { key, .. }: &ServiceView| {
+            self.service.as_ref().is_none_or(|name| **name == *key.name)
+                && readable.has_service(&key.namespace, &key.group, &key.name)
         };
         let found = context.views.services(self.namespace.as_deref(), &matches, 0, usize::MAX);
-        let targets = found
-            .items
-            .iter()
-            .flat_map(|view| view.instances.iter().map(|instance| Target::of(&view.key, instance)));
-        respond(Response::json(&targets.collect::<Vec<_>>()))
+        respond(Response::encoded_json(Targets::encode(&found.items).into()))
     }
 }

@@ -7,6 +7,7 @@ mod config_import;
 mod encrypted_configs;
 mod expensive_entries;
 mod large_lists;
+mod read_costs;
 mod review;
 mod routes;
 mod scaling;

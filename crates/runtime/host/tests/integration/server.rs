@@ -116,6 +116,10 @@ impl Server {
         server
     }
 
+    pub fn registry(&self) -> &dyn dns::Registry {
+        &*self.host
+    }
+
     pub fn gauges(&self) -> host::Gauges {
         self.host.gauges(self.now)
     }

@@ -210,7 +210,7 @@ fn instance(found: api_types::Instance) -> Instance {
         healthy: found.healthy,
         enabled: found.enabled,
         ephemeral: found.ephemeral,
-        metadata: found.metadata.into(),
+        metadata: found.metadata,
         instance_id: None,
     }
 }

@@ -32,7 +32,7 @@ pub(crate) fn export(request: &mut HttpRequest) -> Result<Plan, Problem> {
 }
 
 fn pack(cx: &Context<'_>, namespace: &Arc<str>, filter: &Filter) -> Next {
-    let visibility = Visibility::new(cx, &config_scope(namespace, filter.group.as_ref()));
+    let visibility = Visibility::new(cx.views, cx.principal);
     let matches = |Entry { key, .. }: &Entry| {
         filter.matches(&key.group, &key.data_id) && visibility.shows_config(key)
     };

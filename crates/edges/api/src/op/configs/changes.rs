@@ -8,7 +8,6 @@ use crate::{
     operation::{HttpRequest, Next, Plan, Step, json},
     problem::Problem,
 };
-use access::Resource;
 use api_types::{ChangeSet, ChangeSets};
 use base::{Consistency, Revision};
 use config::{ChangeQuery, ConfigKey, RecordedChange};
@@ -29,16 +28,15 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let limit = params.limit(SETS_DEFAULT, SETS_MAX)?;
     let consistency = params.consistency(Consistency::Linearizable)?;
     let scope = config_scope(&namespace, filter.group.as_ref());
-    let plan = Plan::new(Right::List(scope.clone()), move |cx| {
+    let plan = Plan::new(Right::List(scope), move |cx| {
         let since_ms = since_ms.unwrap_or(cx.now.unix_ms.saturating_sub(PERIOD_DEFAULT_MS));
-        let search = Search { scope, filter, limit, newest: BTreeMap::new() };
+        let search = Search { filter, limit, newest: BTreeMap::new() };
         search.run(ChangeQuery::since(namespace, since_ms, before))
     });
     Ok(plan.with_consistency(consistency))
 }
 
 struct Search {
-    scope: Resource,
     filter: Filter,
     limit: usize,
     /// Holds one revision more than the page, to tell whether another page follows.
@@ -48,7 +46,7 @@ struct Search {
 impl Search {
     fn run(mut self, query: ChangeQuery) -> Next {
         Step::ask(ask::config::Changes { query }, move |cx, page| {
-            let visibility = Visibility::new(cx, &self.scope);
+            let visibility = Visibility::new(cx.views, cx.principal);
             for change in page.changes {
                 let key = &change.key;
                 if self.filter.matches(&key.group, &key.data_id) && visibility.shows_config(key) {

@@ -4,16 +4,16 @@ use crate::{
     content_diff::{Budget, Compared, Detail, Pair, compare},
     filter::Filter,
     names,
-    op::{config_resource, no_namespace},
+    op::{listing::Visibility, no_namespace},
     operation::{HttpRequest, Plan, Step, json},
     problem::Problem,
 };
-use access::{Action, PUBLIC_NAMESPACE, Principal};
+use access::{PUBLIC_NAMESPACE, Principal};
 use api_types::{ComparedBy, ConfigDifference, ExistsIn, List, NamespaceComparison};
 use base::Consistency;
 use config::{ConfigKey, Entry};
-use edge::{Compute, Right, Views};
-use std::{collections::BTreeMap, sync::Arc};
+use edge::{Compute, Folding, Right, Views};
+use std::{cmp::Ordering, sync::Arc};
 
 /// The two namespaces of a comparison or a promotion.
 #[derive(Debug)]
@@ -84,63 +84,87 @@ struct Comparison {
 
 impl Comparison {
     fn run(&self, views: &dyn Views) -> NamespaceComparison {
-        let access = views.access();
-        let may_read = |key: &ConfigKey| {
-            access.allows(&self.user, Action::Read, &config_resource(key)).is_ok()
-        };
-        let selects = |Entry { key, .. }: &Entry| {
-            self.filter.matches(&key.group, &key.data_id) && may_read(key)
-        };
-        let [sources, targets] = [&self.namespaces.source, &self.namespaces.target]
-            .map(|id| views.configs(Some(id), &selects, 0, usize::MAX).items);
-        // Without both permissions, even the existence of the other config must stay unknown.
-        let (readable, forbidden): (Vec<_>, Vec<_>) = pair_up(&sources, &targets)
-            .partition(|pair| self.namespaces.keys(pair.key).iter().all(may_read));
-        let (equal, unequal): (Vec<_>, Vec<_>) = readable.into_iter().partition(is_equal);
-        let mut scan = Budget::for_scan();
-        let (folded, different): (Vec<_>, Vec<_>) =
-            unequal.into_iter().partition(|pair| self.folds && is_folded(*pair, &mut scan));
+        let visibilities = [(); 2].map(|()| Visibility::new(views, &self.user));
+        let [sources, targets] = [0, 1].map(|side| {
+            let selects = |Entry { key, .. }: &Entry| {
+                self.filter.matches(&key.group, &key.data_id)
+                    && visibilities[side].shows_config(key)
+            };
+            let id = [&self.namespaces.source, &self.namespaces.target][side];
+            views.configs(Some(id), &selects, 0, usize::MAX).items
+        });
+        let (mut equal, mut folded, mut forbidden) = (0, 0, 0);
+        let (mut different, mut scan) = (Vec::new(), Scan::default());
+        for (pair, both) in pair_up(&sources, &targets) {
+            // Without both permissions, even the existence of the other config must stay unknown.
+            let may_read_both = || {
+                let keys = self.namespaces.keys(pair.key);
+                keys.iter().zip(&visibilities).all(|(key, it)| it.shows_config(key))
+            };
+            match both {
+                None if !may_read_both() => forbidden += 1,
+                Some([source, target]) if has_equal_content(source, target) => equal += 1,
+                Some(both) if self.folds && scan.folds(views, pair, both) => folded += 1,
+                Some(_) | None => different.push(pair),
+            }
+        }
         let detail = if self.folds { Detail::Folded } else { Detail::Overview };
         let mut budget = Budget::default();
         let shown = different.iter().skip(self.offset).take(self.limit);
         let items = shown.map(|pair| describe(*pair, detail, &mut budget)).collect();
-        NamespaceComparison {
-            page: List { count: different.len(), offset: self.offset, items },
-            equal: equal.len(),
-            folded: folded.len(),
-            forbidden: forbidden.len(),
-        }
+        let page = List { count: different.len(), offset: self.offset, items };
+        NamespaceComparison { page, equal, folded, forbidden }
     }
 }
 
-/// Pairs the configs with the same group and data id.
+/// The config in the source and in the target.
+type Both<'a> = [&'a Arc<Entry>; 2];
+
+/// Pairs the configs with the same group and data id. Both lists are sorted.
 fn pair_up<'a>(
     sources: &'a [Arc<Entry>],
     targets: &'a [Arc<Entry>],
-) -> impl Iterator<Item = Pair<'a>> {
-    let name = |key: &'a ConfigKey| (&key.group, &key.data_id);
-    let empty = |key| Pair { key, before: None, after: None };
-    let mut pairs: BTreeMap<_, Pair<'a>> = BTreeMap::new();
-    for entry in sources.iter().map(Arc::as_ref) {
-        pairs.entry(name(&entry.key)).or_insert(empty(&entry.key)).after = Some(entry.into());
-    }
-    for entry in targets.iter().map(Arc::as_ref) {
-        pairs.entry(name(&entry.key)).or_insert(empty(&entry.key)).before = Some(entry.into());
-    }
-    pairs.into_values()
+) -> impl Iterator<Item = (Pair<'a>, Option<Both<'a>>)> {
+    let name = |entry: &'a Arc<Entry>| (&entry.key.group, &entry.key.data_id);
+    let (mut sources, mut targets) = (sources.iter().peekable(), targets.iter().peekable());
+    std::iter::from_fn(move || {
+        let next = sources.peek().zip(targets.peek());
+        let order = next.map_or(Ordering::Equal, |(a, b)| name(a).cmp(&name(b)));
+        let source = sources.next_if(|_| order.is_le());
+        let target = targets.next_if(|_| order.is_ge());
+        let [after, before] = [source, target].map(|entry| entry.map(|it| it.as_ref().into()));
+        let pair = Pair { key: &source.or(target)?.key, before, after };
+        Some((pair, source.zip(target).map(Both::from)))
+    })
 }
 
-fn is_equal(pair: &Pair<'_>) -> bool {
-    pair.before.map(|it| it.content) == pair.after.map(|it| it.content)
+fn has_equal_content(source: &Entry, target: &Entry) -> bool {
+    source.md5 == target.md5 && source.content == target.content
 }
 
-/// Whether nothing waits for a promotion. A config that could not be compared stays visible.
-fn is_folded(pair: Pair<'_>, budget: &mut Budget) -> bool {
-    if exists_in(pair) != ExistsIn::Both {
-        return false;
+/// Finds the pairs in which nothing waits for a promotion, within one [`Budget::for_scan`].
+#[derive(Default)]
+struct Scan {
+    /// Share of the budget. A remembered pair counts too: otherwise each page would fold more pairs
+    /// than the one before, and the offsets would skip configs.
+    spent: f64,
+}
+
+impl Scan {
+    /// A config that could not be compared stays visible.
+    fn folds(&mut self, views: &dyn Views, pair: Pair<'_>, both: Both<'_>) -> bool {
+        if self.spent >= 1.0 {
+            return false;
+        }
+        let Folding { is_folded, cost } = views.folding(both, &|| {
+            let mut budget = Budget::for_scan();
+            let diff = compare(pair, Detail::Folded, &mut budget).diff;
+            let is_folded = diff.compared_by != ComparedBy::Nothing && diff.keys.is_empty();
+            Folding { is_folded, cost: budget.spent_share_of(&Budget::for_scan()) }
+        });
+        self.spent += cost;
+        is_folded
     }
-    let diff = compare(pair, Detail::Folded, budget).diff;
-    diff.compared_by != ComparedBy::Nothing && diff.keys.is_empty()
 }
 
 fn exists_in(pair: Pair<'_>) -> ExistsIn {

@@ -38,7 +38,7 @@ impl Search {
         Step::ask(ask::config::Deleted { after }, move |cx, deletions| {
             let Some(last) = deletions.last() else { return self.respond() };
             let last = ConfigKey::clone(&last.key);
-            let visibility = Visibility::new(cx, &config_scope(&last.namespace, None));
+            let visibility = Visibility::new(cx.views, cx.principal);
             self.found.extend(deletions.into_iter().filter(|Deletion { key, .. }| {
                 self.filter.matches(&key.group, &key.data_id) && visibility.shows_config(key)
             }));

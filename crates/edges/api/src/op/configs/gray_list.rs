@@ -18,8 +18,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (offset, limit) = params.page()?;
     let consistency = params.consistency(Consistency::Linearizable)?;
     let scope = config_scope(&namespace, filter.group.as_ref());
-    let plan = Plan::new(Right::List(scope.clone()), move |cx| {
-        let visibility = Visibility::new(cx, &scope);
+    let plan = Plan::new(Right::List(scope), move |cx| {
+        let visibility = Visibility::new(cx.views, cx.principal);
         let has_config = |key: &ConfigKey| cx.views.config(key).is_some();
         let mut configs = cx.views.all_grays();
         configs.retain(|grays| {

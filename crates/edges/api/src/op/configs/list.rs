@@ -39,8 +39,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let listeners = params.take_as("listeners", "`true` or `false`")?.unwrap_or(false);
     let consistency = params.consistency(Consistency::Linearizable)?;
     let scope = config_scope(&namespace, filter.group.as_ref());
-    let plan = Plan::new(Right::List(scope.clone()), move |cx| {
-        let visibility = Visibility::new(cx, &scope);
+    let plan = Plan::new(Right::List(scope), move |cx| {
+        let visibility = Visibility::new(cx.views, cx.principal);
         let matches = |Entry { key, .. }: &Entry| {
             filter.matches(&key.group, &key.data_id) && visibility.shows_config(key)
         };

@@ -6,12 +6,12 @@
 
 use crate::{
     content_diff::{Budget, Pair},
-    op::{change_requests, config_resource},
+    op::{change_requests, listing::Visibility},
     operation::{HttpRequest, Plan, Step, json},
     problem::Problem,
     search::{Needle, Search, matched_lines},
 };
-use access::{Action, Principal};
+use access::Principal;
 use api_types::{ConfigMatch, List, MatchedLine};
 use base::Consistency;
 use config::{ChangeRequest, Entry, GrayName};
@@ -89,10 +89,11 @@ fn find(
 ) -> List<ConfigMatch> {
     let Search { needle, namespace, offset, limit } = search;
     let access = views.access();
+    let visibility = Visibility::new(views, user);
     // The permission comes first, so that the duration reveals nothing about other contents.
     let matches = |entry: &Entry| {
         namespace.as_ref().is_none_or(|id| *id == entry.key.namespace)
-            && access.allows(user, Action::Read, &config_resource(&entry.key)).is_ok()
+            && visibility.shows_config(&entry.key)
             && fields.iter().any(|field| needle.is_in(field.of(entry)))
     };
     let mut found = Vec::new();

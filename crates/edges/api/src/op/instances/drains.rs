@@ -49,7 +49,7 @@ impl DrainSearch {
     }
 
     fn add(&mut self, cx: &Context<'_>, mut drains: Vec<Drain>) {
-        let visibility = Visibility::new(cx, &self.scope());
+        let visibility = Visibility::new(cx.views, cx.principal);
         drains.retain(|it| self.matches(&it.service) && visibility.shows_service(&it.service));
         for drain in drains {
             self.found.count += 1;

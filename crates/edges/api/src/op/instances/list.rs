@@ -1,8 +1,10 @@
 //! GET /v1/services/{name}/instances: returns the instances of a service with their clients, from
 //! all nodes. With `at=`, returns them as the nodes listed them at this time, without clients.
 
+mod merged;
+
 use crate::{
-    all_nodes::{self, Merge},
+    all_nodes,
     op::{no_service, service_right},
     operation::{Context, HttpRequest, Next, Plan, Step, json},
     past,
@@ -13,6 +15,7 @@ use access::{Action, Resource};
 use api_types::{Instance, ProvidedInstance, ProvidedInstances, Provider, rfc3339};
 use base::ConnectionId;
 use edge::{ConnectedClient, ask};
+use merged::MergedInstances;
 use naming::{ClientName, InstanceAddress, ServiceKey, limits::CLIENTS_PER_PAGE};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -25,7 +28,15 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let at_ms = request.params.time("at")?;
     let right = service_right(Action::Read, &service);
     let own = OwnInstances { service, at_ms, providers: Vec::new() };
-    Ok(all_nodes::plan::<ProvidedInstances>(request, right, |cx| own.run(cx)))
+    let all_nodes = request.all_nodes();
+    Ok(Plan::new(right, |cx| match all_nodes.filter(|_| has_other_nodes(cx)) {
+        Some(uri) => all_nodes::read_merged(cx, uri, |_, merged: MergedInstances| json(&merged)),
+        None => own.run(cx),
+    }))
+}
+
+fn has_other_nodes(cx: &Context<'_>) -> bool {
+    cx.views.cluster().is_none_or(|cluster| cluster.members.iter().any(|it| !it.is_self))
 }
 
 /// Instances that this node lists.
@@ -69,9 +80,7 @@ impl OwnInstances {
         let view = view.ok_or_else(|| no_service(&self.service))?;
         let clients: BTreeMap<ConnectionId, &ConnectedClient> =
             clients.iter().map(|client| (client.connection, client)).collect();
-        let providers: BTreeMap<&InstanceAddress, &naming::Provider> =
-            self.providers.iter().map(|provider| (&provider.address, provider)).collect();
-        let node = cx.node_name();
+        let (names, node) = (cx.names(), cx.node_name());
         let shows_users =
             cx.views.access().allows(cx.principal, Action::Read, &Resource::Accounts).is_ok();
         let by_http = cx.views.http_registrations(Some(&self.service)).into_iter();
@@ -86,12 +95,16 @@ impl OwnInstances {
             }
             ClientName::Persistent { .. } => None,
         };
+        // Both lists are sorted by address, but either may have changed since the other was read.
+        let mut providers = self.providers.iter().peekable();
         let items = view.instances.iter().map(|instance| {
-            let provider = providers.get(&InstanceAddress::of(instance));
+            let address = InstanceAddress::of(instance);
+            while providers.next_if(|it| it.address < address).is_some() {}
+            let provider = providers.next_if(|it| it.address == address);
             ProvidedInstance {
                 instance: Instance::from(&**instance),
                 listed_by: vec![node.clone()],
-                provider: provider.map(|provider| describe(cx, provider, &clients, user(provider))),
+                provider: provider.map(|it| describe(cx, &names, it, &clients, user(it))),
             }
         });
         json(&ProvidedInstances { items: items.collect(), silent: Vec::new() })
@@ -107,6 +120,7 @@ fn connection_of(provider: &naming::Provider) -> Option<ConnectionId> {
 
 fn describe(
     cx: &Context<'_>,
+    names: &membership::Names,
     provider: &naming::Provider,
     clients: &BTreeMap<ConnectionId, &ConnectedClient>,
     user: Option<Arc<str>>,
@@ -116,41 +130,12 @@ fn describe(
     let last_beat =
         provider.silent.map(|silent| cx.now.unix_ms.saturating_sub(silent.as_millis() as u64));
     Provider {
-        owner: cx.names().of(provider.owner),
+        owner: names.of(provider.owner),
         since: rfc3339(provider.since_ms.min(cx.now.unix_ms)),
         connection: connection.map(|id| id.to_string()),
         sdk: client.map(|client| Arc::clone(&client.agent)),
         application: client.map(|client| Arc::clone(&client.application)),
         last_beat_at: last_beat.map(rfc3339),
         user,
-    }
-}
-
-impl Merge for ProvidedInstances {
-    fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
-        let mut merged: BTreeMap<(Arc<str>, u16, Arc<str>), ProvidedInstance> = BTreeMap::new();
-        for item in parts.into_iter().flat_map(|part| part.items) {
-            let Instance { ip, port, cluster, .. } = &item.instance;
-            let key = (Arc::clone(ip), *port, Arc::clone(cluster));
-            let Some(known) = merged.get_mut(&key) else {
-                merged.insert(key, item);
-                continue;
-            };
-            known.listed_by.extend(item.listed_by.iter().cloned());
-            // The answer of the registration's owner is preferred, because only that node knows all
-            // details of the client.
-            let is_owner = |provider: &Provider| item.listed_by.contains(&provider.owner);
-            let user = known.provider.iter().chain(&item.provider).find_map(|it| it.user.clone());
-            if known.provider.is_none() || item.provider.as_ref().is_some_and(is_owner) {
-                known.provider = item.provider;
-            }
-            // The user of an HTTP client is known where its requests arrive.
-            if let Some(provider) = &mut known.provider
-                && provider.user.is_none()
-            {
-                provider.user = user;
-            }
-        }
-        Self { items: merged.into_values().collect(), silent }
     }
 }

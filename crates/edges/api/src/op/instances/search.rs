@@ -3,16 +3,16 @@
 
 use crate::{
     content_diff::secret_ranges,
-    op::service_resource,
+    op::listing::Visibility,
     operation::{HttpRequest, Plan, Step, json},
     problem::Problem,
     search::{Needle, Search},
 };
-use access::{Action, Principal};
+use access::Principal;
 use api_types::{InstanceMatch, List};
-use edge::{Compute, HostPort, Right, Source, Views};
+use edge::{Compute, Right, Source, Views};
 use naming::{Instance, ServiceKey, ServiceView};
-use std::sync::Arc;
+use std::{fmt::Write, sync::Arc};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let search = Search::parse(&mut request.params)?;
@@ -26,13 +26,12 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
 
 fn find(views: &dyn Views, user: &Principal, search: &Search) -> List<InstanceMatch> {
     let Search { needle, namespace, offset, limit } = search;
-    let access = views.access();
-    let may_read = |service: &ServiceView| {
-        access.allows(user, Action::Read, &service_resource(&service.key)).is_ok()
-    };
+    let visibility = Visibility::new(views, user);
+    let may_read = |service: &ServiceView| visibility.shows_service(&service.key);
     let mut found = List { count: 0, offset: *offset, items: Vec::new() };
+    let mut scratch = String::new();
     for service in views.services(namespace.as_deref(), &may_read, 0, usize::MAX).items {
-        for instance in service.instances.iter().filter(|instance| matches(instance, needle)) {
+        for instance in service.instances.iter().filter(|it| matches(it, needle, &mut scratch)) {
             found.count += 1;
             if found.count > *offset && found.items.len() < *limit {
                 found.items.push(describe(&service.key, instance, needle));
@@ -42,9 +41,17 @@ fn find(views: &dyn Views, user: &Principal, search: &Search) -> List<InstanceMa
     found
 }
 
-fn matches(instance: &Instance, needle: &Needle) -> bool {
-    let address = HostPort { host: instance.ip.to_string(), port: instance.port }.to_string();
-    needle.is_in(&address) || matched_entries(instance, needle).next().is_some()
+/// The address and the entries are the lines of one text. No match can span two of them, because a
+/// needle has only one line.
+fn matches(instance: &Instance, needle: &Needle, scratch: &mut String) -> bool {
+    scratch.clear();
+    let Instance { ip, port, .. } = instance;
+    let (open, close) = if ip.contains(':') { ("[", "]") } else { ("", "") };
+    write!(scratch, "{open}{ip}{close}:{port}").expect("a text is written to memory");
+    for (key, value) in &*instance.metadata {
+        scratch.extend(["\n", key, "=", value]);
+    }
+    needle.is_in_scratch(scratch)
 }
 
 /// Each entry is searched as `key=value`.

@@ -49,9 +49,9 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         _ => None,
     };
     let selection = Selection { namespace, filter, state, order, page };
-    let plan = Plan::new(Right::List(resource.clone()), move |cx| {
+    let plan = Plan::new(Right::List(resource), move |cx| {
         let list = move |cx: &Context<'_>, differing: Option<&DifferingServices>| {
-            let list = selection.list(cx, &Visibility::new(cx, &resource), differing);
+            let list = selection.list(cx, &Visibility::new(cx.views, cx.principal), differing);
             CountedList { list, counted: 0, on_all_nodes }.count(cx)
         };
         match differing {
@@ -141,7 +141,7 @@ impl Selection {
     fn list(
         &self,
         cx: &Context<'_>,
-        visibility: &Visibility<'_>,
+        visibility: &Visibility,
         differing: Option<&DifferingServices>,
     ) -> ServiceList {
         let views = cx.views;

@@ -1,0 +1,132 @@
+//! Merges the lists of all nodes.
+//!
+//! These types have the JSON of [`api_types::ProvidedInstances`]. That type takes several times as
+//! long to parse, because its flattened fields are buffered, and its metadata become maps.
+
+use crate::all_nodes::Merge;
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+use std::ops::Not;
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct MergedInstances {
+    items: Vec<Item>,
+    silent: Vec<String>,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+struct Item {
+    ip: String,
+    port: u16,
+    cluster: String,
+    weight: f64,
+    healthy: bool,
+    #[serde(default, skip_serializing_if = "Not::not")]
+    fallback: bool,
+    enabled: bool,
+    ephemeral: bool,
+    metadata: Box<RawValue>,
+    listed_by: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    owner: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    since: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    connection: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sdk: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    application: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    last_beat_at: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    user: Option<String>,
+}
+
+impl Item {
+    fn address(&self) -> (&str, u16, &str) {
+        (&self.ip, self.port, &self.cluster)
+    }
+
+    /// Adds the answer of a later node about the same instance.
+    fn add(&mut self, other: &mut Self) {
+        // The answer of the registration's owner is preferred, because only that node knows all
+        // details of the client.
+        let is_of_owner = other.owner.as_ref().is_some_and(|it| other.listed_by.contains(it));
+        if self.owner.is_none() || is_of_owner {
+            self.owner = other.owner.take();
+            self.since = other.since.take();
+            self.connection = other.connection.take();
+            self.sdk = other.sdk.take();
+            self.application = other.application.take();
+            self.last_beat_at = other.last_beat_at.take();
+            std::mem::swap(&mut self.user, &mut other.user);
+        }
+        // The user of an HTTP client is known where its requests arrive.
+        self.user = self.user.take().or(other.user.take());
+        self.listed_by.append(&mut other.listed_by);
+    }
+}
+
+impl Merge for MergedInstances {
+    fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
+        let mut items: Vec<_> = parts.into_iter().flat_map(|part| part.items).collect();
+        // The sort keeps the order of the nodes, and only has to merge their sorted lists.
+        items.sort_by(|a, b| a.address().cmp(&b.address()));
+        items.dedup_by(|later, first| {
+            let is_same = later.address() == first.address();
+            if is_same {
+                first.add(later);
+            }
+            is_same
+        });
+        Self { items, silent }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use api_types::{Instance, ProvidedInstance, ProvidedInstances, Provider};
+    use std::sync::Arc;
+
+    /// Names every field, so that a new one cannot be lost in the merge.
+    fn item(node: &str, sdk: Option<&str>, user: Option<&str>) -> ProvidedInstance {
+        let instance = Instance {
+            ip: "10.0.0.1".into(),
+            port: 80,
+            cluster: "east".into(),
+            weight: 0.5,
+            healthy: true,
+            fallback: true,
+            enabled: true,
+            ephemeral: true,
+            metadata: Arc::new([("zone".into(), "\"a\"".into())].into()),
+        };
+        let provider = Provider {
+            owner: "n2".into(),
+            since: "then".into(),
+            connection: Some("c1".into()),
+            sdk: sdk.map(Arc::from),
+            application: sdk.map(|_| "shop".into()),
+            last_beat_at: sdk.map(|_| "now".into()),
+            user: user.map(Arc::from),
+        };
+        ProvidedInstance { instance, listed_by: vec![node.into()], provider: Some(provider) }
+    }
+
+    #[test]
+    fn merge_has_details_of_owner_and_user_of_any_node() {
+        let text = |item| {
+            let list = ProvidedInstances { items: vec![item], silent: Vec::new() };
+            serde_json::to_string(&list).unwrap()
+        };
+        let answers =
+            [item("n1", None, Some("ann")), item("n2", Some("Go"), None), item("n3", None, None)];
+        let parts = answers.map(|it| serde_json::from_str(&text(it)).unwrap());
+        let merged = MergedInstances::merge(parts.into(), Vec::new());
+        let listed_by = ["n1", "n2", "n3"].map(str::to_owned).into();
+        let expected = ProvidedInstance { listed_by, ..item("n2", Some("Go"), Some("ann")) };
+        assert_eq!(serde_json::to_string(&merged).unwrap(), text(expected));
+    }
+}

@@ -1,0 +1,95 @@
+//! The services and configs that a principal may read, for requests that check many of them.
+
+use crate::{
+    Action, PUBLIC_NAMESPACE, Principal, View,
+    allow::Scope,
+    pattern_set::{PatternSet, Position},
+};
+use std::cell::RefCell;
+
+/// Decides like [`View::allows`], but the cost of a check does not grow with the number of
+/// permissions. Checks are fastest in the order of namespace and group.
+#[derive(Debug)]
+pub struct Readable(Option<[Names; 2]>);
+
+impl View {
+    /// Prepares the read permissions of a principal for many checks.
+    #[must_use]
+    pub fn readable(&self, principal: &Principal) -> Readable {
+        let (mut services, mut configs) = (Names::new("naming"), Names::new("config"));
+        match principal {
+            Principal::Open | Principal::Guest => return Readable(None),
+            Principal::User(user) if self.is_administrator(user) => return Readable(None),
+            Principal::User(user) if self.users.contains_key(user) => {
+                for scope in self.scopes(user, Action::Read) {
+                    if let Scope::Services(pattern) | Scope::Nacos(pattern) = scope {
+                        services.add(pattern);
+                    }
+                    if let Scope::Configs(pattern) | Scope::Nacos(pattern) = scope {
+                        configs.add(pattern);
+                    }
+                }
+            }
+            Principal::User(_) | Principal::Anonymous => {}
+        }
+        Readable(Some([services, configs]))
+    }
+}
+
+impl Readable {
+    #[must_use]
+    pub fn has_service(&self, namespace: &str, group: &str, name: &str) -> bool {
+        self.0.as_ref().is_none_or(|[services, _]| services.has(namespace, group, name))
+    }
+
+    #[must_use]
+    pub fn has_config(&self, namespace: &str, group: &str, data_id: &str) -> bool {
+        self.0.as_ref().is_none_or(|[_, configs]| configs.has(namespace, group, data_id))
+    }
+}
+
+/// The patterns for one type of resource.
+#[derive(Debug)]
+struct Names {
+    kind: &'static str,
+    patterns: PatternSet,
+    last_group: RefCell<Option<Group>>,
+    /// Only saves an allocation for each check.
+    position: RefCell<Position>,
+}
+
+/// The position after `NAMESPACE:GROUP:TYPE/`, which the names of a group share.
+#[derive(Debug)]
+struct Group {
+    namespace: String,
+    name: String,
+    position: Position,
+}
+
+impl Names {
+    fn new(kind: &'static str) -> Self {
+        let patterns = PatternSet::default();
+        Self { kind, patterns, last_group: RefCell::default(), position: RefCell::default() }
+    }
+
+    fn add(&mut self, pattern: &str) {
+        let namespace = if pattern.starts_with(':') { PUBLIC_NAMESPACE } else { "" };
+        self.patterns.insert(namespace.bytes().chain(pattern.bytes()));
+    }
+
+    fn has(&self, namespace: &str, group: &str, name: &str) -> bool {
+        let (mut last, mut position) = (self.last_group.borrow_mut(), self.position.borrow_mut());
+        last.take_if(|last| last.namespace != namespace || last.name != group);
+        position.copy_from(&last.get_or_insert_with(|| self.enter(namespace, group)).position);
+        self.patterns.advance(&mut position, name);
+        self.patterns.matches(&position)
+    }
+
+    fn enter(&self, namespace: &str, group: &str) -> Group {
+        let mut position = self.patterns.start();
+        for part in [namespace, ":", group, ":", self.kind, "/"] {
+            self.patterns.advance(&mut position, part);
+        }
+        Group { namespace: namespace.to_owned(), name: group.to_owned(), position }
+    }
+}

@@ -1,6 +1,6 @@
 //! Instructions of all threads outside of the kernel, for each operation.
 
-use super::recorded::{Count, Options};
+use super::recorded::{Count, Options, row};
 use crate::{
     callgrind::Callgrind,
     grpc::Grpc,
@@ -31,18 +31,22 @@ const CONTENT_BYTES: usize = 512;
 const PIPELINE_DEPTH: u64 = 16;
 
 pub(crate) async fn run(source: &ServerSource, options: &Options) -> Result<Vec<Row>, Problem> {
-    let mut counts = of_nacos_requests(&Callgrind::new(source, false)?).await?;
+    let (mut counts, registrations) = of_nacos_requests(&Callgrind::new(source, false)?).await?;
     if matches!(source, ServerSource::Binary { kind: ServerKind::Trine(_), .. }) {
         counts.extend(of_cache_commands(&Callgrind::new(source, false)?).await?);
     }
-    options.rows(&counts)
+    let mut rows = options.rows(&counts)?;
+    // These counts differ by more than 5 % between runs, so they have no record.
+    rows.extend(registrations.iter().map(row));
+    Ok(rows)
 }
 
-async fn of_nacos_requests(counter: &Callgrind) -> Result<Vec<Count>, Problem> {
+/// The counts of configs, and those of registrations.
+async fn of_nacos_requests(counter: &Callgrind) -> Result<(Vec<Count>, Vec<Count>), Problem> {
     let server = counter.source.server().await?;
     let pid = server.pid;
     let content = |number| config::content_of(number, CONTENT_BYTES);
-    let mut counts = Vec::new();
+    let (mut counts, mut registrations) = (Vec::new(), Vec::new());
 
     let grpc = &mut Grpc::open(server.grpc, None).await?;
     let write = async |key: u64| config::publish_grpc(grpc, &key.to_string(), &content(key)).await;
@@ -50,18 +54,18 @@ async fn of_nacos_requests(counter: &Callgrind) -> Result<Vec<Count>, Problem> {
     let read = async |key: u64| config::read_grpc(grpc, &key.to_string(), &content(key)).await;
     counts.push(("config read, gRPC", per_request(counter, pid, read).await?));
     let spring = async |number| register::over_grpc(grpc, Framework::Spring, number).await;
-    counts.push(("Spring registration, gRPC", per_request(counter, pid, spring).await?));
+    registrations.push(("Spring registration, gRPC", per_request(counter, pid, spring).await?));
     let first = ROUNDS * REQUESTS;
     let dubbo = async |number| register::over_grpc(grpc, Framework::Dubbo, first + number).await;
-    counts.push(("Dubbo registration, gRPC", per_request(counter, pid, dubbo).await?));
+    registrations.push(("Dubbo registration, gRPC", per_request(counter, pid, dubbo).await?));
 
     let http = &mut Http::open(server.api).await?;
     let read = async |key: u64| config::read_http(http, &key.to_string(), &content(key)).await;
     counts.push(("config read, HTTP", per_request(counter, pid, read).await?));
     // These come last, because they expire without heartbeats.
     let spring = async |number| register::over_http(http, 2 * first + number).await;
-    counts.push(("Spring registration, HTTP", per_request(counter, pid, spring).await?));
-    Ok(counts)
+    registrations.push(("Spring registration, HTTP", per_request(counter, pid, spring).await?));
+    Ok((counts, registrations))
 }
 
 async fn of_cache_commands(counter: &Callgrind) -> Result<Vec<Count>, Problem> {

@@ -28,6 +28,10 @@ pub(crate) struct Options {
 /// An operation, and the instructions that it takes.
 pub(super) type Count = (&'static str, u64);
 
+pub(super) fn row(&(name, count): &Count) -> Row {
+    Row::of(name, count as f64, "instructions")
+}
+
 impl Options {
     pub(crate) fn has_file(&self) -> bool {
         self.counts.is_some()
@@ -35,7 +39,6 @@ impl Options {
 
     /// Returns a row for each count. It is wrong if it exceeds its record.
     pub(super) fn rows(&self, counts: &[Count]) -> Result<Vec<Row>, Problem> {
-        let row = |&(name, count): &Count| Row::of(name, count as f64, "instructions");
         let mut rows: Vec<Row> = counts.iter().map(row).collect();
         if let Some(path) = &self.counts {
             let records = self.records(path, counts);

@@ -44,22 +44,35 @@ impl Http {
         form: String,
         headers: &[(&'static str, &str)],
     ) -> Result<Bytes, WrongReply> {
+        match self.send(limit, method, path, form.into(), headers).await? {
+            (StatusCode::OK, body) => Ok(body),
+            (status, body) => {
+                Err(WrongReply::expected("200", format!("{status} {body:?}").as_bytes()))
+            }
+        }
+    }
+
+    /// Returns a reply with any status.
+    pub(crate) async fn send(
+        &mut self,
+        limit: Duration,
+        method: Method,
+        path: &str,
+        body: Bytes,
+        headers: &[(&'static str, &str)],
+    ) -> Result<(StatusCode, Bytes), WrongReply> {
         let mut request = Request::builder().method(method).uri(path).header("host", &self.host);
-        if !form.is_empty() && !headers.iter().any(|(name, _)| *name == header::CONTENT_TYPE) {
+        if !body.is_empty() && !headers.iter().any(|(name, _)| *name == header::CONTENT_TYPE) {
             request = request.header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
         }
         for (name, value) in headers {
             request = request.header(*name, *value);
         }
         let request = request
-            .body(Full::new(Bytes::from(form)))
+            .body(Full::new(body))
             .map_err(|error| WrongReply(format!("{path}: {error}")))?;
         match tokio::time::timeout(limit, self.exchange(request)).await {
-            Ok(Ok((StatusCode::OK, body))) => Ok(body),
-            Ok(Ok((status, body))) => {
-                Err(WrongReply::expected("200", format!("{status} {body:?}").as_bytes()))
-            }
-            Ok(Err(error)) => Err(WrongReply(format!("{path}: {error}"))),
+            Ok(reply) => reply.map_err(|error| WrongReply(format!("{path}: {error}"))),
             Err(_) => Err(WrongReply(format!("{path}: no answer within {limit:?}"))),
         }
     }

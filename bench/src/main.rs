@@ -114,6 +114,9 @@ struct Cli {
     /// Run only these scenarios of cache
     #[arg(long, value_enum, value_delimiter = ',', conflicts_with = "charts")]
     scenarios: Vec<Scenario>,
+    /// Run only the routes whose name matches one of these patterns, in which * is a wildcard
+    #[arg(long, value_name = "PATTERNS", value_delimiter = ',')]
+    routes: Vec<String>,
     /// Set when the program has restarted itself in its own namespaces
     #[arg(long, hide = true)]
     isolated: bool,
@@ -200,6 +203,9 @@ fn report(cli: &Cli) -> Result<bool, Problem> {
     if !cli.scenarios.is_empty() && !cli.workload.contains(&Workload::Cache) {
         return Err(Problem::UnusedFlag { flag: "--scenarios", workload: "cache" });
     }
+    if !cli.routes.is_empty() && !cli.workload.contains(&Workload::Routes) {
+        return Err(Problem::UnusedFlag { flag: "--routes", workload: "routes" });
+    }
     if cli.isolated {
         network::enable_loopback()?;
     } else if cli.workload.contains(&Workload::ThreeShaped) {
@@ -284,6 +290,7 @@ async fn measure(turn: Turn, source: &ServerSource, cli: &Cli) -> Result<Vec<Row
         Workload::Disk => workload::disk::run(&source.server().await?).await,
         Workload::Read => workload::read::run(&source.server().await?, length, !cli.train).await,
         Workload::Search => workload::search::run(&source.server().await?).await,
+        Workload::Routes => workload::routes::run(source, &cli.routes).await,
         Workload::Stall => workload::stall::run(&source.server().await?, length).await,
         Workload::Instructions => {
             workload::instructions::operations::run(source, &cli.recorded).await

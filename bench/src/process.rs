@@ -25,6 +25,21 @@ pub(crate) fn cpu(pid: u32) -> Result<Duration, Problem> {
         .ok_or_else(|| unreadable(pid, "stat has no utime and stime"))
 }
 
+/// CPU time of the living threads of a process. Unlike [`cpu`], it is exact enough for one request.
+pub(crate) fn cpu_of_threads(pid: u32) -> Result<Duration, Problem> {
+    let problem = |source| Problem::Process { pid, source };
+    let mut nanos = 0;
+    for thread in std::fs::read_dir(format!("/proc/{pid}/task")).map_err(problem)? {
+        // The thread may just have ended.
+        let times = std::fs::read_to_string(thread.map_err(problem)?.path().join("schedstat"));
+        nanos += times.ok().and_then(|it| it.split(' ').next()?.parse().ok()).unwrap_or(0);
+    }
+    if nanos == 0 {
+        return Err(unreadable(pid, "schedstat has no CPU time"));
+    }
+    Ok(Duration::from_nanos(nanos))
+}
+
 /// Total CPU time of several processes.
 pub(crate) fn cpu_of(pids: &[u32]) -> Result<Duration, Problem> {
     pids.iter().map(|pid| cpu(*pid)).sum()

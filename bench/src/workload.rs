@@ -22,6 +22,7 @@ pub(crate) mod query_grpc;
 pub(crate) mod read;
 pub(crate) mod read_http;
 pub(crate) mod register;
+pub(crate) mod routes;
 pub(crate) mod scale;
 pub(crate) mod search;
 pub(crate) mod secure;
@@ -60,6 +61,9 @@ pub(crate) enum Workload {
     Read,
     /// Searches in 100 000 configs of 1 KB; fails above 200 ms; only for Trine
     Search,
+    /// Every route and reading command of the CLI at two sizes, by cost and by growth; only for
+    /// Trine
+    Routes,
     /// Longest wait of a registration while configs of 10 MiB are published
     Stall,
     /// Instructions for each operation; needs valgrind
@@ -174,6 +178,7 @@ impl Workload {
                     | Self::ThreeShaped
                     | Self::Scale
                     | Self::Search
+                    | Self::Routes
                     | Self::Linearizable
                     | Self::Disk
                     | Self::Soak

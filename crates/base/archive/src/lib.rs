@@ -13,7 +13,7 @@
 #![forbid(unsafe_code)]
 
 use bytes::Bytes;
-use flate2::{Compression, Crc, read::DeflateDecoder, write::DeflateEncoder};
+use flate2::{Compression, Crc, bufread::DeflateDecoder, write::DeflateEncoder};
 use rawzip::{
     CompressionMethod, CreatorSystem, DataDescriptorOutput, EntryFlags, ZipArchive,
     ZipArchiveWriter, ZipFileBuilder, ZipFileHeaderRecord, ZipSliceArchive, ZipSliceEntry,
@@ -429,41 +429,50 @@ fn inflate_while(file: &File, bytes: &[u8], take: &mut dyn FnMut(&[u8]) -> bool)
 /// If there are more than [`ARCHIVE_FILES_MAX`] files, or a name is longer than 65 535 bytes.
 #[must_use]
 pub fn pack(files: &[(Arc<str>, Arc<str>)]) -> Bytes {
-    pack_with(files, |content| {
-        let packed = deflate([content])?;
+    pack_with(files, |encoder, content| {
+        let packed = deflate(encoder, [content])?;
         if content.len() <= inflated_bytes_max(packed.len()) {
             return Ok(packed);
         }
-        deflate(content.chunks(FLUSHED_BYTES))
+        deflate(encoder, content.chunks(FLUSHED_BYTES))
     })
 }
 
 /// Like [`pack`], without a limit on the compression ratio. Tests build zip bombs with it.
 #[must_use]
 pub fn pack_densely(files: &[(Arc<str>, Arc<str>)]) -> Bytes {
-    pack_with(files, |content| deflate([content]))
+    pack_with(files, |encoder, content| deflate(encoder, [content]))
 }
 
-fn pack_with(files: &[(Arc<str>, Arc<str>)], compress: fn(&[u8]) -> io::Result<Vec<u8>>) -> Bytes {
+/// All files share one, because its state is far larger than most configs.
+type Encoder = DeflateEncoder<Vec<u8>>;
+
+fn pack_with(
+    files: &[(Arc<str>, Arc<str>)],
+    compress: fn(&mut Encoder, &[u8]) -> io::Result<Vec<u8>>,
+) -> Bytes {
     assert!(files.len() <= ARCHIVE_FILES_MAX, "the caller counts its files");
     let mut archive = ZipArchiveWriter::new(Vec::new());
+    let mut encoder = Encoder::new(Vec::new(), Compression::fast());
     for (name, content) in files {
-        let packed = compress(content.as_bytes()).expect("a Vec takes any bytes");
+        let packed = compress(&mut encoder, content.as_bytes()).expect("a Vec takes any bytes");
         add(&mut archive, name, content, &packed).expect("names are short");
     }
     archive.finish().expect("a Vec takes any bytes").into()
 }
 
 /// Compresses the pieces into one stream, with a flush between them.
-fn deflate<'a>(pieces: impl IntoIterator<Item = &'a [u8]>) -> io::Result<Vec<u8>> {
-    let mut encoder = DeflateEncoder::new(Vec::new(), Compression::fast());
+fn deflate<'a>(
+    encoder: &mut Encoder,
+    pieces: impl IntoIterator<Item = &'a [u8]>,
+) -> io::Result<Vec<u8>> {
     for (number, piece) in pieces.into_iter().enumerate() {
         if number > 0 {
             encoder.flush()?;
         }
         encoder.write_all(piece)?;
     }
-    encoder.finish()
+    encoder.reset(Vec::new())
 }
 
 fn add(

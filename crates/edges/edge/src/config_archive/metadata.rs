@@ -74,13 +74,21 @@ pub(crate) fn write(entries: &[Arc<Entry>]) -> String {
 /// JSON allows.
 fn quoted(value: &str) -> String {
     let json = serde_json::Value::from(value).to_string();
-    let escaped = |c: char| match c {
-        '\u{7f}'..='\u{9f}' | '\u{2028}' | '\u{2029}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}' => {
-            format!("\\u{:04x}", u32::from(c))
+    let mut text = String::with_capacity(json.len());
+    for c in json.chars() {
+        match c {
+            '\u{7f}'..='\u{9f}'
+            | '\u{2028}'
+            | '\u{2029}'
+            | '\u{feff}'
+            | '\u{fffe}'
+            | '\u{ffff}' => {
+                text.push_str(&format!("\\u{:04x}", u32::from(c)));
+            }
+            c => text.push(c),
         }
-        c => c.to_string(),
-    };
-    json.chars().map(escaped).collect()
+    }
+    text
 }
 
 /// Parses the metadata file.

@@ -134,3 +134,33 @@ fn further_page_of_a_comparison_parses_only_its_own_pairs() {
     publish(&mut server, "dev", 0..3, " old");
     assert_eq!(page(&mut server, 5).1, [197, 3]);
 }
+
+#[test]
+fn export_allocates_no_compressor_for_each_config() {
+    const CONFIGS: u64 = 100;
+    let mut server = Server::start();
+    let config = |number| json!({"data_id": format!("app-{number}"), "content": "text"});
+    let configs: Value = (0..CONFIGS).map(config).collect();
+    server.succeed([Call::http("POST /v1/configs", configs.to_string())]);
+    let (cost, archive) = get(&mut server, "/v1/config-archive");
+    assert!(archive.contains("DEFAULT_GROUP/app-99"));
+    assert!(cost.bytes_total < CONFIGS * 20_000, "{cost:?}");
+}
+
+#[test]
+fn registrations_beyond_the_answer_are_only_counted() {
+    let allocations = |services| {
+        let mut server = Server::start();
+        server.log_in();
+        register(&mut server, services, 1_000);
+        let call = Call::http("GET /v1/registrations?user=nacos", "");
+        let mut list = String::new();
+        let cost = allocation_counter::measure(|| list = server.succeed([call]).remove(0));
+        let list = parse(&list);
+        let listed = list["items"].as_array().expect("a list").len();
+        assert_eq!(list["omitted"], services * 1_000 - listed);
+        cost.count_total
+    };
+    let (fewer, more) = (allocations(4), allocations(6));
+    assert!(more < fewer + 1_000, "{more} allocations against {fewer}");
+}

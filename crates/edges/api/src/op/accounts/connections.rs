@@ -10,8 +10,8 @@ use crate::{
 use access::{Action, Change, Permission, Principal, Resource};
 use api_types::{Connection, Connections, Registrations, UserInstance, rfc3339};
 use base::ConnectionId;
-use edge::{ConnectedClient, Right, ServiceInstances, ask};
-use naming::ServiceKey;
+use edge::{ConnectedClient, HttpRegistration, Right, ServiceInstances, ask};
+use naming::{InstanceAddress, ServiceKey};
 use serde::Serialize;
 use std::sync::Arc;
 
@@ -28,7 +28,10 @@ pub(crate) fn list(request: &mut HttpRequest) -> Result<Plan, Problem> {
                 .into_iter()
                 .rev()
                 .filter(|it| user.as_ref().is_none_or(|user| it.users.contains(user)));
-            let (items, omitted) = first_items(selected.map(|client| describe(cx, client)));
+            let selected: Vec<_> = selected.collect();
+            let count = selected.len();
+            let items = first_items(selected.into_iter().map(|client| describe(cx, client)));
+            let omitted = count - items.len();
             json(&Connections { items, omitted, silent: Vec::new() })
         })
     }))
@@ -97,8 +100,8 @@ impl Revoked {
         }
     }
 
-    /// Keeps the instances that would end.
-    fn select(self, cx: &Context<'_>, all: &mut Vec<UserInstance>) {
+    /// Keeps the registrations that would end.
+    fn select(self, cx: &Context<'_>, all: &mut Vec<Registered<'_>>) {
         match self {
             Self::Own => {
                 all.retain(|it| it.users.iter().any(|user| **user == *cx.principal.name()))
@@ -113,11 +116,11 @@ impl Revoked {
     }
 }
 
-fn is_allowed(access: &access::View, it: &UserInstance) -> bool {
+fn is_allowed(access: &access::View, it: &Registered<'_>) -> bool {
     let service = Resource::Service {
-        namespace: it.namespace.clone(),
-        group: it.group.clone(),
-        name: it.service.clone(),
+        namespace: it.service.namespace.clone(),
+        group: it.service.group.clone(),
+        name: it.service.name.clone(),
     };
     it.users
         .iter()
@@ -133,47 +136,71 @@ pub(crate) fn registrations(request: &mut HttpRequest) -> Result<Plan, Problem> 
     };
     Ok(all_nodes::plan::<Registrations>(request, right, |_| {
         Step::ask(ALL_CLIENTS, |cx, clients| {
-            let mut all = own_registrations(cx, &clients);
+            let by_http = cx.views.http_registrations(None);
+            let mut all = own_registrations(&by_http, &clients);
             revoked.select(cx, &mut all);
-            let (items, omitted) = first_items(all.into_iter());
+            let items = first_items(all.iter().flat_map(Registered::instances));
+            let omitted = all.iter().map(Registered::len).sum::<usize>() - items.len();
             json(&Registrations { items, omitted, silent: Vec::new() })
         })
     }))
 }
 
-fn own_registrations(cx: &Context<'_>, clients: &[ConnectedClient]) -> Vec<UserInstance> {
-    let item = |ServiceKey { namespace, group, name }, ip, port, users, connection| UserInstance {
-        namespace,
-        group,
-        service: name,
-        ip,
-        port,
-        users,
-        connection,
-    };
-    let by_http = cx.views.http_registrations(None).into_iter();
-    let mut all: Vec<_> =
-        by_http.map(|it| item(it.service, it.ip, it.port, it.users, None)).collect();
+/// The instances that one client has in one service. A revocation ends all or none of them.
+struct Registered<'a> {
+    service: &'a ServiceKey,
+    users: &'a [Arc<str>],
+    addresses: Addresses<'a>,
+}
+
+enum Addresses<'a> {
+    OfHttp(&'a HttpRegistration),
+    OfConnection(ConnectionId, &'a [InstanceAddress]),
+}
+
+impl Registered<'_> {
+    fn len(&self) -> usize {
+        match self.addresses {
+            Addresses::OfHttp(_) => 1,
+            Addresses::OfConnection(_, addresses) => addresses.len(),
+        }
+    }
+
+    fn instances(&self) -> impl Iterator<Item = UserInstance> {
+        (0..self.len()).map(|place| {
+            let (ip, port, connection) = match self.addresses {
+                Addresses::OfHttp(it) => (it.ip.clone(), it.port, None),
+                Addresses::OfConnection(id, all) => {
+                    (all[place].ip.clone(), all[place].port, Some(id.to_string()))
+                }
+            };
+            let ServiceKey { namespace, group, name: service } = self.service.clone();
+            let users = self.users.to_vec();
+            UserInstance { namespace, group, service, ip, port, users, connection }
+        })
+    }
+}
+
+fn own_registrations<'a>(
+    by_http: &'a [HttpRegistration],
+    clients: &'a [ConnectedClient],
+) -> Vec<Registered<'a>> {
+    let mut all = Vec::new();
+    for it in by_http {
+        let addresses = Addresses::OfHttp(it);
+        all.push(Registered { service: &it.service, users: &it.users, addresses });
+    }
     for client in clients {
         for ServiceInstances { service, addresses } in client.instances.iter() {
-            for address in addresses.iter() {
-                let connection = Some(client.connection.to_string());
-                let users = client.users.clone();
-                all.push(item(
-                    service.clone(),
-                    address.ip.clone(),
-                    address.port,
-                    users,
-                    connection,
-                ));
-            }
+            let addresses = Addresses::OfConnection(client.connection, addresses);
+            all.push(Registered { service, users: &client.users, addresses });
         }
     }
     all
 }
 
-/// The items that fit into an answer, and the number of the others.
-fn first_items<T: Serialize>(mut all: impl Iterator<Item = T>) -> (Vec<T>, usize) {
+/// The items that fit into an answer.
+fn first_items<T: Serialize>(mut all: impl Iterator<Item = T>) -> Vec<T> {
     let mut items = Vec::new();
     let mut bytes = 0;
     while bytes < ITEMS_BYTES_MAX
@@ -182,7 +209,7 @@ fn first_items<T: Serialize>(mut all: impl Iterator<Item = T>) -> (Vec<T>, usize
         bytes += serde_json::to_vec(&item).expect("plain data").len();
         items.push(item);
     }
-    (items, all.count())
+    items
 }
 
 impl Merge for Connections {

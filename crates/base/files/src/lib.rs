@@ -8,11 +8,13 @@
 #![forbid(unsafe_code)]
 
 mod directory;
+mod memory;
 mod new_file;
 mod platform;
 mod text;
 
 pub use directory::create_private_directory;
+pub use memory::{available_memory, memory_limit};
 pub use new_file::NewFile;
 pub use platform::{
     CAN_RESTRICT_ACCESS, check_data_directory_support, check_writable, give_to_owner_of,

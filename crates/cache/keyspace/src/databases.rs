@@ -41,7 +41,9 @@ impl Database {
         Self::new(crate::parse_integer(text)?).ok()
     }
 
-    pub(crate) fn index(self) -> usize {
+    /// The number.
+    #[must_use]
+    pub fn index(self) -> usize {
         self.0.into()
     }
 }

@@ -10,6 +10,7 @@ pub mod command;
 mod compact;
 mod databases;
 mod defrag;
+mod digest;
 mod double;
 mod error;
 mod eviction;

@@ -10,8 +10,17 @@ mod writer;
 
 pub use writer::SlotWriter;
 
-use crate::{Keyspace, arguments::Arguments, call::parse_integer};
+use crate::{
+    Database, Keyspace,
+    access::Access,
+    arguments::Arguments,
+    call::parse_integer,
+    segment::{Content, Stored},
+    table::Table,
+    value::Value,
+};
 use slots::{SLOTS, SlotSet};
+use std::collections::BTreeMap;
 
 /// `DROPSLOTS VERSION SLOT...` removes all keys of slots. It occurs only in logs.
 pub(crate) const DROP_SLOTS: &[u8] = b"DROPSLOTS";
@@ -97,6 +106,34 @@ impl Keyspace {
         writer
     }
 
+    /// Like [`Self::copy_slots`], for those of some keys that are stored, and without libraries.
+    #[must_use]
+    pub fn copy_keys<'a>(&self, keys: impl Iterator<Item = (Database, &'a [u8])>) -> SlotWriter {
+        let hasher = self.keys.hasher();
+        let mut tables: BTreeMap<Database, Table<Value>> = BTreeMap::new();
+        for (database, key) in keys {
+            let Some(entry) = self.stored(database, key) else { continue };
+            let content = match entry.value {
+                Stored::Bytes(bytes) => Content::Bytes(bytes),
+                Stored::Object(value) => Content::Object(value.clone()),
+            };
+            let table = tables.entry(database).or_default();
+            table.set(
+                hasher.locate(key),
+                key,
+                content,
+                entry.expires_at,
+                Access::default(),
+                &hasher,
+            );
+        }
+        let mut writer = SlotWriter::new(tables.remove(&Database::FIRST).as_slice());
+        for (database, table) in tables {
+            writer.add_database(database, &[table]);
+        }
+        writer
+    }
+
     /// Frees an unfinished copy step by step, because it may hold the last reference to many keys.
     pub fn discard_copy(&mut self, copy: SlotWriter) {
         self.trash.add(copy);
@@ -112,10 +149,10 @@ impl Keyspace {
         self.effects.export = None;
     }
 
-    /// Memory of the keys and values of a slot, in bytes.
+    /// Memory of the keys and values of a slot in all databases, in bytes.
     #[must_use]
     pub fn slot_bytes(&self, slot: u16) -> usize {
-        self.keys.slot_bytes(slot)
+        self.key_maps().map(|(_, keys)| keys.slot_bytes(slot)).sum()
     }
 }
 

@@ -4,7 +4,7 @@
 mod backup;
 mod stores;
 
-pub(crate) use backup::Backups;
+pub(crate) use backup::{Backups, writes};
 
 use crate::{state::StoreState, store::Store};
 use edge::{CacheKey, CacheReply, CacheRequest, HotCacheKey, KeyWritten};
@@ -120,8 +120,10 @@ impl Store {
         let at = keyspace.locate(&args[1]);
         let caller = Caller::new(OPERATOR, rights);
         let mut output = Vec::new();
+        let before = writes(keyspace);
         keyspace.run(command, args, at, &caller, &mut output);
         keyspace.serve_waiting();
+        self.state.backups.client_writes += writes(keyspace) - before;
         self.deliver();
         match output.strip_prefix(b"-") {
             Some(error) => Err(text(error).trim_end().to_owned()),

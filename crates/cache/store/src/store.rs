@@ -7,6 +7,7 @@
 use crate::{
     DEFAULT_USER, LOGIN_TIMEOUT, Membership, PreferredEndpoint,
     input::Scratch,
+    inspect::writes,
     output::{Outgoing, TurnOutput},
     scripts::ScriptSettings,
     session::{Relayed, Session, Waits},
@@ -382,7 +383,9 @@ impl Store {
             return;
         };
         let start = self.output.len();
+        let before = writes(&self.state.keyspace);
         step(&mut session, &mut self.state, &mut self.scratch, self.output.buffer());
+        self.state.backups.client_writes += writes(&self.state.keyspace) - before;
         session.count_memory(&mut self.state, self.output.buffer());
         if session.relayed == Relayed::Dismissed {
             // A blocked command or a script would end with the error of a replica.

@@ -42,13 +42,35 @@ pub struct CacheOwner {
     pub api: Option<String>,
 }
 
-/// A part of a snapshot of some slots.
+/// The keys for a snapshot.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct CacheKeySelection {
+    /// Random number that names the snapshot.
+    pub snapshot: u64,
+    /// The store must serve all these keys. The snapshot has those that exist.
+    pub keys: Vec<CacheKeyName>,
+}
+
+/// A key in a database.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct CacheKeyName {
+    /// Number of the database.
+    pub database: u8,
+    /// The key, in Base64.
+    #[schemars(with = "String")]
+    pub key: Base64,
+}
+
+/// A part of a snapshot of some slots or keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheExport {
     /// First and last slot of each range of the snapshot.
     pub slots: Vec<[u16; 2]>,
     /// Number of its keys.
     pub keys: u64,
+    /// The store's Unix time when it took the snapshot, in milliseconds. Keys that had expired may
+    /// be missing. Absent up to version 0.4.
+    pub unix_ms: Option<u64>,
     /// The next bytes of the Redis commands that create the keys, in Base64. They can end within a
     /// command.
     #[schemars(with = "String")]
@@ -81,6 +103,22 @@ pub struct CacheBatchResult {
     pub keys: u64,
     /// Which keys the store can take.
     pub capacity: CacheCapacity,
+    /// Absent up to version 0.4.
+    pub activity: Option<CacheActivity>,
+}
+
+/// The changes of a store's keys that no batch has made. The counts are comparable within one
+/// history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct CacheActivity {
+    /// The store's Unix time in milliseconds, by which its keys expire.
+    pub unix_ms: u64,
+    /// Number of changes by clients and operators, without flushes.
+    pub client_writes: u64,
+    /// Number of times that a database was flushed.
+    pub flushes: u64,
+    /// Number of evicted keys.
+    pub evicted: u64,
 }
 
 /// The limits of a store that decide whether a backup fits.

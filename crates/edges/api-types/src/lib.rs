@@ -70,7 +70,8 @@ pub use cache::{
     CacheValue, HotKey, HotKeys, SlotKeys, SlotRange,
 };
 pub use cache_backup::{
-    Base64, CacheBatch, CacheBatchResult, CacheCapacity, CacheExport, CacheOwner, CacheOwners,
+    Base64, CacheActivity, CacheBatch, CacheBatchResult, CacheCapacity, CacheExport, CacheKeyName,
+    CacheKeySelection, CacheOwner, CacheOwners,
 };
 pub use cache_shards::{
     CachePlan, CachePolicy, CacheShard, CacheShards, KeyAmount, PromotionCause, ShardChange,

@@ -14,7 +14,7 @@ mod registry;
 
 pub use configs::config_event;
 
-use crate::{CacheRequest, ExportRequest, HostRequest, Request, Right};
+use crate::{CacheRequest, ExportRequest, ExportScope, HostRequest, Request, Right};
 use access::{Action, Origin, Resource};
 use audit::{Category, Event};
 use std::fmt::Display;
@@ -160,10 +160,17 @@ fn of_store(request: &CacheRequest) -> Option<Event> {
             Event::new(Category::Cache, "cache.restart", format_args!("store {store}"))
         }
         // The first part takes the snapshot that the others continue.
-        R::Export { request: ExportRequest { part: 0, slots: (first, last), .. }, .. } => {
-            Event::new(Category::Export, "cache.export", format_args!("slots {first}-{last}"))
+        R::Export { request: ExportRequest { part: 0, scope, .. }, .. } => {
+            let resource = match scope {
+                ExportScope::Slots(first, last) => format!("slots {first}-{last}"),
+                ExportScope::Keys(keys) => format!("{} keys", keys.len()),
+            };
+            Event::new(Category::Export, "cache.export", resource)
         }
-        R::Import { store, piece } if piece.is_last => {
+        // An empty batch only asks for the state of the store.
+        R::Import { store, piece }
+            if piece.is_last && (piece.offset > 0 || !piece.commands.is_empty()) =>
+        {
             Event::new(Category::Cache, "cache.import", format_args!("store {store}"))
         }
         R::Export { .. }

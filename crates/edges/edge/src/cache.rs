@@ -4,7 +4,7 @@
 mod backup;
 mod stores;
 
-pub use backup::{BatchPiece, BatchResult, ExportPart, ExportRequest, KeysRefusal};
+pub use backup::{BatchPiece, BatchResult, ExportPart, ExportRequest, ExportScope, KeysRefusal};
 pub use stores::{
     KeyOrSlot, KeyRedirect, MovingKeys, OwnerChange, ShardProgress, SlotState, StoreDescription,
     StoreHealth, StoreOverview, WriteObstacle,

@@ -61,9 +61,9 @@ mod views;
 
 pub use self::cache::{
     BatchPiece, BatchResult, CacheDisk, CacheKey, CacheReply, CacheRequest, CacheStatus,
-    ExportPart, ExportRequest, HotCacheKey, KeyOrSlot, KeyRedirect, KeyWrite, KeyWritten,
-    KeysRefusal, MovingKeys, OwnerChange, ShardProgress, SlotState, StoreDescription, StoreHealth,
-    StoreOverview, WriteObstacle,
+    ExportPart, ExportRequest, ExportScope, HotCacheKey, KeyOrSlot, KeyRedirect, KeyWrite,
+    KeyWritten, KeysRefusal, MovingKeys, OwnerChange, ShardProgress, SlotState, StoreDescription,
+    StoreHealth, StoreOverview, WriteObstacle,
 };
 pub use anonymous_client::AnonymousClient;
 pub use audited::{config_event, with_identity};

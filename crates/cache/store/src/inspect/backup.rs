@@ -1,5 +1,5 @@
-//! The part of a store in `trine backup`: it hands out snapshots of its slots, and runs batches of
-//! commands that restore keys.
+//! The part of a store in `trine backup` and `trine cache import`: it hands out snapshots of its
+//! slots or keys, and runs batches of commands that restore keys.
 //!
 //! # Invariants
 //!
@@ -10,11 +10,13 @@
 
 use crate::{cluster::Cluster, role::RoleState, scripts::Scripts, state::StoreState, store::Store};
 use base::{Duration, Instant};
-use bytes::BytesMut;
-use edge::{BatchPiece, BatchResult, ExportPart, ExportRequest, KeysRefusal};
-use keyspace::{Arguments, ClientId, Keyspace, Library, LogReader, SlotWriter, read_command};
+use bytes::{Bytes, BytesMut};
+use edge::{BatchPiece, BatchResult, ExportPart, ExportRequest, ExportScope, KeysRefusal};
+use keyspace::{
+    Arguments, ClientId, Database, Keyspace, Library, LogReader, SlotWriter, read_command,
+};
 use slots::SlotSet;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum size of a part. Encoding it takes about a millisecond, and it fits into a response
 /// between nodes.
@@ -51,11 +53,19 @@ const KEY_COMMANDS: [&str; 17] = [
 pub(crate) struct Backups {
     exports: BTreeMap<u64, Export>,
     batch: Option<Batch>,
+    /// Number of changes by clients and operators. An import stops rather than overwrite them.
+    pub client_writes: u64,
+}
+
+/// Number of changes other than flushes. Expiry and eviction do not count.
+pub(crate) fn writes(keyspace: &Keyspace) -> u64 {
+    keyspace.changes() - keyspace.flushes()
 }
 
 struct Export {
     slots: SlotSet,
     keys: u64,
+    unix_ms: u64,
     writer: SlotWriter,
     /// Commands that were too long for the last part.
     unsent: BytesMut,
@@ -118,10 +128,9 @@ impl Backups {
         Ok(None)
     }
 
-    /// Takes a snapshot of those slots in a range that the store serves.
     fn snapshot(
         &self,
-        (first, last): (u16, u16),
+        scope: &ExportScope,
         cluster: &Cluster,
         keyspace: &Keyspace,
         now: Instant,
@@ -132,14 +141,56 @@ impl Backups {
         if !cluster.has_lease(now) {
             return Err(not_serving("it has no lease"));
         }
-        let slots: SlotSet = (first..=last).filter(|slot| cluster.serves_whole(*slot)).collect();
-        if slots.is_empty() {
-            return Err(not_serving("the slots are moving, or belong to another store"));
-        }
-        let keys = slots.iter().map(|slot| keyspace.slot_len(slot) as u64).sum();
-        let writer = keyspace.copy_slots(&slots);
-        Ok(Export { slots, keys, writer, unsent: BytesMut::new(), next_part: 0, ends_at: now })
+        let (slots, keys, writer) = match scope {
+            ExportScope::Slots(first, last) => copy_slots(*first, *last, cluster, keyspace)?,
+            ExportScope::Keys(keys) => copy_keys(keys, cluster, keyspace)?,
+        };
+        let unix_ms = keyspace.now().unix_ms;
+        let unsent = BytesMut::new();
+        Ok(Export { slots, keys, unix_ms, writer, unsent, next_part: 0, ends_at: now })
     }
+}
+
+/// Copies those slots in a range that the store serves. Also returns them, and their number of
+/// keys.
+fn copy_slots(
+    first: u16,
+    last: u16,
+    cluster: &Cluster,
+    keyspace: &Keyspace,
+) -> Result<(SlotSet, u64, SlotWriter), KeysRefusal> {
+    let slots: SlotSet = (first..=last).filter(|slot| cluster.serves_whole(*slot)).collect();
+    if slots.is_empty() {
+        return Err(not_serving("the slots are moving, or belong to another store"));
+    }
+    let keys = slots.iter().map(|slot| keyspace.slot_len(slot) as u64).sum();
+    let writer = keyspace.copy_slots(&slots);
+    Ok((slots, keys, writer))
+}
+
+/// Like [`copy_slots`], for some keys. The copy has no whole slot.
+fn copy_keys(
+    names: &[(u8, Bytes)],
+    cluster: &Cluster,
+    keyspace: &Keyspace,
+) -> Result<(SlotSet, u64, SlotWriter), KeysRefusal> {
+    let mut stored = BTreeSet::new();
+    for (number, key) in names {
+        check_slot(slots::slot(key), cluster)?;
+        let database = Database::new((*number).into())
+            .map_err(|_| KeysRefusal::Failed(format!("it has no database {number}")))?;
+        if keyspace.stored_bytes(database, key) > 0 {
+            stored.insert((database, &key[..]));
+        }
+    }
+    Ok((SlotSet::default(), stored.len() as u64, keyspace.copy_keys(stored.into_iter())))
+}
+
+fn check_slot(slot: u16, cluster: &Cluster) -> Result<(), KeysRefusal> {
+    if cluster.serves_whole(slot) {
+        return Ok(());
+    }
+    Err(not_serving(&format!("slot {slot} is moving, or belongs to another store")))
 }
 
 impl Export {
@@ -152,7 +203,8 @@ impl Export {
         self.next_part += 1;
         let is_last = self.unsent.len() < PART_BYTES_MAX;
         let commands = self.unsent.split_to(self.unsent.len().min(PART_BYTES_MAX)).freeze();
-        ExportPart { slots: self.slots.ranges().collect(), keys: self.keys, commands, is_last }
+        let slots = self.slots.ranges().collect();
+        ExportPart { slots, keys: self.keys, unix_ms: self.unix_ms, commands, is_last }
     }
 }
 
@@ -162,6 +214,10 @@ fn not_serving(why: &str) -> KeysRefusal {
 
 fn loads_library(args: Arguments<'_>) -> bool {
     args.len() == 4 && &args[0] == b"FUNCTION" && &args[1] == b"LOAD"
+}
+
+fn deletes_library(args: Arguments<'_>) -> bool {
+    args.len() == 3 && &args[0] == b"FUNCTION" && &args[1] == b"DELETE"
 }
 
 /// The keys of a command, if a batch may contain it.
@@ -199,20 +255,16 @@ fn check_batch(
             return Err(KeysRefusal::Failed(why.to_owned()));
         } else if &args[0] == b"SELECT" {
             continue;
-        } else if loads_library(args) {
+        } else if loads_library(args) || deletes_library(args) {
             if cluster.check_library_change(role).is_err() {
                 return Err(not_serving("its slots are moving, or it has none"));
             }
-            libraries.push(Library::parse(&args[3]).map_err(|_| invalid())?);
+            libraries.extend(args.get(3).map(Library::parse).transpose().map_err(|_| invalid())?);
             continue;
         }
         let mut slots = keys_of(args).ok_or_else(invalid)?.map(slots::slot);
         let slot = slots.next().filter(|first| slots.all(|it| it == *first)).ok_or_else(invalid)?;
-        if !cluster.serves_whole(slot) {
-            return Err(not_serving(&format!(
-                "slot {slot} is moving, or belongs to another store"
-            )));
-        }
+        check_slot(slot, cluster)?;
     }
     Ok(libraries)
 }
@@ -222,12 +274,12 @@ impl Store {
         &mut self,
         request: ExportRequest,
     ) -> Result<ExportPart, KeysRefusal> {
-        let ExportRequest { id, part, slots } = request;
+        let ExportRequest { id, part, scope } = request;
         let state = &mut self.state;
         if part == 0 && !state.backups.exports.contains_key(&id) {
             check_idle(&state.scripts, &state.keyspace)?;
             let export = state.backups.snapshot(
-                slots,
+                &scope,
                 &state.cluster,
                 &state.keyspace,
                 state.now.instant,
@@ -280,6 +332,10 @@ impl Store {
             memory_bytes_max: memory_bytes_max.map(|bytes| bytes as u64),
             eviction: eviction.name(),
             disk_bytes_max: Some(persistence.space.quota_bytes).filter(|bytes| *bytes < u64::MAX),
+            unix_ms: keyspace.now().unix_ms,
+            client_writes: self.state.backups.client_writes,
+            flushes: keyspace.flushes(),
+            evicted: keyspace.evicted_keys,
         }
     }
 
@@ -294,7 +350,10 @@ impl Store {
             Ok(()) => LogReader::default().apply(keyspace, commands).map_err(|it| it.to_string()),
             Err(_) => Err("its memory is full".to_owned()),
         };
+        // A client that waits in `BLPOP` takes an element of the batch.
+        let before = writes(keyspace);
         keyspace.serve_waiting();
+        self.state.backups.client_writes += writes(keyspace) - before;
         self.state.report_changes(ClientId::default());
         self.deliver();
         result.map(drop)

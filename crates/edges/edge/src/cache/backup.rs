@@ -4,14 +4,24 @@
 use bytes::Bytes;
 
 /// Asks for a part of a snapshot.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExportRequest {
     /// Random number by which the client names the snapshot.
     pub id: u64,
     /// Part 0 takes the snapshot. Each later part can be read once, in order.
     pub part: u64,
-    /// First and last slot. The snapshot has those of them that the store serves.
-    pub slots: (u16, u16),
+    /// The keys of the snapshot. Only part 0 uses it.
+    pub scope: ExportScope,
+}
+
+/// The keys that a snapshot has.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ExportScope {
+    /// First and last slot. The snapshot has those of them that the store serves, and the function
+    /// libraries.
+    Slots(u16, u16),
+    /// Keys with the numbers of their databases. The store must serve them all.
+    Keys(Vec<(u8, Bytes)>),
 }
 
 /// A part of a snapshot.
@@ -21,6 +31,8 @@ pub struct ExportPart {
     pub slots: Vec<(u16, u16)>,
     /// Number of its keys.
     pub keys: u64,
+    /// The store's Unix time when it took the snapshot. Keys that had expired may be missing.
+    pub unix_ms: u64,
     /// The next bytes of the commands that create the keys. They can end within a command.
     pub commands: Bytes,
     /// Whether the snapshot ends here.
@@ -61,6 +73,14 @@ pub struct BatchResult {
     pub eviction: &'static str,
     /// The store's share of the disk, if it keeps files and the share is known.
     pub disk_bytes_max: Option<u64>,
+    /// The store's Unix time.
+    pub unix_ms: u64,
+    /// Number of changes by clients and operators, without flushes.
+    pub client_writes: u64,
+    /// Number of times that a database was flushed.
+    pub flushes: u64,
+    /// Number of evicted keys.
+    pub evicted: u64,
 }
 
 /// Reason why a store has not saved or restored keys.

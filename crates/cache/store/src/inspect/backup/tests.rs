@@ -14,7 +14,7 @@ fn ask(store: &mut Store, line: &str) -> String {
 }
 
 fn export(store: &mut Store, id: u64, part: u64) -> Result<ExportPart, KeysRefusal> {
-    store.export_keys(ExportRequest { id, part, slots: (0, 16383) })
+    store.export_keys(ExportRequest { id, part, scope: ExportScope::Slots(0, 16383) })
 }
 
 fn import(store: &mut Store, lines: &[&str]) -> Result<BatchResult, KeysRefusal> {
@@ -124,4 +124,39 @@ fn restored_library_takes_no_function_name_of_another() {
     assert_eq!(ask(&mut store, "fcall f 0"), "$1\r\na");
     import(&mut store, &[&load("a", "f"), &load("a", "g"), &load("b", "f")]).unwrap();
     assert_eq!(ask(&mut store, "fcall f 0"), "$1\r\nb");
+}
+
+#[test]
+fn export_of_keys_has_only_those_that_exist() {
+    let mut store = store();
+    ask(&mut store, "mset a 0 b 0\r\nselect 3\r\nmset a 3 b 3");
+    let mut export = |keys: &[(u8, &'static str)]| {
+        let scope = ExportScope::Keys(keys.iter().map(|(at, key)| (*at, (*key).into())).collect());
+        store.export_keys(ExportRequest { id: 7, part: 0, scope })
+    };
+    let part = export(&[(3, "a"), (0, "b"), (0, "missing"), (0, "b"), (5, "a")]).unwrap();
+    let mut expected = Vec::new();
+    for line in ["SET b 0", "SELECT 3", "SET a 3"] {
+        write_command(&mut expected, line.split(' ').map(str::as_bytes));
+    }
+    assert_eq!((part.keys, &part.commands[..]), (2, &expected[..]));
+    assert!(matches!(export(&[(16, "a")]), Err(KeysRefusal::Failed(_))));
+}
+
+#[test]
+fn batch_result_counts_only_the_writes_of_clients() {
+    let mut store = store();
+    let counts = |store: &mut Store, lines: &[&str]| {
+        let result = import(store, lines).unwrap();
+        (result.client_writes, result.flushes)
+    };
+    assert_eq!(counts(&mut store, &["SET a 1", "SET old 1", "PEXPIREAT old 1"]), (0, 0));
+    store.begin_turn(Now::START.after(Duration::from_secs(1)));
+    ask(&mut store, "mget a old\r\nflushall");
+    assert_eq!(counts(&mut store, &[]), (0, 1));
+    ask(&mut store, "set a 2");
+    assert_eq!(counts(&mut store, &[]), (1, 1));
+    let worker = store.connect("10.0.0.9:1", "10.0.0.1:6379");
+    store.receive(worker, b"blpop jobs 0\r\n");
+    assert!(counts(&mut store, &["RPUSH jobs 1"]).0 > 1);
 }

@@ -124,7 +124,7 @@ impl<'a> Backup<'a> {
         let bar = Bar::of_bytes(&label, None);
         let mut part = 0_u64;
         loop {
-            let CacheExport { slots, keys, commands, last } =
+            let CacheExport { slots, keys, commands, last, .. } =
                 self.client.call(call.clone().with("part", Some(part))).await?;
             if part == 0 {
                 self.write_keys(&KeyPart::Begin {

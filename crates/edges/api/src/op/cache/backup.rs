@@ -1,5 +1,5 @@
-//! The routes with which `trine backup` saves and restores the keys. Export and import concern one
-//! store of this node.
+//! The routes with which `trine backup` and `trine cache import` read and write keys. Export and
+//! import concern one store of this node.
 
 use super::{
     NodeResponses, is_auto, no_answer, nodes_with_stores, restart::number, single_owner, status,
@@ -12,10 +12,10 @@ use crate::{
 };
 use access::{Action, Resource};
 use api_types::{
-    Base64, CacheBatch, CacheBatchResult, CacheCapacity, CacheExport, CacheOwner, CacheOwners,
-    CacheShards,
+    Base64, CacheActivity, CacheBatch, CacheBatchResult, CacheCapacity, CacheExport,
+    CacheKeySelection, CacheOwner, CacheOwners, CacheShards,
 };
-use edge::{BatchPiece, ExportPart, ExportRequest, KeysRefusal, Right, ask};
+use edge::{BatchPiece, ExportPart, ExportRequest, ExportScope, KeysRefusal, Right, ask};
 
 /// Name of the only cache of the modes `single` and `manual`.
 const DEFAULT_CACHE: &str = "default";
@@ -81,17 +81,29 @@ pub(crate) fn export(request: &mut HttpRequest) -> Result<Plan, Problem> {
         let why = "`snapshot` must be a number, and the slots a range within 0-16383";
         return Err(Problem::invalid(NOT_SAVED, why, "correct the parameters"));
     };
-    let name = request.segment(0).to_owned();
-    let request = ExportRequest { id, part, slots: (first, last) };
-    Ok(Plan::new(Right::To(Action::Read, Resource::Backup), move |cx| {
+    let scope = ExportScope::Slots(first, last);
+    Ok(read_part(request.segment(0).to_owned(), ExportRequest { id, part, scope }))
+}
+
+/// POST /v1/cache/stores/{store}/export
+pub(crate) fn export_keys(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    let CacheKeySelection { snapshot: id, keys } = request.json()?;
+    let scope =
+        ExportScope::Keys(keys.into_iter().map(|it| (it.database, it.key.0.into())).collect());
+    Ok(read_part(request.segment(0).to_owned(), ExportRequest { id, part: 0, scope }))
+}
+
+fn read_part(name: String, request: ExportRequest) -> Plan {
+    Plan::new(Right::To(Action::Read, Resource::Backup), move |cx| {
         let store = number(cx, &name).ok_or_else(|| unknown(cx, NOT_SAVED, &name))?;
         Step::ask(ask::cache::Export { store, request }, move |cx, replies| {
-            let ExportPart { slots, keys, commands, is_last } =
+            let ExportPart { slots, keys, unix_ms, commands, is_last } =
                 only_reply(cx, NOT_SAVED, &name, replies)?;
             let slots = slots.into_iter().map(Into::into).collect();
-            json(&CacheExport { slots, keys, commands: Base64(commands.into()), last: is_last })
+            let commands = Base64(commands.into());
+            json(&CacheExport { slots, keys, unix_ms: Some(unix_ms), commands, last: is_last })
         })
-    }))
+    })
 }
 
 /// POST /v1/cache/stores/{store}/import
@@ -117,7 +129,18 @@ pub(crate) fn import(request: &mut HttpRequest) -> Result<Plan, Problem> {
                 eviction: result.eviction.to_owned(),
                 disk_bytes_max: result.disk_bytes_max,
             };
-            json(&CacheBatchResult { history: result.history, keys: result.keys, capacity })
+            let activity = Some(CacheActivity {
+                unix_ms: result.unix_ms,
+                client_writes: result.client_writes,
+                flushes: result.flushes,
+                evicted: result.evicted,
+            });
+            json(&CacheBatchResult {
+                history: result.history,
+                keys: result.keys,
+                capacity,
+                activity,
+            })
         })
     }))
 }

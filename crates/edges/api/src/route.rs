@@ -528,6 +528,10 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Read the next part of a snapshot of the slots of a store, for a backup")
         .query("snapshot=7")
         .returns::<CacheExport>(),
+    light(Method::POST, "/v1/cache/stores/{}/export", op::cache::backup::export_keys)
+        .summary("Take a snapshot of some keys of a store of this node, and read its first part")
+        .body::<api_types::CacheKeySelection>(r#"{"snapshot": 7, "keys": []}"#)
+        .returns::<CacheExport>(),
     light(Method::POST, "/v1/cache/stores/{}/import", op::cache::backup::import)
         .summary("Write keys of a backup to a store of this node")
         .body::<CacheBatch>(r#"{"id": 7, "offset": 0, "commands": "", "last": true}"#)

@@ -67,7 +67,10 @@ pub use host::{
 };
 pub use lua::LogLevel;
 pub use migration::{MigrationRequest, MigrationResult};
-pub use replication::{LinkRequest, ReplicationEvent, ReplicationStatus};
+pub use replication::{
+    Follower, FollowerInput, FollowerOutput, LinkObstacle, LinkRequest, ReplicationEvent,
+    ReplicationStatus,
+};
 pub use scripts::{ScriptSettings, SlowWriter};
 pub use state::Facts;
 pub use statistics::ResourceUsage;

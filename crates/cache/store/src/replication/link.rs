@@ -179,6 +179,17 @@ pub(crate) struct Link {
     can_continue: bool,
     /// Reason why the connection last ended, until the store receives the stream again.
     last_failure: Option<String>,
+    /// Why the last attempt has failed, if further ones will probably fail, too.
+    pub(super) obstacle: Option<LinkObstacle>,
+}
+
+/// A lasting reason why a replica cannot follow its primary.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LinkObstacle {
+    /// The primary has sent damaged data, or data or a command that a store does not support.
+    Unsupported,
+    /// The primary has answered `PSYNC` with an error.
+    SyncDenied,
 }
 
 impl Link {
@@ -197,6 +208,7 @@ impl Link {
             has_synced: false,
             can_continue,
             last_failure: None,
+            obstacle: None,
         }
     }
 
@@ -370,6 +382,11 @@ impl Link {
             State::Waiting(now.after(RETRY_UNSUPPORTED))
         } else {
             State::Waiting(now.after(self.retry_interval(now)))
+        };
+        self.obstacle = if failure.is_unsupported {
+            Some(LinkObstacle::Unsupported)
+        } else {
+            failure.denies_sync.then_some(LinkObstacle::SyncDenied)
         };
         self.input.clear();
         self.output.clear();

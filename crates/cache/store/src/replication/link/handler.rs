@@ -108,7 +108,11 @@ impl LinkHandler<'_> {
             Question::Id(id) if line == id.to_string() || line.starts_with("-NOPERM") => {}
             Question::Id(id) => return Err(format!("it is not the store {id}, but {line}").into()),
             Question::Login if line.starts_with('+') => {}
-            Question::Login => return Err(format!("it refuses the login: {line}").into()),
+            Question::Login => {
+                // The error for an unknown command quotes its arguments, and so the password.
+                let error = line.split(", with args").next().unwrap_or_default();
+                return Err(format!("it refuses the login: {error}").into());
+            }
             Question::Ping if line.starts_with("-NOAUTH") => {
                 return Err("it needs a login: set `primary_user` and `primary_password_file` in the section `cache`".into());
             }

@@ -52,6 +52,7 @@ const TABLE: &[Row] = &[
     owner("api-types", 3, &["edge"]),
     owner("api", 3, &["api-types", "edge"]),
     owner("node", 4, &["edge"]),
+    owner("mirror", 4, &["store"]),
     row("host", 5),
     row("tls", 5),
     owner("http-client", 5, &["tls"]),

@@ -1,0 +1,398 @@
+//! The order of the jobs, and the input from the source.
+
+use crate::{
+    Error, Job, Note, Outcome, Scope, SourceStatus, Summary, ending::Ending, ledger::Ledger,
+};
+use base::{Duration, Instant, Now};
+use keyspace::Keyspace;
+use slots::{SLOTS, SlotSet};
+use std::{collections::VecDeque, mem};
+use store::{Follower, FollowerInput, FollowerOutput, LinkObstacle, ReplicationEvent};
+
+/// Pause between two rounds while the target is in sync. Changes of one key meanwhile are sent once.
+const ROUND_PAUSE: Duration = Duration::from_secs(1);
+/// That pause after the operator has asked to finish.
+const ENDING_PAUSE: Duration = Duration::from_millis(20);
+
+enum Source {
+    Files(Box<Keyspace>),
+    Server(Box<Follower>),
+}
+
+impl Source {
+    fn keyspace(&self) -> &Keyspace {
+        match self {
+            Self::Files(keyspace) => keyspace,
+            Self::Server(follower) => follower.keyspace(),
+        }
+    }
+}
+
+/// The next step of a round.
+#[derive(Clone, Copy)]
+enum Step {
+    Probe,
+    Judge,
+    Ask,
+    Scan,
+    Libraries,
+    Send,
+    Confirm,
+    /// The round has ended at this time.
+    Rest(Instant),
+}
+
+/// What the outcome of the running job refers to.
+#[derive(Default)]
+enum Pending {
+    #[default]
+    Nothing,
+    Read(Scope),
+    Libraries,
+    Send(Box<SlotSet>),
+}
+
+/// One import. See the [crate's documentation](crate).
+pub struct Mirror {
+    source: Source,
+    /// Id of the stream and number of keys, when the replica was last complete.
+    complete: Option<(String, usize)>,
+    ledger: Ledger,
+    ending: Ending,
+    step: Step,
+    pending: Pending,
+    is_in_sync: bool,
+    /// Time of the target's last snapshot.
+    target_unix_ms: u64,
+    notes: VecDeque<Note>,
+}
+
+/// Functions for the operator.
+impl Mirror {
+    /// An import of keys that do not change. It ends by itself.
+    #[must_use]
+    pub fn of_files(keyspace: Keyspace) -> Self {
+        Self::new(Source::Files(Box::new(keyspace)))
+    }
+
+    /// An import from a running server. It ends after [`Self::request_end`].
+    #[must_use]
+    pub fn of_server(follower: Follower) -> Self {
+        Self::new(Source::Server(Box::new(follower)))
+    }
+
+    fn new(source: Source) -> Self {
+        let mut ledger = Ledger::default();
+        ledger.invalidate_all();
+        Self {
+            source,
+            complete: None,
+            ledger,
+            ending: Ending::default(),
+            step: Step::Probe,
+            pending: Pending::default(),
+            is_in_sync: false,
+            target_unix_ms: 0,
+            notes: VecDeque::new(),
+        }
+    }
+
+    /// The keys of the source.
+    #[must_use]
+    pub fn keyspace(&self) -> &Keyspace {
+        self.source.keyspace()
+    }
+
+    /// Whether [`Self::keyspace`] has all keys of some moment.
+    #[must_use]
+    pub fn has_all_keys(&self) -> bool {
+        match &self.source {
+            Source::Files(_) => true,
+            Source::Server(follower) => self.complete.is_some() && !follower.keyspace().is_loading,
+        }
+    }
+
+    /// Number of slots that need no scan.
+    #[must_use]
+    pub fn verified_slots(&self) -> usize {
+        self.ledger.verified_slots()
+    }
+
+    /// Records that the writers have stopped. Returns false if an earlier request still stands.
+    pub fn request_end(&mut self) -> bool {
+        let is_new = !self.ending.is_requested();
+        if is_new {
+            self.ending = Ending::Requested(None);
+        }
+        is_new
+    }
+
+    /// Returns the next event.
+    pub fn take_note(&mut self) -> Option<Note> {
+        self.notes.pop_front()
+    }
+}
+
+/// Functions for the owner of the socket to the source.
+impl Mirror {
+    /// Returns the next instruction for the socket.
+    pub fn poll_link(&mut self) -> Option<FollowerOutput> {
+        match &mut self.source {
+            Source::Files(_) => None,
+            Source::Server(follower) => follower.poll(),
+        }
+    }
+
+    /// Handles an input from the socket.
+    ///
+    /// # Errors
+    /// If the source cannot be followed.
+    pub fn step_link(&mut self, now: Now, input: &FollowerInput<'_>) -> Result<(), Error> {
+        match (input, &mut self.ending) {
+            (FollowerInput::Received(bytes), Ending::Held(_, waiting)) => {
+                waiting.extend_from_slice(bytes);
+                return Ok(());
+            }
+            (FollowerInput::Opened | FollowerInput::Closed(_), _) => self.release(now)?,
+            (FollowerInput::Wake | FollowerInput::Received(_), _) => {}
+        }
+        let Source::Server(follower) = &mut self.source else { return Ok(()) };
+        let mut effects = Vec::new();
+        follower.step(now, input, &mut effects);
+        let mut written = self.ledger.record_effects(follower.keyspace(), &effects);
+        while let Some(event) = follower.take_event() {
+            if matches!(event, ReplicationEvent::Synced { .. }) {
+                self.ledger.invalidate_all();
+                self.is_in_sync = false;
+                written = Some("all keys".to_owned());
+            }
+            self.notes.extend(judge_event(event, follower, self.complete.as_ref())?);
+        }
+        if follower.is_online() {
+            self.complete = Some((follower.position().0.to_owned(), follower.keyspace().len()));
+        }
+        if let Some(what) = written
+            && self.ending.record_write()
+        {
+            self.notes.push_back(Note::StillWritten(what));
+        }
+        Ok(())
+    }
+
+    /// Lets a held replica go on.
+    fn release(&mut self, now: Now) -> Result<(), Error> {
+        match self.ending.release() {
+            Some(bytes) => self.step_link(now, &FollowerInput::Received(&bytes)),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Decides whether the import survives an event of the replica. `complete` describes its keys before.
+fn judge_event(
+    event: ReplicationEvent,
+    follower: &Follower,
+    complete: Option<&(String, usize)>,
+) -> Result<Option<Note>, Error> {
+    match event {
+        ReplicationEvent::Synced { keys, .. } => match complete {
+            Some((stream, before)) if stream != follower.position().0 && 2 * keys < *before => {
+                Err(Error::Shrunk { before: *before, after: keys })
+            }
+            Some(_) | None => Ok(Some(Note::Loaded(keys))),
+        },
+        ReplicationEvent::Continued(_) => Ok(Some(Note::Reconnected)),
+        ReplicationEvent::Stopped { reason, .. } | ReplicationEvent::Diverged { reason, .. } => {
+            Err(Error::Unsupported(reason))
+        }
+        ReplicationEvent::Lost { reason, .. } => match follower.obstacle() {
+            Some(LinkObstacle::Unsupported) => Err(Error::Unsupported(reason)),
+            _ if complete.is_some() => Ok(Some(Note::Disconnected(reason))),
+            Some(LinkObstacle::SyncDenied) => Err(Error::SyncDenied(reason)),
+            None => Err(Error::Unreachable(reason)),
+        },
+        ReplicationEvent::ReplicaOnline(_)
+        | ReplicationEvent::ReplicaLost(_)
+        | ReplicationEvent::ReplicaTooSlow(_)
+        | ReplicationEvent::ImportFailed { .. } => Ok(None),
+    }
+}
+
+/// Functions for the client of the target.
+impl Mirror {
+    /// Returns the next job. The last one must have ended.
+    ///
+    /// # Errors
+    /// If the target cannot become equal to the source.
+    pub fn next_job(&mut self, now: Now) -> Result<Job, Error> {
+        loop {
+            if !self.has_all_keys() {
+                self.step = Step::Probe;
+                if self.ending.is_requested() {
+                    return Err(Error::SourceLost("a new full sync is incomplete".to_owned()));
+                }
+                return Ok(Job::Wait);
+            }
+            if let Some(job) = self.take_step(now)? {
+                return Ok(job);
+            }
+        }
+    }
+
+    /// Moves on in the round. Returns `None` if the step has nothing to do.
+    fn take_step(&mut self, now: Now) -> Result<Option<Job>, Error> {
+        let source = self.source.keyspace();
+        let is_urgent = self.ending.is_requested() || matches!(self.source, Source::Files(_));
+        Ok(match self.step {
+            Step::Probe => {
+                self.step = Step::Judge;
+                Some(Job::Probe)
+            }
+            Step::Judge => {
+                self.step = Step::Ask;
+                self.judge(now)?.map(Job::Done)
+            }
+            Step::Ask => {
+                self.step = Step::Scan;
+                self.ending.needs_status().then_some(Job::AskSource)
+            }
+            Step::Scan => {
+                self.step = Step::Libraries;
+                self.ledger.next_scan(source).map(|(store, scope)| self.read(store, scope))
+            }
+            Step::Libraries => {
+                self.step = Step::Send;
+                self.ledger.take_libraries(source)?.map(|(names, libraries)| {
+                    self.pending = Pending::Libraries;
+                    Job::ReplaceLibraries(names, libraries)
+                })
+            }
+            Step::Send => {
+                self.step = Step::Confirm;
+                self.ledger.take_changes(source, now.instant, is_urgent)?.map(|(changes, slots)| {
+                    self.pending = Pending::Send(Box::new(slots));
+                    Job::Send(Box::new(changes))
+                })
+            }
+            Step::Confirm => {
+                let next = self.ledger.next_confirmation(source);
+                if next.is_none() {
+                    self.step = Step::Rest(now.instant);
+                }
+                next.map(|(store, scope)| self.read(store, scope))
+            }
+            Step::Rest(since) => {
+                let pause = if is_urgent { ENDING_PAUSE } else { ROUND_PAUSE };
+                let may_rest = self.is_in_sync && self.ledger.is_verified();
+                if may_rest && now.instant.since(since) < pause {
+                    return Ok(Some(Job::Wait));
+                }
+                self.step = Step::Probe;
+                None
+            }
+        })
+    }
+
+    fn read(&mut self, store: String, scope: Scope) -> Job {
+        self.pending = Pending::Read(scope.clone());
+        Job::Read(store, scope)
+    }
+
+    /// Decides after a probe whether the import is complete.
+    fn judge(&mut self, now: Now) -> Result<Option<Summary>, Error> {
+        self.ledger.check_databases(self.source.keyspace())?;
+        let Source::Server(follower) = &self.source else {
+            return Ok(self.ledger.is_settled().then(|| self.summary(None)));
+        };
+        let offset = follower.position().1;
+        let is_verified = self.ledger.is_verified();
+        if !mem::replace(&mut self.is_in_sync, is_verified) && is_verified {
+            self.notes.push_back(Note::InSync);
+        }
+        match &self.ending {
+            Ending::Abandoned(reason) if is_verified => Err(Error::SourceLost(reason.clone())),
+            Ending::Held(..) if self.ledger.is_settled() => {
+                let summary = self.summary(Some(offset));
+                // A write among the waiting bytes makes the request lapse.
+                self.release(now)?;
+                Ok(self.ending.is_requested().then_some(summary))
+            }
+            // Scans take too long to hold the replica.
+            Ending::Held(..) if !is_verified => self.release(now).map(|()| None),
+            _ => Ok(None),
+        }
+    }
+
+    fn summary(&self, offset: Option<u64>) -> Summary {
+        let source = self.source.keyspace();
+        let alive = |slot| source.keys_at(slot, self.target_unix_ms).count();
+        let keys = (0..SLOTS as u16).map(alive).sum();
+        let libraries = source.libraries().iter().len();
+        Summary { keys, expired: source.len() - keys, libraries, offset }
+    }
+
+    /// Ends the running job.
+    ///
+    /// # Errors
+    /// If the target cannot become equal to the source.
+    ///
+    /// # Panics
+    /// If a snapshot answers another job than [`Job::Read`].
+    pub fn end_job(&mut self, now: Now, outcome: Outcome) -> Result<(), Error> {
+        match (outcome, mem::take(&mut self.pending)) {
+            (Outcome::Stores(stores), _) => {
+                let changed = self.ledger.record_stores(stores)?;
+                self.notes.extend(changed.into_iter().map(Note::StoreChanged));
+            }
+            (Outcome::Source(status), _) => self.record_status(now.instant, status)?,
+            (Outcome::Snapshot(snapshot), Pending::Read(scope)) => {
+                self.target_unix_ms = snapshot.unix_ms;
+                if self.has_all_keys() {
+                    self.ledger.compare(self.source.keyspace(), scope, &snapshot);
+                }
+            }
+            (Outcome::Snapshot(_), _) => panic!("no snapshot was requested"),
+            (Outcome::Written, _) => {}
+            (Outcome::Failed, pending) => {
+                match pending {
+                    // Only a scan finds the temporary key of a half-written value.
+                    Pending::Send(slots) => self.ledger.invalidate(&slots),
+                    Pending::Libraries => self.ledger.forgive_library_attempt(),
+                    Pending::Nothing | Pending::Read(_) => {}
+                }
+                self.step = Step::Probe;
+                self.release(now)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn record_status(
+        &mut self,
+        now: Instant,
+        status: Result<SourceStatus, String>,
+    ) -> Result<(), Error> {
+        let Source::Server(follower) = &self.source else { return Ok(()) };
+        let (stream, offset) = follower.position();
+        let status = status.and_then(|status| {
+            let is_followed = follower.is_online() && status.stream == stream;
+            is_followed
+                .then_some(status)
+                .ok_or_else(|| "its replication stream has ended".to_owned())
+        });
+        match status {
+            Ok(status) => {
+                let sizes = follower.keyspace().database_sizes();
+                let keys = sizes.map(|(database, keys, _)| (database.index(), keys));
+                if self.ending.record_status(now, &status, offset, self.ledger.is_verified())
+                    && status.keys != keys.collect()
+                {
+                    return Err(Error::Diverged);
+                }
+            }
+            Err(reason) if self.ending.needs_status() => self.ending = Ending::Abandoned(reason),
+            Err(_) => {}
+        }
+        Ok(())
+    }
+}

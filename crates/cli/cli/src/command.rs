@@ -164,7 +164,7 @@ pub(crate) async fn run(
         Command::Health(args) => health::run(global, args).await,
         Command::Login(args) => login::login(global, args).await,
         Command::Cache(verb @ cache::Verb::Restart { .. }) => {
-            cache::run(&client_of_one_node(global)?, format, verb).await
+            cache::run(global, &client_of_one_node(global)?, verb).await
         }
         Command::Status => status::run(&Client::new(global)?, format).await,
         Command::Service(verb) => {
@@ -187,7 +187,7 @@ pub(crate) async fn run(
             let result = config::run(&client, format, verb).await;
             shared::similar::suggest(&client, wanted, result).await
         }
-        Command::Cache(verb) => cache::run(&Client::new(global)?, format, verb).await,
+        Command::Cache(verb) => cache::run(global, &Client::new(global)?, verb).await,
         Command::Review(verb) => review::run(&Client::new(global)?, format, verb).await,
         Command::Ns(verb) => ns::run(&Client::new(global)?, format, verb).await,
         Command::Whoami => whoami::run(&Client::new(global)?, format).await,

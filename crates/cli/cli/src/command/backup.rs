@@ -5,13 +5,13 @@ mod counts;
 mod create;
 mod follow;
 mod keys;
-mod needs;
-mod owners;
+pub(super) mod needs;
+pub(super) mod owners;
 mod retention;
-mod rewrite;
+pub(super) mod rewrite;
 mod series;
 mod sink;
-mod target;
+pub(super) mod target;
 
 pub(super) use counts::Counts;
 

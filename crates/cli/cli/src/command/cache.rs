@@ -1,6 +1,7 @@
 //! `trine cache info|get|hot|slots|restart`. The commands for keys and shards have their own
 //! modules.
 
+mod import;
 mod keys;
 pub(crate) mod moves;
 pub(crate) mod shards;
@@ -8,7 +9,7 @@ mod switch;
 
 use crate::{
     client::{Call, Client},
-    options::duration,
+    options::{GlobalOptions, duration},
     output::{self, Format, Rows},
     problem::Failure,
 };
@@ -75,6 +76,8 @@ pub(crate) enum Verb {
         #[arg(short, long)]
         long: bool,
     },
+    /// Copy all keys from the files of Redis or Valkey, or from a running server, and compare them
+    Import(import::Args),
     /// Show the keys that clients use most, from a sample of the newest commands
     Hot,
     /// Show which store has which hash slots, and the slots with the most keys
@@ -139,7 +142,12 @@ pub(crate) enum Verb {
     },
 }
 
-pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(), Failure> {
+pub(crate) async fn run(
+    global: &GlobalOptions,
+    client: &Client,
+    verb: Verb,
+) -> Result<(), Failure> {
+    let format = global.output;
     match verb {
         Verb::Info => {
             let status: CacheStatus = client.call(Call::get(&["v1", "cache"])).await?;
@@ -160,6 +168,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::Expire { key, ttl } => keys::expire(client, &key, ttl).await?,
         Verb::Persist { key } => keys::persist(client, &key).await?,
         Verb::Scan { pattern, limit, long } => keys::list(client, &pattern, limit, long).await?,
+        Verb::Import(args) => Box::pin(import::run(global, client, &args)).await?,
         Verb::Hot => {
             let hot: HotKeys = client.call(Call::get(&["v1", "cache", "hot"])).await?;
             output::write(format, &hot, || {

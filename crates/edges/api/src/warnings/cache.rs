@@ -81,9 +81,8 @@ fn of_ignored_files(store: &CacheStore) -> Option<Warning> {
     let files = (!files.is_empty()).then(|| files.join(", "))?;
     let text = format!(
         "store {} has not loaded {files}, seen from its directory. If that is an old save or \
-         import, move it away. To replace all present keys by its keys, stop the node, move the \
-         store's appendonlydir away, and put the data into the store's directory as dump.rdb, \
-         appendonly.aof or appendonlydir; this needs the mode single without replicas",
+         import, move it away. To replace all present keys by its keys, run \
+         `trine cache import FILE --overwrite` first",
         store.name
     );
     Some(of_stores(Kind::CacheFileIgnored, &[store], text, INFO).with("files", files))

@@ -20,7 +20,6 @@ use host::RestoreError;
 use keyspace::LogError;
 use serde::Serialize;
 use std::{
-    collections::BTreeSet,
     env,
     fs::{self, File},
     io::{self, Read, Seek},
@@ -244,22 +243,6 @@ fn check_target(
     Ok(())
 }
 
-/// Chooses the named cache, or else the only one, or else `default`.
-fn choose(
-    caches: &BTreeSet<String>,
-    named: Option<&str>,
-    default: Option<&str>,
-    (place, flag): (&str, &str),
-) -> Result<String, Failure> {
-    let only = caches.first().filter(|_| caches.len() == 1).map(String::as_str);
-    let name = named.or(only).or(default).filter(|name| caches.contains(*name));
-    name.map(str::to_owned).ok_or_else(|| {
-        let why =
-            format!("the caches of the {place} are: {}", Vec::from_iter(caches.clone()).join(", "));
-        Failure::usage(NOT_RESTORED, why, format!("name one of them with {flag}"))
-    })
-}
-
 /// The backup is read several times, because it is checked completely first.
 fn open_rewindable(path: &Path, identity: &Identity) -> Result<File, Failure> {
     if let Some(plain) = identity.decrypt(path)? {
@@ -302,27 +285,18 @@ pub(super) async fn restore(client: &Client, args: &Args) -> Result<(), Failure>
     let path = &args.file;
     let file = open_rewindable(path, &args.identity)?;
     let saved = Reader::new(path, &file, "checking")?.check()?;
-    let from = choose(
+    let from = owners::choose(
         &saved.caches.keys().cloned().collect(),
         args.from.as_deref(),
         None,
         ("backup", "--from"),
+        NOT_RESTORED,
     )?;
     let id = u64::from_le_bytes(random()?);
     let changes = |label| Reader::new(path, &file, label).map(|it| it.changes(&saved, &from, id));
     let needs = changes("measuring keys")?.dry_run()?;
-    let caches = owners::caches(&owners::list(client).await?);
-    if caches.is_empty() {
-        let next = "start nodes with --cache-cluster, and wait until they are ready";
-        return Err(Failure::new(
-            Exit::NotFound,
-            "no-cache",
-            NOT_RESTORED,
-            "the cluster has no cache",
-            next,
-        ));
-    }
-    let into = choose(&caches, args.into.as_deref(), Some(&from), ("cluster", "--into"))?;
+    let into =
+        owners::choose_target(client, args.into.as_deref(), Some(&from), NOT_RESTORED).await?;
     for pass in 1..=PASSES_MAX {
         let (target, primaries) = Target::open(client, &into, id, needs.batch_bytes).await?;
         if pass == 1 {

@@ -7,7 +7,7 @@ use super::rewrite::{CHANGE_BYTES, Change, Outcome, Rewriter};
 use crate::command::cache::mebibytes;
 use api_types::CacheCapacity;
 use base::{Now, Rng};
-use keyspace::{EvictionPolicy, Keyspace, LogError, LogReader, SLOTS, write_command};
+use keyspace::{Database, EvictionPolicy, Keyspace, LogError, LogReader, SLOTS, write_command};
 
 /// The scratch keyspace is emptied after the key with which it exceeds this size.
 const SCRATCH_BYTES_MAX: usize = 16 << 20;
@@ -23,7 +23,7 @@ struct SlotMemory {
 }
 
 /// What the keys of a backup need from their target.
-pub(super) struct Needs {
+pub(crate) struct Needs {
     pub has_other_databases: bool,
     /// Upper bound for the size of a batch.
     pub batch_bytes: usize,
@@ -101,9 +101,23 @@ impl DryRun {
 }
 
 impl Needs {
+    /// The needs of keys that are already in memory.
+    pub(crate) fn of_keyspace(keyspace: &Keyspace) -> Self {
+        let memory = |slot| SlotMemory {
+            lasting: keyspace.slot_bytes(slot) as u64,
+            ..SlotMemory::default()
+        };
+        Self {
+            has_other_databases: keyspace.database_sizes().any(|(it, ..)| it != Database::FIRST),
+            batch_bytes: keyspace.snapshot_size(),
+            empty_bytes: empty_keyspace(Now::START).heap_size() as u64,
+            slots: (0..SLOTS as u16).map(memory).collect(),
+        }
+    }
+
     /// Says why a store has no room for the keys of its slots. Its present keys do not count,
     /// because those of the backup may replace them.
-    pub(super) fn shortage(&self, slots: &[u16], capacity: &CacheCapacity) -> Option<String> {
+    pub(crate) fn shortage(&self, slots: &[u16], capacity: &CacheCapacity) -> Option<String> {
         if capacity.full {
             return Some("its memory or disk is already full".to_owned());
         }

@@ -21,6 +21,45 @@ pub(super) fn caches(owners: &CacheOwners) -> BTreeSet<String> {
     owners.owners.iter().map(|owner| owner.cache.clone()).collect()
 }
 
+/// Chooses the named cache, or else the only one, or else `default`. `what` says what has failed
+/// otherwise.
+pub(super) fn choose(
+    caches: &BTreeSet<String>,
+    named: Option<&str>,
+    default: Option<&str>,
+    (place, flag): (&str, &str),
+    what: &str,
+) -> Result<String, Failure> {
+    let only = caches.first().filter(|_| caches.len() == 1).map(String::as_str);
+    let name = named.or(only).or(default).filter(|name| caches.contains(*name));
+    name.map(str::to_owned).ok_or_else(|| {
+        let why =
+            format!("the caches of the {place} are: {}", Vec::from_iter(caches.clone()).join(", "));
+        Failure::usage(what, why, format!("name one of them with {flag}"))
+    })
+}
+
+/// Like [`choose`], for the cache of the cluster that receives keys.
+pub(crate) async fn choose_target(
+    client: &Client,
+    named: Option<&str>,
+    default: Option<&str>,
+    what: &str,
+) -> Result<String, Failure> {
+    let caches = caches(&list(client).await?);
+    if caches.is_empty() {
+        let next = "start nodes with --cache-cluster, and wait until they are ready";
+        return Err(Failure::new(
+            Exit::NotFound,
+            "no-cache",
+            what,
+            "the cluster has no cache",
+            next,
+        ));
+    }
+    choose(&caches, named, default, ("cluster", "--into"), what)
+}
+
 pub(super) fn has_slot(owner: &CacheOwner, slot: u16) -> bool {
     owner.slots.iter().any(|[first, last]| (*first..=*last).contains(&slot))
 }
@@ -45,20 +84,20 @@ pub(super) fn not_serving(why: String) -> Failure {
 }
 
 /// Whether a failure comes from the cluster, and may end by itself.
-pub(super) fn is_transient(failure: &Failure) -> bool {
+pub(crate) fn is_transient(failure: &Failure) -> bool {
     matches!(failure.exit, Exit::Unavailable | Exit::TimedOut)
         && !["write", "incomplete", "tls"].contains(&failure.code())
 }
 
 /// The attempts at one step.
 #[derive(Default)]
-pub(super) struct Retries {
+pub(crate) struct Retries {
     first_failure: Option<Instant>,
 }
 
 impl Retries {
     /// Waits for the next attempt, or gives up.
-    pub(super) async fn wait(&mut self, failure: Failure) -> Result<(), Failure> {
+    pub(crate) async fn wait(&mut self, failure: Failure) -> Result<(), Failure> {
         if !is_transient(&failure) {
             return Err(failure);
         }

@@ -14,7 +14,7 @@ pub(super) const CHANGE_BYTES: usize = 128 << 10;
 const TEMPORARY_MS: &[u8] = b"600000";
 
 /// Commands for one key or function library.
-pub(super) struct Change {
+pub(crate) struct Change {
     pub slot: u16,
     pub commands: Vec<u8>,
     pub outcome: Outcome,
@@ -22,7 +22,7 @@ pub(super) struct Change {
 
 /// What a change leaves in the store.
 #[derive(Clone, Copy)]
-pub(super) enum Outcome {
+pub(crate) enum Outcome {
     /// A part of a large value.
     Staged,
     /// A key without an expiry, or a library.
@@ -32,7 +32,7 @@ pub(super) enum Outcome {
 }
 
 #[derive(Default)]
-pub(super) struct Rewriter {
+pub(crate) struct Rewriter {
     /// Random number in the names of temporary keys.
     id: u64,
     /// The beginning of a command.
@@ -70,12 +70,12 @@ fn key_position(args: Arguments<'_>) -> usize {
 }
 
 impl Rewriter {
-    pub(super) fn new(id: u64) -> Self {
+    pub(crate) fn new(id: u64) -> Self {
         Self { id, ..Self::default() }
     }
 
     /// Reads the next bytes of a section, and returns the changes that are complete.
-    pub(super) fn push(&mut self, bytes: &[u8]) -> Result<Vec<Change>, LogError> {
+    pub(crate) fn push(&mut self, bytes: &[u8]) -> Result<Vec<Change>, LogError> {
         let (mut input, mut spans, mut done) = (mem::take(&mut self.input), Vec::new(), 0);
         input.extend_from_slice(bytes);
         while let Some((args, length)) = read_command(&input[done..], &mut spans)? {
@@ -88,7 +88,7 @@ impl Rewriter {
     }
 
     /// Ends a section, and returns the change for its last key.
-    pub(super) fn finish(&mut self) -> Result<Vec<Change>, LogError> {
+    pub(crate) fn finish(&mut self) -> Result<Vec<Change>, LogError> {
         if !self.input.is_empty() {
             return Err(LogError::Malformed);
         }

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 const PIECE_BYTES_MAX: usize = 512 << 10;
 
 /// The cache that receives keys.
-pub(super) struct Target<'a> {
+pub(crate) struct Target<'a> {
     client: &'a Client,
     cache: &'a str,
     /// Random number that names the restore.
@@ -33,7 +33,7 @@ pub(super) struct Target<'a> {
 }
 
 /// A store that serves slots of the target.
-pub(super) struct Primary {
+pub(crate) struct Primary {
     pub store: String,
     pub slots: Vec<u16>,
     pub state: CacheBatchResult,
@@ -79,7 +79,7 @@ fn check_history(store: &str, before: &str, now: &str) -> Result<(), Failure> {
 
 impl<'a> Target<'a> {
     /// Waits until all owners accept writes in batches of `batch_bytes`. Also returns their state.
-    pub(super) async fn open(
+    pub(crate) async fn open(
         client: &'a Client,
         cache: &'a str,
         id: u64,
@@ -122,6 +122,12 @@ impl<'a> Target<'a> {
         Ok(primaries)
     }
 
+    /// A client for the node of a store that [`Self::open`] has returned.
+    pub(crate) fn client_of_store(&self, store: &str) -> Result<Client, Failure> {
+        let owner = self.owners.owners.iter().find(|it| it.store.as_deref() == Some(store));
+        self.client_of(owner.ok_or_else(|| not_serving(format!("store {store} has no slots")))?)
+    }
+
     /// If the node of `--server` has all stores, its advertised address need not be reachable.
     fn client_of(&self, owner: &CacheOwner) -> Result<Client, Failure> {
         let mut stores = self.owners.owners.iter().filter_map(|it| it.store.as_deref());
@@ -132,7 +138,7 @@ impl<'a> Target<'a> {
         client.ok_or_else(|| not_serving("the address of a node is unknown".to_owned()))
     }
 
-    pub(super) async fn add(&mut self, changes: Vec<Change>) -> Result<(), Failure> {
+    pub(crate) async fn add(&mut self, changes: Vec<Change>) -> Result<(), Failure> {
         for change in changes {
             self.waiting_bytes += change.commands.len();
             self.waiting.push(change);
@@ -145,10 +151,19 @@ impl<'a> Target<'a> {
 
     /// Sends a function library to every shard. A shard that gets its first slots later receives it
     /// with them.
-    pub(super) async fn add_library(&mut self, library: &Library) -> Result<(), Failure> {
+    pub(crate) async fn add_library(&mut self, library: &Library) -> Result<(), Failure> {
+        self.run_everywhere(&library.load_command()).await
+    }
+
+    /// Deletes a function library from every shard that has it.
+    pub(crate) async fn delete_library(&mut self, name: &str) -> Result<(), Failure> {
+        self.run_everywhere(&[b"FUNCTION", b"DELETE", name.as_bytes()]).await
+    }
+
+    async fn run_everywhere(&mut self, command: &[&[u8]]) -> Result<(), Failure> {
         assert!(self.waiting.is_empty(), "a library has a batch to itself");
         let mut commands = Vec::new();
-        write_command(&mut commands, library.load_command().into_iter());
+        write_command(&mut commands, command.iter().copied());
         let mut lacking: Vec<u16> = (0..keyspace::SLOTS as u16).collect();
         while let Some(&slot) = lacking.first() {
             self.waiting.push(Change {
@@ -168,7 +183,7 @@ impl<'a> Target<'a> {
         Ok(())
     }
 
-    pub(super) async fn flush(&mut self) -> Result<(), Failure> {
+    pub(crate) async fn flush(&mut self) -> Result<(), Failure> {
         while let Some(slot) = self.waiting.first().map(|change| change.slot) {
             self.flush_owner(slot).await?;
         }
@@ -217,7 +232,7 @@ impl<'a> Target<'a> {
     }
 
     /// Checks that no store can have lost a batch.
-    pub(super) async fn check_written(&self) -> Result<(), Failure> {
+    pub(crate) async fn check_written(&self) -> Result<(), Failure> {
         for (store, (client, history)) in &self.written {
             check_history(store, history, &send(client, store, self.id, &[]).await?.history)?;
         }

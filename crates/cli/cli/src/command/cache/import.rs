@@ -1,0 +1,170 @@
+//! `trine cache import`. The crate `mirror` decides what is sent and compared, and when the import
+//! is complete. This module gives it files, sockets and clocks.
+
+mod failures;
+mod files;
+mod jobs;
+mod memory;
+mod source;
+mod target;
+
+use crate::{
+    client::Client,
+    clock::now_ms,
+    command::{backup::owners, cluster::recover::random},
+    options::GlobalOptions,
+    output,
+    platform::{Stop, StopSignals},
+    problem::{Exit, Failure},
+};
+use base::{Now, Rng};
+use failures::{INCOMPLETE, NOT_IMPORTED};
+use memory::MemoryLimit;
+use mirror::{Mirror, Summary};
+use serde::Serialize;
+use source::{Source, SourceOptions};
+use std::{
+    cell::{Cell, RefCell},
+    future,
+    path::PathBuf,
+};
+
+/// The keys to import, and their destination.
+#[derive(clap::Args, Debug)]
+pub(crate) struct Args {
+    /// A dump.rdb, an appendonlydir, an appendonly.aof, or a running server: redis://HOST:PORT, or
+    /// rediss://HOST:PORT for TLS
+    source: PathBuf,
+    /// Keep copying the server's changes. Stop its writers, and press Ctrl-C to finish
+    #[arg(long)]
+    follow: bool,
+    /// Make a cache that is not empty equal to the source, which deletes its other keys and
+    /// function libraries
+    #[arg(long)]
+    overwrite: bool,
+    /// Begin even if the keys are not expected to fit into the cache, or into this machine's memory
+    #[arg(long)]
+    skip_size_check: bool,
+    /// Cache to write, if the cluster has several
+    #[arg(long, value_name = "CACHE")]
+    into: Option<String>,
+    #[command(flatten)]
+    options: SourceOptions,
+}
+
+#[derive(Serialize)]
+struct Report<'a> {
+    into: &'a str,
+    keys: usize,
+    expired: usize,
+    libraries: usize,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    offset: Option<u64>,
+}
+
+/// What the tasks of an import share. They run on one thread.
+struct Import<'a> {
+    args: &'a Args,
+    cache: &'a str,
+    /// `None` for files.
+    source: Option<Source>,
+    /// Milliseconds by which the source's clock is ahead of this machine's.
+    source_lead_ms: i64,
+    /// Random number that names the batches.
+    id: u64,
+    mirror: RefCell<Mirror>,
+    started: tokio::time::Instant,
+    has_written: Cell<bool>,
+    was_in_sync: Cell<bool>,
+}
+
+fn rng() -> Result<Rng, Failure> {
+    random().map(Rng::from_seed)
+}
+
+pub(super) async fn run(
+    global: &GlobalOptions,
+    client: &Client,
+    args: &Args,
+) -> Result<(), Failure> {
+    let source = Source::of(&args.source, &args.options, global.timeout)?;
+    if source.is_none() && args.follow {
+        let next = "leave it out, or name the server: redis://HOST:PORT";
+        return Err(Failure::usage(NOT_IMPORTED, "--follow needs a running server", next));
+    }
+    let cache = &owners::choose_target(client, args.into.as_deref(), None, NOT_IMPORTED).await?;
+    let id = u64::from_le_bytes(random()?);
+    // Loading takes long, and makes a server fork. So what can be refused now is refused first.
+    let admitted = target::admit(client, cache, id, args, None).await;
+    admitted.map_err(|failure| failure.with_what(NOT_IMPORTED))?;
+    let memory = MemoryLimit::new(args.skip_size_check);
+    let (mirror, source_lead_ms) = match &source {
+        None => (Mirror::of_files(files::load(&args.source, memory)?), 0),
+        Some(source) => {
+            let lead_ms = source.admit(memory).await?;
+            (Mirror::of_server(source.follower(rng()?)), lead_ms)
+        }
+    };
+    let import = Import {
+        args,
+        cache,
+        source,
+        source_lead_ms,
+        id,
+        mirror: RefCell::new(mirror),
+        started: tokio::time::Instant::now(),
+        has_written: Cell::new(false),
+        was_in_sync: Cell::new(false),
+    };
+    let result = tokio::select! {
+        biased;
+        failure = import.await_signals() => Err(failure),
+        failure = import.replicate(memory) => Err(failure),
+        result = import.run_jobs(global, client) => result,
+    };
+    let what = if import.has_written.get() { INCOMPLETE } else { NOT_IMPORTED };
+    report(cache, result.map_err(|failure| failure.with_what(what))?);
+    Ok(())
+}
+
+fn report(cache: &str, Summary { keys, expired, libraries, offset }: Summary) {
+    let moment = offset.map_or_else(String::new, |offset| format!(" at its offset {offset}"));
+    let mut text = format!(
+        "the cache {cache} is equal to the source{moment}: {keys} keys and {libraries} function libraries were compared"
+    );
+    if expired > 0 {
+        text += &format!(", and {expired} more keys have expired");
+    }
+    output::result(&Report { into: cache, keys, expired, libraries, offset }, &text);
+}
+
+impl Import<'_> {
+    fn now(&self) -> Now {
+        Now { instant: Now::START.instant.after(self.started.elapsed()), unix_ms: now_ms() }
+    }
+
+    /// Prints a message with a timestamp, because the command can run for days.
+    fn message(text: &str) {
+        output::message(&format!("{} {text}", api_types::rfc3339(now_ms())));
+    }
+
+    /// Turns Ctrl-C into the request to finish. Any other signal ends the import without a proof,
+    /// so that no supervisor takes its own `SIGTERM` for a success.
+    async fn await_signals(&self) -> Failure {
+        if !self.args.follow {
+            return future::pending().await;
+        }
+        let mut signals = match StopSignals::listen() {
+            Ok(signals) => signals,
+            Err(error) => return crate::not_started(error),
+        };
+        while signals.recv().await == Stop::Interrupt
+            && self.was_in_sync.get()
+            && self.mirror.borrow_mut().request_end()
+        {
+            Self::message("finishing; a further Ctrl-C aborts");
+        }
+        let why = "it was interrupted before the last comparison";
+        Failure::new(Exit::Failed, "interrupted", INCOMPLETE, why, failures::REPEAT)
+    }
+}

@@ -1,0 +1,61 @@
+//! The errors of an import, with advice.
+
+use crate::problem::{Exit, Failure};
+use mirror::Error;
+
+pub(super) const NOT_IMPORTED: &str = "no key was imported";
+pub(super) const INCOMPLETE: &str = "the import is incomplete";
+pub(super) const REPEAT: &str =
+    "repeat the command with --overwrite, which sends only what differs";
+pub(super) const MAKE_ROOM: &str =
+    "raise cache.max_memory or free disk space, and repeat the command with --overwrite";
+pub(super) const REMOVE_UNSUPPORTED: &str =
+    "remove that from the source: see \"Migrate from Redis or Valkey\" in the manual";
+pub(super) const CHECK_SOURCE: &str = "check the address, and whether it needs rediss:// for TLS";
+
+pub(super) fn of_mirror(error: Error) -> Failure {
+    let (exit, code, next) = match &error {
+        Error::Unreachable(_) => (Exit::Unavailable, "source-unreachable", "see the source's log"),
+        Error::SyncDenied(_) => (
+            Exit::Denied,
+            "source-denied",
+            "use a user who may run PSYNC and REPLCONF. If the provider forbids them, export a dump.rdb, and import that file",
+        ),
+        Error::Unsupported(_) => (Exit::Failed, "unsupported", REMOVE_UNSUPPORTED),
+        Error::Shrunk { .. } => (
+            Exit::Conflict,
+            "conflict",
+            "the cache still has the former keys: use it, or let --overwrite replace them",
+        ),
+        Error::SourceLost(_) => (
+            Exit::Unavailable,
+            "source-unreachable",
+            "the cache may lack the source's last writes: repeat the command with --overwrite if the source returns",
+        ),
+        Error::Diverged => (Exit::Conflict, "conflict", REPEAT),
+        Error::OtherDatabase(_) => (
+            Exit::Conflict,
+            "conflict",
+            "import into a cache in `single` mode, or move these keys to database 0 on the source",
+        ),
+        Error::Evicted(_) => (Exit::Conflict, "conflict", MAKE_ROOM),
+        Error::ClientWrote(_) => (
+            Exit::Conflict,
+            "conflict",
+            "keep clients away until the import has ended; --overwrite repeats it, and undoes their writes",
+        ),
+        Error::Differs(_) => (
+            Exit::Conflict,
+            "conflict",
+            "see `trine cluster warnings`, and repeat the command with --overwrite",
+        ),
+    };
+    let why = match error {
+        Error::Unreachable(why) | Error::SyncDenied(why) | Error::Unsupported(why) => {
+            format!("the source cannot be followed: {why}")
+        }
+        Error::SourceLost(why) => format!("the source is lost: {why}"),
+        error => error.to_string(),
+    };
+    Failure::new(exit, code, INCOMPLETE, why, next)
+}

@@ -1,0 +1,145 @@
+//! Checks the cache that receives an import, and reads its keys.
+
+use super::{Args, failures::NOT_IMPORTED, rng};
+use crate::{
+    client::{Call, Client},
+    command::{
+        backup::{
+            needs::Needs,
+            target::{Primary, Target},
+        },
+        cluster::recover::random,
+    },
+    problem::{Exit, Failure},
+};
+use api_types::{
+    Base64, CacheActivity, CacheCapacity, CacheExport, CacheKeyName, CacheKeySelection,
+};
+use http::Method;
+use keyspace::EvictionPolicy;
+use mirror::{Key, Scope, Snapshot, TargetStore};
+
+/// Time by which a store's clock may be ahead of the source's. Its keys expire that much too early.
+const CLOCK_LEAD_MS_MAX: i64 = 2000;
+
+fn too_old() -> Failure {
+    let why = "a node runs a version that cannot report on an import";
+    Failure::new(Exit::Conflict, "conflict", NOT_IMPORTED, why, "upgrade all nodes first")
+}
+
+fn activity(primary: &Primary) -> Result<CacheActivity, Failure> {
+    primary.state.activity.ok_or_else(too_old)
+}
+
+pub(super) fn describe(primary: &Primary) -> Result<TargetStore, Failure> {
+    let CacheActivity { client_writes, flushes, evicted, .. } = activity(primary)?;
+    Ok(TargetStore {
+        name: primary.store.clone(),
+        slots: primary.slots.iter().copied().collect(),
+        is_sharded: primary.state.capacity.sharded,
+        history: primary.state.history.clone(),
+        client_writes,
+        flushes,
+        evicted,
+    })
+}
+
+/// Opens the cache, and checks that the import may begin. `needs` is known once the source is
+/// loaded.
+pub(super) async fn admit<'a>(
+    client: &'a Client,
+    cache: &'a str,
+    id: u64,
+    args: &Args,
+    needs: Option<&Needs>,
+) -> Result<(Target<'a>, Vec<Primary>), Failure> {
+    let batch_bytes = needs.map_or(0, |needs| needs.batch_bytes);
+    let (target, primaries) = Target::open(client, cache, id, batch_bytes).await?;
+    let mut has_libraries = false;
+    for primary in &primaries {
+        activity(primary)?;
+        let slot = primary.slots[0];
+        if !args.overwrite && primary.state.keys == 0 {
+            let snapshot = read(&target, &primary.store, &Scope::Slots(slot, slot)).await?;
+            has_libraries |= snapshot.has_libraries();
+        }
+    }
+    let keys: u64 = primaries.iter().map(|primary| primary.state.keys).sum();
+    if !args.overwrite && (keys > 0 || has_libraries) {
+        let content = if keys > 0 { format!("{keys} keys") } else { "function libraries".into() };
+        let why = format!("the cache {cache} has {content}");
+        let next =
+            "use an empty cache, or add --overwrite, which deletes all that the source lacks";
+        return Err(Failure::new(Exit::Conflict, "not-empty", NOT_IMPORTED, why, next));
+    }
+    if let Some(needs) = needs.filter(|_| !args.skip_size_check) {
+        primaries.iter().try_for_each(|primary| check_room(primary, needs))?;
+    }
+    Ok((target, primaries))
+}
+
+fn check_room(primary: &Primary, needs: &Needs) -> Result<(), Failure> {
+    // An evicted key is a difference, so all keys must fit under any policy.
+    let eviction = EvictionPolicy::NoEviction.name().to_owned();
+    let capacity = CacheCapacity { eviction, ..primary.state.capacity.clone() };
+    let Some(shortage) = needs.shortage(&primary.slots, &capacity) else { return Ok(()) };
+    let why = format!("store {} has no room: {shortage}", primary.store);
+    let next = "raise cache.max_memory, which the stores of a node share equally, \
+                or free disk space; --skip-size-check tries anyway";
+    Err(Failure::new(Exit::Conflict, "conflict", NOT_IMPORTED, why, next))
+}
+
+/// The comparison ignores keys that have expired by a store's clock, so that clock must be right.
+pub(super) fn check_clock(primary: &Primary, source_ms: i64) -> Result<(), Failure> {
+    let lead_ms = activity(primary)?.unix_ms as i64 - source_ms;
+    if lead_ms <= CLOCK_LEAD_MS_MAX {
+        return Ok(());
+    }
+    let why = format!(
+        "the clock of store {} is {} s ahead, so keys would expire too early",
+        primary.store,
+        lead_ms / 1000
+    );
+    let next = "synchronize the clocks of the nodes, the source and this machine";
+    Err(Failure::new(Exit::Conflict, "conflict", NOT_IMPORTED, why, next))
+}
+
+/// Reads a snapshot of a store.
+pub(super) async fn read(
+    target: &Target<'_>,
+    store: &str,
+    scope: &Scope,
+) -> Result<Snapshot, Failure> {
+    let client = target.client_of_store(store)?;
+    let id = u64::from_le_bytes(random()?);
+    let path = ["v1", "cache", "stores", store, "export"];
+    let of_snapshot = Call::get(&path).with("snapshot", Some(id));
+    let first = match scope {
+        Scope::Slots(first, last) => {
+            of_snapshot.clone().with("first_slot", Some(first)).with("last_slot", Some(last))
+        }
+        Scope::Keys(keys) => {
+            let name = |key: &Key| CacheKeyName {
+                database: key.database.index() as u8,
+                key: Base64(key.name.to_vec()),
+            };
+            let keys = keys.iter().map(name).collect();
+            Call::new(Method::POST, &path).json(&CacheKeySelection { snapshot: id, keys })
+        }
+    };
+    let mut part: CacheExport = client.call(first).await?;
+    let slots = part.slots.iter().flat_map(|[first, last]| *first..=*last).collect();
+    let mut snapshot = Snapshot::new(slots, part.unix_ms.ok_or_else(too_old)?, rng()?);
+    for number in 1_u64.. {
+        snapshot.push(&part.commands.0).map_err(|error| {
+            let why = format!("the keys of store {store} cannot be read: {error}");
+            let next = "use the version of `trine` that the nodes run";
+            Failure::new(Exit::Failed, "strange-answer", NOT_IMPORTED, why, next)
+        })?;
+        if part.last {
+            break;
+        }
+        part = client.call(of_snapshot.clone().with("part", Some(number))).await?;
+    }
+    Ok(snapshot)
+}

@@ -61,6 +61,8 @@ pub struct Mirror {
     ending: Ending,
     step: Step,
     pending: Pending,
+    /// Time at which the last probe has ended.
+    probed_at: Instant,
     is_in_sync: bool,
     /// Time of the target's last snapshot.
     target_unix_ms: u64,
@@ -91,6 +93,7 @@ impl Mirror {
             ending: Ending::default(),
             step: Step::Probe,
             pending: Pending::default(),
+            probed_at: Instant::START,
             is_in_sync: false,
             target_unix_ms: 0,
             notes: VecDeque::new(),
@@ -287,7 +290,10 @@ impl Mirror {
                 if may_rest && now.instant.since(since) < pause {
                     return Ok(Some(Job::Wait));
                 }
-                self.step = Step::Probe;
+                // A probe asks every store, so one for each scan would be quadratic in their number.
+                let is_recent = now.instant.since(self.probed_at) < ROUND_PAUSE;
+                let skips_probe = is_recent && !self.ledger.is_verified();
+                self.step = if skips_probe { Step::Ask } else { Step::Probe };
                 None
             }
         })
@@ -341,6 +347,7 @@ impl Mirror {
     pub fn end_job(&mut self, now: Now, outcome: Outcome) -> Result<(), Error> {
         match (outcome, mem::take(&mut self.pending)) {
             (Outcome::Stores(stores), _) => {
+                self.probed_at = now.instant;
                 let changed = self.ledger.record_stores(stores)?;
                 self.notes.extend(changed.into_iter().map(Note::StoreChanged));
             }

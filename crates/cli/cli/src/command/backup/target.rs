@@ -115,7 +115,9 @@ impl<'a> Target<'a> {
         let mut primaries = Vec::new();
         for (store, (owner, slots)) in stores {
             let client = self.client_of(owner)?;
-            send_piece(&client, store, &largest).await?;
+            if batch_bytes > 0 {
+                send_piece(&client, store, &largest).await?;
+            }
             let state = send(&client, store, self.id, &[]).await?;
             primaries.push(Primary { store: store.to_owned(), slots, state });
         }

@@ -3,6 +3,7 @@
 #![allow(missing_docs, clippy::disallowed_methods)] // real processes need real time
 
 mod audit_log;
+mod cache_import;
 mod conditions;
 mod config_archives;
 mod environments;

@@ -7,6 +7,7 @@ mod copies;
 mod endpoint;
 mod faults;
 mod functions;
+mod import;
 mod runbooks;
 mod settings;
 mod single;

@@ -15,12 +15,12 @@ pub(crate) enum Ending {
     /// The operator has not asked to finish, or the request has lapsed.
     #[default]
     Following,
-    /// The replica catches up to the source's offset at the time of the request, once that is known.
+    /// The replica catches up to the first offset that the source has reported after the request.
     Requested(Option<u64>),
     /// No write has arrived since this time.
     Quiet(Instant),
-    /// Like `Quiet`, and the replica stays at an offset that the source has reported. Later bytes of
-    /// the stream wait here.
+    /// Like `Quiet`, and the replica stays at an offset that the source has reported. Later bytes
+    /// of the stream wait here.
     Held(Instant, Vec<u8>),
     /// The source is lost for this reason. The target receives the last known keys.
     Abandoned(String),

@@ -1,8 +1,8 @@
 //! Records where the target may differ from the source.
 
-use crate::{Changes, Error, Key, Scope, Snapshot, TargetStore};
+use crate::{Changes, Error, Job, Key, Scope, Snapshot, TargetStore};
 use base::{Duration, Instant};
-use keyspace::{Arguments, Database, Keyspace, Library, command, read_command, write_command};
+use keyspace::{Arguments, Database, Keyspace, command, read_command, write_command};
 use slots::{SLOTS, SlotSet};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -230,12 +230,8 @@ impl Ledger {
         Some((store.name.clone(), scope))
     }
 
-    /// The names of the libraries that differ, and those of them that the source has. The caller
-    /// replaces them on all stores.
-    pub fn take_libraries(
-        &mut self,
-        source: &Keyspace,
-    ) -> Result<Option<(Vec<Arc<str>>, Vec<Library>)>, Error> {
+    /// The job that replaces the libraries that differ, on all stores.
+    pub fn take_libraries(&mut self, source: &Keyspace) -> Result<Option<Job>, Error> {
         let Some(first) = self.stale_libraries.first() else { return Ok(None) };
         if self.library_attempts == ATTEMPTS_MAX {
             return Err(Error::Differs(format!("the function library '{first}'")));
@@ -245,7 +241,7 @@ impl Ledger {
         let names = Vec::from_iter(mem::take(&mut self.stale_libraries));
         let present = names.iter().filter_map(|name| source.libraries().get(name.as_bytes()));
         let libraries = present.cloned().collect();
-        Ok(Some((names, libraries)))
+        Ok(Some(Job::ReplaceLibraries(names, libraries)))
     }
 
     /// Takes the changed keys, and returns their slots, too. Large keys that rest stay, unless

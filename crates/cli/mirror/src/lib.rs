@@ -1,9 +1,9 @@
 //! Makes a cache equal to the keys of a file or of a running Redis, and proves it. This is the
 //! state machine of `trine cache import`.
 //!
-//! The *source's* keys are in memory: loaded from files, or kept by a replica. The *target* receives
-//! whole keys, never the source's commands. So a write can be repeated after a failover, and no
-//! command spans slots.
+//! The *source's* keys are in memory: loaded from files, or kept by a replica. The *target*
+//! receives whole keys, never the source's commands. So a write can be repeated after a failover,
+//! and no command spans slots.
 //!
 //! # Rounds
 //!
@@ -23,8 +23,8 @@
 //! | event | result |
 //! |---|---|
 //! | the source writes, deletes, renames, expires or evicts a key | the key is sent again |
-//! | `FLUSHALL`, `FLUSHDB` or `SWAPDB` on the source, or a new full sync | all slots are unverified |
-//! | a store of the target restarts, fails over, is flushed, or gains slots | these slots are unverified |
+//! | the source flushes or swaps a database, or sends a new full sync | all slots are unverified |
+//! | a store restarts, fails over, is flushed, or gains slots | these slots are unverified |
 //! | a write to the target fails | its slots are unverified |
 //! | the target evicts a key, or a client writes to it | an [`Error`] |
 //!

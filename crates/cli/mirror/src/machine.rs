@@ -9,7 +9,7 @@ use slots::{SLOTS, SlotSet};
 use std::{collections::VecDeque, mem};
 use store::{Follower, FollowerInput, FollowerOutput, LinkObstacle, ReplicationEvent};
 
-/// Pause between two rounds while the target is in sync. Changes of one key meanwhile are sent once.
+/// Pause between two rounds while the target is in sync. A busy key is sent once a round.
 const ROUND_PAUSE: Duration = Duration::from_secs(1);
 /// That pause after the operator has asked to finish.
 const ENDING_PAUSE: Duration = Duration::from_millis(20);
@@ -191,7 +191,7 @@ impl Mirror {
     }
 }
 
-/// Decides whether the import survives an event of the replica. `complete` describes its keys before.
+/// Decides whether the import survives an event of the replica. `complete` is its former state.
 fn judge_event(
     event: ReplicationEvent,
     follower: &Follower,
@@ -265,10 +265,7 @@ impl Mirror {
             }
             Step::Libraries => {
                 self.step = Step::Send;
-                self.ledger.take_libraries(source)?.map(|(names, libraries)| {
-                    self.pending = Pending::Libraries;
-                    Job::ReplaceLibraries(names, libraries)
-                })
+                self.ledger.take_libraries(source)?.inspect(|_| self.pending = Pending::Libraries)
             }
             Step::Send => {
                 self.step = Step::Confirm;
@@ -290,7 +287,7 @@ impl Mirror {
                 if may_rest && now.instant.since(since) < pause {
                     return Ok(Some(Job::Wait));
                 }
-                // A probe asks every store, so one for each scan would be quadratic in their number.
+                // A probe asks every store, so one for each scan would take quadratic time.
                 let is_recent = now.instant.since(self.probed_at) < ROUND_PAUSE;
                 let skips_probe = is_recent && !self.ledger.is_verified();
                 self.step = if skips_probe { Step::Ask } else { Step::Probe };

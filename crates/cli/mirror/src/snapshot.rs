@@ -27,7 +27,7 @@ impl Snapshot {
     /// Whether the store has function libraries. Only a snapshot of slots shows them.
     #[must_use]
     pub fn has_libraries(&self) -> bool {
-        self.keyspace.libraries().iter().len() > 0
+        self.keyspace.libraries().iter().next().is_some()
     }
 
     /// Adds the next bytes of the commands that create the keys.

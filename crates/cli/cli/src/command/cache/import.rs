@@ -119,8 +119,8 @@ pub(super) async fn run(
     let result = tokio::select! {
         biased;
         failure = import.await_signals() => Err(failure),
-        failure = import.replicate(memory) => Err(failure),
-        result = import.run_jobs(global, client) => result,
+        failure = Box::pin(import.replicate(memory)) => Err(failure),
+        result = Box::pin(import.run_jobs(global, client)) => result,
     };
     let what = if import.has_written.get() { INCOMPLETE } else { NOT_IMPORTED };
     report(cache, result.map_err(|failure| failure.with_what(what))?);

@@ -165,7 +165,7 @@ impl Import<'_> {
                 Ok(Outcome::Source(source.status().await))
             }
             Job::Read(store, scope) => {
-                Ok(Outcome::Snapshot(Box::new(target::read(target, &store, &scope).await?)))
+                Ok(Outcome::Snapshot(target::read(target, &store, &scope).await?))
             }
             Job::ReplaceLibraries(names, libraries) => {
                 self.has_written.set(true);

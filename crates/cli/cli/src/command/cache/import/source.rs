@@ -1,7 +1,7 @@
 //! The connections to a running Redis or Valkey: one for its stream, and one for each `INFO`.
 //!
-//! No message quotes the address as it was given, or the reply to `AUTH`, because both can contain a
-//! password.
+//! No message quotes the address as it was given, or the reply to `AUTH`, because both can contain
+//! a password.
 
 use super::{
     Import,
@@ -161,7 +161,7 @@ impl Source {
         Follower::new(now, rng, (self.host.clone(), self.port), self.login.clone())
     }
 
-    /// Checks that the server can be followed. Returns the milliseconds by which its clock is ahead.
+    /// Checks that the server can be followed. Returns the lead of its clock in milliseconds.
     pub(super) async fn admit(&self, memory: MemoryLimit) -> Result<i64, Failure> {
         let asked_ms = now_ms();
         let info = self.info().await?;

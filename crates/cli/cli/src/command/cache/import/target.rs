@@ -109,7 +109,7 @@ pub(super) async fn read(
     target: &Target<'_>,
     store: &str,
     scope: &Scope,
-) -> Result<Snapshot, Failure> {
+) -> Result<Box<Snapshot>, Failure> {
     let client = target.client_of_store(store)?;
     let id = u64::from_le_bytes(random()?);
     let path = ["v1", "cache", "stores", store, "export"];
@@ -129,7 +129,7 @@ pub(super) async fn read(
     };
     let mut part: CacheExport = client.call(first).await?;
     let slots = part.slots.iter().flat_map(|[first, last]| *first..=*last).collect();
-    let mut snapshot = Snapshot::new(slots, part.unix_ms.ok_or_else(too_old)?, rng()?);
+    let mut snapshot = Box::new(Snapshot::new(slots, part.unix_ms.ok_or_else(too_old)?, rng()?));
     for number in 1_u64.. {
         snapshot.push(&part.commands.0).map_err(|error| {
             let why = format!("the keys of store {store} cannot be read: {error}");

@@ -11,7 +11,7 @@ use std::{
 const PASSWORD: &str = "password-of-the-source";
 /// Number of keys of each type.
 const KEYS: usize = 40;
-/// Commands that change a key of each type. `#` is the number of the key, and `%` that of the write.
+/// Commands that change a key of each type. `#` numbers the key, and `%` the write.
 const WRITES: [&str; 9] = [
     "incr text#",
     "pexpireat text# 3250368000%",

@@ -190,8 +190,14 @@ impl Ledger {
         }
     }
 
-    /// The next range of unverified slots, and its store.
-    pub fn next_scan(&self, source: &Keyspace) -> Option<(String, Scope)> {
+    /// Number of keys that wait to be sent.
+    pub fn changed_len(&self) -> usize {
+        self.changed.len()
+    }
+
+    /// The store of the next range of unverified slots, that range, and the source's number of keys
+    /// in it.
+    pub fn next_scan(&self, source: &Keyspace) -> Option<(String, Scope, usize)> {
         let first = self.unverified.iter().next()?;
         let store = self.owner(first);
         let mut last = first;
@@ -206,7 +212,7 @@ impl Ledger {
             bytes += source.slot_bytes(slot);
             last = slot;
         }
-        Some((store.name.clone(), Scope::Slots(first, last)))
+        Some((store.name.clone(), Scope::Slots(first, last), keys))
     }
 
     /// The next keys to confirm, and their store.

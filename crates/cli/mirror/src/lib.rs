@@ -12,7 +12,7 @@
 //! ```text
 //!  probe      ask the target's stores whether anything but this import has changed them
 //!  ask        read the source's offset, if the operator wants to finish
-//!  scan       read a range of unverified slots from the target, and compare it
+//!  scan       read some unverified slots from the target, and compare them
 //!  libraries  replace the function libraries that differ
 //!  send       write the keys that differ, or that the source has changed
 //!  confirm    read these keys back, and compare them

@@ -34,7 +34,8 @@ enum Step {
     Probe,
     Judge,
     Ask,
-    Scan,
+    /// Scans go on until they have covered this many more keys.
+    Scan(usize),
     Libraries,
     Send,
     Confirm,
@@ -256,12 +257,19 @@ impl Mirror {
                 self.judge(now)?.map(Job::Done)
             }
             Step::Ask => {
-                self.step = Step::Scan;
+                // Scans get as many keys as the writers, or a busy source would starve them.
+                self.step = Step::Scan(self.ledger.changed_len());
                 self.ending.needs_status().then_some(Job::AskSource)
             }
-            Step::Scan => {
+            Step::Scan(wanted) => {
                 self.step = Step::Libraries;
-                self.ledger.next_scan(source).map(|(store, scope)| self.read(store, scope))
+                let Some((store, scope, keys)) = self.ledger.next_scan(source) else {
+                    return Ok(None);
+                };
+                if keys < wanted {
+                    self.step = Step::Scan(wanted - keys);
+                }
+                Some(self.read(store, scope))
             }
             Step::Libraries => {
                 self.step = Step::Send;

@@ -444,6 +444,24 @@ fn other_number_of_keys_at_the_same_offset_is_an_error() {
 }
 
 #[test]
+fn busy_source_does_not_starve_the_scans() {
+    let writes: Vec<_> = (0..200).map(|number| format!("INCR {number}")).collect();
+    let mut rig = Rig::following(&writes.join("; "));
+    rig.store.history = "new".into();
+    let probe = rig.run_until(|job| matches!(job, Job::Probe)).unwrap();
+    rig.perform(probe).unwrap();
+    let mut rounds = 0;
+    while rig.mirror.verified_slots() < SLOTS {
+        rig.write(&writes.join("; "));
+        let send = rig.run_until(|job| matches!(job, Job::Send(_))).unwrap();
+        rig.perform(send).unwrap();
+        rounds += 1;
+    }
+    // Each round doubles the verified slots. With one scan a round, they would take 16.
+    assert!(rounds <= 6, "{rounds}");
+}
+
+#[test]
 fn large_busy_key_rests_until_the_end() {
     let mut rig = Rig::following("");
     rig.write("SETRANGE large 5000000 x");

@@ -14,10 +14,19 @@ mod registry;
 
 pub use configs::config_event;
 
-use crate::{CacheRequest, ExportRequest, ExportScope, HostRequest, Request, Right};
+use crate::{CacheRequest, ExportRequest, HostRequest, Request, Right};
 use access::{Action, Origin, Resource};
 use audit::{Category, Event};
 use std::fmt::Display;
+
+const KEYS_EXPORT: &str = "cache.export";
+const KEYS_IMPORT: &str = "cache.import";
+
+/// Whether equal events may share a record. One import causes these every second, for days.
+#[must_use]
+pub fn is_repeatable(event: &Event) -> bool {
+    [KEYS_EXPORT, KEYS_IMPORT].contains(&&*event.action)
+}
 
 impl Request {
     /// The event for the audit log, if this request needs one. `right` is the permission with which
@@ -160,18 +169,14 @@ fn of_store(request: &CacheRequest) -> Option<Event> {
             Event::new(Category::Cache, "cache.restart", format_args!("store {store}"))
         }
         // The first part takes the snapshot that the others continue.
-        R::Export { request: ExportRequest { part: 0, scope, .. }, .. } => {
-            let resource = match scope {
-                ExportScope::Slots(first, last) => format!("slots {first}-{last}"),
-                ExportScope::Keys(keys) => format!("{} keys", keys.len()),
-            };
-            Event::new(Category::Export, "cache.export", resource)
+        R::Export { store, request: ExportRequest { part: 0, .. } } => {
+            Event::new(Category::Export, KEYS_EXPORT, format_args!("store {store}"))
         }
         // An empty batch only asks for the state of the store.
         R::Import { store, piece }
             if piece.is_last && (piece.offset > 0 || !piece.commands.is_empty()) =>
         {
-            Event::new(Category::Cache, "cache.import", format_args!("store {store}"))
+            Event::new(Category::Cache, KEYS_IMPORT, format_args!("store {store}"))
         }
         R::Export { .. }
         | R::Import { .. }

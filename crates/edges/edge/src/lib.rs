@@ -66,7 +66,7 @@ pub use self::cache::{
     StoreHealth, StoreOverview, WriteObstacle,
 };
 pub use anonymous_client::AnonymousClient;
-pub use audited::{config_event, with_identity};
+pub use audited::{config_event, is_repeatable, with_identity};
 pub use backup::{Backup, BackupParts, BackupRefusal};
 pub use cache_rights::{CacheUse, UserAcl, cache_rights};
 pub use client::{

@@ -121,7 +121,12 @@ impl Auditor {
     }
 
     pub(crate) fn record(&self, now: Now, event: Event, outcome: Outcome) {
-        self.submit_record(now, self.new_record(now, event, outcome));
+        let record = self.new_record(now, event, outcome);
+        if edge::is_repeatable(&record.event) {
+            self.submit_repeatable(now, record, Repeats::admit);
+        } else {
+            self.submit_record(now, record);
+        }
     }
 
     fn new_record(&self, now: Now, event: Event, outcome: Outcome) -> Record {

@@ -29,8 +29,6 @@ const VALUE_BYTES_MAX: usize = SCAN_BYTES_MAX;
 const LARGE_BYTES_MIN: usize = 64 << 10;
 /// Rate at which one large, busy key is sent.
 const LARGE_BYTES_PER_SECOND: u64 = 1 << 20;
-/// Commands by which a source also expires keys and fields, so they continue without writers.
-const REMOVALS: [&str; 3] = ["del", "unlink", "hdel"];
 
 /// The keys map to the number of times that their present value was sent. No key is in both maps,
 /// or in an unverified slot.
@@ -67,9 +65,13 @@ impl Ledger {
         self.invalidate(&firsts);
     }
 
-    /// Records the effects of the source's commands. Describes the first change that cannot be an
-    /// expiry.
-    pub fn record_effects(&mut self, source: &Keyspace, mut effects: &[u8]) -> Option<String> {
+    /// Records the effects of the source's commands. Describes the first change that is no expiry.
+    pub fn record_effects(
+        &mut self,
+        source: &Keyspace,
+        mut effects: &[u8],
+        is_expiry: impl Fn(Database, Arguments<'_>) -> bool,
+    ) -> Option<String> {
         let mut spans = Vec::new();
         let mut database = Database::FIRST;
         let mut first_write = None;
@@ -84,7 +86,7 @@ impl Ledger {
                 first_write.get_or_insert_with(|| "a function library".to_owned());
             } else if !is("multi") && !is("exec") {
                 let key = self.record_command(source, database, args);
-                if first_write.is_none() && !REMOVALS.into_iter().any(is) {
+                if first_write.is_none() && !is_expiry(database, args) {
                     let key = key.map(|name| Key::new(database, name).to_string());
                     first_write = Some(key.unwrap_or_else(|| "a whole database".to_owned()));
                 }
@@ -131,10 +133,13 @@ impl Ledger {
         let mut changed = Vec::new();
         for store in &stores {
             let is_same = |it: &&TargetStore| it.name == store.name && it.history == store.history;
-            let doubtful = match self.stores.iter().find(is_same) {
-                Some(former) if store.client_writes != former.client_writes => {
-                    return Err(Error::ClientWrote(store.name.clone()));
-                }
+            let former = self.stores.iter().find(is_same);
+            // Writes from before the first probe are no concern of the import.
+            let known_writes = former.map_or(0, |former| former.client_writes);
+            if !self.stores.is_empty() && store.client_writes != known_writes {
+                return Err(Error::ClientWrote(store.name.clone()));
+            }
+            let doubtful = match former {
                 // `CONFIG RESETSTAT` can lower the count.
                 Some(former) if store.evicted != former.evicted && store.evicted > 0 => {
                     return Err(Error::Evicted(store.name.clone()));
@@ -185,7 +190,7 @@ impl Ledger {
     pub fn check_databases(&self, source: &Keyspace) -> Result<(), Error> {
         let mut databases = source.database_sizes().map(|(database, ..)| database);
         match databases.find(|database| *database != Database::FIRST) {
-            Some(other) if self.is_sharded() => Err(Error::OtherDatabase(other)),
+            Some(other) if self.is_sharded() => Err(Error::OtherDatabase(other.index())),
             Some(_) | None => Ok(()),
         }
     }

@@ -4,7 +4,7 @@ use crate::{
     Error, Job, Note, Outcome, Scope, SourceStatus, Summary, ending::Ending, ledger::Ledger,
 };
 use base::{Duration, Instant, Now};
-use keyspace::Keyspace;
+use keyspace::{Deadlines, Keyspace};
 use slots::{SLOTS, SlotSet};
 use std::{collections::VecDeque, mem};
 use store::{Follower, FollowerInput, FollowerOutput, LinkObstacle, ReplicationEvent};
@@ -13,6 +13,10 @@ use store::{Follower, FollowerInput, FollowerOutput, LinkObstacle, ReplicationEv
 const ROUND_PAUSE: Duration = Duration::from_secs(1);
 /// That pause after the operator has asked to finish.
 const ENDING_PAUSE: Duration = Duration::from_millis(20);
+
+/// A removal counts as an expiry up to this long before its time, because the source's clock is
+/// known only roughly.
+const CLOCK_ERROR_MS: u64 = 2000;
 
 enum Source {
     Files(Box<Keyspace>),
@@ -60,6 +64,8 @@ pub struct Mirror {
     complete: Option<(String, usize)>,
     ledger: Ledger,
     ending: Ending,
+    /// The source's expiry times when it became quiet. Any other change ends that state.
+    deadlines: Option<Deadlines>,
     step: Step,
     pending: Pending,
     /// Time at which the last probe has ended.
@@ -92,6 +98,7 @@ impl Mirror {
             complete: None,
             ledger,
             ending: Ending::default(),
+            deadlines: None,
             step: Step::Probe,
             pending: Pending::default(),
             probed_at: Instant::START,
@@ -147,7 +154,7 @@ impl Mirror {
         }
     }
 
-    /// Handles an input from the socket.
+    /// Handles an input from the socket. The Unix time of every `now` is that of the source.
     ///
     /// # Errors
     /// If the source cannot be followed.
@@ -163,11 +170,17 @@ impl Mirror {
         let Source::Server(follower) = &mut self.source else { return Ok(()) };
         let mut effects = Vec::new();
         follower.step(now, input, &mut effects);
-        let mut written = self.ledger.record_effects(follower.keyspace(), &effects);
+        let deadlines = self.deadlines.as_ref();
+        let due_ms = now.unix_ms + CLOCK_ERROR_MS;
+        let mut written = self.ledger.record_effects(follower.keyspace(), &effects, |at, args| {
+            deadlines.is_some_and(|deadlines| deadlines.is_expiry(at, args, due_ms))
+        });
         while let Some(event) = follower.take_event() {
             if matches!(event, ReplicationEvent::Synced { .. }) {
                 self.ledger.invalidate_all();
                 self.is_in_sync = false;
+                // The caller can then check that this is still the right server.
+                self.step = Step::Probe;
                 written = Some("all keys".to_owned());
             }
             self.notes.extend(judge_event(event, follower, self.complete.as_ref())?);
@@ -178,6 +191,7 @@ impl Mirror {
         if let Some(what) = written
             && self.ending.record_write()
         {
+            self.deadlines = None;
             self.notes.push_back(Note::StillWritten(what));
         }
         Ok(())
@@ -400,6 +414,9 @@ impl Mirror {
                     && status.keys != keys.collect()
                 {
                     return Err(Error::Diverged);
+                }
+                if matches!(self.ending, Ending::Quiet(_)) {
+                    self.deadlines.get_or_insert_with(|| follower.keyspace().deadlines());
                 }
             }
             Err(reason) if self.ending.needs_status() => self.ending = Ending::Abandoned(reason),

@@ -91,7 +91,7 @@ pub struct TargetStore {
     pub is_sharded: bool,
     /// Changes with each restart and promotion. The counts are comparable within one history.
     pub history: String,
-    /// Number of changes by clients.
+    /// Number of changes by clients since the history began.
     pub client_writes: u64,
     /// Number of times that a database was flushed.
     pub flushes: u64,
@@ -168,7 +168,7 @@ pub enum Error {
     Diverged,
     /// The target has no room for this database.
     #[error("the source has keys in database {0}, and a sharded cache has only database 0")]
-    OtherDatabase(Database),
+    OtherDatabase(usize),
     /// This store of the target is full.
     #[error("store {0} has evicted keys, because its memory is full")]
     Evicted(String),

@@ -381,7 +381,7 @@ fn eviction_and_client_writes_in_the_target_are_errors() {
 
 #[test]
 fn sharded_target_refuses_other_databases() {
-    let other = Err(Error::OtherDatabase(Database::new(2).unwrap()));
+    let other = Err(Error::OtherDatabase(2));
     let mut rig = Rig::of_files("SET a 1; SELECT 2; SET b 1");
     rig.store.is_sharded = true;
     assert_eq!((rig.finish(), rig.sent_keys), (other.clone(), 0));
@@ -414,7 +414,7 @@ fn write_after_the_request_makes_it_lapse() {
 
 #[test]
 fn steady_expiry_does_not_prevent_the_end() {
-    let keys: Vec<_> = (0..300).map(|number| format!("SET {number} 1")).collect();
+    let keys: Vec<_> = (0..300).map(|number| format!("SET {number} 1 PXAT 1")).collect();
     let mut rig = Rig::following(&keys.join("; "));
     rig.mirror.request_end();
     let ends = (0..300).any(|number| {
@@ -423,6 +423,29 @@ fn steady_expiry_does_not_prevent_the_end() {
         rig.perform(job).unwrap().is_some()
     });
     assert!(ends);
+}
+
+#[test]
+fn deletion_before_the_deadline_is_a_write() {
+    let keys =
+        "SET lasting 1; SET later 1 PXAT 99999999; HSET h a 1 b 2; HPEXPIREAT h 1 FIELDS 1 b";
+    let cases =
+        [("DEL lasting", true), ("UNLINK later", true), ("HDEL h a", true), ("HDEL h b", false)];
+    for (removal, is_write) in cases {
+        let mut rig = Rig::following(keys);
+        hold(&mut rig);
+        rig.write(removal);
+        let is_done = matches!(rig.run_until(|_| false), Ok(Job::Done(_)));
+        assert_eq!(is_done, !is_write, "{removal}");
+    }
+}
+
+#[test]
+fn client_write_after_a_failover_is_an_error() {
+    let mut rig = Rig::following("SET a 1");
+    rig.store.history = "new".into();
+    rig.store.client_writes = 1;
+    assert_eq!(rig.finish(), Err(Error::ClientWrote(String::new())));
 }
 
 #[test]

@@ -113,7 +113,7 @@ pub struct CacheBatchResult {
 pub struct CacheActivity {
     /// The store's Unix time in milliseconds, by which its keys expire.
     pub unix_ms: u64,
-    /// Number of changes by clients and operators, without flushes.
+    /// Number of changes by clients and operators in this history, without flushes.
     pub client_writes: u64,
     /// Number of times that a database was flushed.
     pub flushes: u64,

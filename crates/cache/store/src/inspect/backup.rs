@@ -53,7 +53,7 @@ const KEY_COMMANDS: [&str; 17] = [
 pub(crate) struct Backups {
     exports: BTreeMap<u64, Export>,
     batch: Option<Batch>,
-    /// Number of changes by clients and operators. An import stops rather than overwrite them.
+    /// Number of changes by clients and operators in the present role. An import stops if it grows.
     pub client_writes: u64,
 }
 

@@ -88,6 +88,23 @@ fn directory_and_snapshot_arrive_with_all_types() {
 }
 
 #[test]
+fn overwrite_spares_the_last_copy_and_the_cache_itself() {
+    let home = Home::new();
+    let server = start(&home, "--memory --cache-cluster single");
+    home.write("three", log("MSET a 1 b 2 c 3"));
+    home.write("one", log("SET a 1"));
+    server.run("cache import three");
+    assert!(server.fails(5, "cache import one --overwrite").contains("has only 1 keys"));
+    let line = format!("cache import redis://{} --overwrite", server.address("redis"));
+    assert!(server.fails(5, &line).contains("of this cache"));
+    expect(&server, &[("DBSIZE", ":3")]);
+    // About twenty snapshots have shared the first record. Their count follows after a minute.
+    let records = || server.json("audit --action cache.export")["items"].as_array().map(Vec::len);
+    wait_until("the export is recorded", || records() > Some(0));
+    assert!(records() <= Some(2), "{:?}", records());
+}
+
+#[test]
 fn unusable_files_are_refused_before_any_write() {
     let home = Home::new();
     let flags = "--memory --cache-cluster auto --cache-stores 1 --cache-max-memory 16MiB";

@@ -75,7 +75,7 @@ pub struct BatchResult {
     pub disk_bytes_max: Option<u64>,
     /// The store's Unix time.
     pub unix_ms: u64,
-    /// Number of changes by clients and operators, without flushes.
+    /// Number of changes by clients and operators in this history, without flushes.
     pub client_writes: u64,
     /// Number of times that a database was flushed.
     pub flushes: u64,

@@ -160,3 +160,12 @@ fn batch_result_counts_only_the_writes_of_clients() {
     store.receive(worker, b"blpop jobs 0\r\n");
     assert!(counts(&mut store, &["RPUSH jobs 1"]).0 > 1);
 }
+
+#[test]
+fn promotion_counts_the_writes_of_clients_anew() {
+    let mut store = store();
+    ask(&mut store, "set a 1");
+    store.follow(Some(("10.0.0.2".to_owned(), 6379)));
+    store.follow(None);
+    assert_eq!(import(&mut store, &[]).unwrap().client_writes, 0);
+}

@@ -28,6 +28,7 @@ use std::{
     future,
     path::PathBuf,
 };
+use target::Offer;
 
 /// The keys to import, and their destination.
 #[derive(clap::Args, Debug)]
@@ -94,16 +95,17 @@ pub(super) async fn run(
     }
     let cache = &owners::choose_target(client, args.into.as_deref(), None, NOT_IMPORTED).await?;
     let id = u64::from_le_bytes(random()?);
-    // Loading takes long, and makes a server fork. So what can be refused now is refused first.
-    let admitted = target::admit(client, cache, id, args, None).await;
-    admitted.map_err(|failure| failure.with_what(NOT_IMPORTED))?;
     let memory = MemoryLimit::new(args.skip_size_check);
-    let (mirror, source_lead_ms) = match &source {
-        None => (Mirror::of_files(files::load(&args.source, memory)?), 0),
-        Some(source) => {
-            let lead_ms = source.admit(memory).await?;
-            (Mirror::of_server(source.follower(rng()?)), lead_ms)
-        }
+    let (offer, source_lead_ms) = match &source {
+        None => (Offer::default(), 0),
+        Some(source) => source.admit(memory).await?,
+    };
+    // Loading takes long, and makes a server fork. So what can be refused now is refused first.
+    let admitted = target::admit(client, cache, id, args, &offer).await;
+    admitted.map_err(|failure| failure.with_what(NOT_IMPORTED))?;
+    let mirror = match &source {
+        None => Mirror::of_files(files::load(&args.source, memory)?),
+        Some(source) => Mirror::of_server(source.follower(rng()?)),
     };
     let import = Import {
         args,
@@ -139,8 +141,10 @@ fn report(cache: &str, Summary { keys, expired, libraries, offset }: Summary) {
 }
 
 impl Import<'_> {
+    /// The Unix time is that of the source.
     fn now(&self) -> Now {
-        Now { instant: Now::START.instant.after(self.started.elapsed()), unix_ms: now_ms() }
+        let unix_ms = now_ms().saturating_add_signed(self.source_lead_ms);
+        Now { instant: Now::START.instant.after(self.started.elapsed()), unix_ms }
     }
 
     /// Prints a message with a timestamp, because the command can run for days.

@@ -11,6 +11,8 @@ pub(super) const MAKE_ROOM: &str =
     "raise cache.max_memory or free disk space, and repeat the command with --overwrite";
 pub(super) const REMOVE_UNSUPPORTED: &str =
     "remove that from the source: see \"Migrate from Redis or Valkey\" in the manual";
+pub(super) const FLUSH_FIRST: &str = "the cache may have the last copy of the other keys. To delete them, \
+     send FLUSHALL to each of its primaries, and repeat the command";
 pub(super) const CHECK_SOURCE: &str = "check the address, and whether it needs rediss:// for TLS";
 
 pub(super) fn of_mirror(error: Error) -> Failure {
@@ -22,11 +24,7 @@ pub(super) fn of_mirror(error: Error) -> Failure {
             "use a user who may run PSYNC and REPLCONF. If the provider forbids them, export a dump.rdb, and import that file",
         ),
         Error::Unsupported(_) => (Exit::Failed, "unsupported", REMOVE_UNSUPPORTED),
-        Error::Shrunk { .. } => (
-            Exit::Conflict,
-            "conflict",
-            "the cache still has the former keys: use it, or let --overwrite replace them",
-        ),
+        Error::Shrunk { .. } => (Exit::Conflict, "conflict", FLUSH_FIRST),
         Error::SourceLost(_) => (
             Exit::Unavailable,
             "source-unreachable",

@@ -3,13 +3,11 @@
 use super::{
     Import,
     failures::{self, INCOMPLETE, MAKE_ROOM, REPEAT},
-    target,
+    target::{self, Offer},
 };
 use crate::{
     client::Client,
-    clock::now_ms,
     command::backup::{
-        needs::Needs,
         owners::{self, Retries},
         rewrite::Rewriter,
         target::Target,
@@ -46,6 +44,8 @@ impl From<mirror::Error> for Interruption {
 #[derive(Default)]
 struct Progress {
     is_admitted: bool,
+    /// Whether a full sync has come from a server that may be the cache itself.
+    is_source_unknown: bool,
     /// The failures since the last successful write.
     retries: Retries,
     /// The last failure that was printed, until the cache answers again.
@@ -144,14 +144,18 @@ impl Import<'_> {
         let (target, primaries) = if progress.is_admitted {
             Target::open(client, self.cache, self.id, 0).await?
         } else {
-            let needs = Needs::of_keyspace(self.mirror.borrow().keyspace());
-            target::admit(client, self.cache, self.id, self.args, Some(&needs)).await?
+            let offer = Offer::of_keyspace(self.mirror.borrow().keyspace());
+            target::admit(client, self.cache, self.id, self.args, &offer).await?
         };
         progress.is_admitted = true;
+        if let Some(source) = self.source.as_ref().filter(|_| progress.is_source_unknown) {
+            target::check_distinct(&primaries, source.run_id().await?.as_deref())?;
+            progress.is_source_unknown = false;
+        }
         if progress.problem.take().is_some() {
             Self::message("the cache answers again");
         }
-        let source_ms = now_ms() as i64 + self.source_lead_ms;
+        let source_ms = self.now().unix_ms as i64;
         primaries.iter().try_for_each(|primary| target::check_clock(primary, source_ms))?;
         let stores = primaries.iter().map(target::describe).collect::<Result<_, _>>()?;
         Ok((target, Outcome::Stores(stores)))
@@ -205,7 +209,10 @@ impl Import<'_> {
         let mut mirror = self.mirror.borrow_mut();
         while let Some(note) = mirror.take_note() {
             match &note {
-                Note::Loaded(_) => progress.bar = None,
+                Note::Loaded(_) => {
+                    progress.bar = None;
+                    progress.is_source_unknown = true;
+                }
                 Note::InSync if !self.args.follow => {
                     mirror.request_end();
                     continue;

@@ -7,6 +7,7 @@ use super::{
     Import,
     failures::{self, CHECK_SOURCE, NOT_IMPORTED},
     memory::MemoryLimit,
+    target::Offer,
 };
 use crate::{
     clock::now_ms,
@@ -161,8 +162,8 @@ impl Source {
         Follower::new(now, rng, (self.host.clone(), self.port), self.login.clone())
     }
 
-    /// Checks that the server can be followed. Returns the lead of its clock in milliseconds.
-    pub(super) async fn admit(&self, memory: MemoryLimit) -> Result<i64, Failure> {
+    /// Checks that the server can be followed. Also returns its clock's lead in milliseconds.
+    pub(super) async fn admit(&self, memory: MemoryLimit) -> Result<(Offer, i64), Failure> {
         let asked_ms = now_ms();
         let info = self.info().await?;
         let refuse = |why, next| self.failure(Exit::Conflict, "conflict", why, next);
@@ -170,13 +171,19 @@ impl Source {
             let next = "let stores in `manual` mode join it: see \"Migrate from Redis or Valkey\" in the manual";
             return Err(refuse("the source is a part of a Redis Cluster", next));
         }
-        if info.status().is_none() {
+        let Some(SourceStatus { keys, .. }) = info.status() else {
             return Err(refuse("the source is a replica or a sentinel", "name the primary"));
-        }
+        };
+        let offer = Offer { run_id: info.get("run_id"), keys: Some(keys), needs: None };
         memory.check(info.get("used_memory_dataset").unwrap_or(0))?;
         // Servers before Redis 6.2 do not show their time.
         let time_us = info.get::<i64>("server_time_usec");
-        Ok(time_us.map_or(0, |time_us| time_us / 1000 - asked_ms as i64))
+        Ok((offer, time_us.map_or(0, |time_us| time_us / 1000 - asked_ms as i64)))
+    }
+
+    /// Identifies the process that the address leads to now.
+    pub(super) async fn run_id(&self) -> Result<Option<String>, Failure> {
+        Ok(self.info().await?.get("run_id"))
     }
 
     pub(super) async fn status(&self) -> Result<SourceStatus, String> {

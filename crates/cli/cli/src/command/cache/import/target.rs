@@ -1,6 +1,10 @@
 //! Checks the cache that receives an import, and reads its keys.
 
-use super::{Args, failures::NOT_IMPORTED, rng};
+use super::{
+    Args,
+    failures::{self, FLUSH_FIRST, NOT_IMPORTED},
+    rng,
+};
 use crate::{
     client::{Call, Client},
     command::{
@@ -16,11 +20,29 @@ use api_types::{
     Base64, CacheActivity, CacheCapacity, CacheExport, CacheKeyName, CacheKeySelection,
 };
 use http::Method;
-use keyspace::EvictionPolicy;
+use keyspace::{EvictionPolicy, Keyspace};
 use mirror::{Key, Scope, Snapshot, TargetStore};
+use std::collections::BTreeMap;
 
 /// Time by which a store's clock may be ahead of the source's. Its keys expire that much too early.
 const CLOCK_LEAD_MS_MAX: i64 = 2000;
+
+/// What is known about the source so far.
+#[derive(Default)]
+pub(super) struct Offer {
+    /// The `run_id` of a server.
+    pub run_id: Option<String>,
+    /// Number of keys by database, without the empty ones.
+    pub keys: Option<BTreeMap<usize, usize>>,
+    pub needs: Option<Needs>,
+}
+
+impl Offer {
+    pub(super) fn of_keyspace(keyspace: &Keyspace) -> Self {
+        let keys = keyspace.database_sizes().map(|(database, keys, _)| (database.index(), keys));
+        Self { run_id: None, keys: Some(keys.collect()), needs: Some(Needs::of_keyspace(keyspace)) }
+    }
+}
 
 fn too_old() -> Failure {
     let why = "a node runs a version that cannot report on an import";
@@ -44,17 +66,18 @@ pub(super) fn describe(primary: &Primary) -> Result<TargetStore, Failure> {
     })
 }
 
-/// Opens the cache, and checks that the import may begin. `needs` is known once the source is
-/// loaded.
+/// Opens the cache, and checks that the import may begin.
 pub(super) async fn admit<'a>(
     client: &'a Client,
     cache: &'a str,
     id: u64,
     args: &Args,
-    needs: Option<&Needs>,
+    offer: &Offer,
 ) -> Result<(Target<'a>, Vec<Primary>), Failure> {
+    let needs = offer.needs.as_ref();
     let batch_bytes = needs.map_or(0, |needs| needs.batch_bytes);
     let (target, primaries) = Target::open(client, cache, id, batch_bytes).await?;
+    check_distinct(&primaries, offer.run_id.as_deref())?;
     let mut has_libraries = false;
     for primary in &primaries {
         activity(primary)?;
@@ -72,10 +95,43 @@ pub(super) async fn admit<'a>(
             "use an empty cache, or add --overwrite, which deletes all that the source lacks";
         return Err(Failure::new(Exit::Conflict, "not-empty", NOT_IMPORTED, why, next));
     }
+    if let Some(offered) = &offer.keys {
+        check_keys(&primaries, keys, offered)?;
+    }
     if let Some(needs) = needs.filter(|_| !args.skip_size_check) {
         primaries.iter().try_for_each(|primary| check_room(primary, needs))?;
     }
     Ok((target, primaries))
+}
+
+/// An import from the cache itself would overwrite new values with older ones.
+pub(super) fn check_distinct(primaries: &[Primary], run_id: Option<&str>) -> Result<(), Failure> {
+    let is_source = |primary: &&Primary| primary.state.history.split('-').next() == run_id;
+    let Some(Primary { store, .. }) = primaries.iter().find(is_source) else { return Ok(()) };
+    let why = format!("the source is store {store} of this cache");
+    let next = "name the old server by an address that does not lead to Trine";
+    Err(Failure::new(Exit::Conflict, "conflict", NOT_IMPORTED, why, next))
+}
+
+/// `present` is the cache's number of keys.
+fn check_keys(
+    primaries: &[Primary],
+    present: u64,
+    offered: &BTreeMap<usize, usize>,
+) -> Result<(), Failure> {
+    if let Some(other) = offered.keys().find(|database| **database != 0)
+        && primaries.iter().any(|primary| primary.state.capacity.sharded)
+    {
+        let failure = failures::of_mirror(mirror::Error::OtherDatabase(*other));
+        return Err(failure.with_what(NOT_IMPORTED));
+    }
+    // A source that has restarted without its keys leaves the cache with the last copy.
+    let count = offered.values().sum::<usize>() as u64;
+    if 2 * count < present {
+        let why = format!("the source has only {count} keys, and the cache has {present}");
+        return Err(Failure::new(Exit::Conflict, "not-empty", NOT_IMPORTED, why, FLUSH_FIRST));
+    }
+    Ok(())
 }
 
 fn check_room(primary: &Primary, needs: &Needs) -> Result<(), Failure> {

@@ -125,7 +125,7 @@ fn import_follows_writers_through_a_failover() {
             for number in (KEYS..).take_while(|_| !stops.load(Ordering::Relaxed)) {
                 write(&mut source, number % KEYS, number);
                 // Limits the size of the keys.
-                thread::park_timeout(std::time::Duration::from_millis(10));
+                thread::park_timeout(std::time::Duration::from_millis(50));
             }
         });
         let mut import = follow(&cluster, source);
@@ -211,6 +211,12 @@ fn import_names_the_sources_that_it_cannot_follow() {
         let (_redis, source) = redis::start(&cluster.home, options);
         assert!(refusal(source, "").contains(reason), "{options}");
     }
+    let (_redis, source) = redis::start(&cluster.home, "--rename-command PSYNC hidden");
+    let mut writer = Connection::open(source);
+    for line in ["select 2", "set a 1"] {
+        assert_eq!(writer.ask(line).as_deref(), Some("+OK"));
+    }
+    assert!(refusal(source, "").contains("keys in database 2"), "before the full sync");
     let (_redis, source) = start_source(&cluster, "--rename-command AUTH hidden");
     assert!(refusal(source, "").contains("NOAUTH"));
     assert!(

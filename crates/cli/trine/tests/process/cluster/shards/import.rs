@@ -123,8 +123,12 @@ fn import_follows_writers_through_a_failover() {
         scope.spawn(|| {
             let mut source = connect(source);
             for number in (KEYS..).take_while(|_| !stops.load(Ordering::Relaxed)) {
-                write(&mut source, number % KEYS, number);
-                // Limits the size of the keys.
+                // Keys that kept growing would make each round longer than the last.
+                if number < 3 * KEYS {
+                    write(&mut source, number % KEYS, number);
+                } else {
+                    source.ask(&format!("incr text{}", number % KEYS)).expect("it answers");
+                }
                 thread::park_timeout(std::time::Duration::from_millis(50));
             }
         });

@@ -66,7 +66,14 @@ export interface components {
             interval_ms: number;
             known: boolean;
         };
+        CacheActivity: {
+            client_writes: number;
+            evicted: number;
+            flushes: number;
+            unix_ms: number;
+        };
         CacheBatchResult: {
+            activity: components["schemas"]["CacheActivity"] | null;
             capacity: components["schemas"]["CacheCapacity"];
             history: string;
             keys: number;
@@ -90,6 +97,7 @@ export interface components {
                 number,
                 number
             ][];
+            unix_ms: number | null;
         };
         CacheKey: {
             bytes: number;
@@ -1779,6 +1787,7 @@ export type AuditRecord = components['schemas']['AuditRecord'];
 export type AuditRecords = components['schemas']['AuditRecords'];
 export type BackupPosition = components['schemas']['BackupPosition'];
 export type BeatResult = components['schemas']['BeatResult'];
+export type CacheActivity = components['schemas']['CacheActivity'];
 export type CacheBatchResult = components['schemas']['CacheBatchResult'];
 export type CacheCapacity = components['schemas']['CacheCapacity'];
 export type CacheElement = components['schemas']['CacheElement'];

@@ -43,6 +43,12 @@ pub(crate) struct Ledger {
     /// The libraries that differ on some store.
     stale_libraries: BTreeSet<Arc<str>>,
     library_attempts: u8,
+    /// The slots that were scanned at least once. No other slot has received a write.
+    scanned: SlotSet,
+    /// Number of keys that the first scan of their slot has found, and that the source lacked.
+    pub deleted: usize,
+    /// Like `deleted`, for the keys that differed on the source.
+    pub replaced: usize,
 }
 
 /// Changes of the source and of the target.
@@ -328,13 +334,20 @@ impl Ledger {
                     let ours = source.keys_at(slot, target.unix_ms);
                     let missing = ours.filter(|key| !theirs.contains(key));
                     let wrong = theirs.iter().copied().filter(|(at, name)| !is_equal(*at, name));
+                    let is_first_scan = !self.scanned.contains(slot);
                     for (database, name) in missing.chain(wrong) {
+                        if is_first_scan && theirs.contains(&(database, name)) {
+                            let stays = source.digest(database, name, target.unix_ms).is_some();
+                            self.replaced += usize::from(stays);
+                            self.deleted += usize::from(!stays);
+                        }
                         let key = Key::new(database, name);
                         let attempts = self.sent.remove(&key).unwrap_or(0);
                         self.changed.entry(key).or_insert(attempts);
                     }
                     self.unverified.remove(slot);
                 }
+                self.scanned = &self.scanned | &target.slots;
                 self.sent.retain(|key, _| !target.slots.contains(key.slot));
                 self.compare_libraries(source, &target.keyspace);
             }

@@ -331,7 +331,8 @@ impl Mirror {
         };
         let offset = follower.position().1;
         let is_verified = self.ledger.is_verified();
-        if !mem::replace(&mut self.is_in_sync, is_verified) && is_verified {
+        let was_in_sync = mem::replace(&mut self.is_in_sync, is_verified);
+        if is_verified && !was_in_sync && !self.ending.is_requested() {
             self.notes.push_back(Note::InSync);
         }
         match &self.ending {
@@ -353,7 +354,8 @@ impl Mirror {
         let alive = |slot| source.keys_at(slot, self.target_unix_ms).count();
         let keys = (0..SLOTS as u16).map(alive).sum();
         let libraries = source.libraries().iter().len();
-        Summary { keys, expired: source.len() - keys, libraries, offset }
+        let Ledger { deleted, replaced, .. } = self.ledger;
+        Summary { keys, expired: source.len() - keys, libraries, deleted, replaced, offset }
     }
 
     /// Ends the running job.

@@ -119,6 +119,10 @@ pub struct Summary {
     pub expired: usize,
     /// Number of function libraries.
     pub libraries: usize,
+    /// Number of keys that the target had before the import, and that the source lacked.
+    pub deleted: usize,
+    /// Number of keys that the target had before the import, and that differed on the source.
+    pub replaced: usize,
     /// Offset of a running source.
     pub offset: Option<u64>,
 }
@@ -134,7 +138,8 @@ pub enum Note {
     Reconnected,
     /// This store of the target may have lost writes, or has gained slots.
     StoreChanged(String),
-    /// All slots are verified. From now on, the target lags by about a round.
+    /// All slots are verified. From now on, the target lags by about a round. It invites a request
+    /// to finish, so it is left out while one stands.
     InSync,
     /// A request to finish has lapsed, because the source has changed this.
     StillWritten(String),
@@ -153,7 +158,7 @@ pub enum Error {
     #[error("{0}")]
     Unsupported(String),
     /// Copying the source would delete most of what may be the last copy.
-    #[error("the source has restarted or was replaced, and has {after} keys instead of {before}")]
+    #[error("the source has restarted or was replaced: its keys fell from {before} to {after}")]
     Shrunk {
         /// Number of keys before the new full sync.
         before: usize,

@@ -261,7 +261,9 @@ fn files_replace_all_that_differs_and_nothing_else() {
     rig.source = keyspace(1, &lines);
     rig.target =
         keyspace(2, &format!("MSET same 1 a 2 extra 1; {}; SELECT 7; SET a 1", library("old")));
-    assert_eq!(rig.finish(), Ok(Summary { keys: 4, expired: 1, libraries: 1, offset: None }));
+    let summary =
+        Summary { keys: 4, expired: 1, libraries: 1, deleted: 2, replaced: 1, offset: None };
+    assert_eq!(rig.finish(), Ok(summary));
     rig.assert_equal();
     assert_eq!(rig.sent_keys, 3);
     assert!(rig.target.libraries().iter().eq(rig.source.libraries().iter()));
@@ -310,7 +312,8 @@ fn flush_swap_and_new_full_sync_are_repaired() {
     }
     rig.link(&FollowerInput::Closed("reset")).unwrap();
     rig.full_sync('b', "MSET c 4 e 5").unwrap();
-    rig.finish().unwrap();
+    let summary = rig.finish().unwrap();
+    assert_eq!((summary.deleted, summary.replaced), (0, 0), "the import's own keys");
     rig.assert_equal();
 }
 
@@ -353,7 +356,9 @@ fn failover_or_flush_after_the_last_write_is_repaired() {
         hold(&mut rig);
         rig.target = keyspace(2, "SET stale 1");
         accident(&mut rig.store);
+        rig.notes.clear();
         rig.finish().unwrap();
+        assert!(!rig.notes.contains(&Note::InSync), "a further request would abort");
         rig.assert_equal();
     }
 }

@@ -2,7 +2,10 @@
 
 use crate::harness::{Home, Server, redis::Connection, wait_until};
 use serde_json::json;
-use std::fs;
+use std::{
+    fs::{self, File},
+    time::{Duration, SystemTime},
+};
 
 const FAR: &str = "32503680000000";
 
@@ -52,15 +55,16 @@ fn directory_and_snapshot_arrive_with_all_types() {
          SELECT 3; SET text three",
     ));
     let first = start(&home, "--data first --cache-cluster single");
-    let report = json!({"into": "default", "keys": 8, "expired": 1, "libraries": 1});
+    let report = json!({"into": "default", "keys": 8, "expired": 1, "libraries": 1, "deleted": 0, "replaced": 0});
     assert_eq!(first.json("cache import aof"), report);
     expect(&first, &[("SAVE", "+OK")]);
     fs::copy(home.path("first/cache/dump.rdb"), home.path("saved")).expect("a snapshot");
 
     let second = start(&home, "--memory --cache-cluster single");
-    expect(&second, &[("MSET text old extra 1", "+OK")]);
-    assert!(second.fails(5, "cache import saved").contains("has 2 keys"));
-    assert_eq!(second.json("cache import saved --overwrite")["keys"], 8);
+    expect(&second, &[("MSET text old extra 1 more 1", "+OK")]);
+    assert!(second.fails(5, "cache import saved").contains("'default' has 3 keys"));
+    let report = second.json("cache import saved --overwrite");
+    assert_eq!([&report["keys"], &report["deleted"], &report["replaced"]], [8, 2, 1]);
     for server in [&first, &second] {
         expect(
             server,
@@ -94,7 +98,7 @@ fn overwrite_spares_the_last_copy_and_the_cache_itself() {
     home.write("three", log("MSET a 1 b 2 c 3"));
     home.write("one", log("SET a 1"));
     server.run("cache import three");
-    assert!(server.fails(5, "cache import one --overwrite").contains("has only 1 keys"));
+    assert!(server.fails(5, "cache import one --overwrite").contains("has only 1 key,"));
     let line = format!("cache import redis://{} --overwrite", server.address("redis"));
     assert!(server.fails(5, &line).contains("of this cache"));
     expect(&server, &[("DBSIZE", ":3")]);
@@ -102,6 +106,39 @@ fn overwrite_spares_the_last_copy_and_the_cache_itself() {
     let records = || server.json("audit --action cache.export")["items"].as_array().map(Vec::len);
     wait_until("the export is recorded", || records() > Some(0));
     assert!(records() <= Some(2), "{:?}", records());
+}
+
+#[test]
+fn snapshot_beside_a_newer_log_is_refused() {
+    let home = Home::new();
+    let server = start(&home, "--memory --cache-cluster single");
+    fs::create_dir_all(home.path("redis/appendonlydir")).expect("a directory");
+    home.write("redis/dump.rdb", log("SET a old"));
+    home.write("redis/appendonlydir/a.manifest", "file a.incr.aof seq 1 type i\n");
+    home.write("redis/appendonlydir/a.incr.aof", log("MSET a new b 1"));
+    let date_dump = |time| {
+        let dump = File::options().write(true).open(home.path("redis/dump.rdb")).expect("a file");
+        dump.set_modified(time).expect("a time");
+    };
+    date_dump(SystemTime::UNIX_EPOCH);
+    let errors = server.fails(5, "cache import redis/dump.rdb");
+    assert!(
+        errors.contains("import redis/appendonlydir;") && errors.contains("copy it"),
+        "{errors}"
+    );
+    let errors = server.fails(2, "cache import redis");
+    assert!(
+        errors.contains("redis/appendonlydir if") && errors.contains("redis/dump.rdb"),
+        "{errors}"
+    );
+    expect(&server, &[("DBSIZE", ":0")]);
+    server.run("cache import redis/appendonlydir");
+
+    date_dump(SystemTime::UNIX_EPOCH + Duration::from_secs(4_000_000_000));
+    let (code, _, text) = server.run_with("cache import redis/dump.rdb --overwrite", "");
+    let result = "the cache 'default' is equal to redis/dump.rdb: 1 key and 0 function libraries \
+                  were compared; --overwrite deleted 1 key of the cache, and replaced 1";
+    assert!(code == 0 && text.contains(result), "{text}");
 }
 
 #[test]
@@ -116,6 +153,7 @@ fn unusable_files_are_refused_before_any_write() {
         ("module", log("SET a 1; JSON.SET doc $ 1"), 1, "'JSON.SET doc'"),
         ("cut", cut, 1, "incomplete command"),
         ("empty", String::new(), 1, "is empty"),
+        ("packed", "\u{1f}\u{8b}\u{8} and so on\r\n".to_owned(), 1, "probably compressed"),
         ("short", "REDIS0011".to_owned(), 1, "error[damaged]"),
         ("appendonly.aof.1.incr.aof", log("SET a 1"), 2, "only a part"),
     ] {
@@ -126,6 +164,9 @@ fn unusable_files_are_refused_before_any_write() {
     }
     assert!(server.fails(2, "cache import .").contains("0 manifests"));
     assert!(server.fails(2, "cache import other --follow").contains("needs a running server"));
+    let line =
+        format!("cache import redis://{} --source-password-file none", server.address("redis"));
+    assert!(server.fails(2, &line).contains("path and permissions"));
     assert!(!server.fails(2, "cache import redis://:secret@127.0.0.1").contains("secret"));
     expect(&server, &[("DBSIZE", ":0")]);
 }

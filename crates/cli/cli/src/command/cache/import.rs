@@ -59,6 +59,8 @@ struct Report<'a> {
     keys: usize,
     expired: usize,
     libraries: usize,
+    deleted: usize,
+    replaced: usize,
     #[serde(skip_serializing_if = "Option::is_none")]
     offset: Option<u64>,
 }
@@ -124,20 +126,42 @@ pub(super) async fn run(
         failure = Box::pin(import.replicate(memory)) => Err(failure),
         result = Box::pin(import.run_jobs(global, client)) => result,
     };
-    let what = if import.has_written.get() { INCOMPLETE } else { NOT_IMPORTED };
-    report(cache, result.map_err(|failure| failure.with_what(what))?);
+    let summary = result.map_err(|failure| {
+        if import.has_written.get() {
+            failure.with_what(INCOMPLETE)
+        } else {
+            failures::before_any_write(failure)
+        }
+    })?;
+    report(cache, args, summary);
     Ok(())
 }
 
-fn report(cache: &str, Summary { keys, expired, libraries, offset }: Summary) {
-    let moment = offset.map_or_else(String::new, |offset| format!(" at its offset {offset}"));
+fn count_keys(count: u64) -> String {
+    format!("{count} {}", if count == 1 { "key" } else { "keys" })
+}
+
+fn report(cache: &str, args: &Args, summary: Summary) {
+    let Summary { keys, expired, libraries, deleted, replaced, offset } = summary;
+    // Files may be older than their server, so the result claims nothing about that.
+    let source = offset.map_or_else(
+        || args.source.display().to_string(),
+        |offset| format!("the source at its offset {offset}"),
+    );
     let mut text = format!(
-        "the cache {cache} is equal to the source{moment}: {keys} keys and {libraries} function libraries were compared"
+        "the cache '{cache}' is equal to {source}: {} and {libraries} function {} were compared",
+        count_keys(keys as u64),
+        if libraries == 1 { "library" } else { "libraries" }
     );
     if expired > 0 {
-        text += &format!(", and {expired} more keys have expired");
+        text += &format!(", without {} that had expired", count_keys(expired as u64));
     }
-    output::result(&Report { into: cache, keys, expired, libraries, offset }, &text);
+    if args.overwrite {
+        let deleted = count_keys(deleted as u64);
+        text += &format!("; --overwrite deleted {deleted} of the cache, and replaced {replaced}");
+    }
+    let report = Report { into: cache, keys, expired, libraries, deleted, replaced, offset };
+    output::result(&report, &text);
 }
 
 impl Import<'_> {

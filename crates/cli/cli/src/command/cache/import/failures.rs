@@ -13,7 +13,13 @@ pub(super) const REMOVE_UNSUPPORTED: &str =
     "remove that from the source: see \"Migrate from Redis or Valkey\" in the manual";
 pub(super) const FLUSH_FIRST: &str = "the cache may have the last copy of the other keys. To delete them, \
      send FLUSHALL to each of its primaries, and repeat the command";
-pub(super) const CHECK_SOURCE: &str = "check the address, and whether it needs rediss:// for TLS";
+
+/// Ends the advice before `--overwrite`. Only the import's own keys justify that option, and it
+/// would delete those of others.
+pub(super) fn before_any_write(failure: Failure) -> Failure {
+    let next = failure.advice().split(" with --overwrite").next().unwrap_or_default().to_owned();
+    failure.with_what(NOT_IMPORTED).with_next(&next)
+}
 
 pub(super) fn of_mirror(error: Error) -> Failure {
     let (exit, code, next) = match &error {
@@ -28,7 +34,7 @@ pub(super) fn of_mirror(error: Error) -> Failure {
         Error::SourceLost(_) => (
             Exit::Unavailable,
             "source-unreachable",
-            "the cache may lack the source's last writes: repeat the command with --overwrite if the source returns",
+            "the cache may lack the source's last writes: if the source returns, repeat the command with --overwrite",
         ),
         Error::Diverged => (Exit::Conflict, "conflict", REPEAT),
         Error::OtherDatabase(_) => (
@@ -40,7 +46,7 @@ pub(super) fn of_mirror(error: Error) -> Failure {
         Error::ClientWrote(_) => (
             Exit::Conflict,
             "conflict",
-            "keep clients away until the import has ended; --overwrite repeats it, and undoes their writes",
+            "keep clients away until the import has ended, and repeat the command with --overwrite, which undoes their writes",
         ),
         Error::Differs(_) => (
             Exit::Conflict,
@@ -56,4 +62,20 @@ pub(super) fn of_mirror(error: Error) -> Failure {
         error => error.to_string(),
     };
     Failure::new(exit, code, INCOMPLETE, why, next)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn overwrite_is_advised_only_after_a_write() {
+        let errors = [Error::SourceLost, Error::Evicted, Error::ClientWrote, Error::Differs];
+        for error in errors.map(|it| it(String::new())).into_iter().chain([Error::Diverged]) {
+            let failure = of_mirror(error);
+            assert!(failure.advice().contains("--overwrite"), "{failure}");
+            let failure = before_any_write(failure);
+            assert!(failure.advice().ends_with("repeat the command"), "{failure}");
+        }
+    }
 }

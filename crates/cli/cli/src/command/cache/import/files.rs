@@ -11,15 +11,18 @@ use crate::{
     progress::Bar,
 };
 use aof::{ForeignFiles, Recovery};
-use keyspace::Keyspace;
-use std::{path::Path, sync::Arc};
+use keyspace::{Keyspace, LogError};
+use std::{fs, path::Path, sync::Arc, time::SystemTime};
+
+/// Default names of the log in the data directory of Redis: since version 7, and before.
+const LOG_NAMES: [&str; 2] = ["appendonlydir", "appendonly.aof"];
 
 pub(super) fn load(path: &Path, memory: MemoryLimit) -> Result<Keyspace, Failure> {
     let files = ForeignFiles::new(path).map_err(|error| {
-        let next =
-            "name a dump.rdb, an appendonly.aof, a whole appendonlydir, or redis://HOST:PORT";
-        Failure::usage(NOT_IMPORTED, error.to_string(), next).at(path.display().to_string())
+        Failure::usage(NOT_IMPORTED, error.to_string(), what_to_name(path))
+            .at(path.display().to_string())
     })?;
+    check_no_newer_log(path)?;
     let unreadable = |error| failure_of(&error, path);
     let mut recovery = Recovery::begin(Arc::new(files)).map_err(unreadable)?;
     let now = now();
@@ -45,9 +48,54 @@ pub(super) fn load(path: &Path, memory: MemoryLimit) -> Result<Keyspace, Failure
     Ok(keyspace)
 }
 
+/// The advice for a path that cannot be imported. It may be the data directory of Redis.
+fn what_to_name(path: &Path) -> String {
+    let inside = |name: &str| {
+        let file = path.join(name);
+        file.exists().then(|| file.display().to_string())
+    };
+    match (LOG_NAMES.into_iter().find_map(inside), inside(aof::DUMP)) {
+        (Some(log), Some(dump)) => format!("name {log} if `appendonly` is on, or else {dump}"),
+        (Some(only), None) | (None, Some(only)) => format!("name {only}"),
+        (None, None) => {
+            "name a dump.rdb, an appendonly.aof, a whole appendonlydir, or redis://HOST:PORT".into()
+        }
+    }
+}
+
+/// Time of the last write to a file, or to any file in a directory.
+fn last_write(path: &Path) -> Option<SystemTime> {
+    let modified =
+        |file: &Path| fs::metadata(file).ok().filter(fs::Metadata::is_file)?.modified().ok();
+    modified(path).or_else(|| {
+        fs::read_dir(path).ok()?.flatten().filter_map(|entry| modified(&entry.path())).max()
+    })
+}
+
+/// With `appendonly`, Redis loads its log, and the snapshot beside that can be of any age.
+fn check_no_newer_log(path: &Path) -> Result<(), Failure> {
+    if !path.is_file() || path.extension().is_none_or(|extension| extension != "rdb") {
+        return Ok(());
+    }
+    let mut logs = LOG_NAMES.into_iter().map(|name| path.with_file_name(name));
+    let Some(log) = logs.find(|log| last_write(log) > last_write(path)) else { return Ok(()) };
+    let log = log.display();
+    let why = format!("{log} is newer, so this snapshot may lack the last writes");
+    let next = format!("import {log}; to import the snapshot anyway, copy it to another directory");
+    let failure = Failure::new(Exit::Conflict, "conflict", NOT_IMPORTED, why, next);
+    Err(failure.at(path.display().to_string()))
+}
+
 fn failure_of(error: &aof::Error, path: &Path) -> Failure {
+    let is_at_start = matches!(
+        error,
+        aof::Error::Damaged { offset: 0, .. }
+            | aof::Error::Command { offset: 0, source: LogError::Malformed, .. }
+    );
     let (code, next) = if error.is_unsupported() {
         ("unsupported", REMOVE_UNSUPPORTED)
+    } else if is_at_start && fs::metadata(path).is_ok_and(|it| it.is_file() && it.len() > 0) {
+        ("damaged", "it is probably compressed, or no file of Redis: unpack it, or name another")
     } else {
         ("damaged", "check the files and their permissions, or copy them again")
     };

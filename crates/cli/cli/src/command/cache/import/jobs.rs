@@ -1,7 +1,7 @@
 //! Carries out the jobs of a [`mirror::Mirror`], and reports its progress.
 
 use super::{
-    Import,
+    Import, count_keys,
     failures::{self, INCOMPLETE, MAKE_ROOM, REPEAT},
     target::{self, Offer},
 };
@@ -248,7 +248,7 @@ impl Import<'_> {
 
 fn describe(note: Note) -> String {
     match note {
-        Note::Loaded(keys) => format!("loaded {keys} keys; copying and comparing them"),
+        Note::Loaded(keys) => format!("loaded {}; copying and comparing", count_keys(keys as u64)),
         Note::Disconnected(why) => format!("note: waiting for the source: {why}"),
         Note::Reconnected => "the source answers again".to_owned(),
         Note::StoreChanged(store) => {

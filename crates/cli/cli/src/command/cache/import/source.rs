@@ -5,7 +5,7 @@
 
 use super::{
     Import,
-    failures::{self, CHECK_SOURCE, NOT_IMPORTED},
+    failures::{self, NOT_IMPORTED},
     memory::MemoryLimit,
     target::Offer,
 };
@@ -65,9 +65,14 @@ impl SourceOptions {
         if self.source_user.is_none() && self.source_password_file.is_none() {
             return Ok(None);
         }
-        let password =
-            password::read(self.source_password_file.as_deref(), "password of the source")
-                .map_err(|failure| failure.with_next("give one with --source-password-file"))?;
+        let file = self.source_password_file.as_deref();
+        let next = if file.is_some() {
+            "check the file's path and permissions, and that its first line is the password"
+        } else {
+            "give one with --source-password-file"
+        };
+        let password = password::read(file, "password of the source")
+            .map_err(|failure| failure.with_next(next))?;
         Ok(Some((self.source_user.as_deref().unwrap_or(DEFAULT_USER).to_owned(), password)))
     }
 
@@ -203,7 +208,12 @@ impl Source {
             if error.kind() == io::ErrorKind::PermissionDenied {
                 self.failure(Exit::Denied, "source-denied", &why, next)
             } else {
-                self.failure(Exit::Unavailable, "source-unreachable", &why, CHECK_SOURCE)
+                let next = if self.tls.is_some() {
+                    "check the address and the certificates; a port without TLS needs redis://"
+                } else {
+                    "check the address, and whether it needs rediss:// for TLS"
+                };
+                self.failure(Exit::Unavailable, "source-unreachable", &why, next)
             }
         })
     }

@@ -1,7 +1,7 @@
 //! Checks the cache that receives an import, and reads its keys.
 
 use super::{
-    Args,
+    Args, count_keys,
     failures::{self, FLUSH_FIRST, NOT_IMPORTED},
     rng,
 };
@@ -89,10 +89,9 @@ pub(super) async fn admit<'a>(
     }
     let keys: u64 = primaries.iter().map(|primary| primary.state.keys).sum();
     if !args.overwrite && (keys > 0 || has_libraries) {
-        let content = if keys > 0 { format!("{keys} keys") } else { "function libraries".into() };
-        let why = format!("the cache {cache} has {content}");
-        let next =
-            "use an empty cache, or add --overwrite, which deletes all that the source lacks";
+        let content = if keys > 0 { count_keys(keys) } else { "function libraries".into() };
+        let why = format!("the cache '{cache}' has {content}");
+        let next = "use an empty cache; --overwrite would delete or replace all that differs from the source";
         return Err(Failure::new(Exit::Conflict, "not-empty", NOT_IMPORTED, why, next));
     }
     if let Some(offered) = &offer.keys {
@@ -128,7 +127,7 @@ fn check_keys(
     // A source that has restarted without its keys leaves the cache with the last copy.
     let count = offered.values().sum::<usize>() as u64;
     if 2 * count < present {
-        let why = format!("the source has only {count} keys, and the cache has {present}");
+        let why = format!("the source has only {}, and the cache has {present}", count_keys(count));
         return Err(Failure::new(Exit::Conflict, "not-empty", NOT_IMPORTED, why, FLUSH_FIRST));
     }
     Ok(())

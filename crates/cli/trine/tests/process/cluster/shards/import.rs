@@ -3,6 +3,7 @@
 use super::{Cluster, Connection, ask, json, node_of, run, started};
 use crate::harness::{Process, redis, wait_until};
 use std::{
+    fs,
     net::SocketAddr,
     sync::atomic::{AtomicBool, Ordering},
     thread,
@@ -149,7 +150,7 @@ fn import_follows_writers_through_a_failover() {
     }
     import.signal("INT");
     let (code, _, errors) = import.finish();
-    assert!(code == 0 && errors.contains("239 keys and 1 function libraries"), "{errors}");
+    assert!(code == 0 && errors.contains("239 keys and 1 function library"), "{errors}");
     assert_equal(&cluster, source);
     assert_eq!(ask(&cluster, "fcall answer 1 text1"), ":42");
 }
@@ -167,7 +168,9 @@ fn import_survives_flushes_and_stops_at_a_client() {
     let keys = || json(&cluster, 0, "cache info")["keys"].clone();
     assert_eq!(connect(source).ask("save").as_deref(), Some("+OK"));
     assert_eq!(json(&cluster, 0, "cache import appendonlydir")["keys"], 6 * KEYS);
-    assert_eq!(json(&cluster, 0, "cache import dump.rdb --overwrite")["keys"], 6 * KEYS);
+    // Keys that expire after the snapshot make the log beside it newer.
+    fs::copy(cluster.home.path("dump.rdb"), cluster.home.path("saved")).expect("a snapshot");
+    assert_eq!(json(&cluster, 0, "cache import saved --overwrite")["keys"], 6 * KEYS);
     assert_eq!(
         json(&cluster, 0, &format!("{} --overwrite", import_line(source)))["keys"],
         6 * KEYS

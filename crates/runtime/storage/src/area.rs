@@ -110,7 +110,15 @@ pub(crate) struct Directory {
     handle: File,
     reserve: ReserveFile,
     /// Holds the lock on the directory. The lock ends with the process, even after a crash.
-    _lock: File,
+    lock: File,
+}
+
+impl Drop for Directory {
+    /// Closing the file is not enough: a child that another thread is starting shares it until its
+    /// `exec`.
+    fn drop(&mut self) {
+        let _ = self.lock.unlock();
+    }
 }
 
 /// An open disk in memory. The disk is in use until this value is dropped.
@@ -278,7 +286,7 @@ impl Directory {
         // A mounted volume may belong to another user. The node can still use it.
         let _ = files::restrict_directory(&path);
         let handle = File::open(&path).map_err(fail)?;
-        Ok(Self { reserve: ReserveFile::new(path.join(RESERVE_FILE)), path, handle, _lock: lock })
+        Ok(Self { reserve: ReserveFile::new(path.join(RESERVE_FILE)), path, handle, lock })
     }
 
     fn file(&self, name: &'static str) -> Result<Box<dyn RawFile>, Error> {
@@ -401,4 +409,18 @@ pub(crate) fn write_at(bytes: &mut Vec<u8>, offset: u64, data: &[u8]) {
         set_len(bytes, until);
     }
     bytes[offset as usize..until].copy_from_slice(data);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn directory_is_free_while_a_child_has_its_lock_file() {
+        let folder = tempfile::tempdir().expect("a directory");
+        let directory = Directory::open(folder.path().to_owned()).expect("it is free");
+        let _inherited = directory.lock.try_clone().expect("a descriptor");
+        drop(directory);
+        Directory::open(folder.path().to_owned()).expect("it is free again");
+    }
 }

@@ -6,13 +6,13 @@ const REACHABLE: &str = include_str!("../../../../crates/cache/lua/tests/reachab
 const DEPTH_MAX: usize = 5;
 
 /// In the forms below, `E` stands for an expression, `S` for statements, `F` for a name of a
-/// library, and `V` for a variable.
+/// library, `V` for a variable, `K` for `KEYS` and `A` for `ARGV`.
 #[rustfmt::skip]
 const ATOMS: &[&str] = &[
     "V", "V", "V", "V", "F", "nil", "true", "0", "1", "-1", "2", "7999", "0.5", "2^31", "(-2^31)", "(2^31-1)", "2^32", "2^53", "2^63",
     "(0/0)", "(1/0)", "{}", "{1,2,3}", "''", "'a'", "'\\0'", "'1e9'", "'(a*)%1'", "'%b()'", "'[^%s]-$'", "'%5.3s%q%d'", "'>i3c0sd'",
     "'[[1,{\"a\":null}]]'", "'\\147\\1\\129\\1\\2'", "'return ...'", "'step'", "'kv'", "'#'", "('ab'):rep(999)", "cjson.null", "_G",
-    "KEYS", "ARGV",
+    "K", "A",
 ];
 #[rustfmt::skip]
 const EXPRESSIONS: &[&str] = &[
@@ -79,6 +79,8 @@ impl Writer<'_> {
                         self.text.push(';');
                     }
                 }
+                'K' => self.text += "KEYS",
+                'A' => self.text += "ARGV",
                 _ => self.text.push(letter),
             }
         }

@@ -178,10 +178,10 @@ fn unpack<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
     let mut format = Format::new(lua)?;
     let data = lua.text(2)?;
     let first = lua.number_or(3, 1.0)?;
-    if first < 1.0 {
+    // Negative numbers and NaN become 0.
+    let Some(mut at) = (first as usize).checked_sub(1) else {
         return refuse(3, "offset must be 1 or greater");
-    }
-    let mut at = first as usize - 1;
+    };
     let mut results: Vec<Value<'l>> = Vec::new();
     while let Some(element) = format.next(at)? {
         if results.len() >= RESULTS_MAX {

@@ -126,6 +126,7 @@ fn hostile_scripts_end_with_an_error() {
             ("return select('#', unpack({}, 1, 7998))", "too many results"),
             ("return cmsgpack.unpack(('\\145'):rep(100000))", "Too many nested"),
             ("return struct.unpack(('b'):rep(1e6), ('x'):rep(1e6))", "too many results"),
+            ("return struct.unpack('b', 'x', 0/0)", "offset must be 1 or greater"),
             ("return ('x'):rep(1e6):byte(1, -1)", "string slice too long"),
             (
                 "local t = {} for i = 1, 20000 do t[i] = ('a' .. i):gmatch('.') end return t[7]()",

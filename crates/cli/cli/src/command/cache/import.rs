@@ -126,13 +126,7 @@ pub(super) async fn run(
         failure = Box::pin(import.replicate(memory)) => Err(failure),
         result = Box::pin(import.run_jobs(global, client)) => result,
     };
-    let summary = result.map_err(|failure| {
-        if import.has_written.get() {
-            failure.with_what(INCOMPLETE)
-        } else {
-            failures::before_any_write(failure)
-        }
-    })?;
+    let summary = result.map_err(|it| failures::with_outcome(it, import.has_written.get()))?;
     report(cache, args, summary);
     Ok(())
 }

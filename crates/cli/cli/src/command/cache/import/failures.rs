@@ -5,20 +5,23 @@ use mirror::Error;
 
 pub(super) const NOT_IMPORTED: &str = "no key was imported";
 pub(super) const INCOMPLETE: &str = "the import is incomplete";
-pub(super) const REPEAT: &str =
-    "repeat the command with --overwrite, which sends only what differs";
+pub(super) const REPEAT: &str = "repeat the command";
 pub(super) const MAKE_ROOM: &str =
-    "raise cache.max_memory or free disk space, and repeat the command with --overwrite";
+    "raise cache.max_memory or free disk space, and repeat the command";
 pub(super) const REMOVE_UNSUPPORTED: &str =
     "remove that from the source: see \"Migrate from Redis or Valkey\" in the manual";
 pub(super) const FLUSH_FIRST: &str = "the cache may have the last copy of the other keys. To delete them, \
      send FLUSHALL to each of its primaries, and repeat the command";
 
-/// Ends the advice before `--overwrite`. Only the import's own keys justify that option, and it
-/// would delete those of others.
-pub(super) fn before_any_write(failure: Failure) -> Failure {
-    let next = failure.advice().split(" with --overwrite").next().unwrap_or_default().to_owned();
-    failure.with_what(NOT_IMPORTED).with_next(&next)
+/// Says whether the import has changed the cache. Only its own keys justify `--overwrite`, which
+/// would also delete those of others.
+pub(super) fn with_outcome(failure: Failure, has_written: bool) -> Failure {
+    if !has_written {
+        return failure.with_what(NOT_IMPORTED);
+    }
+    let next =
+        format!("{}. The cache is not empty now, so a repeat needs --overwrite", failure.advice());
+    failure.with_what(INCOMPLETE).with_next(&next)
 }
 
 pub(super) fn of_mirror(error: Error) -> Failure {
@@ -34,7 +37,7 @@ pub(super) fn of_mirror(error: Error) -> Failure {
         Error::SourceLost(_) => (
             Exit::Unavailable,
             "source-unreachable",
-            "the cache may lack the source's last writes: if the source returns, repeat the command with --overwrite",
+            "the cache may lack the source's last writes: if the source returns, repeat the command",
         ),
         Error::Diverged => (Exit::Conflict, "conflict", REPEAT),
         Error::OtherDatabase(_) => (
@@ -46,13 +49,11 @@ pub(super) fn of_mirror(error: Error) -> Failure {
         Error::ClientWrote(_) => (
             Exit::Conflict,
             "conflict",
-            "keep clients away until the import has ended, and repeat the command with --overwrite, which undoes their writes",
+            "keep clients away until the import has ended, and repeat the command, which undoes their writes",
         ),
-        Error::Differs(_) => (
-            Exit::Conflict,
-            "conflict",
-            "see `trine cluster warnings`, and repeat the command with --overwrite",
-        ),
+        Error::Differs(_) => {
+            (Exit::Conflict, "conflict", "see `trine cluster warnings`, and repeat the command")
+        }
     };
     let why = match error {
         Error::Unreachable(why) | Error::SyncDenied(why) | Error::Unsupported(why) => {
@@ -70,12 +71,9 @@ mod tests {
 
     #[test]
     fn overwrite_is_advised_only_after_a_write() {
-        let errors = [Error::SourceLost, Error::Evicted, Error::ClientWrote, Error::Differs];
-        for error in errors.map(|it| it(String::new())).into_iter().chain([Error::Diverged]) {
-            let failure = of_mirror(error);
-            assert!(failure.advice().contains("--overwrite"), "{failure}");
-            let failure = before_any_write(failure);
-            assert!(failure.advice().ends_with("repeat the command"), "{failure}");
+        for has_written in [false, true] {
+            let failure = with_outcome(of_mirror(Error::Diverged), has_written);
+            assert_eq!(failure.advice().contains("--overwrite"), has_written, "{failure}");
         }
     }
 }

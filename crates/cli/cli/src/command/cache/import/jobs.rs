@@ -220,8 +220,7 @@ impl Import<'_> {
                 Note::InSync => self.was_in_sync.set(true),
                 Note::StillWritten(what) if !self.args.follow => {
                     let why = format!("the source still receives writes, such as to {what}");
-                    let next =
-                        "stop its writers or add --follow, and repeat the command with --overwrite";
+                    let next = "stop its writers or add --follow, and repeat the command";
                     return Err(Failure::new(Exit::Conflict, "conflict", INCOMPLETE, why, next));
                 }
                 Note::Disconnected(why) if !self.args.follow => {

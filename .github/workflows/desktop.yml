@@ -48,7 +48,7 @@ jobs:
       - if: runner.os == 'macOS'
         run: cargo test --locked --workspace
       - if: inputs.release
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.platform }}
           path: |

@@ -51,7 +51,7 @@ jobs:
       - run: |
           mkdir release
           find target/dist -maxdepth 1 -type f -exec cp -t release {} +
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.architecture }}
           path: release
@@ -70,7 +70,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           path: built
       - name: Collect the files under one list of checksums

@@ -22,6 +22,9 @@ const FILES: &[&str] = &[
 const TREES: &[&str] = &[
     "CHANGELOG.md",
     "SECURITY.md",
+    "tests/attacks.md",
+    "tests/faults.md",
+    "tests/proofs.md",
     "tests/applications/README.md",
     "tests/conformance/README.md",
     "tests/platforms/README.md",

@@ -23,9 +23,9 @@ const PAGES: &[&str] = &[
     "crates/planes/README.md",
     "crates/protocols/README.md",
     "crates/runtime/README.md",
-    "docs/contributing/dependencies.md",
-    "docs/contributing/invariants.md",
+    "crates/dependencies.md",
     "docs/get-started/tour.md",
+    "tests/invariants.md",
 ];
 
 pub fn check(workspace: &Workspace) -> Vec<Finding> {

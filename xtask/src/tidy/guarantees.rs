@@ -5,7 +5,7 @@ use crate::tiers::SWEPT_PACKAGES;
 use std::collections::BTreeSet;
 
 const GUARANTEES: &str = "docs/reference/guarantees.md";
-const PROOFS: &str = "docs/contributing/proofs.md";
+const PROOFS: &str = "tests/proofs.md";
 
 /// A line number, and a title such as `D1. Durability`.
 type Title<'a> = (usize, &'a str);

@@ -136,7 +136,7 @@ fn hostile_scripts_end_with_an_error() {
     );
 }
 
-/// See the table of advisories in `docs/contributing/attacks.md`.
+/// See the table of advisories in `tests/attacks.md`.
 #[test]
 fn scripts_of_redis_advisories_do_no_harm() {
     check(

@@ -1,5 +1,5 @@
 //! The simulator against theory and against measurements with real processes.
-//! `docs/protocols/comparison.md` has the sources.
+//! `crates/lab/README.md` has the sources.
 
 use base::Engine;
 use lab::{
@@ -33,7 +33,7 @@ fn raft_fails_over_as_fast_as_in_theory() {
     }
 }
 
-/// Prints the figures that the manual sets beside those of real processes. A client writes every
+/// Prints the figures that the README sets beside those of real processes. A client writes every
 /// 50 ms.
 #[test]
 fn pauses_are_as_long_as_with_real_processes() {

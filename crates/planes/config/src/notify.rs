@@ -45,6 +45,10 @@ impl Config {
 
     /// Notifies each listener of `key` for which the md5 of the visible version (gray or formal)
     /// has changed.
+    ///
+    /// All listeners are checked in one step, at about 1 000 instructions each, and more with long
+    /// label rules. Near the limit on listened keys, an atomic publish or a snapshot can hold the
+    /// node for a second, and cause an election.
     pub(crate) fn notify(&mut self, key: &ConfigKey) {
         if !self.is_unknown(key) {
             self.listeners.release(key);

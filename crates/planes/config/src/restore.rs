@@ -103,6 +103,8 @@ impl Config {
 
     /// Ends a restore. Publishes the restored gray versions, and removes the views of old entries
     /// that the new state does not contain.
+    ///
+    /// This is one step, however many there are, so other requests wait for it.
     pub(crate) fn finish_restore(&mut self) {
         if !std::mem::take(&mut self.restoring) {
             return;

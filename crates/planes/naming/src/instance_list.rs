@@ -1,5 +1,8 @@
 //! The instances of a service, as a persistent tree: a changed list shares all but one path with
 //! the former one.
+//!
+//! After a snapshot, one step can free all replaced instances of a list, while other requests and
+//! consensus wait.
 
 use crate::{Instance, InstanceAddress, Size, digest::checksum, model::compare};
 use immutable_chunkmap::{map::NodeRef, set::Set};

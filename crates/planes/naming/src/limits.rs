@@ -52,12 +52,14 @@ pub const OVERRIDES_MAX: usize = 200_000;
 pub const CLUSTERS_WITH_SETTINGS_MAX: usize = 100_000;
 /// Maximum number of characters in the metadata of one instance or service in the log (keys and
 /// values). The limit for requests is `Settings::metadata_chars_max`, which cannot be greater.
+/// Concurrent edits of one instance can exceed that setting together, up to this limit.
 pub const METADATA_CHARS_MAX: usize = 65_536;
 /// Maximum number of instances in one edit. With the limits of names and metadata, an edit has at
 /// most 11 MiB and fits into a log entry.
 pub const INSTANCES_EDITED_MAX: usize = 10_000;
 /// Maximum [size](crate::Size) of one edit in bytes: the stored and the new metadata, summed over
 /// all of its instances. An edit of a single instance always fits.
+/// An edit is applied in one step, so other requests and consensus wait for it.
 pub const EDIT_BYTES_MAX: u64 = 32 << 20;
 /// Maximum [size](crate::Size) of all persistent instances, overrides, and settings of services and
 /// cluster names, in bytes.

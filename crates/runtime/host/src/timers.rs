@@ -2,6 +2,9 @@
 //!
 //! The timers form two groups, which different threads process: those that consensus depends on,
 //! and those that step sessions.
+//!
+//! A session that is parsing a call of several MB holds up the second group. Pushes and timeouts of
+//! other clients are then late.
 
 use crate::{
     Signal,

@@ -5,6 +5,7 @@
 //! encoding. The thread that receives a large entry from a peer decodes it (`Input::Decoded`). Both
 //! ways, the node knows the command before consensus returns its bytes. This only saves time:
 //! without it, as in the replay after a start, the node decodes the entry itself.
+//! It then holds its lock, so requests to a node that is catching up wait longer.
 
 use crate::{
     PeerMessage, PeerPayload, ProposalMessage, QueryMessage, QueryReply, command::Entry,

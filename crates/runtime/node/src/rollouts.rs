@@ -23,6 +23,9 @@ pub(crate) struct Observation {
 impl Node {
     /// Passes the observed state to the config plane. `listeners` holds the rollout buckets of the
     /// listening clients of each node, if they were requested.
+    ///
+    /// Nodes that did not answer within a second are missing, so a step can reach more or fewer
+    /// clients than planned.
     pub(crate) fn report_rollout(
         &mut self,
         observation: Observation,

@@ -162,6 +162,10 @@ impl File {
     }
 
     /// Moves pages to the start of the file, and cuts off its end. No transaction may be open.
+    ///
+    /// It reads the whole file in one step. Meanwhile, history reads and new backups wait. So do
+    /// writes beyond a sixteenth of `log_size`, and the votes behind them. Nodes start at random
+    /// offsets within a minute, so long compactions still overlap.
     pub(crate) fn compact(&mut self) -> Result<(), Error> {
         self.database.compact().map(drop).map_err(|error| self.convert_error(error))
     }

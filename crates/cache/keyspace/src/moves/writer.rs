@@ -2,6 +2,9 @@
 //!
 //! A large value takes many short commands, each of which repeats the key. If that would multiply
 //! its size, one `RESTORE` carries the whole value instead.
+//!
+//! That pauses the store for as long as a `DUMP`. A value above 512 MiB fits into no `RESTORE`, so
+//! its commands repeat the names after all, and can be many times larger than the value.
 
 use super::stream::{self, StreamStep};
 use crate::{

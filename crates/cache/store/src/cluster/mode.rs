@@ -420,6 +420,8 @@ impl Cluster {
     /// The offset at which a new stream begins. In a cluster it comes from the clock, so offsets
     /// keep growing across restarts. A failover promotes the replica with the highest offset, and
     /// this must be the one with the newest data.
+    ///
+    /// Such offsets exceed 2^53. JSON parsers that use doubles round them, which hides a small lag.
     pub fn first_offset(&self, now: Now) -> u64 {
         if self.member.is_some() { now.unix_ms * STREAM_BYTES_PER_MS } else { 0 }
     }

@@ -15,6 +15,9 @@ use std::sync::Arc;
 const VERSION_WITH_NOTE: u8 = 3;
 /// A note, an optional content row and a list of [`Field`]s follow the [`Head`]. Only commands of
 /// protocol 5 lead to such fields.
+///
+/// Older rows name their approver only in the note, which an author could have typed, and show no
+/// bypass. Only the audit log proves how they were reviewed.
 const VERSION_WITH_FIELDS: u8 = 5;
 
 /// The start of the value in all versions.

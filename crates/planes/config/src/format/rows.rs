@@ -4,6 +4,10 @@
 //! is stored once, and a deletion or a new description does not write it again. A short content is
 //! *inline* instead: it is part of each row. So are contents of any size in the rows of older data
 //! directories and backups.
+//!
+//! Versions in such old rows keep their own copies, so the history reaches its size limit earlier.
+//! The first deletion or new description writes the content once more, and an atomic delete of many
+//! such configs needs memory for all their contents.
 
 use super::{
     KeyOrder,

@@ -22,7 +22,7 @@ pub(crate) struct Driver {
     is_outdated: bool,
     timers: BTreeMap<ConfigKey, StepTimer>,
     /// Configs with an unanswered `Effect::Decide`. Their observations are dropped, so a slow
-    /// worker gets no backlog.
+    /// worker gets no backlog. The guard skips these checks, so a rollback can come late.
     deciding: BTreeSet<ConfigKey>,
 }
 

@@ -1,4 +1,6 @@
 //! Registration and deregistration of ephemeral instances.
+//!
+//! A batch is registered in one step, so other requests and consensus wait for a large one.
 
 use super::{Ephemeral, key::RegistrationKey, quota_bytes};
 use crate::{

@@ -12,6 +12,9 @@ use distro::{Holds, ORPHAN_LISTED_TIME};
 pub const SLOW_ORPHAN_LISTED_TIME: Duration = Duration::from_secs(45);
 
 /// Time for which any closed connection leaves fallbacks. Most live clients are back by then.
+///
+/// It counts from when this node notices the close. After a long pause of the node, an instance
+/// that was deregistered meanwhile can therefore appear again for this long.
 const CLOSE_GRACE: Duration = Duration::from_millis(500);
 
 /// The reason to believe that an instance is alive, although its client is not heard.

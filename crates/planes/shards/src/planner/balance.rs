@@ -9,6 +9,9 @@
 //!
 //! A shard takes part in one move at a time, and so does the node of a primary. Nothing moves while
 //! a shard has no primary.
+//!
+//! A very busy slot can overload its new shard, which then waits for 3 min itself. So a skewed load
+//! can take more than 15 min to balance.
 
 use super::{Action, Cluster, Reason, Step};
 use crate::{

@@ -17,6 +17,9 @@ pub(super) enum Transfer {
     Sending(u64),
     /// No further snapshot is opened for this many ticks, so that the receiver can install the last
     /// one.
+    ///
+    /// The pause begins when the last piece is queued. On a slow link, it can end before that piece
+    /// arrives, and the snapshot is then sent again.
     Pausing(usize),
 }
 

@@ -6,6 +6,9 @@
 //! ZooKeeper lets a late node join a leader only if a majority names that leader. Here, the
 //! leader's own notification is enough, because a new or long absent member does not know the
 //! voters.
+//!
+//! No leader is elected while the node with the greatest vote reaches some nodes, but no majority.
+//! Writes fail for as long as that partial partition lasts.
 
 use super::{
     Follower, FollowerPhase, Leader, LeaderPhase, Message, State, Zab,

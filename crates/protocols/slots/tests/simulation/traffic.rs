@@ -1,4 +1,5 @@
-//! Measures the bus traffic of an idle cluster, with the default node timeout. Run it with:
+//! Measures the bus traffic of an idle cluster, with the default node timeout. With 50 primaries
+//! and 50 replicas, a store sends 178 KB/s on average. Run it with:
 //!
 //! ```sh
 //! cargo xtask sim bus_bytes --ignored --nocapture

@@ -3,6 +3,11 @@
 //! The file has two parts. A running node releases the larger one when a write finds the disk full,
 //! and any program can then take that space. The rest is kept for later starts, because a node must
 //! write to its log before it can serve even reads.
+//!
+//! The released space is meant for deletes and purges. But the cache's replicas, persistent
+//! instances and, on a minority of nodes, the leader's entries can use it up. Deletes then time out
+//! if a majority is full. A follower that stays full for five minutes needs a snapshot, and room
+//! for a second copy of its tables.
 
 use super::open_private;
 use std::{

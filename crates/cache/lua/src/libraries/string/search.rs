@@ -99,6 +99,8 @@ fn next_match<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
 }
 
 /// `string.gsub(text, pattern, replacement [, count])`
+///
+/// In a callback, the levels of `error` differ from Redis, as in `table.sort`.
 pub(super) fn replace<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
     let (text, wanted) = (lua.text(1)?, lua.text(2)?);
     let count_max = lua.int_or(4, text.len() as i64 + 1)?;

@@ -13,6 +13,9 @@ struct Sort<'l> {
 }
 
 /// `table.sort(list [, is_less])`
+///
+/// In the callback, `error` counts one more stack level than in Redis. With a level that points
+/// behind the callback, the message has another line number, or none.
 pub(super) fn sort<'l>(lua: &mut Lua<'l>) -> Result<Results<'l>> {
     let (list, len) = super::list(lua)?;
     let order = lua.optional(2).map(|_| lua.function(2)).transpose()?;

@@ -21,7 +21,8 @@ const ENV = {
   KC_CLI_PASSWORD: PASSWORD,
 }
 
-const recipe = readFileSync(new URL('../../../docs/operate/keycloak.md', import.meta.url), 'utf8')
+const recipe = readFileSync(new URL('../../../docs/operate/sso.md', import.meta.url), 'utf8')
+  .split('\n## Log in with Keycloak\n')[1]
   .replaceAll('https://sso.example.com', KEYCLOAK)
   .replaceAll('https://trine.example.com', `http://${HOST}:21848`)
   .replaceAll('/etc/trine', folder)

@@ -1,27 +1,16 @@
-"""Renders the reference of the `/v1` API from its OpenAPI document. `reference.py` runs this."""
+"""Prints the routes and types of the `/v1` API as Markdown, from its OpenAPI document. The site's build runs this."""
 
 import json
-import re
 from collections import defaultdict
 
 from commands import ROOT
+from markup import escape, print_paragraphs, table
 
 DOCUMENT = ROOT / "crates/edges/api/openapi.json"
-# Everything below this line of a page is generated.
-MARK = "<!-- generated -->\n"
 
 
 def description(item: dict) -> str:
-    """An item's description on one line. Outside of code, `<` would start an HTML tag."""
-    text = " ".join(item.get("description", "").split())
-    return re.sub(r"(`[^`]*`)|<", lambda match: match[1] or "&lt;", text)
-
-
-def table(head: list[str], rows: list[list[str]]) -> str:
-    if not rows:
-        return ""
-    lines = [head, ["---"] * len(head), *rows]
-    return "\n".join("| " + " | ".join(cell.replace("|", "\\|") for cell in line) + " |" for line in lines)
+    return escape(item.get("description", ""))
 
 
 def variants(schema: dict) -> list[dict]:
@@ -34,7 +23,7 @@ def type_name(schema: dict | bool) -> str:
         return "any"
     if "$ref" in schema:
         name = schema["$ref"].rsplit("/", 1)[1]
-        return f"[{name}](api-types.md#{name.lower()})"
+        return f"[{name}](#type-{name.lower()})"
     if "const" in schema:
         return f"`{json.dumps(schema['const'])}`"
     if "enum" in schema:
@@ -88,31 +77,21 @@ def routes(document: dict) -> list[str]:
 
 
 def types(document: dict) -> list[str]:
-    paragraphs = []
+    paragraphs = ["## Types"]
     for name, schema in document["components"]["schemas"].items():
         fields = [
             [f"`{key}`" + ("" if key in schema.get("required", []) else " (optional)"), type_name(field), description(field)]
             for key, field in schema.get("properties", {}).items()
         ]
         choices = [[type_name(variant), description(variant)] for variant in variants(schema)]
-        paragraphs += [f"## {name}", description(schema)]
+        # A type can have the name of a group of routes, so its anchor has a prefix.
+        paragraphs += [f"### {name} {{#type-{name.lower()}}}", description(schema)]
         paragraphs += [table(["Field", "Type", "Description"], fields), table(["One of", "Description"], choices)]
         if not fields and not choices:
             paragraphs.append(f"Type: {type_name(schema)}")
     return paragraphs
 
 
-def check_pages(write: bool) -> list[str]:
-    """Reports the pages that differ from the document, or corrects them."""
-    document = json.loads(DOCUMENT.read_text())
-    failures = []
-    for name, paragraphs in [("api", routes(document)), ("api-types", types(document))]:
-        path = ROOT / f"docs/reference/{name}.md"
-        page = path.read_text()
-        introduction, _ = page.split(MARK)
-        correct = introduction + MARK + "".join(f"\n{paragraph}\n" for paragraph in paragraphs if paragraph)
-        if write:
-            path.write_text(correct)
-        elif correct != page:
-            failures.append(f"{path.relative_to(ROOT)}: run docs/site/reference.py --write")
-    return failures
+if __name__ == "__main__":
+    openapi = json.loads(DOCUMENT.read_text())
+    print_paragraphs(routes(openapi) + types(openapi))

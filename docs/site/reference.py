@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares the settings, metrics, errors and API routes in the manual with the program.
+"""Compares the settings, metrics and errors in the manual with the program.
 
 `reference.py --write` corrects them. What it cannot know is left to you: Chinese texts, and the remedies of errors.
 """
@@ -12,7 +12,6 @@ import urllib.request
 from dataclasses import dataclass
 from pathlib import Path
 
-import api
 from commands import ROOT, Server, trine_binary
 
 OPTION = re.compile(r"^ +(?:-\w, )?(--[\w-]+)(?:\S*)(?: <\S+>)?\s+(.+)$", re.M)
@@ -120,7 +119,7 @@ def check_page(path: Path, name: str, rows: list[Row], is_english: bool, write: 
 
 def main() -> int:
     write = sys.argv[1:] == ["--write"]
-    failures = api.check_pages(write)
+    failures = []
     for name, rows in [("settings", settings()), ("metrics", metrics()), ("errors", errors())]:
         print(f"{len(rows)} {name}")
         for folder in ["docs", "docs/zh"]:

@@ -14,11 +14,10 @@ type Generator = fn(&Path) -> Result<(), String>;
 const PARTS: [(&str, Generator); 3] = [("rust", rust), ("manual", manual), ("web", web)];
 
 /// Tests that compare a generated file with its source, and write it on request.
-const WRITING_TESTS: [&str; 10] = [
+const WRITING_TESTS: [&str; 9] = [
     // openapi.json
     "recorded_document_is_current",
     // Tables in the manual
-    "cli_reference_is_current",
     "manual_lists_all_commands",
     "manual_lists_all_warnings",
     "compatibility_page_shows_counts_of_api_list",

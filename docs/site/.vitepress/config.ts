@@ -4,6 +4,7 @@ import { slug } from "github-slugger"
 import { defineConfig, type Plugin } from "vitepress"
 import { repositoryLinks } from "./links"
 import { locales, searchLocales, siteTitle } from "./navigation"
+import { writeReferences } from "./references"
 import { tokenize } from "./search"
 import { recordStories, storyLinks } from "./stories"
 
@@ -17,6 +18,7 @@ const ICON = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 32 32">
   <circle cx="16" cy="7" r="5" fill="#3355c8"/><circle cx="26" cy="24" r="5" fill="#0a7280"/><circle cx="6" cy="24" r="5" fill="#a13a85"/>
 </svg>`
 
+writeReferences(site)
 recordStories(root, staticFiles)
 
 /** Finds the packages that compiled pages import. Pages are not in the folder with the packages. */

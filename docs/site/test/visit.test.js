@@ -117,3 +117,14 @@ visit("comparison opens its cells", "lab/", async (page) => {
     await link(page, "Back to the comparison").click()
   }
 })
+
+// VitePress ignores an `@include` whose file is missing.
+visit("the API reference leads from a route to its type", "reference/api.html", async (page) => {
+  await page.getByRole("heading", { name: "GET /v1/status" }).waitFor()
+  await link(page.locator("main"), "WriteResult").first().click()
+  await page.locator("h3#type-writeresult").waitFor()
+})
+
+visit("the CLI reference has nested commands with their options", "reference/cli.html", async (page) => {
+  await page.locator("#trine-config-gray-put ~ table").first().getByText("--ips").first().waitFor()
+})

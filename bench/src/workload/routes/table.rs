@@ -1,12 +1,12 @@
 //! Finds the line of `table.txt` for each route of the API documents and each command of the CLI.
 
 use crate::problem::WrongReply;
+use clap::{Command, Subcommand};
 use serde_json::Value;
 
 const TABLE: &str = include_str!("table.txt");
 const OPENAPI: &str = include_str!("../../../../crates/edges/api/openapi.json");
 const NACOS_APIS: &str = include_str!("../../../../crates/edges/nacos/apis.txt");
-const CLI_REFERENCE: &str = include_str!("../../../../docs/reference/cli.md");
 
 pub(super) struct Case {
     /// Such as `GET /v1/status`, `gRPC ConfigQueryRequest` or `trine status`.
@@ -92,10 +92,22 @@ fn routes() -> Vec<String> {
     }
     let served = NACOS_APIS.lines().filter_map(|line| line.split_once(" | served | "));
     routes.extend(served.map(|(route, _)| route.to_owned()));
-    let usages = CLI_REFERENCE.lines().filter_map(|line| line.split_once(" [OPTIONS]"));
-    let commands = usages.filter(|(_, arguments)| *arguments != " <COMMAND>");
-    routes.extend(commands.map(|(command, _)| command.trim_start_matches("Usage: ").to_owned()));
+    let program = cli::Command::augment_subcommands(Command::new("trine"));
+    routes.extend(commands_below("trine", &program));
     routes
+}
+
+/// The full names of the visible commands that can run, such as `trine config get`.
+fn commands_below(parent_name: &str, parent: &Command) -> Vec<String> {
+    let mut names = Vec::new();
+    for command in parent.get_subcommands().filter(|command| !command.is_hide_set()) {
+        let name = format!("{parent_name} {}", command.get_name());
+        if !command.is_subcommand_required_set() {
+            names.push(name.clone());
+        }
+        names.extend(commands_below(&name, command));
+    }
+    names
 }
 
 #[cfg(test)]

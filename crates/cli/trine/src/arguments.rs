@@ -1,8 +1,6 @@
 //! The command line of the binary.
 
 mod help;
-#[cfg(test)]
-mod reference;
 
 use crate::{lab, serve};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};

@@ -73,7 +73,7 @@ fn with_examples(command: Command) -> Command {
 }
 
 /// Examples of a top-level command, as a shell script.
-pub(super) fn examples(command: &str) -> String {
+fn examples(command: &str) -> String {
     let runs_command = |group: &&str| {
         group.lines().nth(1).and_then(|line| line.split(' ').nth(1)) == Some(command)
     };

@@ -62,7 +62,7 @@ fn every_fault_has_a_rule_and_a_runbook_that_names_it() {
 
 #[test]
 fn manual_lists_all_warnings() {
-    const PAGE: &str = "docs/reference/warnings.md";
+    const PAGE: &str = "docs/reference/metrics.md";
     let old = read(PAGE);
     let (introduction, _) = old.split_once(TABLE_START).expect("a table ends the page");
     let mut page = format!("{introduction}{TABLE_START} Meaning | Severity | Alert |\n");

@@ -1,5 +1,5 @@
 //! An instance that has ended without a deregistration may be a fallback. This module checks rules
-//! 3 to 5 of `docs/reference/instance-lifetimes.md`.
+//! 3 to 5 of `crates/planes/naming/src/ephemeral.rs`.
 
 use super::{
     CONVERGE_TIME, Change, InstanceEvent, InstanceHistory, NO_BEATS_TIME, ORPHAN_TIME,

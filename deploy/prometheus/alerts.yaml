@@ -14,7 +14,7 @@ groups:
           ))
 
       # These three rules cover what the nodes report themselves. Each kind brings its severity, delay and runbook:
-      # see docs/reference/warnings.md.
+      # see docs/reference/metrics.md#warnings.
       - alert: TrineNeedsAttention
         expr: max by (job, namespace, kind, node, limit, severity, runbook) (trine_warnings{job="trine", delay="0s"})
         labels:

@@ -25,7 +25,7 @@ imagePullSecrets: []
 secretName: ""
 
 # Nodes refuse peers with another label, such as a copy of this cluster. By default, the namespace in which the pod runs.
-# A change needs a restart of all pods at once; see docs/operate/copies.md.
+# A change needs a restart of all pods at once; see docs/operate/backup.md#start-a-copy-of-a-cluster.
 clusterLabel: ""
 
 # The zone of each pod, in the order of their numbers, such as [a, a, b]: see docs/deploy/zones.md. A change restarts the pods.
@@ -68,7 +68,7 @@ cache:
   enabled: false
   # Choose `single` for a new cache that fits in one pod: any Redis client can then use the Service as one server.
   # `auto` shards the keys. Its clients need support for Redis Cluster, and must reach the addresses of the pods.
-  # It is the default so that existing installations keep their mode; see docs/operate/cache/change-mode.md.
+  # It is the default so that existing installations keep their mode; see docs/operate/cache/README.md#change-the-caches-mode.
   mode: auto
   # Stores of each node in `auto` mode, on the ports from 6379 on. The first start fixes the number of shards.
   stores: 2
@@ -120,7 +120,7 @@ backup:
     # Directory on that volume. Choose a new one after a restore or recovery.
     directory: follow
 
-# A pod that restores or recovers the cluster: see docs/operate/restore-kubernetes.md. Only for `helm template`.
+# A pod that restores or recovers the cluster: see docs/operate/backup.md#restore-on-kubernetes. Only for `helm template`.
 repair:
   # `backup restore …`, `backup restore-keys …` or `cluster recover …`.
   command: ""

@@ -24,6 +24,7 @@
   ])
 
   function state({ ended, cancelled, copied, total }: SlotMove) {
+    // The server gives the reason only in English, like the planner's steps.
     if (ended) return t(cancelled ? 'moves.cancelled' : 'moves.done', { at: time(ended), why: cancelled ?? '' })
     if (!copied || !total) return t('moves.running')
     return t('moves.copied', {

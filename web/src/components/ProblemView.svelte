@@ -20,6 +20,7 @@
     if (problem.code === 'forbidden') return [t('error.forbidden'), t('error.forbidden_next')]
     if (problem.code === 'not-revertible') return [t('error.not_revertible'), problem.why]
     if (problem.conflicts) return [t('error.conflicts'), t('error.conflicts_why')]
+    // The parser's message exists only in English.
     if (problem.syntax)
       return [
         t('config.invalid', { ...problem.syntax }),

@@ -217,21 +217,23 @@ impl WarningKind {
             Self::Unknown(_) => (Warning, Unscraped, "operate/monitor.md"),
             Self::CacheAnonymous => (Info, Never, "operate/cache/security.md"),
             Self::CacheLoading => (Info, Never, "operate/runbooks/shard-down.md"),
-            Self::CacheOnOneNode => (Info, Unscraped, "operate/cache/change-mode.md"),
+            Self::CacheOnOneNode => {
+                (Info, Unscraped, "operate/cache/README.md#change-the-caches-mode")
+            }
             Self::CacheSettingsDiffer
             | Self::HotSlot
             | Self::NoFailover
             | Self::SpareStores
             | Self::TooFewNodes => (Info, Never, "operate/cache/auto.md"),
-            Self::ConfigsUnencrypted => (Info, Never, "operate/change-configs.md"),
+            Self::ConfigsUnencrypted => (Info, Never, "operate/configs.md#encrypted-configs"),
             Self::ImportRemains => (Info, Never, "operate/migrate.md"),
-            Self::JoinMissing => (Info, Never, "operate/replace-node.md"),
+            Self::JoinMissing => (Info, Never, "operate/nodes.md#replace-a-node"),
             Self::MovePostponed => (Info, Unscraped, "operate/cache/auto.md"),
             Self::PrimariesOnOneNode | Self::ReplicaMissing => {
                 (Info, Unscraped, "operate/cache/manual.md")
             }
             Self::ShardInOneZone | Self::VotersInOneZone => (Info, Never, "deploy/zones.md"),
-            Self::TwoVoters => (Info, Never, "operate/scale.md"),
+            Self::TwoVoters => (Info, Never, "operate/nodes.md#add-a-node"),
             Self::UpgradePending => (Info, Never, "operate/upgrade.md"),
             Self::WebhookInactive => (Info, Never, "operate/webhooks.md"),
         };

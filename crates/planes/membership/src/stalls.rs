@@ -6,6 +6,9 @@
 //! in its gossip record, because the answer to a query would wait on a stalled lane, too.
 //!
 //! This only informs operators. `succession` moves the leadership away from such links.
+//!
+//! The cache's links are not watched. If the bulk lane is idle, a wrong MTU shows only as replicas
+//! that are not in sync, although the path from their primary is at fault.
 
 use crate::{
     Cluster,

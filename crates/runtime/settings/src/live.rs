@@ -1,4 +1,4 @@
-//! Settings that a reload applies while the server runs. `docs/operate/change-settings.md` has the
+//! Settings that a reload applies while the server runs. `docs/operate/nodes.md` has the
 //! same table.
 
 use crate::Settings;
@@ -254,8 +254,7 @@ mod tests {
 
     #[test]
     fn manual_lists_settings_that_reload_applies() {
-        let path =
-            Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/operate/change-settings.md");
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/operate/nodes.md");
         let text = fs::read_to_string(&path).expect("the manual");
         let (before, rest) = text.split_once(MARKS.0).expect("a table begins");
         let (_, after) = rest.split_once(MARKS.1).expect("it ends");

@@ -1,4 +1,4 @@
-//! The procedures of `docs/operate/rotate-keys.md`.
+//! The procedures of `docs/operate/access.md#rotate-keys`.
 
 use super::{Disk, Gate, Operator, ProcedureResult, REPLY_TIMEOUT};
 use base::Duration;

@@ -20,7 +20,7 @@ pub(super) fn write(
     };
     let family = page.gauge(
         "trine_warnings",
-        "Warnings that this node sees, by kind: see docs/reference/warnings.md",
+        "Warnings that this node sees, by kind: see docs/reference/metrics.md#warnings",
     );
     for (series, count) in scrape.count_warnings() {
         let labels = series.labels();

@@ -81,12 +81,12 @@ fn tests_named_by_limits_exist() {
 #[test]
 fn tests_named_by_attacks_document_exist() {
     let last_cell = |row: &str| row.trim_end_matches(" |").rsplit(" | ").next().map(str::to_owned);
-    named_tests_exist("contributing/attacks.md", "| attack", last_cell, 40);
+    named_tests_exist("attacks.md", "| attack", last_cell, 40);
 }
 
 #[test]
 fn tests_named_by_faults_document_exist() {
-    named_tests_exist("contributing/faults.md", "| fault", |row| Some(row.to_owned()), 50);
+    named_tests_exist("faults.md", "| fault", |row| Some(row.to_owned()), 50);
 }
 
 /// Checks that every row of the document's tables names at least one test, and that all named tests
@@ -100,7 +100,7 @@ fn named_tests_exist(
     let crates = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the crates");
     let mut functions = BTreeSet::new();
     collect_functions(crates, &mut functions);
-    let text = fs::read_to_string(crates.join("../docs").join(document)).expect("the document");
+    let text = fs::read_to_string(crates.join("../tests").join(document)).expect("the document");
     let rows = text.lines().filter(|line| line.starts_with("| ") && !line.starts_with(head));
     let mut count = 0;
     for row in rows {
@@ -138,8 +138,8 @@ fn collect_functions(directory: &Path, names: &mut BTreeSet<String>) {
 
 fn table() -> String {
     let defaults = Limits::default();
-    let mut table = "| limit | setting | default | range | at the limit | counted as | test |\n\
-                     |---|---|---|---|---|---|---|\n"
+    let mut table = "| limit | setting | default | range | at the limit | counted as |\n\
+                     |---|---|---|---|---|---|\n"
         .to_owned();
     for (row, names) in LIMIT_SETTINGS.iter().zip(NAMES.iter()) {
         let counted: Vec<String> =
@@ -147,12 +147,11 @@ fn table() -> String {
         let counted = if counted.is_empty() { "–".to_owned() } else { counted.join(", ") };
         let range = format!("{} – {}", row.kind.format(row.min), row.kind.format(row.max));
         table.push_str(&format!(
-            "| {} | `{}` | {} | {range} | {} | {counted} | `{}` |\n",
+            "| {} | `{}` | {} | {range} | {} | {counted} |\n",
             row.description,
             names.key,
             row.default(&defaults),
-            row.effect,
-            row.test
+            row.effect
         ));
     }
     table

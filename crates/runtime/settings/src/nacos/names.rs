@@ -1,4 +1,4 @@
-//! Table of all Nacos setting names that Trine recognizes. `docs/reference/nacos-settings.md` shows
+//! Table of all Nacos setting names that Trine recognizes. `docs/reference/settings.md` shows
 //! it.
 
 use super::{Auth, METADATA_LIMIT, NacosSettings, PEER_PORT_OFFSET, limit_table, members};

@@ -214,7 +214,7 @@ fn cluster_that_cannot_be_formed_is_refused_with_its_file() {
 fn manual_shows_every_name_of_nacos() {
     const MARKS: (&str, &str) = ("<!-- names -->\n", "<!-- /names -->");
     let path: PathBuf =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/reference/nacos-settings.md");
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/reference/settings.md");
     let text = fs::read_to_string(&path).expect("the document");
     let (before, rest) = text.split_once(MARKS.0).expect("a table begins");
     let (_, after) = rest.split_once(MARKS.1).expect("it ends");

@@ -31,6 +31,11 @@ impl Error {
     }
 }
 
+/// Names a type or an opcode. These have no text of their own:
+///
+/// - Redis: type 28 is an array. Types 29 to 32 and opcode 242 belong to hashes with shared field
+///   names (`HIMPORT`).
+/// - Valkey: opcode 242 belongs to a snapshot that was taken without a fork.
 fn describe(dialect: Dialect, number: u8) -> String {
     let kind = if number < code::MIN { "type" } else { "opcode" };
     let meaning = match (dialect, number) {

@@ -2,6 +2,12 @@
 //!
 //! The line has the pattern of the route, and never the path or the query, because both can contain
 //! secrets: an `accessToken`, a token to revoke, or a cache key that is the id of a session.
+//!
+//! - `user` is absent without a valid login, or if the request was rejected before its login was
+//!   checked.
+//! - `status` is the HTTP status. For gRPC, it is the result code of Nacos, or a gRPC status.
+//! - `duration_ms` is the time until the response, or until a stream begins.
+//! - If the client gave up first, the message is `request abandoned`, without a status or user.
 
 use super::connection::HttpConnection;
 use crate::{endpoint, metrics};

@@ -14,7 +14,7 @@ use crate::{
     client::{Call, Client},
     options::PageOptions,
     output::{self, Format, Rows},
-    problem::Failure,
+    problem::{Exit, Failure},
 };
 use api_types::{
     AnonymousClient, AnonymousClients, List, PasswordChange, Registrations, User, UserUpdate,
@@ -99,7 +99,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             output::require_answers(&found.silent)?;
         }
         Verb::Put { name, password_file, keep_tokens, create, consent } => {
-            let seen = before_put(client, &name, &create).await?;
+            let seen = before_put(client, &name, &create, keep_tokens).await?;
             if !keep_tokens {
                 consent.obtain(client, &[("user", &name)]).await?;
             }
@@ -140,6 +140,7 @@ async fn before_put<'a>(
     client: &Client,
     name: &'a str,
     create: &CreateOption,
+    is_rotation: bool,
 ) -> Result<Option<Seen<'a>>, Failure> {
     if create.create {
         let seen = Seen::read(client, "user", name).await?;
@@ -149,11 +150,26 @@ async fn before_put<'a>(
             Ok(Some(seen))
         };
     }
+    if is_rotation {
+        // After a typo, the old password would stay valid beside a new user.
+        let seen = Seen::read(client, "user", name).await?;
+        return if seen.exists() { Ok(Some(seen)) } else { Err(nothing_to_rotate(name)) };
+    }
     let seen = Seen::by_person(client, "user", name).await?;
     if seen.as_ref().is_some_and(Seen::exists) {
         output::message(&format!("note: the user {name} exists, so this replaces its password"));
     }
     Ok(seen)
+}
+
+fn nothing_to_rotate(name: &str) -> Failure {
+    Failure::new(
+        Exit::NotFound,
+        "not-found",
+        "no password was changed",
+        format!("there is no user {name}"),
+        "check the name with `trine user list`, or leave out --keep-tokens to create the user",
+    )
 }
 
 fn rows(users: &[User]) -> Rows {

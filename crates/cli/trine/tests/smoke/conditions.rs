@@ -69,6 +69,18 @@ fn create_option_replaces_nothing() {
 }
 
 #[test]
+fn rotation_for_an_unknown_name_creates_no_user() {
+    let server = Server::logged_in();
+    server.home.write("password", "a-long-password");
+    let rotation = "user put ann --password-file password --keep-tokens";
+    let error = server.fails(NOT_FOUND, rotation);
+    assert!(error.contains("there is no user ann"), "{error}");
+    assert_eq!(server.json("user list")["count"], 1);
+    server.run("user put ann --password-file password");
+    server.run(rotation);
+}
+
+#[test]
 fn outdated_revision_changes_no_config_or_gray_version() {
     let server = Server::logged_in();
     let formal = &server.json("config put app --content 5")["revision"];

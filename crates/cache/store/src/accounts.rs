@@ -96,6 +96,8 @@ pub enum AccountReply {
 
 /// What a store knows about users, and what it asks its node about them.
 pub(crate) struct Accounts {
+    /// See [`crate::Facts::cache`].
+    cache: Arc<str>,
     view: Option<Arc<access::View>>,
     /// Logins and changes of users that have not been sent to the node yet.
     requests: VecDeque<AccountRequest>,
@@ -106,8 +108,14 @@ pub(crate) struct Accounts {
 }
 
 impl Accounts {
-    pub fn new(passwords: Rng) -> Self {
-        Self { view: None, requests: VecDeque::new(), anonymous_uses: VecDeque::new(), passwords }
+    pub fn new(cache: Arc<str>, passwords: Rng) -> Self {
+        Self {
+            cache,
+            view: None,
+            requests: VecDeque::new(),
+            anonymous_uses: VecDeque::new(),
+            passwords,
+        }
     }
 
     /// Users and permissions, once they are known.
@@ -127,7 +135,7 @@ impl Accounts {
 
     /// Rights of a user. `None` if the user does not exist or is disabled.
     pub fn rights(&self, user: &str) -> Option<Arc<Rights>> {
-        edge::cache_rights(self.view()?, user)
+        edge::cache_rights(self.view()?, &self.cache, user)
     }
 
     pub fn ask_node(&mut self, request: AccountRequest) {

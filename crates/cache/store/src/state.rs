@@ -26,6 +26,7 @@ use keyspace::{
     command::{Command, Flag},
 };
 use shards::Position;
+use std::sync::Arc;
 
 /// Answer to a write on a replica.
 pub const READ_ONLY: &str = "READONLY You can't write against a read only replica.";
@@ -55,6 +56,10 @@ pub struct Facts {
     pub anonymous_from: Vec<Network>,
     /// Whether a store that has all keys describes itself as a Redis Cluster.
     pub answers_as_cluster: bool,
+    /// Name of the cache, which decides the permissions that apply.
+    pub cache: Arc<str>,
+    /// The account behind the user `default`. `None` means the account with that name.
+    pub default_account: Option<String>,
 }
 
 impl Facts {
@@ -62,6 +67,12 @@ impl Facts {
     /// and needs no account.
     pub(crate) fn is_open_user(&self, user: &str) -> bool {
         !self.login && user == DEFAULT_USER
+    }
+
+    /// The account that a client of this cache means by a user name.
+    pub(crate) fn account_of<'a>(&'a self, user: &'a str) -> &'a str {
+        let is_default = self.login && user == DEFAULT_USER;
+        self.default_account.as_deref().filter(|_| is_default).unwrap_or(user)
     }
 
     /// Whether the rights of this user come from the access plane.
@@ -121,7 +132,7 @@ impl StoreState {
             replication: Replication::new(seed),
             persistence: Persistence::default(),
             clients: Clients::new(),
-            accounts: Accounts::new(passwords),
+            accounts: Accounts::new(facts.cache.clone(), passwords),
             tracking: Tracking::default(),
             monitors: Monitors::default(),
             scripts: Scripts::new(seed),

@@ -62,14 +62,15 @@ impl fmt::Display for UserAcl {
     }
 }
 
-/// Returns a user's rights to the cache. `None` if the user does not exist or is disabled.
+/// Returns a user's rights to the cache with this name. `None` if the user does not exist or is
+/// disabled.
 #[must_use]
-pub fn cache_rights(view: &access::View, user: &str) -> Option<Arc<Rights>> {
+pub fn cache_rights(view: &access::View, cache: &str, user: &str) -> Option<Arc<Rights>> {
     view.users.get(user)?;
     if view.is_administrator(user) {
         return Some(Rights::all());
     }
-    let access::CachePermissions { patterns, rules } = view.cache_permissions(user);
+    let access::CachePermissions { patterns, rules } = view.cache_permissions(cache, user);
     // Ignores rules that cannot be parsed, so they allow nothing. A newer release may have stored
     // rules with commands that this release does not know.
     let acls = rules.iter().filter_map(|rules| UserAcl::parse(rules).ok());
@@ -103,15 +104,30 @@ impl CacheUse {
         if matches!(self, Self::Write(..)) { Action::Write } else { Action::Read }
     }
 
-    /// Checks whether the principal may run the corresponding command of Redis.
+    /// Like [`Self::check_in`], but counts only the permissions that cover all caches.
     ///
     /// # Errors
     /// The reason why the use is denied.
     pub fn check(&self, view: &access::View, principal: &Principal) -> Result<(), Denied> {
+        // No cache has an empty name.
+        self.check_in("", view, principal)
+    }
+
+    /// Checks whether the principal may run the corresponding command of Redis in the cache with
+    /// this name.
+    ///
+    /// # Errors
+    /// The reason why the use is denied.
+    pub fn check_in(
+        &self,
+        cache: &str,
+        view: &access::View,
+        principal: &Principal,
+    ) -> Result<(), Denied> {
         let rights = match principal {
             Principal::Open => return Ok(()),
             Principal::Anonymous | Principal::Guest => return Err(Denied::NotLoggedIn),
-            Principal::User(user) => cache_rights(view, user).ok_or(Denied::NotLoggedIn)?,
+            Principal::User(user) => cache_rights(view, cache, user).ok_or(Denied::NotLoggedIn)?,
         };
         let may_run = |args: OwnedArguments| {
             let command = command::find(&args.borrow()[0]).expect("a command of Redis");
@@ -149,6 +165,10 @@ mod tests {
             ("cache/*", "r", [true, false, true]),
             ("cache/a:*", "w", [false, true, false]),
             ("cache/a:?:[a-c]", "rw", [true, true, false]),
+            ("cache@queue/*", "rw", [true, true, true]),
+            ("cache@queue/a:*", "r", [true, false, false]),
+            ("cache@queue2/*", "rw", [false, false, false]),
+            ("cache@*/*", "rw", [false, false, false]),
             ("cache-acl/on ~a:* +@read", "rw", [true, false, false]),
             ("cache-acl/on ~* +set", "rw", [false, true, false]),
             ("cache-acl/off ~* +@all", "rw", [false, false, false]),
@@ -159,7 +179,8 @@ mod tests {
                 CacheUse::Write("a:b:c".into(), KeyWrite::Set { value: "".into(), ttl_ms: None }),
                 CacheUse::List,
             ];
-            assert_eq!(uses.map(|it| it.check(&view, &user).is_ok()), expected, "{resource}");
+            let allowed = uses.map(|it| it.check_in("queue", &view, &user).is_ok());
+            assert_eq!(allowed, expected, "{resource}");
         }
     }
 
@@ -176,6 +197,8 @@ mod tests {
             ("public:*:config/*", &service, false),
             ("public:*:naming/*", &service, true),
             ("*:*:*", &service, true),
+            ("cache@queue/*", &service, false),
+            ("cache@queue/*", &lock, false),
         ] {
             let user = Principal::User("u".into());
             let allowed = view(permission, "r").allows(&user, Action::Read, resource);

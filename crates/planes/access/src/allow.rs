@@ -1,20 +1,24 @@
 //! Authorization: decides which user may do what.
 
 use crate::{
-    ADMINISTRATOR_ROLE, Action, Permission, Principal, Resource, View, cache_user::RULES_PREFIX,
+    ADMINISTRATOR_ROLE, Action, Permission, Principal, Resource, View,
+    cache_user::{RULES_PREFIX, is_off},
 };
 use base::matches_pattern;
 use std::sync::Arc;
 
 /// Resource name of all locks in Nacos.
 const ALL_LOCKS: &str = "grpc/lock";
+/// Begins a permission for a single cache. Older releases take it for a pattern of Nacos, which
+/// matches nothing because no namespace has an `@`.
+pub(crate) const ONE_CACHE_PREFIX: &str = "cache@";
 
 /// The type of resource that a permission is about. A pattern never matches a resource of another
 /// type, whatever the name of that resource is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Scope<'a> {
-    /// `cache/PATTERN`
-    CacheKeys(&'a str),
+    /// `cache/PATTERN` for all caches, or `cache@NAME/PATTERN`
+    CacheKeys { cache: Option<&'a str>, pattern: &'a str },
     /// `cache-acl/RULES`
     CacheRules(&'a str),
     /// `lock/PATTERN`
@@ -39,8 +43,11 @@ impl<'a> Scope<'a> {
         if let Some(rules) = whole.strip_prefix(RULES_PREFIX) {
             return Self::CacheRules(rules);
         }
+        if let Some((cache, pattern)) = split_cache(whole) {
+            return Self::CacheKeys { cache: Some(cache), pattern };
+        }
         match whole.split_once('/') {
-            Some(("cache", pattern)) => Self::CacheKeys(pattern),
+            Some(("cache", pattern)) => Self::CacheKeys { cache: None, pattern },
             Some(("lock", pattern)) => Self::Locks(pattern),
             Some(("approve", pattern)) => Self::Approvals(pattern),
             Some(("direct", pattern)) => Self::DirectWrites(pattern),
@@ -52,13 +59,20 @@ impl<'a> Scope<'a> {
     }
 }
 
+/// The name and the pattern of `cache@NAME/PATTERN`.
+pub(crate) fn split_cache(resource: &str) -> Option<(&str, &str)> {
+    resource.strip_prefix(ONE_CACHE_PREFIX)?.split_once('/')
+}
+
 impl Permission {
     /// Whether the pattern names a type of resource that exists, or has a wildcard in its place.
     /// Others are stored all the same, because Nacos has further types.
     #[must_use]
     pub fn has_known_type(&self) -> bool {
         match Scope::of(self) {
-            Scope::CacheKeys(_) | Scope::CacheRules(_) | Scope::Locks(_) | Scope::Backup => true,
+            Scope::CacheKeys { .. } | Scope::CacheRules(_) | Scope::Locks(_) | Scope::Backup => {
+                true
+            }
             Scope::Services(it) | Scope::Configs(it) | Scope::Nacos(it) => {
                 can_name_type(it, "naming")
                     || can_name_type(it, "config")
@@ -82,11 +96,11 @@ fn can_name_type(pattern: &str, kind: &str) -> bool {
     }
 }
 
-/// A user's permissions for the cache, collected from all of the user's roles.
+/// A user's permissions for one cache, collected from all of the user's roles.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct CachePermissions<'a> {
-    /// One item per `cache/PATTERN` permission: the pattern, whether it allows reads, and whether
-    /// it allows writes.
+    /// One item per `cache/PATTERN` or `cache@NAME/PATTERN` permission: the pattern, whether it
+    /// allows reads, and whether it allows writes.
     pub patterns: Vec<(&'a str, bool, bool)>,
     /// The `RULES` part of each `cache-acl/RULES` permission: Redis ACL rules such as
     /// `~app:* +@read`.
@@ -203,17 +217,20 @@ impl View {
         if overlaps { Ok(()) } else { whole }
     }
 
-    /// Collects a user's permissions for the cache. An administrator needs none, see
+    /// Collects a user's permissions for the cache with this name. An administrator needs none, see
     /// [`Self::is_administrator`].
     #[must_use]
-    pub fn cache_permissions(&self, user: &str) -> CachePermissions<'_> {
+    pub fn cache_permissions(&self, cache: &str, user: &str) -> CachePermissions<'_> {
         let mut found = CachePermissions::default();
         for right in self.permissions_of(user) {
             let (reads, writes) = (includes(right, Action::Read), includes(right, Action::Write));
             match Scope::of(right) {
-                Scope::CacheKeys(pattern) => found.patterns.push((pattern, reads, writes)),
+                Scope::CacheKeys { cache: only, pattern } if only.is_none_or(|it| it == cache) => {
+                    found.patterns.push((pattern, reads, writes));
+                }
                 Scope::CacheRules(rules) => found.rules.push(rules),
-                Scope::Locks(_)
+                Scope::CacheKeys { .. }
+                | Scope::Locks(_)
                 | Scope::Services(_)
                 | Scope::Configs(_)
                 | Scope::Approvals(_)
@@ -223,6 +240,18 @@ impl View {
             }
         }
         found
+    }
+
+    /// The users with a permission that covers all caches, except administrators and disabled
+    /// users.
+    pub fn users_of_all_caches(&self) -> impl Iterator<Item = &Arc<str>> {
+        let covers_all = |right| match Scope::of(right) {
+            Scope::CacheKeys { cache, .. } => cache.is_none(),
+            Scope::CacheRules(rules) => !is_off(rules),
+            _ => false,
+        };
+        let users = self.roles.keys().filter(|user| !self.is_administrator(user));
+        users.filter(move |user| self.permissions_of(user).any(covers_all))
     }
 
     #[must_use]

@@ -42,7 +42,7 @@ impl CacheUser {
 }
 
 /// Whether stored rules disable their user. They always begin with `on` or `off`.
-fn is_off(rules: &str) -> bool {
+pub(crate) fn is_off(rules: &str) -> bool {
     rules.split(' ').next() == Some("off")
 }
 

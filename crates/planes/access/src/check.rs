@@ -1,7 +1,9 @@
 //! Validation of changes, independent of the state.
 
 use crate::{
-    Change, Namespace, PUBLIC_NAMESPACE, Permission, Protection, api_token,
+    Change, Namespace, PUBLIC_NAMESPACE, Permission, Protection,
+    allow::{ONE_CACHE_PREFIX, split_cache},
+    api_token,
     cache_user::{self, RULES_PREFIX},
     means_public,
     token_key::{check_key, check_rotation},
@@ -95,7 +97,11 @@ fn is_dots(name: &str) -> bool {
     [".", ".."].contains(&name)
 }
 
-pub(crate) fn user(name: &str) -> Result<(), String> {
+/// Checks the name of a local user.
+///
+/// # Errors
+/// The rule for such names.
+pub fn user(name: &str) -> Result<(), String> {
     let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._@-".contains(&byte);
     let is_valid = !name.is_empty() && name.len() <= NAME_CHARS_MAX && name.bytes().all(allowed);
     if !is_valid || is_dots(name) {
@@ -146,6 +152,18 @@ fn granted_permission(right: &Permission) -> Result<(), String> {
     if right.resource.starts_with(RULES_PREFIX) {
         return Err(format!(
             "resource {}: only the cache can validate ACL rules, so set them with `ACL SETUSER`",
+            shown(&right.resource)
+        ));
+    }
+    let names_a_cache = |(cache, _): (&str, &str)| {
+        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+        !cache.is_empty() && cache.bytes().all(is_plain)
+    };
+    if right.resource.starts_with(ONE_CACHE_PREFIX)
+        && !split_cache(&right.resource).is_some_and(names_a_cache)
+    {
+        return Err(format!(
+            "resource {}: use cache@NAME/PATTERN with the exact name of one cache, or cache/PATTERN for all",
             shown(&right.resource)
         ));
     }

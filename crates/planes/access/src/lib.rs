@@ -102,7 +102,10 @@ pub use api_token::{ApiToken, user_of as user_of_api_token};
 pub use apply::{NAMESPACES_MAX, PERMISSIONS_MAX, ROLES_MAX, USERS_MAX};
 pub use authorization::Authorization;
 pub use cache_user::{CacheUser, NO_PASSWORD};
-pub use check::{TOKEN_KEY_BYTES, bcrypt_hash as check_bcrypt_hash, change as check_change};
+pub use check::{
+    TOKEN_KEY_BYTES, bcrypt_hash as check_bcrypt_hash, change as check_change,
+    user as check_user_name,
+};
 pub use config_consistency::ConfigConsistency;
 pub use continuous_backup::ContinuousBackup;
 pub use denial::{Denial, DeniedRequest};

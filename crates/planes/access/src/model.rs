@@ -143,9 +143,9 @@ pub struct Namespace {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Permission {
     /// `<namespace>:<group>:<config|naming|*>/<name>`, in which `*` matches any text, e.g.
-    /// `public:*:*`. For locks `lock/<key>` or `grpc/lock`. For the cache `cache/<key>` or
-    /// `cache-acl/<rules>`. For backups `backup`. For protected namespaces `approve/<pattern>` or
-    /// `direct/<pattern>`.
+    /// `public:*:*`. For locks `lock/<key>` or `grpc/lock`. For all caches `cache/<key>` or
+    /// `cache-acl/<rules>`, and for one `cache@<name>/<key>`. For backups `backup`. For protected
+    /// namespaces `approve/<pattern>` or `direct/<pattern>`.
     pub resource: Arc<str>,
     /// `r`, `w` or `rw`.
     pub action: Arc<str>,

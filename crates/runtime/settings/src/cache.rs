@@ -140,6 +140,8 @@ pub struct CacheSettings {
     pub listen_primary: Option<SocketAddr>,
     /// User and password with which the cache logs in to its primary, if it is a replica.
     pub primary_login: Option<(String, String)>,
+    /// The account behind the user `default`, if one is set.
+    pub default_user: Option<String>,
     /// Lines of `redis.conf` that each store applies at its start.
     pub config: Vec<String>,
     /// Whether the mode `single` describes itself as a Redis Cluster.
@@ -162,6 +164,7 @@ impl Default for CacheSettings {
             listen: None,
             listen_primary: None,
             primary_login: None,
+            default_user: None,
             config: Vec::new(),
             answers_as_cluster: false,
             is_optional: false,
@@ -200,6 +203,14 @@ fn read_primary_login(flags: &Flags) -> Result<Option<(String, String)>, Setting
         return Err(invalid(format!("{}: the file is empty", path.display())));
     }
     Ok(Some((flags.cache_primary_user(), password.to_owned())))
+}
+
+/// # Errors
+/// If no account can have the name.
+fn default_user(flags: &Flags) -> Result<Option<String>, SettingsError> {
+    access::check_user_name(&flags.cache_default_user())
+        .map_err(|problem| SettingsError::Value { name: "cache-default-user", problem })?;
+    Ok(flags.cache_default_user.clone())
 }
 
 /// # Errors
@@ -322,6 +333,7 @@ impl CacheSettings {
             listen,
             listen_primary: primary_endpoint(flags, listen)?,
             primary_login: read_primary_login(flags)?,
+            default_user: default_user(flags)?,
             config: config_lines(flags)?,
             answers_as_cluster: flags.cache_answer_as_cluster(),
             ..Self::default()

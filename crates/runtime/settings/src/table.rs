@@ -80,6 +80,8 @@ settings! {
     cache_balance: CacheBalance = "load", flag "WHAT", needs Auto;
     /// Form one cache with the nodes that have the same name here
     cache_name: String = "default", flag "NAME", needs Shards;
+    /// Check this account when a client logs in as `default`, or sends only a password
+    cache_default_user: String = "default", flag "NAME", needs Cache;
     /// Give the places of a node to spare stores after it has been down for this time
     cache_replace_after: String = "10m", flag "TIME", needs Shards;
     /// Suspect another store of a Redis Cluster after this time without an answer

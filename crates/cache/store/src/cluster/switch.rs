@@ -15,7 +15,7 @@ use super::{
     shard::ShardMember,
 };
 use crate::{
-    Store,
+    Facts, Store,
     accounts::{AccountOperation, AccountReply, AccountRequest, Accounts, STORE_ITSELF},
     pause::{Pause, PauseSource},
     replication::Replication,
@@ -182,12 +182,18 @@ impl Switcher {
     }
 
     /// Asks the node to check the password for primaries, once for each release.
-    fn begin_login_check(&mut self, replication: &Replication, accounts: &mut Accounts) {
+    fn begin_login_check(
+        &mut self,
+        facts: &Facts,
+        replication: &Replication,
+        accounts: &mut Accounts,
+    ) {
         if self.login_check.is_some() {
             return;
         }
         let Some(release) = self.question().filter(|it| !it.is_adoption) else { return };
         let Some((user, password)) = replication.login.clone() else { return };
+        let user = facts.account_of(&user).to_owned();
         self.login_check = Some(LoginCheck { switch: release.id, result: None });
         accounts.ask_node(AccountRequest {
             client: STORE_ITSELF,
@@ -403,7 +409,11 @@ impl Store {
     /// and returns its end.
     pub(crate) fn answer_switch(&mut self, holds_replies: bool, sync: impl FnOnce() -> u64) {
         if let Some(switcher) = self.state.cluster.switcher_mut() {
-            switcher.begin_login_check(&self.state.replication, &mut self.state.accounts);
+            switcher.begin_login_check(
+                &self.state.facts,
+                &self.state.replication,
+                &mut self.state.accounts,
+            );
         }
         let Some(switcher) = self.state.cluster.switcher() else { return };
         let Some(switch) = switcher.question() else { return };
@@ -411,7 +421,7 @@ impl Store {
             return;
         }
         let StoreState { cluster, role, replication, accounts, facts, .. } = &self.state;
-        let rights = replication.user().and_then(|user| accounts.rights(user));
+        let rights = replication.user().and_then(|user| accounts.rights(facts.account_of(user)));
         let may_replicate =
             !facts.login || rights.is_some_and(|it| it.allow_reading_all_keys(b"psync"));
         let result = switcher

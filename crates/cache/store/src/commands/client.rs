@@ -250,7 +250,7 @@ fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
                 }
                 "addr" => victims.address = Some(value),
                 "laddr" => victims.local_address = Some(value),
-                "user" => victims.user = Some(known_user(context, value)?),
+                "user" => victims.user = Some(known_user(context, &value)?),
                 "type" => victims.kind = Some(client_type(&value)?),
                 "skipme" if value.eq_ignore_ascii_case("yes") => victims.skips_own = true,
                 "skipme" if value.eq_ignore_ascii_case("no") => victims.skips_own = false,
@@ -272,7 +272,8 @@ fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 }
 
 /// Checks that a user has an account or a connection.
-fn known_user(context: &Context<'_, '_>, name: String) -> Result<String, CommandError> {
+fn known_user(context: &Context<'_, '_>, name: &str) -> Result<String, CommandError> {
+    let name = context.state.facts.account_of(name).to_owned();
     let accounts = context.state.accounts.view();
     let is_known = name == DEFAULT_USER
         || accounts.is_some_and(|view| view.users.contains_key(name.as_str()))

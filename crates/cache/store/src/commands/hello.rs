@@ -49,7 +49,7 @@ fn hello(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let greeting = Greeting { protocol, name };
     if let Some((user, password)) = login {
         if !context.state.facts.is_open_user(&user) {
-            return login::begin(context, user, password, Waits::Hello(Box::new(greeting)));
+            return login::begin(context, &user, password, Waits::Hello(Box::new(greeting)));
         }
         login::become_open_user(context.session);
     }

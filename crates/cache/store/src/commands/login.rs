@@ -16,13 +16,13 @@ fn auth(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         2 if !context.state.facts.login => Err(CommandError::from(
             "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?",
         )),
-        2 => begin(context, DEFAULT_USER.to_owned(), context.text(1), Waits::Auth),
+        2 => begin(context, DEFAULT_USER, context.text(1), Waits::Auth),
         3 if context.state.facts.is_open_user(&context.text(1)) => {
             become_open_user(context.session);
             context.reply.ok();
             Ok(())
         }
-        3 => begin(context, context.text(1), context.text(2), Waits::Auth),
+        3 => begin(context, &context.text(1), context.text(2), Waits::Auth),
         _ => Err(CommandError::Syntax),
     }
 }
@@ -36,10 +36,11 @@ pub(super) fn become_open_user(session: &mut Session) {
 /// Sends the password to the node. The connection waits for the answer.
 pub(super) fn begin(
     context: &mut Context<'_, '_>,
-    user: String,
+    user: &str,
     password: String,
     waits: Waits,
 ) -> Result<(), CommandError> {
+    let user = context.state.facts.account_of(user).to_owned();
     context.session.login_name = super::shown(user.as_bytes()).into();
     send_to_node(context, AccountOperation::Login { user, password: Password(password) }, waits)
 }

@@ -59,3 +59,36 @@ fn default_user_needs_its_password_with_authentication() {
         assert_eq!(std::iter::from_fn(|| store.state.accounts.take_request()).count(), 1);
     }
 }
+
+/// Otherwise the password of one cache would open another, or be changed from there.
+#[test]
+fn default_user_stands_for_the_configured_account() {
+    let login = |user: &str| AccountOperation::Login {
+        user: user.into(),
+        password: Password("secret".into()),
+    };
+    let facts = Facts { login: true, default_account: Some("jobs".into()), ..Facts::default() };
+    let set_user =
+        AccountOperation::SetUser { name: "jobs".into(), rules: vec!["on".into()], password: None };
+    for (command, expected) in [
+        ("auth secret", login("jobs")),
+        ("auth default secret", login("jobs")),
+        ("hello 2 auth default secret", login("jobs")),
+        ("hello 3 setname a auth default secret", login("jobs")),
+        ("auth bob secret", login("bob")),
+        ("acl setuser default on", set_user),
+        (
+            "acl deluser default bob",
+            AccountOperation::RemoveUsers(vec!["jobs".into(), "bob".into()]),
+        ),
+    ] {
+        let mut store = Store::new(Now::START, Rng::from_seed([1; 32]), facts.clone());
+        let client = store.connect("127.0.0.1:50000", "127.0.0.1:7010");
+        let session = store.state.clients.get_mut(client).expect("connected");
+        session.user = Some("nacos".into());
+        session.caller.rights = keyspace::Rights::all();
+        store.receive(client, format!("{command}\r\n").as_bytes());
+        let request = store.state.accounts.take_request().expect(command);
+        assert_eq!(request.operation, expected, "{command}");
+    }
+}

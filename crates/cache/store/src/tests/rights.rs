@@ -13,7 +13,7 @@ struct TestStore {
 
 impl TestStore {
     fn new() -> Self {
-        let facts = Facts { login: true, ..Facts::default() };
+        let facts = Facts { login: true, cache: "queue".into(), ..Facts::default() };
         let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), facts);
         clients.begin_turn(Now::START);
         let mut store = Self { clients, received: BTreeMap::new() };
@@ -415,4 +415,26 @@ fn reason_for_failed_link_needs_all_keys() {
     assert!(store.ask(bob, "info replication").contains("master_link_down_reason:key 'secret' "));
     let info = store.ask(ann, "info replication");
     assert!(info.contains("master_link_status:down") && !info.contains("secret"), "{info}");
+}
+
+#[test]
+fn permission_for_one_cache_allows_nothing_in_another() {
+    for (resource, is_allowed) in [("cache@queue/*", true), ("cache@sessions/*", false)] {
+        let mut store = TestStore::new();
+        store.permit(&[resource]);
+        let ann = store.log_in("ann");
+        for command in [
+            "SET a 1",
+            "GET a",
+            "KEYS *",
+            "PUBLISH news 1",
+            "FLUSHALL",
+            "SCRIPT LOAD return",
+            "CONFIG GET maxmemory",
+            "SUBSCRIBE news",
+        ] {
+            let reply = store.ask(ann, command);
+            assert_eq!(!reply.starts_with("-NOPERM"), is_allowed, "{resource}: {command}: {reply}");
+        }
+    }
 }

@@ -40,8 +40,9 @@ pub(crate) struct PermissionOfRole {
     role: String,
     /// Pattern NAMESPACE:GROUP:TYPE/NAME, e.g. 'public:*:*'. TYPE is naming or config, and *
     /// matches any text. For a lock, the whole pattern is lock/NAME; for all locks, grpc/lock. For
-    /// keys of the cache, it is cache/PATTERN. For backups, it is backup. In protected namespaces,
-    /// approve/PATTERN allows reviews, and direct/PATTERN allows writes without one
+    /// keys of all caches, it is cache/PATTERN; of one, cache@NAME/PATTERN. For backups, it is
+    /// backup. In protected namespaces, approve/PATTERN allows reviews, and direct/PATTERN allows
+    /// writes without one
     resource: String,
     /// r to read, w to write, rw for both
     #[arg(value_parser = ["r", "w", "rw"])]
@@ -62,7 +63,8 @@ impl PermissionOfRole {
             "nothing was granted",
             format!("`{}` names no type of resource, so it would allow nothing", self.resource),
             "use NAMESPACE:GROUP:config/NAME, NAMESPACE:GROUP:naming/NAME, NAMESPACE:GROUP:*, \
-             lock/NAME, cache/PATTERN, backup, approve/NAMESPACE:GROUP:* or direct/NAMESPACE:GROUP:*",
+             lock/NAME, cache/PATTERN, cache@NAME/PATTERN, backup, \
+             approve/NAMESPACE:GROUP:* or direct/NAMESPACE:GROUP:*",
         ))
     }
 

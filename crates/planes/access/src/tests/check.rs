@@ -133,3 +133,16 @@ fn debug_output_contains_no_secrets() {
         assert!(!printed.contains("123"), "{printed}");
     }
 }
+
+#[test]
+fn permission_for_one_cache_needs_its_exact_name() {
+    let permit = |resource: &str| {
+        refusal(Change::Permit { role: "r".into(), permission: permission(resource, "rw") })
+    };
+    for resource in ["cache@queue/*", "cache@a.b-c_1/x/y:*"] {
+        assert_eq!(permit(resource), None, "{resource}");
+    }
+    for resource in ["cache@queue", "cache@/*", "cache@*/*", "cache@*", "cache@a:b:naming/*"] {
+        assert!(permit(resource).is_some_and(|why| why.contains("exact name")), "{resource}");
+    }
+}

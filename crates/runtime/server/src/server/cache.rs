@@ -141,6 +141,8 @@ impl RunningServer {
                 login: true,
                 anonymous_from: Vec::new(),
                 answers_as_cluster: settings.cache.answers_as_cluster,
+                cache: settings.cache.shards.name.clone(),
+                default_account: settings.cache.default_user.clone(),
             },
             settings: StoreSettings::of(settings),
             rng: self.rng.fork(),

@@ -44,7 +44,8 @@ pub(super) fn set_user(context: &mut Context<'_, '_>) -> Result<(), CommandError
         }
         rules.push((*rule).to_owned());
     }
-    let operation = AccountOperation::SetUser { name: (*name).into(), rules, password };
+    let name = context.state.facts.account_of(name).into();
+    let operation = AccountOperation::SetUser { name, rules, password };
     send_to_node(context, operation, Waits::SetUser)
 }
 
@@ -68,7 +69,8 @@ fn check_supported(rule: &str) -> Result<(), CommandError> {
 
 /// `ACL DELUSER NAME...` returns the number of removed users.
 pub(super) fn remove_users(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let names = read_arguments(context)?.into_iter().map(Into::into).collect();
+    let account = |name| context.state.facts.account_of(name).into();
+    let names = read_arguments(context)?.into_iter().map(account).collect();
     send_to_node(context, AccountOperation::RemoveUsers(names), Waits::RemoveUsers)
 }
 

@@ -66,7 +66,7 @@ pub(super) fn list(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let view = read_accounts(context)?;
     context.reply.array(view.users.len());
     for name in view.users.keys() {
-        let (acl, further) = describe(&view, name);
+        let (acl, further) = describe(&view, &context.state.facts.cache, name);
         let further = further.iter().map(|selector| format!(" ({selector})"));
         let line: String = [format!("user {name} {acl}")].into_iter().chain(further).collect();
         context.reply.bulk(line.as_bytes());
@@ -78,13 +78,13 @@ pub(super) fn list(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// password but does not help to guess it.
 pub(super) fn user(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let view = read_accounts(context)?;
-    let name = context.text(2);
+    let name = named_account(context);
     let reply = &mut context.reply;
     let Some(hash) = view.password_hash(&name) else {
         reply.null();
         return Ok(());
     };
-    let (acl, further) = describe(&view, &name);
+    let (acl, further) = describe(&view, &context.state.facts.cache, &name);
     reply.map(6);
     reply.bulk(b"flags");
     reply.set(1);
@@ -109,7 +109,7 @@ pub(super) fn user(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// command.
 pub(super) fn dry_run(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let view = read_accounts(context)?;
-    let name = context.text(2);
+    let name = named_account(context);
     let not_found = |kind: &str, number: usize| {
         CommandError::Other(
             format!("ERR {kind} '{}' not found", shown(&context.args[number])).into(),
@@ -118,7 +118,7 @@ pub(super) fn dry_run(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     let rights = if context.state.facts.is_open_user(&name) {
         Rights::all()
     } else if view.users.contains_key(name.as_str()) {
-        rights_if_enabled(&view, &name)
+        rights_if_enabled(&view, &context.state.facts.cache, &name)
     } else {
         return Err(not_found("User", 2));
     };
@@ -136,9 +136,9 @@ pub(super) fn dry_run(context: &mut Context<'_, '_>) -> Result<(), CommandError>
 
 /// As in Redis, `ACL DRYRUN` ignores `off`, so that rules can be tested before their user is
 /// enabled.
-fn rights_if_enabled(view: &View, name: &str) -> Arc<Rights> {
-    edge::cache_rights(view, name).unwrap_or_else(|| {
-        let rules = view.cache_permissions(name).rules;
+fn rights_if_enabled(view: &View, cache: &str, name: &str) -> Arc<Rights> {
+    edge::cache_rights(view, cache, name).unwrap_or_else(|| {
+        let rules = view.cache_permissions(cache, name).rules;
         let acls = rules.iter().filter_map(|rules| UserAcl::parse(rules).ok());
         let selectors = acls.map(|acl| acl.selector).collect();
         Arc::new(Rights { user: name.into(), is_administrator: false, selectors })
@@ -154,6 +154,11 @@ fn explain_denial(user: &str, denial: &CommandError) -> String {
     }
 }
 
+/// The account that the first argument of the subcommand names.
+fn named_account(context: &Context<'_, '_>) -> String {
+    context.state.facts.account_of(&context.text(2)).to_owned()
+}
+
 /// Returns the store's copy of the users and permissions.
 fn read_accounts(context: &Context<'_, '_>) -> Result<Arc<View>, CommandError> {
     context.state.accounts.view().cloned().ok_or(accounts::STARTING.into())
@@ -161,16 +166,18 @@ fn read_accounts(context: &Context<'_, '_>) -> Result<Arc<View>, CommandError> {
 
 /// Returns the rights of an existing user as Redis shows them: the user's main rules, and
 /// additional selectors.
-fn describe(view: &View, name: &str) -> (UserAcl, Vec<Selector>) {
+fn describe(view: &View, cache: &str, name: &str) -> (UserAcl, Vec<Selector>) {
     let parse = |rules| UserAcl::parse(rules).unwrap_or_default();
-    match edge::cache_rights(view, name) {
+    match edge::cache_rights(view, cache, name) {
         Some(rights) if rights.is_administrator => (parse("on ~* &* +@all"), Vec::new()),
         Some(rights) => {
             let mut selectors = rights.selectors.iter().cloned();
             let selector = selectors.next().unwrap_or_default();
             (UserAcl { is_enabled: true, selector }, selectors.collect())
         }
-        None => (parse(view.cache_permissions(name).rules.first().unwrap_or(&"off")), Vec::new()),
+        None => {
+            (parse(view.cache_permissions(cache, name).rules.first().unwrap_or(&"off")), Vec::new())
+        }
     }
 }
 

@@ -408,6 +408,10 @@ fn with_advice(error: &StartError) -> String {
                 InitialData::Empty | InitialData::Missing => EMPTY_CLUSTER_REFUSAL,
             }
         }
+        // The error text has the advice.
+        StartError::Host(host::StartError::Cluster(
+            membership::Error::Voter | membership::Error::Settings(_),
+        )) => return error.to_string(),
         StartError::Host(_) => "check the data directory, or use another one with --data DIR",
         StartError::System { .. } => "check the limits of this process (`ulimit -a`)",
     };

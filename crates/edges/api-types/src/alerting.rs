@@ -215,7 +215,7 @@ impl WarningKind {
                 "operate/runbooks/delays.md#a-webhook-is-failing",
             ),
             Self::Unknown(_) => (Warning, Unscraped, "operate/monitor.md"),
-            Self::CacheAnonymous => (Info, Never, "operate/cache/security.md"),
+            Self::CacheAnonymous | Self::CacheShared => (Info, Never, "operate/cache/security.md"),
             Self::CacheLoading => (Info, Never, "operate/runbooks/shard-down.md"),
             Self::CacheOnOneNode => (Info, Unscraped, "operate/cache/change-mode.md"),
             Self::CacheSettingsDiffer
@@ -231,7 +231,7 @@ impl WarningKind {
                 (Info, Unscraped, "operate/cache/manual.md")
             }
             Self::ShardInOneZone | Self::VotersInOneZone => (Info, Never, "deploy/zones.md"),
-            Self::TwoVoters => (Info, Never, "operate/scale.md"),
+            Self::TwoVoters | Self::VotersOnOneHost => (Info, Never, "operate/scale.md"),
             Self::UpgradePending => (Info, Never, "operate/upgrade.md"),
             Self::WebhookInactive => (Info, Never, "operate/webhooks.md"),
         };

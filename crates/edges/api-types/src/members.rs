@@ -41,6 +41,9 @@ pub struct Member {
     /// `voter`, `learner` or `none`.
     #[schemars(extend("enum" = ["voter", "learner", "none"]))]
     pub role: String,
+    /// Whether the node stays a learner, because it has the setting `voter = false`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub never_votes: bool,
     /// Whether the node is the leader, as far as is known.
     pub leader: bool,
     /// Whether this is the node that answers.
@@ -256,6 +259,7 @@ impl Member {
             id: member.node.to_string(),
             state: state.to_owned(),
             role: role.to_owned(),
+            never_votes: member.never_votes,
             leader: member.is_leader,
             is_self: member.is_self,
             linked: member.is_self || member.is_linked && !broken().any(|other| other.is_self),

@@ -30,6 +30,8 @@ pub enum WarningKind {
     CacheOnOneNode,
     /// A node's cache settings differ from those in effect.
     CacheSettingsDiffer,
+    /// The cluster has several caches, and some users may use all of them.
+    CacheShared,
     /// No store answers.
     CacheSilent,
     /// A node's TLS certificate has expired.
@@ -140,6 +142,8 @@ pub enum WarningKind {
     UpgradePending,
     /// One zone has at least half of the voters, so the cache cannot fail over without it.
     VotersInOneZone,
+    /// One machine runs at least half of the voters, so its loss ends the quorum.
+    VotersOnOneHost,
     /// A webhook's full backlog has dropped events.
     WebhookDropped,
     /// A webhook's events cannot be delivered, or have waited for more than five minutes.

@@ -41,6 +41,27 @@ fn each_engine_keeps_a_write_when_its_leader_dies() {
     }
 }
 
+/// With a fourth vote, the loss of a machine with two processes would end the quorum.
+#[test]
+fn each_engine_commits_without_a_voter_and_a_non_voter() {
+    for engine in Engine::ALL {
+        let mut world = cluster(engine);
+        world.add_machine(3);
+        world.set_voter(3, false);
+        world.power_on(3);
+        assert!(world.run_until(PATIENCE, |it| it.serves(3)), "{engine}");
+        world.run(STEP);
+        assert_eq!(world.publish(3, "key", "first", STEP).expect("a reply").status, 200);
+        assert_eq!(world.voters_of(3), 3, "{engine}");
+        let leader = world.leader().expect("a leader");
+        power_off(&mut world, 3);
+        power_off(&mut world, leader);
+        let reply = world.publish((leader + 1) % 3, "key", "second", STEP).expect("a reply");
+        assert_eq!(reply.status, 200, "{engine}");
+        assert_sound(&world);
+    }
+}
+
 #[test]
 fn distro_merges_both_sides_of_a_partition() {
     let mut world = cluster(Engine::Raft);

@@ -17,7 +17,7 @@
 //! ```
 //!
 //! A node persists each step before it announces it. The module `survey` describes clusters that
-//! must not start empty.
+//! must not start empty, and `non_voter` the nodes that only ever join.
 //!
 //! 1. A fresh node proposes a set S: the `expect` lowest ids among itself and the fresh nodes
 //!    linked at seed addresses. If another node has already adopted a set that contains this node,
@@ -70,7 +70,7 @@
 
 pub(crate) mod survey;
 
-use crate::{Address, ClusterId, Formation, Forming, Founder, Introduction};
+use crate::{Address, ClusterId, Formation, Forming, Founder, Introduction, non_voter::ABSTAINS};
 use base::{Duration, Instant, NodeId};
 use std::collections::{BTreeMap, BTreeSet};
 use survey::Founding;
@@ -104,6 +104,8 @@ struct Other {
     at_seed: bool,
     /// Cluster of the node, from the introduction on the link.
     cluster: Option<ClusterId>,
+    /// Whether the node has reported that its cluster admits nodes that never vote.
+    admits_non_voters: bool,
     /// Last message of the node, and the time of arrival.
     announcement: Option<(Instant, Forming)>,
 }
@@ -114,6 +116,7 @@ pub(crate) struct Bootstrap {
     me: Founder,
     expect: Option<usize>,
     founding: Founding,
+    never_votes: bool,
     seeds: BTreeSet<Address>,
     /// Bootstrap state on disk.
     formation: Formation,
@@ -138,6 +141,7 @@ impl Bootstrap {
             me,
             expect: expect.map(|expect| expect as usize),
             founding: Founding::default(),
+            never_votes: false,
             seeds: seeds.iter().cloned().collect(),
             formation,
             writing: None,
@@ -147,6 +151,24 @@ impl Bootstrap {
             send_at: now,
             given_up: false,
         }
+    }
+
+    pub(crate) fn with_abstention(mut self, never_votes: bool) -> Self {
+        self.never_votes = never_votes;
+        if never_votes {
+            self.proposes = ABSTAINS.into();
+        }
+        self
+    }
+
+    /// A member has reported that its cluster admits nodes that never vote.
+    pub(crate) fn admitted_by(&mut self, now: Instant, member: NodeId) -> Vec<Action> {
+        let mut actions = Vec::new();
+        if let Some(other) = self.others.get_mut(&member) {
+            other.admits_non_voters = true;
+            self.advance(now, &mut actions);
+        }
+        actions
     }
 
     /// The message that the node sends to all linked nodes.
@@ -177,6 +199,7 @@ impl Bootstrap {
             linked: true,
             at_seed,
             cluster: None,
+            admits_non_voters: false,
             announcement: None,
         });
         other.linked = true;
@@ -231,6 +254,7 @@ impl Bootstrap {
             linked: false,
             at_seed: false,
             cluster: None,
+            admits_non_voters: false,
             announcement: None,
         });
         // Ignores a reordered message with an earlier bootstrap state, because that state only
@@ -308,16 +332,17 @@ impl Bootstrap {
         }
     }
 
-    /// The cluster of a linked node.
+    /// The cluster of a linked node, if this node may join it.
     fn linked_cluster(&self) -> Option<ClusterId> {
-        self.others.values().filter(|other| other.linked).find_map(Other::cluster)
+        let admits = |other: &&Other| !self.never_votes || other.admits_non_voters;
+        self.others.values().filter(|other| other.linked).filter(admits).find_map(Other::cluster)
     }
 
     fn next_from_fresh(&mut self, now: Instant, actions: &mut Vec<Action>) -> Option<Formation> {
         if let Some(cluster) = self.linked_cluster() {
             return (!self.founding.is_survey).then_some(Formation::Joining { cluster });
         }
-        if !self.founding.may_found() {
+        if self.never_votes || !self.founding.may_found() {
             return None;
         }
         let set = self.choose(now);
@@ -360,7 +385,7 @@ impl Bootstrap {
             }
         }
         let fresh = candidates().filter(|(_, other)| {
-            other.recent(now).is_some_and(|announcement| announcement.formation == Formation::Fresh)
+            other.recent(now).is_some_and(|it| it.formation == Formation::Fresh && !it.abstains())
         });
         let mut set: Vec<NodeId> = fresh.map(|(node, _)| *node).chain([self.me.node]).collect();
         set.sort_unstable();

@@ -10,6 +10,7 @@ use crate::{
     introduction::describe_outdated,
     links::Links,
     membership::{Membership, RECONCILE_INTERVAL},
+    non_voter::NON_VOTER_PROTOCOL,
     replicated_state::ReplicatedState,
     roll_call::RollCall,
     stalls::Stalls,
@@ -116,7 +117,8 @@ impl Cluster {
         let formation = identity.formation.clone();
         let bootstrap =
             Bootstrap::new(now.instant, founder, formation, &settings.seeds, settings.expect)
-                .with_founding(settings.founding);
+                .with_founding(settings.founding)
+                .with_abstention(settings.never_votes);
         let view = Arc::new(View::empty(me.clone(), identity.formation.clone()));
         // The secret is persisted, so a restart works without it in the settings.
         let secret = settings.secret.clone().or_else(|| identity.secret.clone());
@@ -308,6 +310,10 @@ impl Cluster {
         let contact = peer.address.clone();
         self.strangers.remove(address.as_str());
         self.strangers.remove(contact.as_str());
+        // An older release cannot report its protocol version, but it uses none that it cannot read.
+        if peer.cluster.is_some() && peer.protocols.max < NON_VOTER_PROTOCOL {
+            self.protocol_reported(node, &contact, peer.protocols.max);
+        }
         self.links.opened(address, peer);
         self.record_generation(node, generation);
         self.run(actions);
@@ -369,6 +375,9 @@ impl Cluster {
                 self.gossip_step(gossip::Input::Received { from: address, message });
             }
             Body::Forming(forming) => {
+                if forming.abstains() && forming.formation == Formation::Fresh {
+                    self.report_protocol(from);
+                }
                 let actions = self.bootstrap.received(self.now.instant, from, &address, forming);
                 self.links_are_old = true;
                 self.run(actions);
@@ -379,10 +388,11 @@ impl Cluster {
             Body::DuplicateIdentity { copy } => self.duplicate_reported(copy),
             Body::RollCall(call) => self.send(from, Body::Present(call)),
             Body::Present(call) => self.record_presence(from, generation, call),
+            Body::ProtocolInUse(protocol) => self.protocol_reported(from, &address, protocol),
         }
     }
 
-    fn run(&mut self, actions: Vec<Action>) {
+    pub(crate) fn run(&mut self, actions: Vec<Action>) {
         // Every step of the bootstrap can change the finding.
         self.view_is_old |= self.settings.founding.is_survey;
         for action in actions {
@@ -467,6 +477,7 @@ impl Cluster {
             Formation::Fresh | Formation::Adopted { .. } => return,
         };
         self.started = true;
+        self.strangers.remove_all(Stranger::NotFinalized);
         self.outputs.push_back(Output::Effect(Effect::StartConsensus { voters }));
         self.start_gossip(cluster);
         self.request_join();

@@ -12,6 +12,9 @@ pub enum Error {
     /// The node would found an empty cluster, which its settings forbid.
     #[error("this node refuses to found an empty cluster")]
     EmptyCluster(InitialData),
+    /// The settings of a founder say that it never votes.
+    #[error("{}", crate::non_voter::VOTER_REFUSAL)]
+    Voter,
     /// The settings name another consensus engine than the identity record.
     #[error(
         "the data directory belongs to a cluster with the consensus engine {stored}, but the settings name {configured}"

@@ -19,6 +19,7 @@
 //! | `reach` | detect broken links between voters | each node publishes the voters that it does not hear |
 //! | `succession` | choose the node that should lead | one ranking by health, links and zone, with a back-off |
 //! | `replacement` | replace a node that lost its disk | the new id takes over the vote of the old id |
+//! | `non_voter` | keep a node a learner for good | it never asks for a vote |
 //! | `roll_call` | remove a voter or finalize an upgrade, although a node may have just stopped | waits until each of the others has answered a call |
 //! | `cache_owner` | choose the one node that runs the cache | the first claim in the Raft log wins |
 //! | `replicated_state` | store join tokens, removed ids, protocol version and cache owner | applied from the Raft log |
@@ -43,6 +44,7 @@
 //! | `Gossip` | see [`gossip`] | see [`gossip`] |
 //! | `Forming` | a node without a cluster → all linked nodes, which answer with the same message | sent again within 0.3 s |
 //! | `Join` | a node without a vote → all linked nodes | sent again within 1 s |
+//! | `ProtocolInUse` | a member → a node that never votes, in answer to `Forming` | sent again in answer to the next one |
 //! | `TransferLeader` | the node that received the request → the leader, and both → the successor | the request times out |
 //! | `Removed` | any member → a removed node | sent again in answer to its next message or link |
 //! | `DuplicateIdentity` | a node that sees two generations of one id → the later generation | sent again while both are active |
@@ -114,6 +116,7 @@ mod liveness;
 mod membership;
 mod message;
 mod names;
+mod non_voter;
 mod protocol;
 mod reach;
 mod replacement;

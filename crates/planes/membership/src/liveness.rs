@@ -2,10 +2,10 @@
 
 use crate::{
     Address, Body, Cluster, ClusterId, Effect, Message, Output, cluster::AliveNode,
-    reach::unreachable_fact, version::add_version,
+    non_voter::NEVER_VOTES, reach::unreachable_fact, version::add_version,
 };
 use base::{Duration, HybridTime, Instant, NodeId};
-use gossip::{Change, Description, Event, Fact, Generation, Gossip};
+use gossip::{Change, Description, Event, Fact, Generation, Gossip, Roles};
 use journal::{Kind, Subject};
 
 /// Minimum time to refute a suspicion, as a number of probe intervals. These 3 s cover the pauses
@@ -116,7 +116,8 @@ impl Cluster {
         if let Some(version) = self.settings.version {
             add_version(&mut facts, version);
         }
-        let roles = self.succession.roles();
+        let never_votes = if self.never_votes() { NEVER_VOTES } else { 0 };
+        let roles = Roles(self.succession.roles().0 | never_votes);
         Description { addresses, roles, protocols: self.me.protocols, facts }
     }
 

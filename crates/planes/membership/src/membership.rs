@@ -90,6 +90,7 @@ impl Cluster {
             }
         }
         self.check_own_removal();
+        self.check_own_vote();
         self.reconcile_members();
         self.reconcile_name();
     }
@@ -129,19 +130,21 @@ impl Cluster {
         self.reconcile_name();
     }
 
-    /// Whether this node is joining and has no vote yet.
-    fn wants_vote(&self) -> bool {
-        self.started
-            && matches!(self.identity.formation, Formation::Joining { .. })
-            && !self.membership.voters.contains(&self.me.node)
+    /// Whether this node is joining, and does not have the role of its settings yet.
+    fn is_joining(&self) -> bool {
+        let Membership { voters, learners, .. } = &self.membership;
+        let me = &self.me.node;
+        let has_role = voters.contains(me) || self.never_votes() && learners.contains(me);
+        self.started && matches!(self.identity.formation, Formation::Joining { .. }) && !has_role
     }
 
     /// Sends `Join` to all linked nodes, because the leader may be unknown. If all votes are taken,
     /// a learner asks only its leader: it may wait forever, and the traffic would grow with the
     /// square of the cluster.
     pub(crate) fn request_join(&mut self) {
-        if self.wants_vote() {
-            let applied = self.membership.applied;
+        if self.is_joining() {
+            // No leader promotes a learner that has applied nothing, see `is_ready`.
+            let applied = if self.never_votes() { LogIndex(0) } else { self.membership.applied };
             let only =
                 self.membership.leader.filter(|_| self.membership.voters.len() >= VOTERS_MAX);
             let mut linked: Vec<NodeId> = self.links.up.keys().copied().collect();
@@ -229,11 +232,12 @@ impl Cluster {
 
     /// Whether the periodic reconciliation is needed.
     pub(crate) fn needs_reconcile(&self) -> bool {
-        let wants_vote = self.wants_vote() && !self.links.up.is_empty();
+        let is_joining = self.is_joining() && !self.links.up.is_empty();
+        let mut members = self.membership.voters.iter().chain(&self.membership.learners);
         let leads = self.membership.leads
             && (self.membership.has_work(&self.replicated.removed)
                 || !self.replicated.tokens.is_empty()
-                || self.membership.voters.iter().any(|node| !self.is_alive(*node)));
-        wants_vote || leads || self.cache_change().is_some() || self.name_change().is_some()
+                || members.any(|node| !self.is_alive(*node)));
+        is_joining || leads || self.cache_change().is_some() || self.name_change().is_some()
     }
 }

@@ -1,6 +1,6 @@
 //! Messages between the cluster planes of two nodes.
 
-use crate::{Address, Error, Formation};
+use crate::{Address, Error, Formation, non_voter::NON_VOTER_PROTOCOL};
 use base::{HybridTime, Lane, LogIndex, NodeId};
 use serde::{Deserialize, Serialize};
 
@@ -31,7 +31,7 @@ pub enum Body {
     Forming(Forming),
     /// Request to become a learner, then a voter. Repeated until granted.
     Join {
-        /// Applied index of the sender.
+        /// Applied index of the sender. Always 0 from a node that never votes.
         applied: LogIndex,
     },
     /// Request to the leader: transfer the leadership to the given node. With the id 0, a notice
@@ -49,6 +49,8 @@ pub enum Body {
     RollCall(CallId),
     /// Answer to a roll call.
     Present(CallId),
+    /// Protocol version of the sender's cluster, for a node that never votes.
+    ProtocolInUse(u16),
 }
 
 /// Protocol version that introduced `Body::RollCall` and `Body::Present`.
@@ -66,7 +68,8 @@ pub struct CallId {
 pub struct Forming {
     /// Bootstrap state on the sender's disk.
     pub formation: Formation,
-    /// Proposed founders, sorted by id. Empty while too few nodes are linked.
+    /// Proposed founders, sorted by id. Empty while too few nodes are linked. Only the id 0 from a
+    /// node that never votes.
     pub proposes: Vec<NodeId>,
 }
 
@@ -81,6 +84,7 @@ pub(crate) enum Wire {
     DuplicateIdentity { copy: HybridTime },
     RollCall(CallId),
     Present(CallId),
+    ProtocolInUse(u16),
 }
 
 impl Wire {
@@ -99,6 +103,7 @@ impl Wire {
             Self::DuplicateIdentity { copy } => Body::DuplicateIdentity { copy },
             Self::RollCall(call) => Body::RollCall(call),
             Self::Present(call) => Body::Present(call),
+            Self::ProtocolInUse(protocol) => Body::ProtocolInUse(protocol),
         })
     }
 }
@@ -115,6 +120,7 @@ impl Message {
             Body::DuplicateIdentity { copy } => Wire::DuplicateIdentity { copy: *copy },
             Body::RollCall(call) => Wire::RollCall(*call),
             Body::Present(call) => Wire::Present(*call),
+            Body::ProtocolInUse(protocol) => Wire::ProtocolInUse(*protocol),
         };
         postcard::to_extend(&(self.generation, &self.address, body, self.sent_ms), vec![VERSION])
             .expect("a message is plain data and memory does not refuse it")
@@ -151,7 +157,8 @@ impl Message {
             | Body::Removed
             | Body::DuplicateIdentity { .. }
             | Body::RollCall(_)
-            | Body::Present(_) => Lane::Urgent,
+            | Body::Present(_)
+            | Body::ProtocolInUse(_) => Lane::Urgent,
         }
     }
 
@@ -166,6 +173,7 @@ impl Message {
             | Body::Removed
             | Body::DuplicateIdentity { .. } => 5,
             Body::RollCall(_) | Body::Present(_) => ROLL_CALL_PROTOCOL,
+            Body::ProtocolInUse(_) => NON_VOTER_PROTOCOL,
         }
     }
 }

@@ -13,8 +13,9 @@
 //! * The old node has sent nothing for [`REPLACED_AFTER`], and this node has been leader for all of
 //!   that time.
 //! * Another node is linked at the last known address of the old one.
-//! * That node is a learner that has caught up. A voter replaces only a learner: two voters share
-//!   an address if it identifies no machine, as with containers on different hosts.
+//! * That node is a learner that has caught up and asks for a vote. Other members replace only a
+//!   learner: two voters share an address if it identifies no machine, as with containers on
+//!   different hosts.
 //!
 //! A slow node does not meet these conditions, nor does a node whose disk was moved to another
 //! machine: it would be alive at another address.
@@ -97,16 +98,17 @@ impl Cluster {
         self.membership.voters.iter().filter(|voter| self.address_of(**voter) != here).count()
     }
 
-    /// The node that has replaced a member: it is alive at the member's address, and has caught up.
+    /// The node that has replaced a member: it is alive at the member's address. To replace a voter,
+    /// it must have caught up, and ask for a vote.
     pub(crate) fn replaced_by(&self, old: NodeId) -> Option<NodeId> {
         let address = self.address_of(old)?;
         let at_address = self.links.up.iter().filter(|(node, linked)| {
             **node != old && linked.peer.address == *address && self.is_alive(**node)
         });
         at_address.map(|(node, _)| *node).find(|node| {
-            let voters = &self.membership.voters;
+            let has_no_vote_to_pass = !self.membership.voters.contains(&old);
             !self.replicated.removed.contains(node)
-                && (self.is_ready(*node) || voters.contains(node) && !voters.contains(&old))
+                && (self.is_ready(*node) || has_no_vote_to_pass && self.membership.is_member(*node))
         })
     }
 

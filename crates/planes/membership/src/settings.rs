@@ -25,6 +25,8 @@ pub struct Settings {
     /// (`--expect`).
     pub expect: Option<u32>,
     pub founding: Founding,
+    /// Whether this node stays a learner (`--voter=false`).
+    pub never_votes: bool,
     /// Cluster secret from the settings. Takes precedence over the one on disk.
     pub secret: Option<Secret>,
     /// Whether this node should run the cache. The node does so only if no other node has claimed
@@ -53,6 +55,7 @@ impl Settings {
             seeds: Vec::new(),
             expect: None,
             founding: Founding::default(),
+            never_votes: false,
             secret: None,
             cache: false,
             stores: false,
@@ -72,13 +75,24 @@ impl Settings {
     /// Checks that the settings do not contradict each other.
     ///
     /// # Errors
-    /// [`Error::Settings`] with the problem and its solution, or [`Error::EmptyCluster`].
+    /// [`Error::Settings`] with the problem and its solution, [`Error::EmptyCluster`] or
+    /// [`Error::Voter`].
     pub fn check(&self) -> Result<(), Error> {
         let wrong = |what: String| Err(Error::Settings(what));
         if self.seeds.len() > SEEDS_MAX {
             return wrong(format!("at most {SEEDS_MAX} addresses to join may be given"));
         }
         self.name.as_deref().map_or(Ok(()), crate::check_name).map_err(Error::Settings)?;
+        if self.never_votes {
+            return match self.identity.formation {
+                Formation::Adopted { .. } | Formation::Formed { .. } => Err(Error::Voter),
+                Formation::Fresh if self.seeds.iter().all(|seed| *seed == self.advertise) => wrong(
+                    "a node that never votes cannot form a cluster: give `join` for the voters"
+                        .to_owned(),
+                ),
+                Formation::Fresh | Formation::Joining { .. } => Ok(()),
+            };
+        }
         let has_data = self.identity.formation != Formation::Fresh || self.founding.offers_import();
         if self.is_alone() && !has_data && !self.founding.may_found() {
             return Err(Error::EmptyCluster(self.founding.data));

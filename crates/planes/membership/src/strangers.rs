@@ -35,6 +35,8 @@ pub enum Stranger {
     OtherEngine { own: Engine, other: Engine },
     /// The dialed node has presented an expired certificate.
     CertificateExpired,
+    /// This node never votes, and the other node's cluster has not finalized its upgrade.
+    NotFinalized,
 }
 
 /// Last contact with each stranger, by its address.
@@ -65,6 +67,10 @@ impl Strangers {
 
     pub(crate) fn remove(&mut self, address: &str) {
         self.0.remove(address);
+    }
+
+    pub(crate) fn remove_all(&mut self, stranger: Stranger) {
+        self.0.retain(|_, contact| contact.stranger != stranger);
     }
 
     pub(crate) fn deadline(&self) -> Option<Instant> {
@@ -105,6 +111,10 @@ impl Stranger {
             Self::CertificateExpired => format!(
                 "the peer certificate of {addresses} has expired, so {this} cannot connect: replace it. If it is \
                  still valid, correct the clock of {this}"
+            ),
+            Self::NotFinalized => format!(
+                "{this} has `voter = false`, which needs a finalized upgrade, so it does not join {addresses}: \
+                 upgrade all nodes, and run `trine cluster finalize-upgrade`"
             ),
             Self::OtherEngine { own, other } => format!(
                 "{this} runs the consensus engine {own}, but {addresses} runs {other}: start the new node with the \

@@ -43,7 +43,7 @@ const DOUBLINGS_MAX: u32 = 6;
 pub(crate) const CHOSEN: NodeId = NodeId(0);
 
 // The bits of `gossip::Roles`. Unlike a fact, they always fit into the record. Releases that do not
-// know them pass them on unchanged.
+// know them pass them on unchanged. `non_voter` has the next bit.
 const PREFERRED: u32 = 1;
 /// Preferred, and healthy for [`SETTLE_TIME`].
 const SETTLED: u32 = 1 << 1;
@@ -217,7 +217,7 @@ impl Cluster {
         Roles(bits.into_iter().filter_map(|(bit, is_set)| is_set.then_some(bit)).sum())
     }
 
-    fn has_role(&self, peer: NodeId, bit: u32) -> bool {
+    pub(crate) fn has_role(&self, peer: NodeId, bit: u32) -> bool {
         let member = self.gossip.as_ref().and_then(|gossip| gossip.member(peer));
         member.is_some_and(|member| member.record.description.roles.0 & bit != 0)
     }

@@ -4,6 +4,7 @@ use crate::{
     Address, Cluster, Finding, Formation, Founding, Introduction, LinkRefusal, Names, Output,
     Secret, State, Stranger, TokenId,
     liveness::{announcement, started_ms},
+    non_voter::NEVER_VOTES,
     reach::unreachable_by,
     stalls::stalled_at,
     version::version_of,
@@ -77,6 +78,8 @@ pub struct Member {
     pub version: Option<Arc<str>>,
     pub state: State,
     pub role: Role,
+    /// Whether it stays a learner by its settings. `false` until gossip knows the node.
+    pub never_votes: bool,
     pub is_self: bool,
     /// Whether the member is the Raft leader, as far as the local node knows.
     pub is_leader: bool,
@@ -325,6 +328,8 @@ impl Cluster {
                 None => State::Down,
             },
             role,
+            never_votes: role != Role::Voter
+                && if is_self { self.never_votes() } else { self.has_role(node, NEVER_VOTES) },
             is_self,
             is_leader: self.membership.leader == Some(node),
             is_linked: is_self || self.links.up.contains_key(&node),

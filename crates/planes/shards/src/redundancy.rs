@@ -56,7 +56,12 @@ impl Shards {
             && (!self.is_new || self.has_taken_its_place())
             && self.local_shards.iter().all(|(number, id)| self.is_store_ready(*number, *id))
             && self.map.shards_of(&own.cache).all(|(id, _)| !self.is_being_restored(id))
-            && !self.steps().iter().any(restores_replicas)
+            && !self.steps().iter().any(|it| restores_replicas(it) && self.concerns(it, &own.cache))
+    }
+
+    /// Whether a step changes no shard of another cache.
+    fn concerns(&self, step: &Step, cache: &str) -> bool {
+        step.action.shards().iter().all(|id| *self.map.shards[id].cache == *cache)
     }
 
     /// Whether a new node can stand in for a lost one. With a broken store it cannot, and the next
@@ -67,7 +72,7 @@ impl Shards {
         // predecessor. It gets no vote before the leader has settled that.
         let is_settled = self.members.voters.contains(&self.me)
             || self.peers.values().all(|peer| peer.is_up)
-            || self.members.has_all_voters
+            || self.members.expects_no_vote
                 && self.now.instant.since(self.started) > REPLACEMENT_TIME;
         is_settled
             && voters.current == self.members.voters

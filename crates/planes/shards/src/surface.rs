@@ -72,8 +72,9 @@ pub struct Members {
     pub nodes: BTreeMap<NodeId, Member>,
     /// Those that vote.
     pub voters: BTreeSet<NodeId>,
-    /// Whether the number of voters is at its maximum, so that further nodes get no vote.
-    pub has_all_voters: bool,
+    /// Whether this node gets no vote if it has none: by its settings, or because the number of
+    /// voters is at its maximum.
+    pub expects_no_vote: bool,
     /// Former members that can never return.
     pub removed: BTreeSet<NodeId>,
     /// For nodes that have returned with a new id: that id, by the former one.

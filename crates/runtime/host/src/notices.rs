@@ -121,6 +121,7 @@ mod tests {
             is_linked: true,
             unreachable: Vec::new(),
             stalled: Vec::new(),
+            never_votes: false,
             announcement: Vec::new(),
         }
     }

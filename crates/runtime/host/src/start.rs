@@ -57,6 +57,8 @@ pub struct ClusterSettings {
     /// Number of nodes that bootstrap the cluster together.
     pub expect: Option<u32>,
     pub founding: Founding,
+    /// Whether this node stays a learner.
+    pub never_votes: bool,
     /// Cluster secret; `None` to use the one on disk.
     pub secret: Option<Secret>,
     /// Secret that will replace the cluster secret. Until then, both are valid. It is never stored
@@ -96,6 +98,7 @@ impl ClusterSettings {
             seeds: Vec::new(),
             expect: None,
             founding: Founding::default(),
+            never_votes: false,
             secret: None,
             next_secret: None,
             label: None,
@@ -185,6 +188,7 @@ fn make_node(
         seeds: cluster.seeds,
         expect: cluster.expect,
         founding: cluster.founding,
+        never_votes: cluster.never_votes,
         secret: cluster.secret,
         cache: cluster.cache,
         stores: cluster.stores,

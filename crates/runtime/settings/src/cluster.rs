@@ -29,6 +29,8 @@ pub struct ClusterSettings {
     pub join: Vec<Address>,
     /// Number of nodes that bootstrap the cluster together.
     pub expect: Option<u32>,
+    /// Whether the node stays a learner.
+    pub never_votes: bool,
     /// What the node may do while it has no cluster.
     pub founding: Founding,
     /// Data for a new cluster. The caller loads it before it starts the server.
@@ -106,7 +108,9 @@ pub(crate) fn resolve(flags: &Flags, restarted: bool) -> Result<ClusterSettings,
         zone: Zone::resolve(flags)?,
         advertise: flags.advertise.as_deref().map(advertise).transpose()?,
         join: flags.join.iter().flatten().map(|text| join(text)).collect::<Result<_, _>>()?,
-        expect: flags.expect,
+        // So that a node that never votes can share the settings of the founders.
+        expect: flags.expect.filter(|_| flags.voter()),
+        never_votes: !flags.voter(),
         founding: Founding { data: initial_data(flags), is_survey: false },
         import: import(flags)?,
         join_epoch: flags.join_epoch,
@@ -178,6 +182,10 @@ fn check(
     if settings.join_epoch.is_some() && settings.join.is_empty() {
         let problem = "a removed node would form a cluster of its own: add --join";
         return Err(invalid("join-epoch", problem.to_owned()));
+    }
+    if settings.never_votes && settings.join.is_empty() {
+        let problem = "a node that never votes cannot form a cluster: add --join for the voters";
+        return Err(invalid("voter", problem.to_owned()));
     }
     let Some(expect) = settings.expect else { return Ok(()) };
     if expect == 1 && settings.join.is_empty() {
@@ -385,6 +393,8 @@ mod tests {
             (Flags { expect: Some(3), ..input(&["a", "b", "c"], secret) }, ""),
             (Flags { expect: Some(3), ..input(&["a", "b"], secret) }, ""),
             (Flags { expect: Some(1), ..input(&[], None) }, ""),
+            (Flags { voter: Some(false), ..input(&[], secret) }, "--voter: a node that never"),
+            (Flags { voter: Some(false), expect: Some(2), ..input(&five, secret) }, ""),
             (Flags { peer_tls_key: Some("k".into()), ..input(&[], None) }, "set together"),
         ] {
             let shown = format!("{input:?}");

@@ -67,6 +67,7 @@ pub const ROWS: &[SettingRow] = rows! {
     "advertise" cluster.advertise: Restart;
     "join" cluster.join: Restart;
     "expect" cluster.expect: FirstStart;
+    "voter" cluster.never_votes: Restart;
     "import or import_options" cluster.import: Restart;
     "the database of Nacos" cluster.founding: FirstStart;
     "join_epoch" cluster.join_epoch: Restart;
@@ -164,6 +165,7 @@ mod tests {
         other.cluster.advertise = Some(Advertise { host: "a".to_owned(), port: None });
         other.cluster.join = vec![membership::Address::new("a:1").expect("an address")];
         other.cluster.expect = Some(3);
+        other.cluster.never_votes = true;
         other.cluster.founding.data = membership::InitialData::Import;
         other.cluster.import = Some(crate::ImportSettings { file: file(), options: String::new() });
         other.cluster.join_epoch = Some(2);

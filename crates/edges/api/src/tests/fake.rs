@@ -225,6 +225,7 @@ pub(super) fn three_nodes() -> membership::View {
         is_linked: number == 1,
         unreachable: Vec::new(),
         stalled: Vec::new(),
+        never_votes: false,
         announcement: Vec::new(),
     };
     let settings = Settings::alone(Identity::fresh(NodeId(1)), address("10.0.0.1:7848"));

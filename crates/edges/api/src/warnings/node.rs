@@ -145,8 +145,28 @@ pub(crate) fn of_status(status: &edge::Status) -> Vec<Warning> {
         let voters = names.of_all(&status.voters);
         found.push(Warning::new(Kind::TwoVoters, voters, text.into(), "trine cluster join-token"));
     }
+    found.extend(of_shared_host(&status.cluster));
     found.extend(of_upgrade(status));
     found
+}
+
+/// Warning about a machine whose further processes have made the quorum depend on it. With fewer
+/// than three machines, nothing can avoid that.
+fn of_shared_host(view: &membership::View) -> Option<Warning> {
+    let voters: Vec<_> = view.members.iter().filter(|it| it.role == Role::Voter).collect();
+    let mut hosts: BTreeMap<&str, Vec<base::NodeId>> = BTreeMap::new();
+    for voter in &voters {
+        hosts.entry(base::host_of(voter.peer.as_ref()?.as_str())).or_default().push(voter.node);
+    }
+    let (host, own) = hosts.iter().find(|(_, own)| 2 * own.len() >= voters.len())?;
+    let text = format!(
+        "the loss of {host} ends the quorum, because it has {} of {} voters: remove all but one of \
+         them, and add them again with `voter = false`",
+        own.len(),
+        voters.len()
+    );
+    let warning = Warning::new(Kind::VotersOnOneHost, view.names.of_all(own), text, MEMBERS);
+    (hosts.len() >= 3).then(|| warning.with("host", host))
 }
 
 /// Warning about the paths that lose large packets. It covers those between other nodes,
@@ -373,6 +393,7 @@ fn of_formation(this: &str, view: &membership::View) -> Vec<Warning> {
             Stranger::CertificateExpired => Kind::PeerCertificateExpired,
             Stranger::ExpectsMember => Kind::MemberExpected,
             Stranger::OtherEngine { .. } => Kind::OtherEngine,
+            Stranger::NotFinalized => Kind::UpgradePending,
         };
         let matching = view.strangers.iter().filter(|(_, other)| **other == stranger);
         let addresses: Vec<&str> = matching.map(|(address, _)| address.as_str()).collect();

@@ -205,6 +205,11 @@ impl World {
         self.machines[machine].cluster_settings().is_preferred = is_preferred;
     }
 
+    /// Sets whether a machine may get a vote. Takes effect at its next start.
+    pub fn set_voter(&mut self, machine: usize, is_voter: bool) {
+        self.machines[machine].cluster_settings().never_votes = !is_voter;
+    }
+
     /// Restores a backup onto the empty disk of a machine that is down.
     ///
     /// # Errors

@@ -141,6 +141,7 @@ pub(super) fn cluster_settings(machine: usize, machines: usize) -> host::Cluster
         seeds: (0..machines).map(peer_address).collect(),
         expect: Some(machines as u32),
         founding: membership::Founding::default(),
+        never_votes: false,
         secret: Some(membership::Secret::new(&[7; 32]).expect("32 bytes are enough")),
         next_secret: None,
         label: None,

@@ -1,7 +1,7 @@
 //! Members that read different protocol versions.
 
 use super::world::{World, address};
-use crate::{Cluster, Identity, Input, LinkRefusal, Output, PROTOCOLS, Settings};
+use crate::{Cluster, Identity, Input, LinkRefusal, Output, PROTOCOLS, Settings, Stranger};
 use base::{HybridTime, NodeId, Now, Rng};
 use testkit::run;
 
@@ -70,4 +70,30 @@ fn build_without_protocol_in_use_halts_at_its_data() {
     });
     let halt = halt.expect("it halts");
     assert!(halt.contains(&format!("uses protocol version {newer}")), "{halt}");
+}
+
+#[test]
+fn non_voter_does_not_join_a_member_of_an_older_release() {
+    let mut world = World::new();
+    run(&mut world, "cluster a,b,c");
+    restart(&mut world, 6);
+    for step in ["machine x join c", "voter x false", "start x", "+2s"] {
+        run(&mut world, step);
+    }
+    let view = plane(&world, "x").view();
+    assert_eq!(view.me.cluster, None);
+    assert_eq!(Vec::from_iter(view.strangers.values()), [&Stranger::NotFinalized]);
+}
+
+/// A restored or recovered node is the founder of its cluster, too.
+#[test]
+fn non_voter_is_neither_alone_nor_a_founder() {
+    let check = |identity, seed| {
+        let alone = Settings::alone(identity, address("a"));
+        Settings { never_votes: true, seeds: vec![address(seed)], ..alone }.check()
+    };
+    let fresh = Identity::fresh(NodeId(1));
+    assert_eq!(check(fresh.alone_in(crate::ClusterId(2)), "b"), Err(crate::Error::Voter));
+    assert!(matches!(check(fresh.clone(), "a"), Err(crate::Error::Settings(_))));
+    assert_eq!(check(fresh, "b"), Ok(()));
 }

@@ -41,6 +41,10 @@ testkit::scripts! {
         token_requests_are_proposed_or_refused
         copied_node_stops_and_original_continues
         node_with_lost_disk_takes_over_old_vote
+        non_voter_is_no_founder_and_joins_after_finalization
+        non_voter_gets_a_vote_only_without_the_setting
+        non_voter_inherits_no_vote_at_the_address_of_a_voter
+        non_voter_with_lost_disk_replaces_its_old_id
         moved_node_is_not_replaced
         node_that_shared_its_address_is_not_replaced
         replacement_without_majority_waits

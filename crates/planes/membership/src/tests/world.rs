@@ -18,6 +18,7 @@ pub(crate) struct Machine {
     advertise: Address,
     seeds: Vec<Address>,
     expect: Option<u32>,
+    never_votes: bool,
     wanted: Vec<Address>,
     /// Identity writes wait for the command `fsync`.
     slow: bool,
@@ -85,6 +86,7 @@ impl World {
             advertise: address(name),
             seeds: seeds.split(',').filter(|name| !name.is_empty()).map(address).collect(),
             expect,
+            never_votes: false,
             wanted: Vec::new(),
             slow: false,
             writes: Vec::new(),
@@ -102,6 +104,7 @@ impl World {
         let settings = Settings {
             seeds: machine.seeds.clone(),
             expect: machine.expect,
+            never_votes: machine.never_votes,
             secret: Some(Secret::new(&[7; 32]).expect("long enough")),
             protocols: Protocols { min: 1, max: machine.reads },
             ..Settings::alone(machine.disk.clone(), machine.advertise.clone())
@@ -412,6 +415,22 @@ impl Subject for World {
             }
             ["advertise", name, host] => {
                 self.machines.get_mut(name).expect("a machine").advertise = address(host);
+            }
+            ["voter", name, votes] => {
+                self.machines.get_mut(name).expect("a machine").never_votes = votes == "false";
+            }
+            // Puts a protocol version in use on the running members.
+            ["protocol", version] => {
+                let running = self.machines.values_mut().filter_map(|it| it.cluster.as_mut());
+                for member in running.filter(|it| it.started) {
+                    member.use_protocol(version.parse().expect("a version"));
+                }
+            }
+            ["non-voters", name] => {
+                let view = self.machines[name].cluster.as_ref().expect("it runs").view().clone();
+                let listed = view.members.iter().filter(|it| it.never_votes);
+                let names: Vec<String> = listed.map(|it| self.name_of(it.node)).collect();
+                self.print(&format!("{name}: {names:?}"));
             }
             ["start", name] => self.start(name),
             ["ahead", name, ms] => {

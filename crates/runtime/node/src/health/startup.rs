@@ -5,7 +5,9 @@ use super::assess::check;
 use crate::{Node, lifecycle::Phase};
 use base::Duration;
 use edge::HealthCheck;
-use membership::{EMPTY_CLUSTER_REFUSAL, Formation, InitialData, Role, Stranger, VOTERS_MAX, View};
+use membership::{
+    EMPTY_CLUSTER_REFUSAL, Formation, InitialData, Member, Role, Stranger, VOTERS_MAX, View,
+};
 
 /// Longest wait for links to live members. It outlasts DNS caches; a link that stays broken must
 /// not keep the node unready.
@@ -29,7 +31,7 @@ pub(super) struct Startup {
     pub(super) awaits_registry: bool,
     /// Whether it has applied everything that was committed before its start.
     pub(super) has_log: bool,
-    /// Whether it votes, or no seat is free.
+    /// Whether it votes, no seat is free, or it is a member that never votes.
     pub(super) has_vote: bool,
     pub(super) has_links: bool,
     /// Whether its cache stores, if any, are in sync.
@@ -43,6 +45,8 @@ impl Startup {
         // Until a replacement is complete, the lost node still counts towards the quorum.
         let is_replacing = node.planes.membership.is_removing_voter()
             || node.log.engine().is_some_and(|engine| engine.members().is_joint());
+        let is_own_final_role =
+            |it: &Member| it.is_self && it.never_votes && it.role == Role::Learner;
         Self {
             is_member: node.log.engine().is_some(),
             obstacle: (node.lifecycle.phase() == Phase::Forming).then(|| obstacle(view)),
@@ -53,6 +57,7 @@ impl Startup {
             awaits_registry: awaits_registry(node),
             has_log: node.lifecycle.is_caught_up(),
             has_vote: voters().any(|voter| voter.is_self) && !is_replacing
+                || view.members.iter().any(is_own_final_role)
                 || node.planes.membership.voters_elsewhere() >= VOTERS_MAX,
             has_links: is_linked_to_running_voters(view)
                 || node.lifecycle.uptime(node.now.instant) >= LINKS_WAIT_MAX,
@@ -106,6 +111,10 @@ fn obstacle(view: &View) -> &'static str {
         "another node runs another consensus engine: compare --consensus"
     } else if strangers().any(|stranger| *stranger == Stranger::OtherLabel) {
         "another node has another cluster label: compare --cluster-label"
+    } else if strangers().any(|stranger| *stranger == Stranger::NotFinalized) {
+        "a node with `voter = false` joins only after the upgrade is finalized: run `trine cluster finalize-upgrade`"
+    } else if view.members.iter().any(|member| member.is_self && member.never_votes) {
+        "waits for a cluster to join, because it has `voter = false`"
     } else {
         match view.founding.data {
             InitialData::Empty => "waits for other nodes to form a cluster with",

@@ -91,7 +91,8 @@ impl Planes {
             members.nodes.insert(member.node, Member { generation, is_up, announcement });
             members.voters.extend((member.role == Role::Voter).then_some(member.node));
         }
-        members.has_all_voters = members.voters.len() >= membership::VOTERS_MAX;
+        members.expects_no_vote =
+            self.membership.never_votes() || members.voters.len() >= membership::VOTERS_MAX;
         self.shards.step(now, Input::Members(members));
     }
 }

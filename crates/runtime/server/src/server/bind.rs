@@ -306,6 +306,7 @@ impl BoundServer {
             seeds: settings.join.clone(),
             expect: settings.expect,
             founding: settings.founding,
+            never_votes: settings.never_votes,
             secret: settings.secret.clone(),
             next_secret: settings.next_secret.clone(),
             label: settings.label,

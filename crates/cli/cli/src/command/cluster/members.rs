@@ -69,7 +69,8 @@ fn advice(members: &[Member]) -> Option<String> {
 pub(crate) fn role(member: &Member) -> String {
     let leader = if member.leader { ", leader" } else { "" };
     let cache = if member.cache { ", cache" } else { "" };
-    format!("{}{leader}{cache}", member.role)
+    let never_votes = if member.never_votes { ", never votes" } else { "" };
+    format!("{}{never_votes}{leader}{cache}", member.role)
 }
 
 /// State of the link between the server and this member.
@@ -109,6 +110,7 @@ pub(crate) mod tests {
             id: node.to_owned(),
             state: "alive".to_owned(),
             role: "voter".to_owned(),
+            never_votes: false,
             leader: false,
             is_self: false,
             linked: true,

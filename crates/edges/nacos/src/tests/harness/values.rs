@@ -116,6 +116,7 @@ pub(in crate::tests) fn members(text: &str) -> membership::View {
         is_linked: at < 2,
         unreachable: Vec::new(),
         stalled: Vec::new(),
+        never_votes: false,
         announcement: Vec::new(),
     };
     view.members = text.split(' ').enumerate().map(member).collect();

@@ -66,6 +66,11 @@ impl Warning {
     }
 }
 
+/// Older releases name no cache in most warnings.
+fn is_same_cache(one: &Warning, other: &Warning) -> bool {
+    one.values.get("cache").zip(other.values.get("cache")).is_none_or(|(one, other)| one == other)
+}
+
 impl Warnings {
     /// Merges the conditions that several nodes see. Each condition is listed once.
     pub fn of_parts(parts: Vec<Self>, silent: Vec<String>) -> Self {
@@ -75,6 +80,7 @@ impl Warnings {
                 (&other.kind, &other.nodes, &other.service, other.values.get("shard"))
                     == (&item.kind, &item.nodes, &item.service, item.values.get("shard"))
                     && other.values.get("limit") == item.values.get("limit")
+                    && is_same_cache(other, &item)
             };
             if !items.iter().any(is_same) {
                 items.push(item);

@@ -23,6 +23,8 @@ pub struct Scrape<'a> {
     pub status: &'a edge::Status,
     /// Views of the node.
     pub views: &'a dyn Views,
+    /// Name of the cache that the stores belong to.
+    pub cache: &'a str,
     /// Number and last published status of each store that runs.
     pub stores: &'a [(u8, CacheStatus)],
     /// Returns the number of subscribers that each service has on this node.
@@ -36,6 +38,7 @@ pub struct WarningSeries {
     /// The node with the condition, which need not be the one that reports it.
     node: Option<String>,
     limit: Option<String>,
+    cache: Option<String>,
 }
 
 impl WarningSeries {
@@ -51,6 +54,7 @@ impl WarningSeries {
             labels.push(("delay", delay.label().to_owned()));
         }
         labels.push(("runbook", alerting.runbook.to_owned()));
+        labels.extend(self.cache.clone().map(|cache| ("cache", cache)));
         labels
     }
 
@@ -59,6 +63,7 @@ impl WarningSeries {
             kind: warning.kind.clone(),
             node,
             limit: warning.values.get("limit").cloned(),
+            cache: warning.values.get("cache").cloned(),
         };
         let subject = match warning.kind.alerting().trigger {
             AlertTrigger::Gauge(_, subject) => subject,
@@ -89,7 +94,9 @@ impl Scrape<'_> {
     fn warnings(&self) -> Vec<Warning> {
         let observer = Observer { views: self.views, reader: None };
         let mut found = observer.of_node(self.status, self.now);
-        found.extend(warnings::cache::of_store_numbers(&self.own_stores()));
+        found.extend(observer.of_shared_caches());
+        let of_stores = warnings::cache::of_store_numbers(&self.own_stores());
+        found.extend(of_stores.into_iter().map(|warning| warning.with("cache", self.cache)));
         let (unhealthy, disabled) = observer.of_services();
         found.extend(unhealthy);
         if !disabled.is_empty() {
@@ -111,7 +118,8 @@ impl Scrape<'_> {
         if self.views.shards().nodes.contains_key(&self.status.node) {
             remove(found, &[Kind::ReplicaLinkDown]);
         }
-        if found.iter().any(|it| it.kind == Kind::ShardDown) {
+        let is_own = |it: &Warning| it.values.get("cache").is_some_and(|it| it == self.cache);
+        if found.iter().any(|it| it.kind == Kind::ShardDown && is_own(it)) {
             remove(found, &[Kind::CacheDown, Kind::LeaseMissing]);
         }
         if self.status.disk_full || self.status.tables_damaged {

@@ -117,10 +117,13 @@ fn page(gauges: &Gauges, connection: &HttpConnection) -> String {
     write_limit_usage(&mut page, gauges, &connection.shared);
     write_rejections(&mut page, gauges, host);
     write_identity_providers(&mut page, host);
-    cache::write(&mut page, &connection.shared.stores, connection.shared.clock.instant());
-    cache::write_replication(&mut page, &running, &host.views.shards(), gauges.status.node);
-    cache::write_endpoint(&mut page, connection.shared.endpoint.as_deref());
-    cache::write_shards(&mut page, &host.views.shards());
+    let own_cache = cache::name(&connection.shared.stores);
+    page.with_label(("cache", own_cache), |page| {
+        cache::write(page, &connection.shared.stores, connection.shared.clock.instant());
+        cache::write_replication(page, &running, &host.views.shards(), gauges.status.node);
+        cache::write_endpoint(page, connection.shared.endpoint.as_deref());
+    });
+    cache::write_shards(&mut page, &host.views.shards(), own_cache);
     process::write(&mut page);
     page.finish()
 }

@@ -4,6 +4,7 @@ use super::{fake, fake::Fake, fake_shards, scripts::status};
 use crate::Scrape;
 use base::{Duration, NodeId, Now};
 use edge::{CacheStatus, NodePhase};
+use std::collections::BTreeMap;
 
 /// The series of node 1 for these kinds, each as the values of its labels up to the severity.
 fn series(views: &Fake, status: &edge::Status, store: CacheStatus, kinds: &str) -> Vec<String> {
@@ -11,6 +12,7 @@ fn series(views: &Fake, status: &edge::Status, store: CacheStatus, kinds: &str) 
         now: Now::START.after(Duration::from_secs(301)),
         status,
         views,
+        cache: "default",
         stores: &[(1, store)],
         count_subscribers: &|services| vec![0; services.len()],
     };
@@ -117,4 +119,42 @@ fn many_disabled_services_hide_no_unhealthy_one() {
     found.push(fake::service(1, &["!10.0.0.1:80"]));
     let (unhealthy, disabled) = crate::warnings::split_services(found);
     assert_eq!((unhealthy.len(), disabled.len()), (1, 100));
+}
+
+/// Otherwise one alert would stand for both caches, and a fault of one would hide that of the other.
+#[test]
+fn each_cache_has_its_own_series() {
+    let views = with_shards("1/1,2/2 2/1,1/2 down=2 reported=1");
+    let scrape = Scrape {
+        now: Now::START,
+        status: &status_with_shards(),
+        views: &views,
+        cache: "queue",
+        stores: &[(1, CacheStatus { is_cluster_down: true, ..CacheStatus::default() })],
+        count_subscribers: &|services| vec![0; services.len()],
+    };
+    let counts = scrape.count_warnings();
+    let labels = counts.keys().map(|it| BTreeMap::from_iter(it.labels()));
+    let found: Vec<_> =
+        labels.filter_map(|it| Some(format!("{} {}", it["kind"], it.get("cache")?))).collect();
+    for expected in ["cache-down queue", "shard-down default"] {
+        assert!(found.iter().any(|it| it == expected), "{found:?}");
+    }
+}
+
+#[test]
+fn two_of_four_voters_on_one_host_are_reported() {
+    let found = |role| {
+        let mut cluster = fake::three_nodes();
+        let fourth = membership::Member { node: NodeId(4), role, ..cluster.members[0].clone() };
+        cluster.members.push(fourth);
+        for (member, peer) in cluster.members.iter_mut().zip(["a:1", "b:1", "c:1", "a:2"]) {
+            member.peer = membership::Address::new(peer).ok();
+        }
+        cluster.members[..3].iter_mut().for_each(|it| it.role = membership::Role::Voter);
+        let status = edge::Status { cluster: cluster.into(), ..status() };
+        series(&Fake::new(), &status, CacheStatus::default(), "voters-on-one-host")
+    };
+    assert_eq!(found(membership::Role::Voter), ["voters-on-one-host"]);
+    assert_eq!(found(membership::Role::Learner), [""; 0]);
 }

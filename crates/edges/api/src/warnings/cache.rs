@@ -1,12 +1,41 @@
 //! Conditions of the cache that need the attention of an operator.
 
-use super::node::of_limit;
+use super::{Observer, node::of_limit, shards::cache_names};
+use access::{Action, Resource};
 use api_types::{CacheStatus, CacheStore, StoreHealth, StoreNumbers, Warning, WarningKind as Kind};
 use edge::CacheDisk;
 
 /// Number of hash slots.
 const SLOTS: usize = 16384;
 pub(super) const INFO: &str = "trine cache info";
+/// Maximum number of users that a warning names.
+const USERS_MAX: usize = 10;
+
+impl Observer<'_> {
+    /// Warning about users whose permissions for one cache also open the others. It names them only
+    /// to those who may list the accounts.
+    pub(crate) fn of_shared_caches(&self) -> Option<Warning> {
+        if cache_names(&self.views.shards()).len() < 2 || !self.views.server().auth {
+            return None;
+        }
+        let access = self.views.access();
+        let users: Vec<&str> = access.users_of_all_caches().map(|user| &**user).collect();
+        let may_list = |it| access.allows(it, Action::Read, &Resource::Accounts).is_ok();
+        let shown = if self.reader.is_some_and(may_list) { USERS_MAX } else { 0 };
+        let mut names = users[..shown.min(users.len())].to_vec();
+        let rest = format!("+{}", users.len() - names.len());
+        if names.len() < users.len() {
+            names.push(&rest);
+        }
+        let names = names.join(", ");
+        let text = format!(
+            "some users may use every cache, because `cache/PATTERN` and the rules of ACL SETUSER \
+             cover all ({names}): grant `cache@NAME/PATTERN` instead"
+        );
+        let warning = Warning::new(Kind::CacheShared, Vec::new(), text, "trine permission list");
+        (!users.is_empty()).then(|| warning.with("users", names))
+    }
+}
 
 /// Warning about a cache none of whose stores answers. `nodes` run the stores.
 pub(crate) fn cache_silent(nodes: Vec<String>) -> Warning {

@@ -12,6 +12,7 @@ use shards::{
 use std::collections::{BTreeMap, BTreeSet};
 
 const SHARDS: &str = "trine cache shards";
+const HOT: &str = "trine cache hot";
 const MEMBERS: &str = "trine cluster members";
 const ADD_NODE: &str = "trine cluster join-token";
 /// Fewer voters have no majority after the loss of one.
@@ -26,28 +27,42 @@ pub(crate) fn of_shards(
     shows_keys: bool,
 ) -> Vec<Warning> {
     let layout = Layout { me, view, cluster, shows_keys };
-    let mut found: Vec<Warning> = view.map.open_losses().map(|loss| layout.of_loss(loss)).collect();
-    found.extend(view.damaged.iter().map(|(store, reason)| layout.of_damage(*store, reason)));
+    let mut found = Vec::new();
+    for loss in view.map.open_losses() {
+        let cache = view.map.shards.get(&loss.shard).map(|shard| &*shard.cache);
+        found.push(layout.in_cache(cache, layout.of_loss(loss)));
+    }
+    for (store, reason) in &view.damaged {
+        let cache = view.nodes.get(&me).map(|node| &*node.stores.cache);
+        found.push(layout.in_cache(cache, layout.of_damage(*store, reason)));
+    }
     for (id, shard) in &view.map.shards {
-        found.extend(match ShardState::of(view, *id, shard) {
+        let state = match ShardState::of(view, *id, shard) {
             _ if layout.is_being_set_up(*id, shard) => None,
             ShardState::Failed => layout.check_primary(*id, shard),
             ShardState::Ok | ShardState::Suspect => {
                 layout.check_majority(*id, shard).or_else(|| layout.check_replicas(*id, shard))
             }
-        });
-        found.extend(layout.check_zones(*id, shard));
-        found.extend(layout.check_heat(*id, shard));
+        };
+        let all = [state, layout.check_zones(*id, shard), layout.check_heat(*id, shard)];
+        found.extend(all.into_iter().flatten().map(|it| layout.in_cache(Some(&shard.cache), it)));
     }
+    found.extend(layout.check_unplaced_caches());
     for (cache, policy) in &view.map.caches {
         found.extend(layout.check_nodes(cache, *policy));
         found.extend(layout.check_settings(cache, *policy));
-        found.extend(layout.check_spares(cache));
+        found.extend(layout.check_spares(cache).map(|it| layout.in_cache(Some(cache), it)));
     }
     if !view.map.shards.is_empty() {
         found.extend(layout.check_voters());
     }
     found
+}
+
+/// The caches that are placed, or that a node has announced.
+pub(super) fn cache_names(view: &View) -> BTreeSet<&str> {
+    let announced = view.nodes.values().map(|node| &node.stores.cache);
+    announced.chain(view.map.caches.keys()).map(|name| &**name).collect()
 }
 
 /// Warns if a step of the planner says that a shard cannot give its slots away.
@@ -68,6 +83,28 @@ struct Layout<'a> {
 }
 
 impl Layout<'_> {
+    /// Attributes a warning to a cache. The text names it only if there are several.
+    fn in_cache(&self, cache: Option<&str>, mut warning: Warning) -> Warning {
+        let Some(cache) = cache else { return warning };
+        if cache_names(self.view).len() > 1 {
+            warning.text = format!("cache {cache}: {}", warning.text);
+            if warning.command == HOT {
+                warning.command = format!("{HOT} --cache {cache}");
+            }
+        }
+        warning.with("cache", cache)
+    }
+
+    /// A further cache is placed only once it has a node for each replica.
+    fn check_unplaced_caches(&self) -> Vec<Warning> {
+        let caches = &self.view.map.caches;
+        let announced = self.view.nodes.values().map(|node| &node.stores);
+        let unplaced = announced
+            .filter(|it| !caches.is_empty() && !it.has_bus && !caches.contains_key(&it.cache));
+        let policies: BTreeMap<_, _> = unplaced.map(|it| (&*it.cache, it.policy)).collect();
+        policies.into_iter().filter_map(|(cache, policy)| self.check_nodes(cache, policy)).collect()
+    }
+
     fn node_names<'a>(&self, nodes: impl IntoIterator<Item = &'a NodeId>) -> Vec<String> {
         self.cluster.names.of_all(nodes)
     }
@@ -236,8 +273,7 @@ impl Layout<'_> {
             "slot {slot}{named} alone takes more CPU time than a mean shard, and no move can help: read its keys from replicas, \
              cache them in the clients, or spread them over several slots"
         );
-        let mut warning =
-            self.of_stores(Kind::HotSlot, &[shard.primary?.store], text, "trine cache hot");
+        let mut warning = self.of_stores(Kind::HotSlot, &[shard.primary?.store], text, HOT);
         warning.values.extend(key.map(|key| ("key".to_owned(), key)));
         Some(warning.with("shard", id).with("slot", slot))
     }

@@ -1,9 +1,10 @@
-//! Metrics of the cache. Each series has the number of its store as label.
+//! Metrics of the cache. The series of a store have its number as label.
 
 use super::page::{Family, Page};
 use crate::{endpoint::Endpoint, resp::CacheMetrics};
 use base::{Instant, NodeId};
 use edge::{CacheDisk, CacheStatus};
+use shards::{Shard, ShardId};
 use std::sync::Arc;
 
 /// The value of the `store` label and the current status, for each store.
@@ -15,6 +16,11 @@ impl Stores {
             family.add(&[("store", store)], value(status));
         }
     }
+}
+
+/// Name of the cache that these stores belong to.
+pub(super) fn name(metrics: &[Arc<CacheMetrics>]) -> &str {
+    metrics.first().map_or("default", |store| &store.cache)
 }
 
 /// Number and status of each store that runs.
@@ -48,33 +54,41 @@ pub(super) fn write(page: &mut Page, metrics: &[Arc<CacheMetrics>], now: Instant
     write_slots(page, &stores, now);
 }
 
-/// Every node reports the shards, because all stores of a shard may be down.
-pub(super) fn write_shards(page: &mut Page, view: &shards::View) {
+/// Every node reports the shards of all caches, because all stores of a shard may be down. Until a
+/// cache is placed, the series have the name of the node's `own` cache.
+pub(super) fn write_shards(page: &mut Page, view: &shards::View, own: &str) {
+    let mut caches: Vec<&str> = view.map.caches.keys().map(|name| &**name).collect();
+    if caches.is_empty() {
+        caches.push(own);
+    }
+    let add = |family: &mut Family, matches: &dyn Fn(ShardId, &Shard) -> bool| {
+        for cache in &caches {
+            let with_slots = view.map.shards_of(cache).filter(|(_, it)| !it.slots.is_empty());
+            family.add(&[("cache", cache)], with_slots.filter(|(id, it)| matches(*id, it)).count());
+        }
+    };
     let is_up = |it: shards::Primary| view.nodes.get(&it.store.node).is_some_and(|node| node.is_up);
-    let with_slots = view.map.shards.iter().filter(|(_, shard)| !shard.slots.is_empty());
-    // After a quorum loss, too few voters remain to report a primary as failed.
-    let down =
-        with_slots.filter(|(id, shard)| view.has_failed(**id) || !shard.primary.is_some_and(is_up));
-    page.gauge(
+    let down = page.gauge(
         "trine_cache_shards_down",
         "Shards without a working primary, as this node sees them",
-    )
-    .set(down.count() as u64);
-    let rejecting = view.map.shards.values().filter(|shard| {
-        view.map.policy(shard).acks.needs_replica()
-            && shard.in_sync.is_empty()
-            && !shard.slots.is_empty()
-    });
-    page.gauge(
+    );
+    // After a quorum loss, too few voters remain to report a primary as failed.
+    add(down, &|id, shard| view.has_failed(id) || !shard.primary.is_some_and(is_up));
+    let rejecting = page.gauge(
         "trine_cache_shards_without_replica",
         "Shards that reject commands, because they need an in-sync replica and have none",
-    )
-    .set(rejecting.count() as u64);
-    page.gauge(
+    );
+    add(rejecting, &|_, it| view.map.policy(it).acks.needs_replica() && it.in_sync.is_empty());
+    let losses = page.gauge(
         "trine_cache_unacknowledged_losses",
         "Promotions with possible data loss that no operator has acknowledged",
-    )
-    .set(view.map.open_losses().count() as u64);
+    );
+    // The loss of a shard that has been removed since must still be counted somewhere.
+    let cache_of = |id| view.map.shards.get(&id).map_or(caches[0], |shard| &*shard.cache);
+    for cache in &caches {
+        let own = view.map.open_losses().filter(|loss| cache_of(loss.shard) == *cache);
+        losses.add(&[("cache", cache)], own.count());
+    }
 }
 
 pub(super) fn write_endpoint(page: &mut Page, endpoint: Option<&Endpoint>) {

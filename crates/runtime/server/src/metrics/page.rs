@@ -50,6 +50,15 @@ impl Page {
         self.family(name, help, MetricType::Histogram)
     }
 
+    /// Appends a label to all series of the families that `write` adds.
+    pub(crate) fn with_label(&mut self, (name, value): Label<'_>, write: impl FnOnce(&mut Self)) {
+        let first = self.families.len();
+        write(self);
+        for (labels, _) in self.families[first..].iter_mut().flat_map(|it| &mut it.series) {
+            labels.push((name.to_owned(), value.to_owned()));
+        }
+    }
+
     pub(crate) fn finish(self) -> String {
         let mut registry = Registry::default();
         registry.register_collector(Box::new(self));

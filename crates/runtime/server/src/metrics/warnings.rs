@@ -15,6 +15,7 @@ pub(super) fn write(
         now,
         status,
         views: &*shared.host.views,
+        cache: super::cache::name(&shared.stores),
         stores,
         count_subscribers: &|services| shared.host.subscriber_counts(now, services),
     };

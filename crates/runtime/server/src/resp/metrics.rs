@@ -14,6 +14,8 @@ use store::SlowWriter;
 
 #[derive(Default)]
 pub(crate) struct CacheMetrics {
+    /// Name of the store's cache.
+    pub(crate) cache: Arc<str>,
     /// `None` unless the store runs. The lock is held only while the value is copied.
     status: Mutex<Option<CacheStatus>>,
     turns: Histogram,
@@ -26,6 +28,10 @@ pub(crate) struct CacheMetrics {
 }
 
 impl CacheMetrics {
+    pub(crate) fn new(cache: Arc<str>) -> Self {
+        Self { cache, ..Self::default() }
+    }
+
     pub(super) fn begin_turn(&self, now: Instant) {
         if self.busy_since().is_none() {
             self.busy_since.store(now.as_nanos(), Ordering::Relaxed);

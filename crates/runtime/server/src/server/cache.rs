@@ -152,7 +152,7 @@ impl RunningServer {
             tls: tls.clone(),
             permits: permits.clone(),
             close_timeout: settings.limits.close_timeout,
-            metrics: Arc::default(),
+            metrics: Arc::new(CacheMetrics::new(settings.cache.shards.name.clone())),
             name: StoreName { node: self.host.id(), number: number.get() },
             cluster: None,
             node: None,

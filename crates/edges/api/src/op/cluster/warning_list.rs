@@ -36,6 +36,7 @@ fn of_cluster(cx: &Context<'_>, uri: Arc<str>) -> Next {
 /// Conditions that this node sees.
 fn of_node(cx: &Context<'_>, status: &edge::Status) -> Next {
     let mut warnings = Warnings { items: observer(cx).of_node(status, cx.now), silent: Vec::new() };
+    warnings.items.extend(observer(cx).of_shared_caches());
     // Only the plan of the leader counts.
     if status.leader != Some(status.node) || cx.views.shards().map.shards.is_empty() {
         return add_services(cx, warnings);

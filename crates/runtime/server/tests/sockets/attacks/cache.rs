@@ -183,6 +183,6 @@ async fn metrics_show_cache_limits_and_a_busy_store() {
     await_metric(&target, "trine_rejected_total{limit=\"output\"}", 1.0).await;
 
     user.write_all(b"eval \"while true do end\" 0\r\n").await.expect("sent");
-    await_metric(&target, "trine_cache_busy_seconds{store=\"1\"}", 0.3).await;
+    await_metric(&target, "trine_cache_busy_seconds{store=\"1\",cache=\"default\"}", 0.3).await;
     target.running.stop().await;
 }

@@ -61,7 +61,7 @@ const TABLE: &[Row] = &[
     owner("server", 6, &["identity", "settings"]),
     row("migrate", 6),
     row("upgrade", 6),
-    owner("cli", 6, &["lab", "migrate", "upgrade"]),
+    owner("cli", 6, &["lab", "migrate", "settings", "upgrade"]),
     row("sim", 6),
     owner("lab", 6, &["sim"]),
     row("trine", 7),

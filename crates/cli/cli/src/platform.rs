@@ -1,4 +1,4 @@
-//! Signals, child processes and the terminal, which differ between operating systems.
+//! Signals, child processes, file owners and the terminal, which differ between operating systems.
 
 #[cfg(unix)]
 mod unix;

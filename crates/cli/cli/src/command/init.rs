@@ -3,10 +3,11 @@
 //!
 //! All files are prepared in memory first, so invalid arguments leave nothing behind. Only
 //! `cluster.json`, the record from which `--add` and `--renew` take their options, is ever
-//! replaced.
+//! replaced. `--add-cache` needs no such record, and runs on the machine itself.
 
 mod authority;
 mod directory;
+mod further_cache;
 mod plan;
 mod settings_file;
 
@@ -29,7 +30,7 @@ const NOT_WRITTEN: &str = "nothing was written";
 #[command(group = clap::ArgGroup::new("later").args(["add", "renew"]))]
 pub(crate) struct Args {
     /// DNS name or IP address of each node, as HOST or NAME=HOST; with --renew, its name
-    #[arg(required = true, value_name = "NODE")]
+    #[arg(required_unless_present = "add_cache", value_name = "NODE")]
     nodes: Vec<String>,
     /// Directory to write; it gets one subdirectory per node
     #[arg(long, default_value = "trine-cluster")]
@@ -45,9 +46,9 @@ pub(crate) struct Args {
     /// Validity of the node certificates; default: 825, or the value of the last run
     #[arg(long, value_name = "DAYS", value_parser = clap::value_parser!(u64).range(1..=authority::CA_DAYS))]
     tls_days: Option<u64>,
-    /// Run a cache for Redis clients
-    #[arg(long, value_enum, default_value = "off", value_name = "MODE", conflicts_with = "later")]
-    cache: Cache,
+    /// Run a cache for Redis clients; default: off, or single with --add-cache
+    #[arg(long, value_enum, value_name = "MODE", conflicts_with = "later")]
+    cache: Option<Cache>,
     /// Directory to which you will copy the files on each node
     #[arg(long, default_value = "/etc/trine", value_name = "DIR", conflicts_with = "later")]
     install_dir: String,
@@ -60,9 +61,21 @@ pub(crate) struct Args {
     /// Write new certificates for these nodes to a new subdirectory of --dir
     #[arg(long)]
     renew: bool,
+    /// On a machine of the cluster, write the settings of a process for a further cache
+    #[arg(
+        long,
+        value_name = "NAME",
+        conflicts_with_all = ["nodes", "later", "dir", "tls", "tls_name", "tls_days", "install_dir", "data"]
+    )]
+    add_cache: Option<String>,
+    #[command(flatten)]
+    further_cache: further_cache::Options,
 }
 
 pub(crate) fn run(args: &Args) -> Result<(), Failure> {
+    if let Some(name) = &args.add_cache {
+        return further_cache::run(name, args.cache, &args.further_cache);
+    }
     let mut directory = Directory::new(args.dir.clone());
     let is_new = !args.add && !args.renew;
     let mut plan = if is_new { new_plan(args)? } else { directory.read_plan()? };
@@ -90,7 +103,7 @@ fn new_plan(args: &Args) -> Result<Plan, Failure> {
         nodes: Vec::new(),
         install_dir: args.install_dir.clone(),
         data: args.data.clone(),
-        cache: args.cache,
+        cache: args.cache.unwrap_or(Cache::Off),
         tls: args.tls.then(authority::new_plan).transpose()?,
     })
 }

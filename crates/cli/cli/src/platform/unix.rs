@@ -7,7 +7,10 @@ use rustix::{
 };
 use std::{
     fs, io,
-    os::unix::process::ExitStatusExt,
+    os::unix::{
+        fs::{MetadataExt, fchown},
+        process::ExitStatusExt,
+    },
     process::{Child, ExitStatus},
 };
 use tokio::{
@@ -100,4 +103,10 @@ pub(crate) fn prompt_password(prompt: &str) -> io::Result<String> {
     let password = rpassword::prompt_password(prompt);
     tcsetattr(&terminal, OptionalActions::Now, &before)?;
     password
+}
+
+/// Gives a file the owner, the group and the permissions of another.
+pub(crate) fn copy_access(from: &fs::Metadata, to: &fs::File) -> io::Result<()> {
+    fchown(to, Some(from.uid()), Some(from.gid()))?;
+    to.set_permissions(from.permissions())
 }

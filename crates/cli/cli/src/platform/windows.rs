@@ -2,7 +2,7 @@
 
 use super::Stop;
 use std::{
-    io,
+    fs, io,
     process::{Child, Command, ExitStatus},
     time::Duration,
 };
@@ -73,4 +73,9 @@ impl Job {
 
 pub(crate) fn exit_code(status: ExitStatus) -> Option<i32> {
     status.code()
+}
+
+/// A new file inherits its access rules from its directory, so only the attributes are copied.
+pub(crate) fn copy_access(from: &fs::Metadata, to: &fs::File) -> io::Result<()> {
+    to.set_permissions(from.permissions())
 }

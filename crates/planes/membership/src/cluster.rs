@@ -310,7 +310,7 @@ impl Cluster {
         let contact = peer.address.clone();
         self.strangers.remove(address.as_str());
         self.strangers.remove(contact.as_str());
-        // An older release cannot report its protocol version, but it uses none that it cannot read.
+        // An older release does not report the version in use, which is at most its own.
         if peer.cluster.is_some() && peer.protocols.max < NON_VOTER_PROTOCOL {
             self.protocol_reported(node, &contact, peer.protocols.max);
         }

@@ -2,8 +2,8 @@
 //!
 //! Such a node is a learner for good. No consensus engine knows the difference.
 //!
-//! * **It founds nothing.** It proposes the reserved set [`ABSTAINS`], so founders leave it out even
-//!   if their seeds name it.
+//! * **It founds nothing.** It proposes the reserved set [`ABSTAINS`], so founders leave it out
+//!   even if their seeds name it.
 //! * **It joins only a finalized cluster.** Members answer that proposal with the protocol version
 //!   in use. Before the finalization, a rollback would drop the setting, and give the node a vote.
 //! * **It is never promoted.** A leader gives a vote, also that of a lost voter, only to a learner
@@ -42,7 +42,7 @@ impl Cluster {
         self.settings.never_votes
     }
 
-    /// Answers a node that abstains. A new cluster has no protocol version before its first entries.
+    /// Answers a node that abstains. A new cluster has no protocol version at first.
     pub(crate) fn report_protocol(&mut self, to: NodeId) {
         if self.replicated.protocol >= self.me.protocols.min {
             self.send(to, Body::ProtocolInUse(self.replicated.protocol));

@@ -98,8 +98,8 @@ impl Cluster {
         self.membership.voters.iter().filter(|voter| self.address_of(**voter) != here).count()
     }
 
-    /// The node that has replaced a member: it is alive at the member's address. To replace a voter,
-    /// it must have caught up, and ask for a vote.
+    /// The node that has replaced a member: it is alive at the member's address. To replace a
+    /// voter, it must have caught up, and ask for a vote.
     pub(crate) fn replaced_by(&self, old: NodeId) -> Option<NodeId> {
         let address = self.address_of(old)?;
         let at_address = self.links.up.iter().filter(|(node, linked)| {

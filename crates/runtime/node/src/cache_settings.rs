@@ -87,13 +87,10 @@ fn shards_on(node: NodeId, map: &Map) -> impl Iterator<Item = (u8, &Shard)> {
 
 fn renamed_cache(stores: &NodeStores, cluster: &membership::View, map: &Map) -> Option<String> {
     let me = cluster.me.node;
-    // Such a node is added for a further cache, and can restart before that cache has enough nodes.
-    let never_votes = cluster.members.iter().any(|member| member.is_self && member.never_votes);
     let former = match shards_on(me, map).next() {
         Some((_, shard)) => &shard.cache,
         // A node with only spares would form a new, empty cache at its old address.
         None if !stores.has_bus
-            && !never_votes
             && cluster.with_stores.contains(&me)
             && !map.caches.contains_key(&stores.cache) =>
         {

@@ -146,7 +146,7 @@ settings! {
     token_file: PathBuf, flag "FILE";
     /// Form a new cluster of this many nodes
     expect: u32, flag "N";
-    /// Let this node vote; with false it only joins, ignores --expect, and never counts for the quorum
+    /// Let this node vote; with false it ignores --expect, and never counts for the quorum
     voter: bool = true, flag "BOOL";
     /// Load this MySQL dump or .zip export of Nacos into a new cluster, before it serves clients
     import: PathBuf, flag "FILE";

@@ -4,7 +4,7 @@ use super::{fake, fake::Fake, fake_shards, scripts::status};
 use crate::Scrape;
 use base::{Duration, NodeId, Now};
 use edge::{CacheStatus, NodePhase};
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 /// The series of node 1 for these kinds, each as the values of its labels up to the severity.
 fn series(views: &Fake, status: &edge::Status, store: CacheStatus, kinds: &str) -> Vec<String> {
@@ -121,7 +121,7 @@ fn many_disabled_services_hide_no_unhealthy_one() {
     assert_eq!((unhealthy.len(), disabled.len()), (1, 100));
 }
 
-/// Otherwise one alert would stand for both caches, and a fault of one would hide that of the other.
+/// Otherwise one alert would stand for both caches, and one fault would hide the other.
 #[test]
 fn each_cache_has_its_own_series() {
     let views = with_shards("1/1,2/2 2/1,1/2 down=2 reported=1");
@@ -157,4 +157,23 @@ fn two_of_four_voters_on_one_host_are_reported() {
     };
     assert_eq!(found(membership::Role::Voter), ["voters-on-one-host"]);
     assert_eq!(found(membership::Role::Learner), [""; 0]);
+}
+
+#[test]
+fn permission_for_all_caches_is_reported_once_there_are_two() {
+    let found = |resource: &str, caches: &[&str]| {
+        let mut views = with_shards("1/1,2/2");
+        let map = Arc::make_mut(&mut Arc::make_mut(&mut views.shards).map);
+        map.caches.extend(caches.iter().map(|name| ((*name).into(), shards::Policy::default())));
+        let mut access = access::View::empty();
+        let permission = access::Permission { resource: resource.into(), action: "rw".into() };
+        access.users.insert("app".into(), access::User::new("hash".into()));
+        access.roles.insert("app".into(), ["app".into()].into());
+        access.permissions.insert("app".into(), [permission].into());
+        views.access = access.into();
+        !series(&views, &status_with_shards(), CacheStatus::default(), "cache-shared").is_empty()
+    };
+    assert!(found("cache/a:*", &["queue"]) && found("cache-acl/on ~a:* +get", &["queue"]));
+    assert!(!found("cache@queue/*", &["queue"]) && !found("cache-acl/off ~* +get", &["queue"]));
+    assert!(!found("cache/*", &[]));
 }

@@ -47,7 +47,6 @@ pub(crate) fn of_shards(
         let all = [state, layout.check_zones(*id, shard), layout.check_heat(*id, shard)];
         found.extend(all.into_iter().flatten().map(|it| layout.in_cache(Some(&shard.cache), it)));
     }
-    found.extend(layout.check_unplaced_caches());
     for (cache, policy) in &view.map.caches {
         found.extend(layout.check_nodes(cache, *policy));
         found.extend(layout.check_settings(cache, *policy));
@@ -93,16 +92,6 @@ impl Layout<'_> {
             }
         }
         warning.with("cache", cache)
-    }
-
-    /// A further cache is placed only once it has a node for each replica.
-    fn check_unplaced_caches(&self) -> Vec<Warning> {
-        let caches = &self.view.map.caches;
-        let announced = self.view.nodes.values().map(|node| &node.stores);
-        let unplaced = announced
-            .filter(|it| !caches.is_empty() && !it.has_bus && !caches.contains_key(&it.cache));
-        let policies: BTreeMap<_, _> = unplaced.map(|it| (&*it.cache, it.policy)).collect();
-        policies.into_iter().filter_map(|(cache, policy)| self.check_nodes(cache, policy)).collect()
     }
 
     fn node_names<'a>(&self, nodes: impl IntoIterator<Item = &'a NodeId>) -> Vec<String> {

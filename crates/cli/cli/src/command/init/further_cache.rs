@@ -237,8 +237,8 @@ impl FurtherCache<'_> {
         let written = self.fill(file.map_err(failed)?, table).map_err(failed);
         let checked = written.and_then(|()| {
             let next = "correct the options; each is a setting of `trine server`, without `cache-`";
-            let refused = |error: settings::SettingsError| error.to_string();
-            read_settings(&path).map_err(|error| Failure::usage(NOT_WRITTEN, refused(error), next))
+            read_settings(&path)
+                .map_err(|error| Failure::usage(NOT_WRITTEN, error.to_string(), next))
         });
         if checked.is_err() {
             let _ = fs::remove_file(&path);

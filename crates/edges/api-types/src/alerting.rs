@@ -215,7 +215,7 @@ impl WarningKind {
                 "operate/runbooks/delays.md#a-webhook-is-failing",
             ),
             Self::Unknown(_) => (Warning, Unscraped, "operate/monitor.md"),
-            Self::CacheAnonymous => (Info, Never, "operate/cache/security.md"),
+            Self::CacheAnonymous | Self::CacheShared => (Info, Never, "operate/cache/security.md"),
             Self::CacheLoading => (Info, Never, "operate/runbooks/shard-down.md"),
             Self::CacheOnOneNode => {
                 (Info, Unscraped, "operate/cache/README.md#change-the-caches-mode")
@@ -233,7 +233,7 @@ impl WarningKind {
                 (Info, Unscraped, "operate/cache/manual.md")
             }
             Self::ShardInOneZone | Self::VotersInOneZone => (Info, Never, "deploy/zones.md"),
-            Self::TwoVoters => (Info, Never, "operate/nodes.md#add-a-node"),
+            Self::TwoVoters | Self::VotersOnOneHost => (Info, Never, "operate/nodes.md#add-a-node"),
             Self::UpgradePending => (Info, Never, "operate/upgrade.md"),
             Self::WebhookInactive => (Info, Never, "operate/webhooks.md"),
         };

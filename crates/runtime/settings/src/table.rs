@@ -80,6 +80,8 @@ settings! {
     cache_balance: CacheBalance = "load", flag "WHAT", needs Auto;
     /// Form one cache with the nodes that have the same name here
     cache_name: String = "default", flag "NAME", needs Shards;
+    /// Check this account when a client logs in as `default`, or sends only a password
+    cache_default_user: String = "default", flag "NAME", needs Cache;
     /// Give the places of a node to spare stores after it has been down for this time
     cache_replace_after: String = "10m", flag "TIME", needs Shards;
     /// Suspect another store of a Redis Cluster after this time without an answer
@@ -144,6 +146,8 @@ settings! {
     token_file: PathBuf, flag "FILE";
     /// Form a new cluster of this many nodes
     expect: u32, flag "N";
+    /// Let this node vote; with false it ignores --expect, and never counts for the quorum
+    voter: bool = true, flag "BOOL";
     /// Load this MySQL dump or .zip export of Nacos into a new cluster, before it serves clients
     import: PathBuf, flag "FILE";
     /// Read the file of --import with these options: --utc-offset, --database, --dump-version, or --namespace for an export

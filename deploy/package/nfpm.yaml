@@ -14,6 +14,7 @@ description: |
 contents:
   - { src: '${TREE}/trine', expand: true, dst: /usr/bin/trine }
   - { src: '${TREE}/trine.service', expand: true, dst: /usr/lib/systemd/system/trine.service }
+  - { src: '${TREE}/trine@.service', expand: true, dst: /usr/lib/systemd/system/trine@.service }
   - { src: '${TREE}/trine-backup.service', expand: true, dst: /usr/lib/systemd/system/trine-backup.service }
   - { src: '${TREE}/trine-backup.timer', expand: true, dst: /usr/lib/systemd/system/trine-backup.timer }
   - { src: '${TREE}/trine-backup-follow.service', expand: true, dst: /usr/lib/systemd/system/trine-backup-follow.service }

@@ -11,6 +11,7 @@ const FILES: &[&str] = &[
     "deploy/compose.yaml",
     "deploy/haproxy.cfg",
     "deploy/trine.service",
+    "deploy/trine@.service",
     "deploy/trine-backup.service",
     "deploy/trine-backup.timer",
     "deploy/trine-backup-follow.service",

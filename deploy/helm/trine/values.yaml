@@ -68,7 +68,7 @@ cache:
   enabled: false
   # Choose `single` for a new cache that fits in one pod: any Redis client can then use the Service as one server.
   # `auto` shards the keys. Its clients need support for Redis Cluster, and must reach the addresses of the pods.
-  # It is the default so that existing installations keep their mode; see docs/operate/cache/change-mode.md.
+  # It is the default so that existing installations keep their mode; see docs/operate/cache/README.md.
   mode: auto
   # Stores of each node in `auto` mode, on the ports from 6379 on. The first start fixes the number of shards.
   stores: 2
@@ -81,6 +81,25 @@ cache:
   # For all stores of a node together. Keep it below half of the memory limit. `storage.size` needs three times as much, plus
   # 768Mi for the node.
   maxMemory: 384MiB
+  # What a full cache does, such as `allkeys-lru`. By default, it rejects writes.
+  eviction: null
+  # The account of clients that send only a password. By default `default`.
+  defaultUser: null
+
+# Further caches: see docs/operate/cache/several.md. Each is a StatefulSet of nodes that never vote, behind a Service such
+# as `trine-queue`. With TLS, the certificate must also cover that Service, and `*.trine-queue-nodes.NAMESPACE.svc`.
+#
+# An entry needs `name` and `maxMemory`. It takes the other keys of `cache`, but inherits none of them: its `mode` is
+# `single` by default, and its `defaultUser` is its name. It can also have:
+# - `nodes`, by default 3, and `service`, with `type` and `annotations`.
+# - `storage` and `env`, which add to the release's values. Of the release's `env`, it does not get TRINE_CACHE_* and
+#   TRINE_LISTEN_REDIS*. It does get all of `envFrom`, so keep the first cache's settings out of that.
+# - `resources`, `zones`, `nodeSelector`, `tolerations`, `topologySpreadConstraints` and `affinity`, which replace the
+#   release's values. Of the release's `affinity`, it gets only `nodeAffinity`.
+extraCaches: []
+#  - name: queue
+#    consistency: linearizable
+#    maxMemory: 256MiB
 
 # Nacos data for a new cluster: see docs/operate/migrate.md. Remove these values after the first start.
 import:
@@ -179,7 +198,7 @@ securityContext:
 podAnnotations: {}
 affinity: {}
 # By default, the scheduler prefers different zones and hosts. Any entry replaces both preferences.
-# An entry without `labelSelector` selects the nodes of this release.
+# An entry without `labelSelector` selects the nodes of the same StatefulSet.
 topologySpreadConstraints: []
 #  - { topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: DoNotSchedule }
 #  - { topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway }

@@ -1,10 +1,27 @@
-{{- define "trine.name" -}}
+{{- define "trine.releaseName" -}}
 {{- if contains "trine" .Release.Name }}{{ .Release.Name }}{{ else }}{{ .Release.Name }}-trine{{ end }}
 {{- end }}
 
+{{/* Name of a set: see _sets.tpl. */}}
+{{- define "trine.name" -}}
+{{ include "trine.releaseName" . }}{{ with .Cache }}-{{ . }}{{ end }}
+{{- end }}
+
+{{/* The voters' selector cannot change, so the pods of further caches need another name to stay out of it. */}}
 {{- define "trine.selector" -}}
-app.kubernetes.io/name: trine
+app.kubernetes.io/name: trine{{ if .Cache }}-cache{{ end }}
 app.kubernetes.io/instance: {{ .Release.Name }}
+{{- with .Cache }}
+app.kubernetes.io/component: {{ quote . }}
+{{- end }}
+{{- end }}
+
+{{/* Selects the nodes of all sets. */}}
+{{- define "trine.clusterSelector" -}}
+matchLabels:
+  app.kubernetes.io/instance: {{ .Release.Name }}
+matchExpressions:
+  - { key: app.kubernetes.io/name, operator: In, values: [trine, trine-cache] }
 {{- end }}
 
 {{- define "trine.labels" -}}
@@ -88,7 +105,7 @@ resources:
 {{- define "trine.volumes" -}}
 - name: secrets
   secret:
-    secretName: {{ .Values.secretName | default (include "trine.name" .) }}
+    secretName: {{ .Values.secretName | default (include "trine.releaseName" .) }}
     defaultMode: 0440
 # `trine login` stores its token here.
 - name: login
@@ -103,10 +120,11 @@ resources:
 {{- end }}
 {{- end }}
 
-{{/* Host names of all nodes, separated by commas. */}}
+{{/* Host names of the voters, separated by commas. */}}
 {{- define "trine.hosts" -}}
-{{- range $index := until (int .Values.replicas) -}}
-{{ if $index }},{{ end }}{{ include "trine.name" $ }}-{{ $index }}.{{ include "trine.domain" $ }}
+{{- $voters := .Voters | default . }}
+{{- range $index := until (int $voters.Values.replicas) -}}
+{{ if $index }},{{ end }}{{ include "trine.name" $voters }}-{{ $index }}.{{ include "trine.domain" $voters }}
 {{- end }}
 {{- end }}
 

@@ -1,3 +1,4 @@
+{{- define "trine.configMap" }}
 {{- $name := include "trine.name" . }}
 {{- $installed := (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-nodes")).data | default dict }}
 # The settings that depend on `replicas`. They are not in the pod template, so changing them restarts no pod.
@@ -14,7 +15,9 @@ data:
   {{- $file := printf "%s-%d.toml" $name $index }}
   {{ $file }}: |
     join = {{ include "trine.hosts" $ | replace "$(POD_NAMESPACE)" $.Release.Namespace | splitList "," | toJson }}
+    {{- if not $.Cache }}
     expect = {{ $.Values.replicas }}
+    {{- end }}
     {{ get $installed $file | regexFind "join_epoch = [0-9]+" | default (print "join_epoch = " $.Release.Revision) }}
     {{- if lt $index (len ($.Values.zones | default list)) }}
     zone = {{ index $.Values.zones $index | quote }}
@@ -27,3 +30,5 @@ data:
     {{- dict "webhooks" . | toToml | nindent 4 }}
     {{- end }}
   {{- end }}
+{{- end }}
+{{- include "trine.eachSet" (dict "root" . "template" "trine.configMap") }}

@@ -5,13 +5,11 @@ metadata:
   name: {{ include "trine.name" . }}
   labels: {{- include "trine.labels" . | nindent 4 }}
 spec:
-  podSelector:
-    matchLabels: {{- include "trine.selector" . | nindent 6 }}
+  podSelector: {{- include "trine.clusterSelector" . | nindent 4 }}
   policyTypes: [Ingress]
   ingress:
     - from:
-        - podSelector:
-            matchLabels: {{- include "trine.selector" . | nindent 14 }}
+        - podSelector: {{- include "trine.clusterSelector" . | nindent 12 }}
       ports:
         - { protocol: TCP, port: 7848 }
     # Ranges, because `env` can open further ports.

@@ -1,3 +1,4 @@
+{{- define "trine.disruptionBudget" }}
 {{- if gt (int .Values.replicas) 1 }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -9,3 +10,5 @@ spec:
   selector:
     matchLabels: {{- include "trine.selector" . | nindent 6 }}
 {{- end }}
+{{- end }}
+{{- include "trine.eachSet" (dict "root" . "template" "trine.disruptionBudget") }}

@@ -1,3 +1,4 @@
+{{- define "trine.scaleIn" }}
 {{- $name := include "trine.name" . }}
 {{- $installed := (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-nodes")).data | default dict }}
 # Drains and removes the surplus nodes before their pods are deleted. If that fails, so does the upgrade.
@@ -29,3 +30,5 @@ spec:
           {{- include "trine.client" . | nindent 10 }}
       volumes: {{- include "trine.volumes" . | nindent 8 }}
         {{- include "trine.caVolume" . | nindent 8 }}
+{{- end }}
+{{- include "trine.eachSet" (dict "root" . "template" "trine.scaleIn") }}

@@ -1,5 +1,6 @@
+{{- define "trine.services" }}
 {{- $nodePort := int .Values.service.nodePort }}
-{{- if and (eq .Values.service.type "NodePort") (not $nodePort) }}
+{{- if and (eq .Values.service.type "NodePort") (not $nodePort) (not .Cache) }}
 {{- fail "service.type=NodePort needs service.nodePort, such as 30848, because Nacos SDKs also connect to that port plus 1000" }}
 {{- end }}
 # For clients: any node that is ready.
@@ -15,10 +16,12 @@ spec:
   type: {{ .Values.service.type }}
   selector: {{- include "trine.selector" . | nindent 4 }}
   ports:
+    {{- if not .Cache }}
     {{- /* Keep the names: an upgrade that renames a port refuses connections until its endpoints have followed. */}}
     - { name: api, port: 8848, targetPort: api{{ with $nodePort }}, nodePort: {{ . }}{{ end }} }
     # An SDK's session is its connection, so a service mesh must not balance single gRPC calls.
     - { name: grpc, appProtocol: tcp, port: 9848, targetPort: grpc{{ with $nodePort }}, nodePort: {{ add . 1000 }}{{ end }} }
+    {{- end }}
     {{- if include "trine.hasPrimaryEndpoint" . }}
     - { name: redis, appProtocol: tcp, port: 6379, targetPort: redis-primary }
     {{- else if .Values.cache.enabled }}
@@ -43,3 +46,5 @@ spec:
     {{- if .Values.metrics.enabled }}
     - { name: metrics, port: 9090, targetPort: metrics }
     {{- end }}
+{{- end }}
+{{- include "trine.eachSet" (dict "root" . "template" "trine.services") }}

@@ -1,12 +1,14 @@
+{{- define "trine.statefulSet" }}
 {{- $import := .Values.import }}
+{{- $where := empty .Cache | ternary "" (printf "extraCaches, %s: " .Cache) }}
 {{- if ne (empty $import.file) (empty $import.volume) }}
 {{- fail "set both import.file and import.volume, or neither" }}
 {{- end }}
 {{- if and .Values.zones (or .Values.zoneLabel (lt (len .Values.zones) (int .Values.replicas))) }}
-{{- fail "zones needs an entry for each pod, and excludes zoneLabel" }}
+{{- fail (print $where "zones needs an entry for each pod, and excludes zoneLabel") }}
 {{- end }}
 {{- if and .Values.preferredZone (not .Values.zoneLabel) (not (has .Values.preferredZone (.Values.zones | default list))) }}
-{{- fail "preferredZone needs zoneLabel, or must be one of zones" }}
+{{- fail (print $where "preferredZone needs zoneLabel, or must be one of zones") }}
 {{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -60,10 +62,14 @@ spec:
             - --tls-key=/run/secrets/tls/tls.key
             - --tls-plaintext={{ .Values.tls.plaintext }}
             {{- end }}
+            {{- with .Cache }}
+            - --voter=false
+            - --cache-name={{ . }}
+            {{- end }}
             {{- if .Values.cache.enabled }}
             {{- if include "trine.hasPrimaryEndpoint" . }}
             {{- if eq (toString .Values.cache.replicas) "0" }}
-            {{- fail "cache.mode=single needs a replica: unset cache.replicas, or set it to 1 or more" }}
+            {{- fail (print $where "the cache's mode `single` needs a replica: unset its `replicas`, or set it to 1 or more") }}
             {{- end }}
             - --cache-cluster=single
             - --listen-redis-primary=[::]:6380
@@ -83,6 +89,12 @@ spec:
             - --cache-acks={{ . }}
             {{- end }}
             - --cache-max-memory={{ .Values.cache.maxMemory }}
+            {{- with .Values.cache.eviction }}
+            - --cache-eviction={{ . }}
+            {{- end }}
+            {{- with .Values.cache.defaultUser }}
+            - {{ print "--cache-default-user=" . | quote }}
+            {{- end }}
             {{- end }}
           env:
             - name: POD_NAME
@@ -205,3 +217,5 @@ spec:
     - metadata:
         name: data
       spec: {{- include "trine.dataClaim" . | nindent 8 }}
+{{- end }}
+{{- include "trine.eachSet" (dict "root" . "template" "trine.statefulSet") }}

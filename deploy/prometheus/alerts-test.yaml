@@ -421,3 +421,93 @@ tests:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrinePasswordGuessing"}', value: 1 }]
+
+  - name: each cache has its own alert, and explains only its own memory
+    interval: 30s
+    input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="a", kind="data-loss", cache="default", delay="0s"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="a", kind="data-loss", cache="queue", delay="0s"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="a", kind="cache-full", cache="default", delay="1m"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="b", kind="limit-filling", limit="cache_memory", cache="default", delay="5m"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="c", kind="limit-filling", limit="cache_memory", cache="queue", delay="5m"}', values: "1x40" }
+    promql_expr_test:
+      - expr: 'count by (kind, cache) (ALERTS{alertstate="firing"})'
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{kind="data-loss", cache="default"}', value: 1 }
+          - { labels: '{kind="data-loss", cache="queue"}', value: 1 }
+          - { labels: '{kind="cache-full", cache="default"}', value: 1 }
+          - { labels: '{kind="limit-filling", cache="queue"}', value: 1 }
+
+  - name: a lost shard explains only the primary endpoint of its cache
+    interval: 30s
+    input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x40" }
+      - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x40" }
+      - { series: 'trine_node_info{job="trine", instance="n1-queue", node="n1-queue"}', values: "1x40" }
+      - { series: 'trine_cache_endpoint_down{job="trine", instance="n1", cache="default"}', values: "1x40" }
+      - { series: 'trine_cache_endpoint_down{job="trine", instance="n1-queue", cache="queue"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="n1", kind="shard-down", cache="default", delay="1m"}', values: "1x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname, cache) (ALERTS{alertstate="firing"})'
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="TrineNeedsAttention", cache="default"}', value: 1 }
+          - { labels: '{alertname="TrineCacheEndpointDown", cache="queue"}', value: 1 }
+
+  - name: alerts about a store name its cache
+    interval: 30s
+    input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x40" }
+      - { series: 'trine_node_info{job="trine", instance="n1-queue", node="n1-queue"}', values: "1x40" }
+      - { series: 'trine_cache_keys{job="trine", instance="n1-queue", cache="queue", store="1"}', values: "0x40" }
+      - { series: 'trine_cache_keys{job="trine", instance="n1-queue", cache="queue", store="2"}', values: "0x40" }
+      - { series: 'trine_cache_busy_seconds{job="trine", instance="n1-queue", cache="queue", store="1"}', values: "40x40" }
+      - { series: 'trine_rejected_total{job="trine", instance="n1-queue", limit="script_time"}', values: "0x10 1x30" }
+    promql_expr_test:
+      - expr: 'count by (alertname, cache, node) (ALERTS{alertstate="firing"})'
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="TrineCacheStuck", cache="queue", node="n1-queue"}', value: 1 }
+          - { labels: '{alertname="TrineCacheScriptsStopped", cache="queue", node="n1-queue"}', value: 1 }
+
+  - name: during an upgrade, reports with and without a cache are one alert
+    interval: 30s
+    input_series:
+      - { series: 'trine_raft_is_leader{job="trine", instance="n9"}', values: "1x40" }
+      - { series: 'trine_node_info{job="trine", instance="old", node="old"}', values: "1x40" }
+      - { series: 'trine_node_info{job="trine", instance="new", node="new"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="old", kind="data-loss", delay="0s"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="new", kind="data-loss", cache="default", delay="0s"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="old", kind="shard-down", delay="1m"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="new", kind="shard-down", cache="default", delay="1m"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="old", kind="replicas-lacking", delay="5m"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="new", kind="replicas-lacking", cache="default", delay="5m"}', values: "1x40" }
+      - { series: 'trine_warnings{job="trine", instance="old", kind="cache-full", delay="1m"}', values: "1x40" }
+      - { series: 'trine_cache_endpoint_down{job="trine", instance="old"}', values: "1x40" }
+      - { series: 'trine_cache_endpoint_down{job="trine", instance="new", cache="default"}', values: "1x40" }
+    promql_expr_test:
+      - expr: 'count by (kind, cache) (ALERTS{alertstate="firing"})'
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{kind="data-loss", cache="default"}', value: 1 }
+          - { labels: '{kind="shard-down", cache="default"}', value: 1 }
+          - { labels: '{kind="replicas-lacking", cache="default"}', value: 1 }
+          - { labels: '{kind="cache-full"}', value: 1 }
+
+  - name: nodes that never vote outnumber the voters, and hide no quorum loss
+    interval: 30s
+    input_series:
+      - { series: 'trine_node_info{job="trine", instance="n1", node="n1"}', values: "1x40" }
+      - { series: 'up{job="trine", instance="n1"}', values: "1x4 0x36" }
+      - { series: 'up{job="trine", instance="n1-queue"}', values: "1x40" }
+      - { series: 'trine_raft_is_leader{job="trine", instance="n1-queue"}', values: "0x40" }
+      - { series: 'up{job="trine", instance="n1-pages"}', values: "1x40" }
+      - { series: 'trine_raft_is_leader{job="trine", instance="n1-pages"}', values: "0x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname, node) (ALERTS{alertstate="firing"})'
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="TrineNoLeader"}', value: 1 }
+          - { labels: '{alertname="TrineNodeDown", node="n1"}', value: 1 }

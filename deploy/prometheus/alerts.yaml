@@ -4,28 +4,35 @@
 groups:
   - name: trine
     rules:
-      # The name of the node behind each target. A dead node keeps its last name. One that never answered gets its address.
+      # The name and the cache of the node behind each target. A dead node keeps them. One that never answered gets its address.
       - record: trine:node:info
         expr: >-
-          topk by (job, instance) (1, group by (job, namespace, instance, node) (
-            trine_node_info{job="trine"}
+          topk by (job, instance) (1, group by (job, namespace, instance, node, cache) (
+            trine_node_info{job="trine"} * on (job, instance) group_left (cache) topk by (job, instance) (1, trine_cache_keys{job="trine"})
+            or on (job, instance) trine_node_info{job="trine"}
             or on (job, instance) (trine:node:info{job="trine"} and on (job, instance) up{job="trine"})
             or on (job, instance) label_replace(up{job="trine"}, "node", "$1", "instance", "(.*)")
           ))
 
       # These three rules cover what the nodes report themselves. Each kind brings its severity, delay and runbook:
-      # see docs/reference/warnings.md.
+      # see docs/reference/warnings.md. Nodes of 0.4.0 name no cache, so their report counts only if no newer node makes it.
       - alert: TrineNeedsAttention
-        expr: max by (job, namespace, kind, node, limit, severity, runbook) (trine_warnings{job="trine", delay="0s"})
+        expr: >-
+          max by (job, namespace, kind, cache, node, limit, severity, runbook) (
+            trine_warnings{job="trine", delay="0s", cache!=""} or on (job, kind, node, limit) trine_warnings{job="trine", delay="0s"}
+          )
         labels:
           delay: 0s
         annotations: &warning
-          summary: The cluster reports {{ $labels.kind }}{{ with $labels.limit }} for {{ . }}{{ end }}{{ with $labels.node }} on {{ . }}{{ end }}
+          summary: The cluster reports {{ $labels.kind }}{{ with $labels.limit }} for {{ . }}{{ end }}{{ with $labels.cache }} in the cache {{ . }}{{ end }}{{ with $labels.node }} on {{ . }}{{ end }}
           command: trine cluster warnings
           runbook_url: docs/{{ $labels.runbook }}
 
       - alert: TrineNeedsAttention
-        expr: max by (job, namespace, kind, node, limit, severity, runbook) (trine_warnings{job="trine", delay="1m"})
+        expr: >-
+          max by (job, namespace, kind, cache, node, limit, severity, runbook) (
+            trine_warnings{job="trine", delay="1m", cache!=""} or on (job, kind, node, limit) trine_warnings{job="trine", delay="1m"}
+          )
         for: 1m
         labels:
           delay: 1m
@@ -35,12 +42,14 @@ groups:
       # memory of a full cache.
       - alert: TrineNeedsAttention
         expr: >-
-          max by (job, namespace, kind, node, limit, severity, runbook) (
-            trine_warnings{job="trine", delay="5m"} unless (
+          max by (job, namespace, kind, cache, node, limit, severity, runbook) (
+            (
+              trine_warnings{job="trine", delay="5m", cache!=""} or on (job, kind, node, limit) trine_warnings{job="trine", delay="5m"}
+            ) unless (
               trine_warnings{job="trine", kind="replicas-lacking"} and on (job, node)
               trine_warnings{job="trine", kind=~"node-down|node-starting|node-lagging|store-damaged|tables-damaged|disk-full|cache-disk-failing"}
             ) unless (
-              trine_warnings{job="trine", limit="cache_memory"} and on (job) ALERTS{job="trine", kind="cache-full", alertstate="firing"}
+              trine_warnings{job="trine", limit="cache_memory"} and on (job, cache) ALERTS{job="trine", kind="cache-full", alertstate="firing"}
             )
           )
         for: 5m
@@ -79,7 +88,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.node }} is down or unreachable"
-          description: Its clients use the other nodes. Another loss may stop the writes of configs.
+          description: Its clients use the other nodes. Another loss may stop its cache and, if it is a voter, the writes of configs.
           command: trine cluster members
           runbook_url: docs/operate/runbooks/nodes.md#a-node-is-down
 
@@ -94,7 +103,7 @@ groups:
         annotations:
           summary: "{{ $labels.node }} has restarted {{ $value }} times in 15 minutes"
           description: Each restart moves its clients, and can cause an election or a failover.
-          command: journalctl -u trine
+          command: journalctl -u trine -u 'trine@*'
           runbook_url: docs/operate/runbooks/nodes.md#a-node-keeps-restarting
 
       # An fsync that never returns is missing from the histogram.
@@ -120,7 +129,7 @@ groups:
         annotations:
           summary: "{{ $labels.node }} receives times that are more than a day ahead"
           description: The clock of this node or of another one is wrong. Clients may keep old lists.
-          command: journalctl -u trine --grep 'clocks differ'
+          command: journalctl -u trine -u 'trine@*' --grep 'clocks differ'
           runbook_url: docs/operate/runbooks/nodes.md#a-clock-is-wrong
 
       - alert: TrineLogLinesDropped
@@ -171,7 +180,7 @@ groups:
         annotations:
           summary: Clients of {{ $labels.node }} log in with a wrong password
           description: An application has an old password, or somebody guesses passwords.
-          command: journalctl -u trine --grep 'login refused'
+          command: journalctl -u trine -u 'trine@*' --grep 'login refused'
           runbook_url: docs/operate/runbooks/access.md#a-password-is-lost
 
       - alert: TrinePasswordGuessing
@@ -183,7 +192,7 @@ groups:
         annotations:
           summary: Too many different passwords were wrong at {{ $labels.node }}
           description: The node delays that user's logins from the same address, and possibly from new ones. Tokens keep working.
-          command: journalctl -u trine --grep 'login refused'
+          command: journalctl -u trine -u 'trine@*' --grep 'login refused'
           runbook_url: docs/operate/runbooks/access.md#someone-is-guessing-passwords
 
       # Earlier than the warning for short-lived certificates. Lower the threshold if yours are renewed later than this.
@@ -197,7 +206,7 @@ groups:
         annotations:
           summary: The certificate for {{ $labels.used_by }} on {{ $labels.node }} expires within 14 days
           description: After that, new TLS connections fail.
-          command: journalctl -u trine --grep 'TLS certificate'
+          command: journalctl -u trine -u 'trine@*' --grep 'TLS certificate'
           runbook_url: docs/operate/runbooks/access.md#a-certificate-is-expiring
 
       # Also fires if no backup has ever been recorded.
@@ -233,13 +242,13 @@ groups:
         annotations:
           summary: Store {{ $labels.store }} of {{ $labels.node }} has served no client for 30 seconds
           description: It is stuck in a command or a script, or waits for its disk.
-          command: journalctl -u trine --grep 'store is stuck'
+          command: journalctl -u trine -u 'trine@*' --grep 'store is stuck'
           runbook_url: docs/operate/cache/monitor.md
 
       - alert: TrineCacheScriptsStopped
         expr: >-
           (increase(trine_rejected_total{job="trine", limit=~"script_time|script_memory"}[10m]) > 0)
-          * on (job, instance) group_left (node) trine:node:info{job="trine"}
+          * on (job, instance) group_left (node, cache) trine:node:info{job="trine"}
         labels:
           severity: warning
         annotations:
@@ -257,12 +266,16 @@ groups:
         annotations:
           summary: The cache of {{ $labels.node }} has restarted
           description: The reason is a bug in Trine, which the log names. Keys that were not on disk are gone.
-          command: journalctl -u trine --grep 'cache restarted'
+          command: journalctl -u trine -u 'trine@*' --grep 'cache restarted'
           runbook_url: docs/operate/cache/monitor.md
 
       - alert: TrineCacheEndpointDown
         expr: >-
-          (trine_cache_endpoint_down{job="trine"} == 1 unless on (job) trine_warnings{job="trine", kind=~"shard-down|cache-down"})
+          (
+            trine_cache_endpoint_down{job="trine"} == 1
+            unless on (job, cache) trine_warnings{job="trine", kind=~"shard-down|cache-down"}
+            unless on (job) trine_warnings{job="trine", kind=~"shard-down|cache-down", cache=""}
+          )
           * on (job, instance) group_left (node) trine:node:info{job="trine"}
         for: 1m
         labels:

@@ -74,16 +74,18 @@ def to_series(labels, points):
 
 
 class Grafana:
-    """The dashboard with the job of the test and all nodes selected."""
+    """The dashboard with the job of the test and all nodes and caches selected."""
 
     def __init__(self, prometheus):
         self.prometheus = prometheus
         self.dashboard = json.loads(DASHBOARD.read_text())
         self.panels = {panel["title"]: panel for panel in self.dashboard["panels"] if panel["type"] != "row"}
         self.variables = {"$__rate_interval": f"{round(4000 * prometheus.step)}ms", "$job": JOB}
-        _, job, instance = self.dashboard["templating"]["list"]
+        _, job, instance, cache = self.dashboard["templating"]["list"]
         assert JOB in self.choices(job), "the dashboard does not offer the job"
         self.variables["$instance"] = instance.get("allValue") or "|".join(self.choices(instance))
+        # A list of the known names would hide the nodes of 0.4.0, whose series name no cache.
+        self.variables["$cache"] = cache["allValue"]
 
     def choices(self, variable):
         selector, label = re.fullmatch(r"label_values\((.*), (\w+)\)", variable["query"]["query"]).groups()

@@ -12,6 +12,7 @@ from machines import NUMBERS, PACKAGE, Machine, retry, set_up_workstation, works
 
 GUIDE = "deploy/systemd.md"
 BACKUP_GUIDE = "operate/backup.md"
+CACHES_GUIDE = "operate/cache/several.md"
 SETTINGS = "/etc/trine/trine.toml"
 CHECK = f"sudo -u trine trine server --file {SETTINGS} --check"
 MISSPELL = "s/max_memory/maxmemory/"
@@ -145,6 +146,21 @@ def backup(nodes):
         node.wait("trine backup verify /var/lib/trine-backup/*")
 
 
+def further_cache(nodes):
+    """Adds a cache, uses it, and removes it."""
+    for node in nodes:
+        node.run(manual(CACHES_GUIDE, "Start the cache"))
+    workstation(manual(CACHES_GUIDE, "Create the logins"))
+    retry(workstation, f"({manual(CACHES_GUIDE, 'Connect applications')}) | grep -x 1")
+    workstation(manual(CACHES_GUIDE, "Watch and back up"))
+    assert "systemctl restart trine@queue" in nodes[0].run(f"dpkg --install {PACKAGE.name}")
+    workstation(manual(CACHES_GUIDE, "Restart and upgrade"))
+    assert "first" in workstation("trine cache get jobs --cache queue")
+    workstation(manual(CACHES_GUIDE, "Remove a cache"))
+    retry(workstation, "trine cluster warnings |& tee /dev/stderr | grep 'nothing needs attention'")
+    workstation("trine backup create without-queue.backup")
+
+
 def package_upgrade(nodes):
     """To a package with other default settings."""
     node = nodes[2]
@@ -185,8 +201,11 @@ def journal(nodes):
 
 def purge(nodes):
     node = nodes.pop()
+    node.run("trine init --add-cache pages; systemctl enable --now trine@pages")
     node.run("dpkg --purge trine")
     node.fails("systemctl is-active trine")
+    node.fails("systemctl is-active trine@pages")
+    assert not node.run("find /etc/systemd/system -type l -name 'trine*'")
     node.run(f"test ! -e {SETTINGS}; test -d /var/lib/trine/cache")
 
 
@@ -199,6 +218,7 @@ SCENARIOS = [
     reload,
     other_volume,
     backup,
+    further_cache,
     package_upgrade,
     reboot,
     journal,

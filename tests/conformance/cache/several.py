@@ -104,7 +104,9 @@ class Cluster:
 
     def start(self, machine: Machine, cache: str, file: str) -> None:
         folder = self.scratch / machine.name
-        machine.processes[cache] = Process(folder / cache, [trine_binary(), "server", "--file", str(folder / file), "--output=json"])
+        # Without a time limit, a script blocks its cache until the test ends it.
+        command = [trine_binary(), "server", "--file", str(folder / file), "--cache-script-time-limit=0s", "--output=json"]
+        machine.processes[cache] = Process(folder / cache, command)
         machine.processes[cache].spawn()
 
     def await_ready(self) -> None:

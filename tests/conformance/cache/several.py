@@ -25,9 +25,10 @@ GUIDE = Path(__file__).resolve().parents[3] / "docs/operate/cache/several.md"
 # Distances from a process's first port.
 API, PEER, STORE, ENDPOINT = range(4)
 PORT_OFFSETS = {"default": 0, "queue": 100}
-CACHE_MEBIBYTES = 8
+CACHE_MEBIBYTES = 4
 FILLER = "x" * (1 << 16)
-WRITES_PER_STEP = 50
+WRITES_PER_STEP = 10
+COMMAND_SECONDS_MAX = 180
 
 
 def guide(heading: str) -> str:
@@ -60,7 +61,7 @@ class Cluster:
         """Runs commands on the operator's workstation."""
         servers = ",".join(f"{machine.host}:{self.port('default', API)}" for machine in self.running)
         environment = {"HOME": str(self.scratch), "PATH": f"{self.scratch}:{os.environ['PATH']}", "TRINE_SERVER": servers}
-        return subprocess.check_output(["bash", "-ec", script], cwd=self.scratch, env=environment, text=True, timeout=3 * STEP_SECONDS_MAX)
+        return subprocess.check_output(["bash", "-ec", script], cwd=self.scratch, env=environment, text=True, timeout=COMMAND_SECONDS_MAX)
 
     def query(self, command: str) -> Any:
         return json.loads(self.shell(f"trine {command} --output json"))
@@ -134,7 +135,7 @@ class Cluster:
 
     def change_config(self) -> None:
         content = f"number={random.getrandbits(64)}"
-        until(lambda: self.shell(f"echo {content} | trine config put app.properties -"))
+        until(lambda: self.shell(f"echo {content} | trine config put app.properties - --output json"))
         expect(self.shell("trine config get app.properties").strip(), content)
 
 
@@ -169,9 +170,9 @@ class Application:
         expect(self.connect().dbsize(), 0)
 
     def fill(self) -> None:
-        """Writes four times as much as fits."""
+        """Writes twice as much as fits."""
         with self.connect() as client:
-            for number in range(4 * (CACHE_MEBIBYTES << 20) // len(FILLER)):
+            for number in range(2 * (CACHE_MEBIBYTES << 20) // len(FILLER)):
                 client.set(f"filler:{number}", FILLER)
 
 

@@ -15,7 +15,7 @@ groups:
           ))
 
       # These three rules cover what the nodes report themselves. Each kind brings its severity, delay and runbook:
-      # see docs/reference/warnings.md. Nodes of 0.4.0 name no cache, so their report counts only if no newer node makes it.
+      # see docs/reference/metrics.md#warnings. Nodes of 0.4.0 name no cache, so their report counts only if no newer node makes it.
       - alert: TrineNeedsAttention
         expr: >-
           max by (job, namespace, kind, cache, node, limit, severity, runbook) (

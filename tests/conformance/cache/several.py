@@ -260,7 +260,7 @@ def frozen_queue_takes_no_quorum(cluster: Cluster, pages: Application, queue: Ap
 def both_survive_a_lost_machine(cluster: Cluster, pages: Application, queue: Application) -> None:
     for cache in PORT_OFFSETS:
         machine = cluster.primary_machine(cache)
-        cluster.shell(f"trine cluster ok-to-stop {machine.name} --wait; trine cluster ok-to-stop {machine.name}-queue --wait")
+        cluster.shell(f"trine cluster ok-to-stop {machine.name} {machine.name}-queue --wait")
         queue.work()
         # Only the queue promises to keep a write that no replica has confirmed.
         with pages.connect() as client:

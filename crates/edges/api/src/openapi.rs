@@ -7,11 +7,12 @@
 //! against the operation. The test in `tests/permissions.rs` checks the JSON response to each
 //! example request against its schema.
 
+mod names;
 mod parameters;
 mod tests;
 
 use crate::{
-    operation::{HttpRequest, Plan},
+    operation::{ARCHIVE, BINARY, HttpRequest, Plan},
     params::Params,
     problem,
     review::ReviewOptions,
@@ -58,7 +59,7 @@ pub(crate) fn openapi() -> Value {
         "info": { "title": "Trine", "version": "1", "description": INTRODUCTION },
         "paths": paths,
         "components": {
-            "schemas": schemas.take_definitions(true),
+            "schemas": names::name_nested_objects(schemas.take_definitions(true)),
             "responses": { "Problem": problem },
             "securitySchemes": { "token": { "type": "http", "scheme": "bearer" } },
         },
@@ -133,6 +134,7 @@ fn operation(route: &Route, schemas: &mut SchemaGenerator) -> Value {
             .push(json!({ "name": name, "in": "header", "description": text, "schema": schema }));
     }
     let mut operation = json!({
+        "operationId": names::operation_id(route),
         "summary": description.summary,
         "description": permission(&plan.requirement.right, route.token),
         "tags": [route.path.split('/').nth(2).unwrap_or("probes")],
@@ -203,17 +205,36 @@ fn request_body(route: &Route) -> Value {
             let example = serde_json::from_str(body.example).unwrap_or_default();
             (json!((schema.add_to)(&mut settings.into_generator())), example)
         }
+        None if body.media_type == ARCHIVE => (bytes_schema(), Value::from(body.example)),
         None => (json!({ "type": "string" }), Value::from(body.example)),
     };
     let required = parse_example(route, "", HeaderMap::new()).is_err();
-    json!({ "required": required, "content": { body.media_type: { "schema": schema, "example": example } } })
+    let mut content = json!({ body.media_type: { "schema": schema, "example": example } });
+    if body.schema.is_none() {
+        // The server ignores the media type, and some generators send bytes only with this one.
+        content[BINARY] = json!({ "schema": bytes_schema(), "example": example });
+    }
+    json!({ "required": required, "content": content })
+}
+
+fn bytes_schema() -> Value {
+    json!({ "type": "string", "format": "binary" })
 }
 
 fn responses(route: &Route, right: &Right, schemas: &mut SchemaGenerator) -> Value {
     let mut content = Map::new();
     let mut add = |media_type: &str, schema: Option<SchemaOf>| {
-        if let Some(schema) = schema {
-            content.insert(media_type.to_owned(), json!({ "schema": (schema.add_to)(schemas) }));
+        let Some(schema) = schema else { return };
+        let schema = match json!((schema.add_to)(schemas)) {
+            _ if [ARCHIVE, BINARY].contains(&media_type) => bytes_schema(),
+            // Generators reject `true`, the schema of any JSON.
+            Value::Bool(_) => json!({ "type": "object" }),
+            schema => schema,
+        };
+        content.insert(media_type.to_owned(), json!({ "schema": schema }));
+        if media_type == ARCHIVE {
+            // Some generators return bytes only for this media type.
+            content.insert(BINARY.to_owned(), json!({ "schema": schema }));
         }
     };
     add(route.description.response_media_type, route.description.response);

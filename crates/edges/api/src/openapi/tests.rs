@@ -2,13 +2,14 @@
 //! of every route.
 
 use super::{
+    names::operation_id,
     openapi,
     parameters::{self, QueryParameter},
     parse_example,
 };
 use crate::route::{ROUTES, Route};
 use http::{HeaderMap, header};
-use std::path::Path;
+use std::{collections::BTreeMap, path::Path};
 
 /// Lists the missing parts of a route's description, and how to add them.
 fn missing(route: &Route) -> Vec<String> {
@@ -59,6 +60,19 @@ fn every_route_is_described() {
     });
     let all: Vec<String> = all.collect();
     assert!(all.is_empty(), "{}", all.join("\n"));
+}
+
+#[test]
+fn every_operation_has_an_id_of_its_own() {
+    let mut paths = BTreeMap::new();
+    for route in ROUTES {
+        let (id, path) = (operation_id(route), route.path);
+        if let Some(other) = paths.insert(id.clone(), path) {
+            panic!("{other} and {path} are both {id}: add the newer to `EXCEPTIONS` in names.rs");
+        }
+    }
+    assert_eq!(paths["putConfig"], "/v1/configs/{}");
+    assert_eq!(paths["postServiceInstanceDrain"], "/v1/services/{}/instances/{}/drain");
 }
 
 /// A write must either describe a condition and pass it on, or refuse it.

@@ -27,6 +27,7 @@ pub(crate) use acl::{Denials, Origin};
 #[cfg(test)]
 pub(crate) use config::values as config_values;
 pub(crate) use config::{Overrides, configure};
+pub(crate) use sentinel::opens_sentinel_dialog;
 
 use crate::{session::Session, state::StoreState};
 use keyspace::{

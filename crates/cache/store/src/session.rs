@@ -23,6 +23,8 @@ use std::{collections::VecDeque, fmt, mem, sync::Arc};
 /// Commands that a client of the primary endpoint may send without a login. Their replies fit into
 /// a socket's buffer. Behind more unread replies, the relay would not see the connection close.
 const COMMANDS_BEFORE_LOGIN_MAX: u8 = 16;
+/// The last command of a new connection, as `CLIENT LIST` shows it.
+pub(crate) const NO_COMMAND: &str = "NULL";
 /// Clients should retry, because this also happens while an operator enables the protocol.
 const UNEXPECTED_PROXY: &str =
     "LOADING Unexpected PROXY header: disable it in the proxy, or change cache.proxy_protocol_from";
@@ -157,6 +159,8 @@ pub(crate) struct Session {
     pub tracking: Option<Box<TrackingOptions>>,
     /// Whether the client is a replica that has requested the replication stream.
     pub is_replica: bool,
+    /// Whether the client takes this store for a sentinel: see [`commands::opens_sentinel_dialog`].
+    pub is_sentinel_client: bool,
     /// Whether the socket has not accepted all output yet.
     pub is_congested: bool,
     /// Whether the client has sent `MONITOR`.
@@ -189,7 +193,7 @@ impl Session {
             connected: now,
             last_active: now,
             login_name: Box::default(),
-            last_command: "NULL",
+            last_command: NO_COMMAND,
             unhandled: None,
             waits: None,
             transaction: None,
@@ -203,6 +207,7 @@ impl Session {
             replies: Replies::On,
             tracking: None,
             is_replica: false,
+            is_sentinel_client: false,
             is_congested: false,
             is_monitor: false,
             store: None,
@@ -359,6 +364,7 @@ impl Session {
             return Err(redirect.into());
         }
         self.check_state(command, state).map_err(|error| self.reject(args, error, state))?;
+        self.is_sentinel_client |= commands::opens_sentinel_dialog(self.last_command, command.name);
         self.last_command = command.name;
         if let Some(transaction) = &mut self.transaction
             && !commands::runs_in_transaction(command.name)

@@ -1,6 +1,6 @@
 //! `INFO`, with the sections and fields that monitoring tools read.
 
-use super::{Context, Handler};
+use super::{Context, Handler, sentinel};
 use crate::{
     persistence::{SaveRequest, SaveStatus},
     session::Session,
@@ -19,6 +19,11 @@ type Section = (&'static str, fn(&Context<'_, '_>) -> String);
 /// This section is long, so `INFO` without arguments leaves it out.
 const COMMAND_STATISTICS: &str = "Commandstats";
 
+/// Only a store that answers `SENTINEL` has this section.
+const SENTINEL: &str = "Sentinel";
+/// The sections that Redis Sentinel has.
+const SECTIONS_OF_SENTINEL: [&str; 5] = ["Server", "Clients", "Stats", "CPU", SENTINEL];
+
 const SECTIONS: &[Section] = &[
     ("Server", |context| lines(server(context))),
     ("Clients", |context| lines(clients(context))),
@@ -34,6 +39,7 @@ const SECTIONS: &[Section] = &[
         lines([("cluster_enabled", u8::from(context.state.answers_as_cluster()).to_string())])
     }),
     ("Keyspace", keyspace),
+    (SENTINEL, |context| lines(sentinel::info(context))),
 ];
 
 /// `INFO [SECTION...]`
@@ -43,9 +49,18 @@ fn info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let wants = |name: &str| wanted.contains(&name.to_lowercase());
     let wants_all = wants("all") || wants("everything");
     let wants_default = wanted.is_empty() || wants("default");
+    let is_sentinel = answers_as_sentinel(context);
     let mut text = String::new();
     for (name, section) in SECTIONS {
-        if !(wants_all || wants(name) || wants_default && *name != COMMAND_STATISTICS) {
+        let is_shown = match *name {
+            _ if is_sentinel => {
+                SECTIONS_OF_SENTINEL.contains(name) && (wants_all || wants_default || wants(name))
+            }
+            SENTINEL => wants(name) && context.state.cluster.sentinel_group().is_some(),
+            COMMAND_STATISTICS => wants_all || wants(name),
+            _ => wants_all || wants_default || wants(name),
+        };
+        if !is_shown {
             continue;
         }
         if !text.is_empty() {
@@ -55,6 +70,10 @@ fn info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     }
     context.reply.verbatim(&text);
     Ok(())
+}
+
+fn answers_as_sentinel(context: &Context<'_, '_>) -> bool {
+    context.session.is_sentinel_client && context.state.cluster.sentinel_group().is_some()
 }
 
 fn lines(fields: impl IntoIterator<Item = (impl Display, String)>) -> String {
@@ -68,12 +87,16 @@ fn server(context: &Context<'_, '_>) -> Fields {
     let state = &context.state;
     let now = context.state.now;
     let uptime = now.instant.since(state.statistics.started().instant).as_secs();
+    let mode = if answers_as_sentinel(context) {
+        "sentinel"
+    } else if state.answers_as_cluster() {
+        "cluster"
+    } else {
+        "standalone"
+    };
     vec![
         ("redis_version", state.facts.redis_version.to_owned()),
-        (
-            "redis_mode",
-            if state.answers_as_cluster() { "cluster" } else { "standalone" }.to_owned(),
-        ),
+        ("redis_mode", mode.to_owned()),
         ("os", state.facts.system.clone()),
         ("io_threads_active", "0".to_owned()),
         ("server_name", "trine".to_owned()),

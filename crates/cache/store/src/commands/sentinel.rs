@@ -5,6 +5,7 @@
 //! Source: <https://redis.io/docs/latest/develop/reference/sentinel-clients/>.
 
 use super::{Context, Handler};
+use crate::session::NO_COMMAND;
 use keyspace::{CommandError, ReplyWriter};
 use shards::StoreName;
 use slots::ShardNode;
@@ -29,6 +30,8 @@ struct Group {
     /// Host and port of the primary. `None` while it does not seem to serve, so that clients ask
     /// the next sentinel.
     address: Option<[String; 2]>,
+    /// The value of `master0` in `INFO`.
+    summary: String,
     master: Fields,
     replicas: Vec<Fields>,
     /// All other stores of the cache, spares included.
@@ -81,20 +84,43 @@ fn group(context: &Context<'_, '_>) -> Result<Option<Group>, CommandError> {
         ("num-other-sentinels", sentinels.len().to_string()),
         ("quorum", (view.map.voters.current.len() / 2 + 1).to_string()),
     ];
-    let flags = match (primary.failed, serves) {
-        (true, _) => "s_down,o_down,master",
-        (false, false) => "s_down,master",
-        (false, true) => "master",
+    let (flags, status) = match (primary.failed, serves) {
+        (true, _) => ("s_down,o_down,master", "odown"),
+        (false, false) => ("s_down,master", "sdown"),
+        (false, true) => ("master", "ok"),
     };
     let name = shard.cache.to_string();
+    let summary = format!(
+        "name={name},status={status},address={},slaves={},sentinels={}",
+        address(&primary).join(":"),
+        replicas.len(),
+        sentinels.len() + 1
+    );
     let master = describe(name.clone(), &primary, flags, more);
     Ok(Some(Group {
         name,
         address: serves.then(|| address(&primary)),
+        summary,
         master,
         replicas,
         sentinels,
     }))
+}
+
+/// Whether a connection begins as one to a sentinel: with `SENTINEL`, directly after its login.
+///
+/// `StackExchange.Redis` requires `redis_mode:sentinel` from a sentinel, and `standalone` from a
+/// server, and a store is both on one port. That client sends `SENTINEL MASTERS` and `INFO` to
+/// both, but to a server it sends `CLIENT` and `CONFIG` first.
+pub(crate) fn opens_sentinel_dialog(previous: &str, command: &str) -> bool {
+    command.starts_with("sentinel|") && [NO_COMMAND, "auth", "hello"].contains(&previous)
+}
+
+/// The section `Sentinel` of `INFO`.
+pub(super) fn info(context: &Context<'_, '_>) -> Fields {
+    let master = group(context).ok().flatten().map(|group| ("master0", group.summary));
+    let count = ("sentinel_masters", u8::from(master.is_some()).to_string());
+    [count, ("sentinel_tilt", "0".to_owned())].into_iter().chain(master).collect()
 }
 
 /// The group that the command names.

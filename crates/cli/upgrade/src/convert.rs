@@ -152,5 +152,5 @@ fn load(path: &Path) -> Result<BackupCounts, Error> {
     let node = node.ok_or_else(|| Error::unreadable(path, "a server would refuse the result"))?;
     let mut check = BackupCheck::default();
     node.read_rows(|rows| check.restore_of_node(rows).map_err(unreadable))?;
-    check.finish().map_err(unreadable)
+    check.finish().map(|(counts, _)| counts).map_err(unreadable)
 }

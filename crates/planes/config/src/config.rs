@@ -218,6 +218,11 @@ impl Config {
         self.entries.get(key)
     }
 
+    /// All configs, ordered by their keys.
+    pub fn entries(&self) -> impl Iterator<Item = &Arc<Entry>> {
+        self.entries.values()
+    }
+
     /// Views of all configs, then of all gray versions, then of the retention, for checkers.
     #[must_use]
     pub fn views_from_scratch(&self) -> Vec<ViewUpdate> {

@@ -6,6 +6,7 @@ use crate::{
     planes::{ListedPlane, table_of},
 };
 use base::Row;
+use std::sync::Arc;
 
 /// Whether a row belongs to a backup. Unknown tables, which a newer version wrote, belong to it.
 ///
@@ -90,11 +91,12 @@ impl BackupCheck {
         if self.state.node.planes.is_outdated() { self.state.finalize() } else { Vec::new() }
     }
 
-    /// Checks that the rows do not contradict each other. Returns the number of items of each kind.
+    /// Checks that the rows do not contradict each other. Returns the number of items of each kind,
+    /// and the configs.
     ///
     /// # Errors
     /// If the rows contradict each other.
-    pub fn finish(mut self) -> Result<BackupCounts, String> {
+    pub fn finish(mut self) -> Result<(BackupCounts, Vec<Arc<config::Entry>>), String> {
         self.state.finish_restore()?;
         let Self { state: OfflineState { node }, gray_versions, config_changes } = self;
         let access = node.planes.access.view();
@@ -102,7 +104,7 @@ impl BackupCheck {
             return Err("the key of the login tokens is missing".to_owned());
         }
         let naming = node.planes.naming.counts();
-        Ok(BackupCounts {
+        let counts = BackupCounts {
             configs: node.planes.config.entries_count(),
             gray_versions,
             config_changes,
@@ -112,6 +114,7 @@ impl BackupCheck {
             services: naming.services,
             persistent_instances: naming.responsible_instances,
             locks: node.planes.lock.len().0,
-        })
+        };
+        Ok((counts, node.planes.config.entries().cloned().collect()))
     }
 }

@@ -1,6 +1,7 @@
-//! `trine backup create|record|unfollow|verify|restore|restore-keys`.
+//! `trine backup create|record|unfollow|verify|restore|restore-keys|export-configs`.
 
 mod age;
+mod configs;
 mod counts;
 mod create;
 mod follow;
@@ -9,6 +10,7 @@ pub(super) mod needs;
 pub(super) mod owners;
 mod retention;
 pub(super) mod rewrite;
+mod selection;
 mod series;
 mod sink;
 pub(super) mod target;
@@ -67,8 +69,10 @@ pub(crate) enum Verb {
     },
     /// Create the data directory of a new cluster from a backup
     Restore(RestoreArgs),
-    /// Write the keys of a backup to a running cache, with any number of shards
+    /// Write the keys of a backup, or some of them, to running caches with any number of shards
     RestoreKeys(keys::Args),
+    /// Write configs of a backup to an archive for `config import`; needs no server
+    ExportConfigs(configs::Args),
 }
 
 /// Backup to write.
@@ -176,6 +180,7 @@ pub(crate) async fn run(global: &GlobalOptions, verb: Verb) -> Result<(), Failur
         }
         Verb::Restore(args) => restore(format, &args),
         Verb::RestoreKeys(args) => keys::restore(&Client::new(global)?, &args).await,
+        Verb::ExportConfigs(args) => configs::export(&args),
     }
 }
 

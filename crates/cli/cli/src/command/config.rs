@@ -1,7 +1,7 @@
 //! `trine config`: commands for configs.
 
 mod apply;
-mod archive;
+pub(super) mod archive;
 mod changes;
 mod compare;
 mod content;

@@ -16,6 +16,7 @@ mod keys;
 mod lists;
 mod old_data;
 mod open_files;
+mod partial_restore;
 mod planes;
 mod reload;
 mod request_log;

@@ -20,16 +20,21 @@ use crate::{clock::clock_ceiling, start::random_node, token_keys::Unsealer};
 use base::{Engine, HybridTime, LogIndex, NodeId, Now, Rng, Row};
 use membership::{ClusterId, Identity, Secret};
 use node::{BackupCheck, BackupCounts, consensus};
-use std::io::{self, Read};
+use std::{
+    io::{self, Read},
+    sync::Arc,
+};
 use storage::{BackupDecoder, BackupError, BackupHeader, BackupPart, Location, NewDisk, SavedKeys};
 
 const CHUNK_BYTES: usize = 256 << 10;
 
-/// Header, counts and size of a checked backup.
+/// Header, counts, configs and size of a checked backup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BackupSummary {
     pub header: BackupHeader,
     pub counts: BackupCounts,
+    /// The configs of all namespaces, ordered by their keys.
+    pub configs: Vec<Arc<config::Entry>>,
     /// `None` for a backup without the keys of the cache.
     pub keys: Option<SavedKeys>,
     /// Size of the file.
@@ -173,10 +178,11 @@ impl<R: Read> BackupReader<R> {
             check.restore(rows).map_err(RestoreError::State)?;
         }
         put(&check.finalize_if_outdated())?;
-        let counts = check.finish().map_err(RestoreError::State)?;
+        let (counts, configs) = check.finish().map_err(RestoreError::State)?;
         Ok(BackupSummary {
             header,
             counts,
+            configs,
             keys: self.decoder.saved_keys().cloned(),
             bytes: self.bytes,
         })

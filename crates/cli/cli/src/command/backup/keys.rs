@@ -6,6 +6,7 @@ use super::{
     needs::{DryRun, Needs},
     now, open_file, owners,
     rewrite::{Change, Rewriter},
+    selection::{Matches, Selection},
     size,
     target::{Primary, Target},
 };
@@ -20,6 +21,7 @@ use host::RestoreError;
 use keyspace::LogError;
 use serde::Serialize;
 use std::{
+    collections::BTreeSet,
     env,
     fs::{self, File},
     io::{self, Read, Seek},
@@ -44,12 +46,15 @@ pub(crate) struct Args {
     /// Begin even if the keys are not expected to fit into the memory or on the disk
     #[arg(long)]
     skip_size_check: bool,
-    /// Cache to read, if the backup has several
-    #[arg(long, value_name = "CACHE")]
+    /// Restore only this cache of the backup; default: all
+    #[arg(long, visible_alias = "cache", value_name = "CACHE")]
     from: Option<String>,
-    /// Cache to write; by default the only one of the cluster, or else that with the same name
+    /// Cache to write; default: that with the same name, or the only one if the backup and the
+    /// cluster have one each
     #[arg(long, value_name = "CACHE")]
     into: Option<String>,
+    #[command(flatten)]
+    selection: Selection,
     #[command(flatten)]
     identity: Identity,
 }
@@ -59,6 +64,18 @@ struct Report<'a> {
     from: &'a str,
     into: &'a str,
     keys: u64,
+    /// Number of selected keys that were left out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    expired: Option<usize>,
+}
+
+/// The restore of one cache.
+struct Restore<'a> {
+    from: String,
+    into: String,
+    needs: Needs,
+    /// `None` if all keys are restored.
+    matches: Option<Matches<'a>>,
 }
 
 /// Reads the records about keys.
@@ -161,18 +178,36 @@ impl Changes<'_> {
         failure("the backup cannot be restored", self.reader.path, &why)
     }
 
-    fn dry_run(mut self) -> Result<Needs, Failure> {
+    /// Like [`Self::next`], with only the selected keys.
+    fn next_of(&mut self, matches: Option<&Matches<'_>>) -> Result<Option<Vec<Change>>, Failure> {
+        let Some(mut changes) = self.next()? else { return Ok(None) };
+        if let Some(matches) = matches {
+            changes.retain(|change| matches.contains(change));
+            self.rewriter.libraries.clear();
+        }
+        Ok(Some(changes))
+    }
+
+    /// Also fills `matches`.
+    fn dry_run(mut self, mut matches: Option<&mut Matches<'_>>) -> Result<Needs, Failure> {
         let mut run = DryRun::new(now());
-        while let Some(changes) = self.next()? {
+        while let Some(changes) = self.next_of(matches.as_deref())? {
             for change in &changes {
+                if let Some(matches) = &mut matches {
+                    matches.add(change);
+                }
                 run.apply(change).map_err(|error| self.invalid(&error))?;
             }
         }
         Ok(run.finish(&self.rewriter))
     }
 
-    async fn send(mut self, mut target: Target<'_>) -> Result<(), Failure> {
-        while let Some(changes) = self.next()? {
+    async fn send(
+        mut self,
+        mut target: Target<'_>,
+        matches: Option<&Matches<'_>>,
+    ) -> Result<(), Failure> {
+        while let Some(changes) = self.next_of(matches)? {
             target.add(changes).await?;
         }
         // A library that is rejected must cost neither keys nor other libraries.
@@ -197,7 +232,7 @@ impl Changes<'_> {
             let mut rejections = Vec::new();
             for library in std::mem::take(&mut pending) {
                 match target.add_library(library).await {
-                    Err(failure) if failure.code() == "conflict" => {
+                    Err(failure) if failure.exit == Exit::Conflict => {
                         rejections.push(failure.why().to_owned());
                         pending.push(library);
                     }
@@ -221,7 +256,11 @@ fn check_target(
     let keys: u64 = primaries.iter().map(|primary| primary.state.keys).sum();
     if keys > 0 && !args.replace {
         let why = format!("the cache {cache} has {keys} keys");
-        let next = "add --replace: the keys of the backup then replace them, and the others stay";
+        let next = if args.selection.is_partial() {
+            "add --replace: the matching keys then replace those of the same name, and all others stay"
+        } else {
+            "add --replace: the keys of the backup then replace them, and the others stay"
+        };
         return Err(Failure::new(Exit::Conflict, "not-empty", NOT_RESTORED, why, next));
     }
     for Primary { store, slots, state } in primaries {
@@ -281,42 +320,125 @@ fn buffer(mut stream: impl Read) -> Result<File, Failure> {
     })
 }
 
+/// The caches of the backup that are restored. The same key means something else in each cache, so
+/// a selection of keys is for one.
+fn choose_sources(saved: &BTreeSet<String>, args: &Args) -> Result<Vec<String>, Failure> {
+    let is_for_one = args.from.is_some() || args.into.is_some() || args.selection.is_partial();
+    if saved.len() > 1 && !is_for_one {
+        return Ok(saved.iter().cloned().collect());
+    }
+    let place = ("backup", "--from");
+    owners::choose(saved, args.from.as_deref(), None, place, NOT_RESTORED).map(|it| vec![it])
+}
+
+/// The cache that receives the keys of `from`. While only some caches run, the only one may be
+/// another team's, so it is no default for a backup with several.
+fn choose_target(
+    saved: &BTreeSet<String>,
+    running: &BTreeSet<String>,
+    from: &str,
+    into: Option<&str>,
+) -> Result<String, Failure> {
+    let named = into.or((saved.len() > 1).then_some(from));
+    let chosen = owners::choose(running, named, Some(from), ("cluster", "--into"), NOT_RESTORED);
+    chosen.map_err(|failure| match into {
+        Some(_) => failure,
+        None => failure.with_next(&format!(
+            "the backup has the cache {from}: start it, or choose with --from and --into"
+        )),
+    })
+}
+
 pub(super) async fn restore(client: &Client, args: &Args) -> Result<(), Failure> {
     let path = &args.file;
     let file = open_rewindable(path, &args.identity)?;
     let saved = Reader::new(path, &file, "checking")?.check()?;
-    let from = owners::choose(
-        &saved.caches.keys().cloned().collect(),
-        args.from.as_deref(),
-        None,
-        ("backup", "--from"),
-        NOT_RESTORED,
-    )?;
+    let names = saved.caches.keys().cloned().collect();
+    let sources = choose_sources(&names, args)?;
+    let running = owners::running(client, NOT_RESTORED).await?;
     let id = u64::from_le_bytes(random()?);
-    let changes = |label| Reader::new(path, &file, label).map(|it| it.changes(&saved, &from, id));
-    let needs = changes("measuring keys")?.dry_run()?;
-    let into =
-        owners::choose_target(client, args.into.as_deref(), Some(&from), NOT_RESTORED).await?;
-    for pass in 1..=PASSES_MAX {
-        let (target, primaries) = Target::open(client, &into, id, needs.batch_bytes).await?;
-        if pass == 1 {
-            check_target(&into, &primaries, &needs, args)?;
+    // No cache is written until all have passed their checks.
+    let mut restores = Vec::new();
+    for from in sources {
+        let into = choose_target(&names, &running, &from, args.into.as_deref())?;
+        let selection = Some(&args.selection).filter(|it| it.is_partial());
+        let mut matches = selection.map(|it| Matches::new(it, now().unix_ms));
+        let changes = Reader::new(path, &file, "measuring keys")?.changes(&saved, &from, id);
+        let needs = changes.dry_run(matches.as_mut())?;
+        if let Some(matches) = &matches {
+            output::message(&matches.describe(&from, NOT_RESTORED)?);
         }
-        match changes("restoring keys")?.send(target).await {
-            Ok(()) => break,
-            Err(failure) if owners::is_transient(&failure) && pass < PASSES_MAX => {
-                output::message(&format!("note: the restore begins again: {}", failure.why()));
+        let (_, primaries) = Target::open(client, &into, id, needs.batch_bytes).await?;
+        check_target(&into, &primaries, &needs, args)?;
+        restores.push(Restore { from, into, needs, matches });
+    }
+    for restore in &restores {
+        let changes = || {
+            let reader = Reader::new(path, &file, "restoring keys")?;
+            Ok(reader.changes(&saved, &restore.from, id))
+        };
+        restore.write(client, id, changes).await?;
+        restore.report(&saved);
+    }
+    Ok(())
+}
+
+impl Restore<'_> {
+    async fn write<'a>(
+        &self,
+        client: &Client,
+        id: u64,
+        changes: impl Fn() -> Result<Changes<'a>, Failure>,
+    ) -> Result<(), Failure> {
+        let mut pass = 1;
+        loop {
+            let (target, _) = Target::open(client, &self.into, id, self.needs.batch_bytes).await?;
+            match changes()?.send(target, self.matches.as_ref()).await {
+                Err(failure) if owners::is_transient(&failure) && pass < PASSES_MAX => {
+                    output::message(&format!("note: the restore begins again: {}", failure.why()));
+                }
+                Err(failure) if matches!(failure.exit, Exit::Unavailable | Exit::TimedOut) => {
+                    return Err(failure.with_next("keys are missing: see `trine cache info`, and repeat the command with --replace"));
+                }
+                result => return result,
             }
-            Err(failure) if matches!(failure.exit, Exit::Unavailable | Exit::TimedOut) => {
-                return Err(failure.with_next("keys are missing: see `trine cache info`, and repeat the command with --replace"));
-            }
-            Err(failure) => return Err(failure),
+            pass += 1;
         }
     }
-    let keys = saved.caches[&from];
-    let text = format!(
-        "{keys} keys written to the cache {into}; those that have expired since the backup, or were evicted for lack of memory, are gone again"
-    );
-    output::result(&Report { from: &from, into: &into, keys }, &text);
-    Ok(())
+
+    fn report(&self, saved: &SavedKeys) {
+        let Self { from, into, matches, .. } = self;
+        let keys = matches.as_ref().map_or(saved.caches[from], |matches| matches.count);
+        let expired = matches.as_ref().map(|matches| matches.expired.len());
+        let caveat = match matches {
+            Some(_) => "",
+            None => {
+                "; those that have expired since the backup, or were evicted for lack of memory, are gone again"
+            }
+        };
+        let text = format!("{keys} keys written to the cache {into}{caveat}");
+        output::result(&Report { from, into, keys, expired }, &text);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keys_never_go_to_another_cache_unasked() {
+        let names = |text: &str| text.split(' ').map(str::to_owned).collect();
+        for (saved, running, into, expected) in [
+            ("a", "b", None, Some("b")),
+            ("a", "a b", None, Some("a")),
+            ("a", "b c", None, None),
+            ("a b", "a b", None, Some("a")),
+            ("a b", "b", None, None),
+            ("a b", "b", Some("b"), Some("b")),
+            ("a", "a", Some("b"), None),
+        ] {
+            let chosen = choose_target(&names(saved), &names(running), "a", into).ok();
+            assert_eq!(chosen.as_deref(), expected, "{saved} to {running} with {into:?}");
+        }
+    }
 }

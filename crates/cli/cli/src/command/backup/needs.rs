@@ -34,6 +34,7 @@ pub(crate) struct Needs {
 
 pub(super) struct DryRun {
     now: Now,
+    has_other_databases: bool,
     scratch: Keyspace,
     /// Size of `scratch` before the current key.
     counted_bytes: usize,
@@ -51,6 +52,7 @@ impl DryRun {
         let scratch = empty_keyspace(now);
         Self {
             now,
+            has_other_databases: false,
             counted_bytes: scratch.heap_size(),
             scratch,
             total_change_bytes: 0,
@@ -62,6 +64,7 @@ impl DryRun {
     pub(super) fn apply(&mut self, change: &Change) -> Result<(), LogError> {
         LogReader::default().apply(&mut self.scratch, &change.commands)?;
         self.count_change(&change.commands);
+        self.has_other_databases |= change.database != 0;
         let bytes = self.scratch.heap_size().saturating_sub(self.counted_bytes);
         let memory = &mut self.slots[usize::from(change.slot)];
         match change.outcome {
@@ -92,7 +95,7 @@ impl DryRun {
             self.count_change(&commands);
         }
         Needs {
-            has_other_databases: rewriter.has_other_databases,
+            has_other_databases: self.has_other_databases,
             batch_bytes: self.total_change_bytes.min(CHANGE_BYTES + self.largest_change_bytes),
             empty_bytes: empty_keyspace(self.now).heap_size() as u64,
             slots: self.slots,

@@ -23,7 +23,7 @@ pub(super) fn caches(owners: &CacheOwners) -> BTreeSet<String> {
 
 /// Chooses the named cache, or else the only one, or else `default`. `what` says what has failed
 /// otherwise.
-pub(super) fn choose(
+pub(crate) fn choose(
     caches: &BTreeSet<String>,
     named: Option<&str>,
     default: Option<&str>,
@@ -39,13 +39,8 @@ pub(super) fn choose(
     })
 }
 
-/// Like [`choose`], for the cache of the cluster that receives keys.
-pub(crate) async fn choose_target(
-    client: &Client,
-    named: Option<&str>,
-    default: Option<&str>,
-    what: &str,
-) -> Result<String, Failure> {
+/// The caches of the cluster. Fails if it has none.
+pub(crate) async fn running(client: &Client, what: &str) -> Result<BTreeSet<String>, Failure> {
     let caches = caches(&list(client).await?);
     if caches.is_empty() {
         let next = "start nodes with --cache-cluster, and wait until they are ready";
@@ -57,7 +52,7 @@ pub(crate) async fn choose_target(
             next,
         ));
     }
-    choose(&caches, named, default, ("cluster", "--into"), what)
+    Ok(caches)
 }
 
 pub(super) fn has_slot(owner: &CacheOwner, slot: u16) -> bool {

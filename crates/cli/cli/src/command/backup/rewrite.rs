@@ -16,6 +16,9 @@ const TEMPORARY_MS: &[u8] = b"600000";
 /// Commands for one key or function library.
 pub(crate) struct Change {
     pub slot: u16,
+    pub database: u8,
+    /// Empty for a library.
+    pub key: Vec<u8>,
     pub commands: Vec<u8>,
     pub outcome: Outcome,
 }
@@ -38,10 +41,7 @@ pub(crate) struct Rewriter {
     /// The beginning of a command.
     input: Vec<u8>,
     value: Option<Value>,
-    /// Number of the database, unless it is 0.
-    database: Option<Vec<u8>>,
-    /// Whether any section has selected another database than 0.
-    pub has_other_databases: bool,
+    database: u8,
     changes: Vec<Change>,
     /// The function libraries by name. Each section has those of its shard; if they differ, the
     /// later snapshot wins.
@@ -52,7 +52,7 @@ pub(crate) struct Rewriter {
 #[derive(Default)]
 struct Value {
     key: Vec<u8>,
-    database: Option<Vec<u8>>,
+    database: u8,
     is_hash: bool,
     /// Commands that are in no change yet, and their size.
     commands: Vec<OwnedArguments>,
@@ -92,19 +92,19 @@ impl Rewriter {
         if !self.input.is_empty() {
             return Err(LogError::Malformed);
         }
-        self.select(None);
+        self.select(0);
         Ok(mem::take(&mut self.changes))
     }
 
-    fn select(&mut self, database: Option<Vec<u8>>) {
+    fn select(&mut self, database: u8) {
         self.changes.extend(self.value.take().map(Value::finish));
-        self.has_other_databases |= database.is_some();
         self.database = database;
     }
 
     fn accept(&mut self, args: Arguments<'_>, length: usize) -> Option<()> {
         if &args[0] == b"SELECT" {
-            return args.get(1).map(|database| self.select(Some(database.to_vec())));
+            self.select(str::from_utf8(args.get(1)?).ok()?.parse().ok()?);
+            return Some(());
         }
         if &args[0] == b"FUNCTION" {
             let library = Library::parse(args.get(3)?).ok()?;
@@ -116,7 +116,7 @@ impl Rewriter {
         let is_hash = &args[0] == b"HSET";
         let value = self.value.get_or_insert_with(|| Value {
             key: key.to_vec(),
-            database: self.database.clone(),
+            database: self.database,
             is_hash,
             ..Value::default()
         });
@@ -135,15 +135,16 @@ impl Rewriter {
 
 impl Value {
     /// Each change begins and ends in database 0, so that any changes can form a batch.
-    fn change(&self, slot: u16, mut body: Vec<u8>, outcome: Outcome) -> Change {
-        let Some(database) = &self.database else {
-            return Change { slot, commands: body, outcome };
-        };
+    fn change(&self, key: Vec<u8>, mut body: Vec<u8>, outcome: Outcome) -> Change {
+        let (slot, database) = (slot(&key), self.database);
+        if database == 0 {
+            return Change { slot, database, key, commands: body, outcome };
+        }
         let mut commands = Vec::new();
-        write(&mut commands, &[b"SELECT", database]);
+        write(&mut commands, &[b"SELECT", database.to_string().as_bytes()]);
         commands.append(&mut body);
         write(&mut commands, &[b"SELECT", b"0"]);
-        Change { slot, commands, outcome }
+        Change { slot, database, key, commands, outcome }
     }
 
     /// Writes the waiting commands, for another key.
@@ -181,7 +182,7 @@ impl Value {
         self.drain(&name, &mut commands);
         write(&mut commands, &[b"PEXPIRE", &name, TEMPORARY_MS]);
         self.temporary = Some(name);
-        self.change(slot, commands, Outcome::Staged)
+        self.change(self.key.clone(), commands, Outcome::Staged)
     }
 
     fn finish(mut self) -> Change {
@@ -200,11 +201,7 @@ impl Value {
         if let Some(time) = &self.expires_at {
             write(&mut commands, &[b"PEXPIREAT", &key, time.to_string().as_bytes()]);
         }
-        self.change(
-            slot(&key),
-            commands,
-            self.expires_at.map_or(Outcome::Lasting, Outcome::Expiring),
-        )
+        self.change(key, commands, self.expires_at.map_or(Outcome::Lasting, Outcome::Expiring))
     }
 }
 

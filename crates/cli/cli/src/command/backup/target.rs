@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     client::{Call, Client},
-    problem::Failure,
+    problem::{Exit, Failure},
 };
 use api_types::{Base64, CacheBatch, CacheBatchResult, CacheOwner, CacheOwners};
 use http::Method;
@@ -130,9 +130,10 @@ impl<'a> Target<'a> {
         self.client_of(owner.ok_or_else(|| not_serving(format!("store {store} has no slots")))?)
     }
 
-    /// If the node of `--server` has all stores, its advertised address need not be reachable.
+    /// If the node of `--server` has all stores of the cache, its advertised address need not be reachable.
     fn client_of(&self, owner: &CacheOwner) -> Result<Client, Failure> {
-        let mut stores = self.owners.owners.iter().filter_map(|it| it.store.as_deref());
+        let owners = self.owners.owners.iter().filter(|it| it.cache == self.cache);
+        let mut stores = owners.filter_map(|it| it.store.as_deref());
         if stores.all(|store| owners::node_of(store) == self.owners.node) {
             return Ok(self.client.clone());
         }
@@ -170,6 +171,8 @@ impl<'a> Target<'a> {
         while let Some(&slot) = lacking.first() {
             self.waiting.push(Change {
                 slot,
+                database: 0,
+                key: Vec::new(),
                 commands: commands.clone(),
                 outcome: Outcome::Lasting,
             });
@@ -212,7 +215,7 @@ impl<'a> Target<'a> {
                     self.owners = owners::list(self.client).await?;
                 }
                 // A temporary key may be missing only because of a failover.
-                Err(failure) if failure.code() == "conflict" => {
+                Err(failure) if failure.exit == Exit::Conflict => {
                     return self.check_written().await.and(Err(failure));
                 }
                 Err(failure) => return Err(failure),

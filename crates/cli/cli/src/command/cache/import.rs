@@ -5,6 +5,7 @@ mod failures;
 mod files;
 mod jobs;
 mod memory;
+mod meter;
 mod source;
 mod target;
 
@@ -95,7 +96,9 @@ pub(super) async fn run(
         let next = "leave it out, or name the server: redis://HOST:PORT";
         return Err(Failure::usage(NOT_IMPORTED, "--follow needs a running server", next));
     }
-    let cache = &owners::choose_target(client, args.into.as_deref(), None, NOT_IMPORTED).await?;
+    let running = owners::running(client, NOT_IMPORTED).await?;
+    let (named, place) = (args.into.as_deref(), ("cluster", "--into"));
+    let cache = &owners::choose(&running, named, Some("default"), place, NOT_IMPORTED)?;
     let id = u64::from_le_bytes(random()?);
     let memory = MemoryLimit::new(args.skip_size_check);
     let (offer, source_lead_ms) = match &source {

@@ -69,25 +69,29 @@ pub(super) async fn export(client: &Client, args: ExportArgs) -> Result<(), Fail
         .with("namespace", Some(args.namespace.namespace))
         .with("group", args.group)
         .with("contains", args.contains);
-    let archive = client.download(call).await?;
+    write_export(&args.file, &client.download(call).await?)
+}
+
+/// Writes an archive to a file or to standard output, and reports that.
+pub(crate) fn write_export(path: &Path, archive: &Bytes) -> Result<(), Failure> {
     // It is read as an import would, so that no other reply can replace a good file.
-    let (configs, _) = configs_in(&archive).map_err(|why| {
+    let (configs, _) = configs_in(archive).map_err(|why| {
         let next = "check that --server names a node of Trine, and try again";
         Failure::new(Exit::Failed, "strange-answer", "nothing was exported", why, next)
     })?;
-    let (count, bytes, file) = (configs.len(), archive.len(), args.file.display().to_string());
-    if args.file == Path::new("-") {
-        let written = io::stdout().write_all(&archive).and_then(|()| io::stdout().flush());
-        written.map_err(|error| file_error(&args.file, &error))?;
+    let (count, bytes, file) = (configs.len(), archive.len(), path.display().to_string());
+    if path == Path::new("-") {
+        let written = io::stdout().write_all(archive).and_then(|()| io::stdout().flush());
+        written.map_err(|error| file_error(path, &error))?;
         output::message(&format!("{count} configs exported"));
     } else {
         if configs.is_empty() {
-            check_nothing_is_lost(&args.file, &archive)?;
+            check_nothing_is_lost(path, archive)?;
         }
-        save(&args.file, &archive).map_err(|error| file_error(&args.file, &error))?;
+        save(path, archive).map_err(|error| file_error(path, &error))?;
         let written = serde_json::json!({ "file": file, "bytes": bytes, "configs": count });
         output::result(&written, &format!("{count} configs exported to {file}"));
-        output::note_inherited_permissions(&args.file);
+        output::note_inherited_permissions(path);
     }
     for TransferItem { key, .. } in configs.iter().filter(|it| is_encrypted(it)) {
         output::message(&format!(

@@ -204,7 +204,7 @@ fn restore_of_keys_can_be_repeated_after_each_failure() {
 }
 
 #[test]
-fn named_caches_are_saved_together_and_restored_singly() {
+fn named_caches_are_restored_together_or_singly() {
     let mut cluster = Cluster::on_loopback(1).with_cache("--file cache.toml");
     cluster.home.write("cache.toml", "[cache]\nname = 'red'");
     cluster = cluster.started();
@@ -218,12 +218,23 @@ fn named_caches_are_saved_together_and_restored_singly() {
     }
     let saved = json(&cluster, 0, "backup create backup")["keys"].to_string();
     assert_eq!(saved, r#"{"blue":1,"red":2}"#);
-    let (code, _, errors) = super::run(&cluster, 0, "backup restore-keys backup --replace");
+    let restore = "backup restore-keys backup --replace";
+    let (code, _, errors) = super::run(&cluster, 0, &format!("{restore} --match a"));
     assert!(code == 2 && errors.contains("blue, red"), "{errors}");
     let values = || [red, blue].map(|store| eval(store, "a", "return {ok=redis.call('get',k)}"));
     json(&cluster, 0, "backup restore-keys backup --replace --from red --into blue");
     assert_eq!(values(), ["+red", "+red"]);
     json(&cluster, 0, "backup restore-keys backup --replace --from blue");
+    assert_eq!(values(), ["+red", "+blue"]);
+
+    // `blue` is empty, and comes first.
+    ask_at(blue, "del a");
+    ask_at(blue, "del b");
+    ask_at(red, "set a changed");
+    let (code, _, errors) = super::run(&cluster, 0, "backup restore-keys backup");
+    assert!(code == 5 && errors.contains("the cache red has 2 keys"), "{errors}");
+    assert_eq!(ask_at(blue, "exists a"), ":0");
+    assert_eq!(super::run(&cluster, 0, restore).0, 0);
     assert_eq!(values(), ["+red", "+blue"]);
 }
 

@@ -123,7 +123,7 @@ impl Store {
         let before = writes(keyspace);
         keyspace.run(command, args, at, &caller, &mut output);
         keyspace.serve_waiting();
-        self.state.backups.client_writes += writes(keyspace) - before;
+        self.state.replication.client_writes.add(writes(keyspace) - before);
         self.deliver();
         match output.strip_prefix(b"-") {
             Some(error) => Err(text(error).trim_end().to_owned()),

@@ -16,6 +16,7 @@
 //! synchronisation.
 
 mod backlog;
+mod client_writes;
 mod delivery;
 mod durable;
 mod failover_command;
@@ -49,6 +50,7 @@ use crate::{
 };
 use backlog::Backlog;
 use base::{Duration, Instant, Rng};
+use client_writes::ClientWrites;
 use data_encoding::HEXLOWER;
 use guards::Guards;
 use keyspace::{Arguments, ClientId, Database, Keyspace, write_command};
@@ -156,6 +158,7 @@ pub(crate) struct Replication {
     taken: Vec<u8>,
     /// Pub/Sub messages that clients have published and that are not in the stream yet.
     messages: Vec<u8>,
+    pub client_writes: ClientWrites,
     replicas: BTreeMap<ClientId, Replica>,
     /// Connections of replicas that must be closed at once, without sending their remaining output.
     dropped: Vec<ClientId>,
@@ -197,6 +200,7 @@ impl Replication {
             turn_end: 0,
             taken: Vec::new(),
             messages: Vec::new(),
+            client_writes: ClientWrites::default(),
             replicas: BTreeMap::new(),
             dropped: Vec::new(),
             next_ping: Instant::default(),
@@ -349,6 +353,9 @@ impl Replication {
 
     /// Appends `log` to the stream, followed by the Pub/Sub messages in `self.messages`.
     fn feed_log(&mut self, log: &[u8]) {
+        if let Some(note) = self.client_writes.take_note() {
+            self.backlog.push(&note);
+        }
         let messages = mem::take(&mut self.messages);
         if (!log.is_empty() || !messages.is_empty())
             && mem::take(&mut self.needs_select)

@@ -385,7 +385,7 @@ impl Store {
         let start = self.output.len();
         let before = writes(&self.state.keyspace);
         step(&mut session, &mut self.state, &mut self.scratch, self.output.buffer());
-        self.state.backups.client_writes += writes(&self.state.keyspace) - before;
+        self.state.replication.client_writes.add(writes(&self.state.keyspace) - before);
         session.count_memory(&mut self.state, self.output.buffer());
         if session.relayed == Relayed::Dismissed {
             // A blocked command or a script would end with the error of a replica.

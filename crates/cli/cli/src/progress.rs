@@ -36,6 +36,11 @@ impl Bar {
         Self::new(label, "{msg} {wide_bar} {pos}/{len} {elapsed}", None)
     }
 
+    /// A spinner that counts items whose total is unknown.
+    pub(crate) fn of_count(label: &str) -> Self {
+        Self::new(label, "{msg} {spinner} {pos} {elapsed}", None)
+    }
+
     /// A bar that counts bytes, or a spinner if their total is unknown.
     pub(crate) fn of_bytes(label: &str, total: Option<u64>) -> Self {
         let template = match total {
@@ -61,6 +66,10 @@ impl Bar {
             bar.enable_steady_tick(TICK);
         }
         Self(bar)
+    }
+
+    pub(crate) fn is_hidden(&self) -> bool {
+        self.0.is_hidden()
     }
 
     pub(crate) fn set(&self, done: usize, total: usize) {

@@ -180,8 +180,9 @@ impl Ledger {
         self.is_verified() && self.changed.is_empty() && self.sent.is_empty()
     }
 
-    pub fn verified_slots(&self) -> usize {
-        SLOTS - self.unverified.len()
+    pub fn unverified_keys(&self, source: &Keyspace) -> Option<usize> {
+        let keys = self.unverified.iter().map(|slot| source.slot_len(slot));
+        (!self.unverified.is_empty()).then(|| keys.sum())
     }
 
     fn owner(&self, slot: u16) -> &TargetStore {

@@ -123,10 +123,10 @@ impl Mirror {
         }
     }
 
-    /// Number of slots that need no scan.
+    /// Number of the source's keys in the slots that need a scan. `None` if no slot does.
     #[must_use]
-    pub fn verified_slots(&self) -> usize {
-        self.ledger.verified_slots()
+    pub fn unverified_keys(&self) -> Option<usize> {
+        self.ledger.unverified_keys(self.source.keyspace())
     }
 
     /// Records that the writers have stopped. Returns false if an earlier request still stands.

@@ -479,7 +479,7 @@ fn busy_source_does_not_starve_the_scans() {
     let probe = rig.run_until(|job| matches!(job, Job::Probe)).unwrap();
     rig.perform(probe).unwrap();
     let mut rounds = 0;
-    while rig.mirror.verified_slots() < SLOTS {
+    while rig.mirror.unverified_keys().is_some() {
         rig.write(&writes.join("; "));
         let send = rig.run_until(|job| matches!(job, Job::Send(_))).unwrap();
         rig.perform(send).unwrap();

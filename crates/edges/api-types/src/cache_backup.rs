@@ -113,7 +113,8 @@ pub struct CacheBatchResult {
 pub struct CacheActivity {
     /// The store's Unix time in milliseconds, by which its keys expire.
     pub unix_ms: u64,
-    /// Number of changes by clients and operators in this history, without flushes.
+    /// Number of changes by clients and operators in this history, without flushes. One more if
+    /// a client has written to a former primary since the first batch with this `id`.
     pub client_writes: u64,
     /// Number of times that a database was flushed.
     pub flushes: u64,

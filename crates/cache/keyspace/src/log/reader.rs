@@ -53,7 +53,7 @@ pub struct LogReader {
     /// `PING`.
     is_stream: bool,
     wants_offset: bool,
-    note: Option<Box<[u8]>>,
+    notes: Vec<Box<[u8]>>,
 }
 
 impl Default for LogReader {
@@ -75,7 +75,7 @@ impl Default for LogReader {
             pending: 0,
             is_stream: false,
             wants_offset: false,
-            note: None,
+            notes: Vec::new(),
         }
     }
 }
@@ -102,10 +102,10 @@ impl LogReader {
         mem::take(&mut self.wants_offset)
     }
 
-    /// Takes the argument of the last `PING` that had one. A primary uses it for information that
+    /// Takes the arguments of the `PING`s that had one. A primary uses them for information that
     /// Redis may ignore.
-    pub fn take_note(&mut self) -> Option<Box<[u8]>> {
-        self.note.take()
+    pub fn take_notes(&mut self) -> Vec<Box<[u8]>> {
+        mem::take(&mut self.notes)
     }
 
     /// Offset in the log after the last applied command or transaction. An unfinished transaction
@@ -286,7 +286,7 @@ impl LogReader {
             let kind = if is(0, "publish") { Subscription::Channel } else { Subscription::Shard };
             keyspace.pubsub.publish(kind, &args[1], &args[2]);
         } else if args.len() == 2 && is(0, "ping") {
-            self.note = Some(args[1].into());
+            self.notes.push(args[1].into());
         } else if is(0, "cluster") && (is(1, "setslot") || is(1, "syncslots")) {
             // Valkey sends these commands to its replicas when a slot moves. They can be ignored:
             // this store learns slot owners over the cluster bus, and the keys arrive in separate

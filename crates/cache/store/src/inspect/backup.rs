@@ -53,8 +53,6 @@ const KEY_COMMANDS: [&str; 17] = [
 pub(crate) struct Backups {
     exports: BTreeMap<u64, Export>,
     batch: Option<Batch>,
-    /// Number of changes by clients and operators in the present role. An import stops if it grows.
-    pub client_writes: u64,
 }
 
 /// Number of changes other than flushes. Expiry and eviction do not count.
@@ -315,13 +313,14 @@ impl Store {
                     &piece.address,
                     "import",
                 );
-                result.map_err(KeysRefusal::Failed)?;
+                result?;
             }
         }
-        Ok(self.batch_result())
+        Ok(self.batch_result(piece.id))
     }
 
-    fn batch_result(&self) -> BatchResult {
+    fn batch_result(&mut self, id: u64) -> BatchResult {
+        let client_writes = self.state.replication.client_writes.watch(id);
         let StoreState { facts, replication, keyspace, cluster, persistence, .. } = &self.state;
         let (memory_bytes_max, eviction) = keyspace.memory_limit();
         BatchResult {
@@ -333,7 +332,7 @@ impl Store {
             eviction: eviction.name(),
             disk_bytes_max: Some(persistence.space.quota_bytes).filter(|bytes| *bytes < u64::MAX),
             unix_ms: keyspace.now().unix_ms,
-            client_writes: self.state.backups.client_writes,
+            client_writes,
             flushes: keyspace.flushes(),
             evicted: keyspace.evicted_keys,
         }
@@ -341,19 +340,21 @@ impl Store {
 
     /// Like a single command, a batch needs room when it begins, and can then exceed the memory
     /// limit.
-    fn run_batch(&mut self, commands: &[u8]) -> Result<(), String> {
+    fn run_batch(&mut self, commands: &[u8]) -> Result<(), KeysRefusal> {
         if self.state.persistence.lacks_space() {
-            return Err("its disk is full".to_owned());
+            return Err(KeysRefusal::Full("disk"));
         }
         let keyspace = &mut self.state.keyspace;
         let result = match keyspace.check_memory() {
-            Ok(()) => LogReader::default().apply(keyspace, commands).map_err(|it| it.to_string()),
-            Err(_) => Err("its memory is full".to_owned()),
+            Ok(()) => LogReader::default()
+                .apply(keyspace, commands)
+                .map_err(|it| KeysRefusal::Failed(it.to_string())),
+            Err(_) => Err(KeysRefusal::Full("memory")),
         };
         // A client that waits in `BLPOP` takes an element of the batch.
         let before = writes(keyspace);
         keyspace.serve_waiting();
-        self.state.backups.client_writes += writes(keyspace) - before;
+        self.state.replication.client_writes.add(writes(keyspace) - before);
         self.state.report_changes(ClientId::default());
         self.deliver();
         result.map(drop)

@@ -61,7 +61,7 @@ impl StoreState {
     fn enter_role(&mut self, fits_stream: bool, position: Option<Position>) {
         assert!(!self.scripts.is_in_atomic_run(), "the role changes only between commands");
         let returns_to_files = self.must_return_to_files();
-        self.backups.client_writes = 0;
+        self.replication.client_writes.restart();
         let Self { cluster, role, replication, keyspace, persistence, clients, .. } = self;
         replication.close_links(clients);
         keyspace.is_replica = role.is_replica();

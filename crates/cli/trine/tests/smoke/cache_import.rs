@@ -139,6 +139,7 @@ fn snapshot_beside_a_newer_log_is_refused() {
     let result = "the cache 'default' is equal to redis/dump.rdb: 1 key and 0 function libraries \
                   were compared; --overwrite deleted 1 key of the cache, and replaced 1";
     assert!(code == 0 && text.contains(result), "{text}");
+    assert!(text.contains("loaded 1 key; copying and comparing"), "{text}");
 }
 
 #[test]
@@ -181,4 +182,16 @@ fn cache_that_evicts_imported_keys_is_no_success() {
     assert!(server.fails(5, "cache import keys").contains("has no room"));
     let errors = server.fails(5, "cache import keys --skip-size-check");
     assert!(errors.contains("incomplete") && errors.contains("has evicted keys"), "{errors}");
+}
+
+#[test]
+fn full_cache_gets_the_advice_of_an_import() {
+    let home = Home::new();
+    let server = start(&home, "--memory --cache-cluster single");
+    expect(&server, &[("CONFIG SET maxmemory 2mb maxmemory-policy noeviction", "+OK")]);
+    let lines: Vec<_> = (0..60).map(|key| format!("SETRANGE {key} 50000 x")).collect();
+    home.write("keys", log(&lines.join("; ")));
+    let errors = server.fails(5, "cache import keys --skip-size-check");
+    assert!(errors.contains("error[cache-full]") && errors.contains("--overwrite"), "{errors}");
+    assert!(!errors.contains("--replace"), "{errors}");
 }

@@ -75,7 +75,8 @@ pub struct BatchResult {
     pub disk_bytes_max: Option<u64>,
     /// The store's Unix time.
     pub unix_ms: u64,
-    /// Number of changes by clients and operators in this history, without flushes.
+    /// Number of changes by clients and operators in this history, without flushes. One more if
+    /// a client has written to a former primary during this restore.
     pub client_writes: u64,
     /// Number of times that a database was flushed.
     pub flushes: u64,
@@ -88,6 +89,8 @@ pub struct BatchResult {
 pub enum KeysRefusal {
     /// Nothing has changed. A later attempt, or another store, may succeed.
     NotServing(String),
+    /// The store has no room for the batch in its `memory`, or on its `disk`.
+    Full(&'static str),
     /// A repeated request would fail, too. The commands before a failed one have run.
     Failed(String),
 }

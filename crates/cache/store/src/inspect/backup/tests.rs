@@ -75,7 +75,7 @@ fn refused_batch_changes_nothing() {
     };
     assert!(matches!(store.import_keys(&late), Err(KeysRefusal::NotServing(_))));
     store.limit_memory(1, EvictionPolicy::NoEviction);
-    let full = KeysRefusal::Failed("its memory is full".to_owned());
+    let full = KeysRefusal::Full("memory");
     assert_eq!(import(&mut store, &["SET a 1"]), Err(full));
     ask(&mut store, "client pause 1000 write");
     assert!(matches!(import(&mut store, &["SET a 1"]), Err(KeysRefusal::NotServing(_))));

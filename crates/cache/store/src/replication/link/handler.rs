@@ -249,7 +249,7 @@ impl LinkHandler<'_> {
         stream.applied = stream.reader.offset();
         replication.database = stream.reader.database();
         let wants_offset = stream.reader.take_offset_request();
-        let note = stream.reader.take_note();
+        let notes = stream.reader.take_notes();
         let rest = stream.read;
         replication.backlog.push(&link.input[..applied]);
         if let Some((id, start)) = stream.next_id.take_if(|(_, at)| *at <= replication.backlog.end)
@@ -264,9 +264,12 @@ impl LinkHandler<'_> {
         if wants_offset && !self.confirms_after_fsync {
             link.send_offset(replication.backlog.end, keyspace.now().instant);
         }
-        // A replica outside of the shard keeps its own setting.
-        if let Some(note) = note.filter(|_| link.primary.upstream != Upstream::Address) {
-            adopt_key_events(&note, keyspace, self.config);
+        for note in notes {
+            replication.client_writes.adopt_note(&note);
+            // A replica outside of the shard keeps its own setting.
+            if link.primary.upstream != Upstream::Address {
+                adopt_key_events(&note, keyspace, self.config);
+            }
         }
         result.map_err(|error| Failure {
             is_refusal: matches!(error, LogError::Refused { .. }),

@@ -10,7 +10,8 @@ use crate::{
     AccountReply, BusHost, DiskOutput, Input, Membership, Persist, Setup, commands::run_internally,
     tests::first_epoch,
 };
-use base::{LogIndex, NodeId, Now, Rng};
+use base::{LogIndex, NodeId, Now, RequestId, Rng};
+use edge::{BatchPiece, CacheReply, CacheRequest};
 use keyspace::ClientId;
 use shards::{
     Acks, AssignedRole, Cause, Leading, Loss, Map, NodeStores, NodeView, Order, Policy, Primary,
@@ -260,6 +261,60 @@ fn handover_closes_all_subscribers_but_those_of_sentinel() {
     machine.order(view(Mode::Single, SECOND), AssignedRole::Follow(SECOND, LogIndex(3)));
     assert!(closed.iter().all(|client| machine.take(*client).contains("closed")));
     assert!(machine.take(of_sentinel).ends_with("default 10.0.0.1 6379 10.0.0.2 6379"));
+}
+
+/// The commands are those of the two handshakes of `StackExchange.Redis`.
+#[test]
+fn info_says_sentinel_only_to_clients_of_sentinel() {
+    let ask = |machine: &mut Machine, first: &str| {
+        machine.query(&format!("{first}\r\nsentinel masters\r\ninfo replication\r\ninfo server"))
+    };
+    for store in [FIRST, SECOND] {
+        let mut machine = Machine::member(Mode::Single, store);
+        for login in ["", "hello 3"] {
+            let info = ask(&mut machine, login);
+            assert!(info.contains("redis_mode:sentinel") && !info.contains("role:"), "{info}");
+        }
+        let info = ask(&mut machine, "client setname shop");
+        assert!(info.contains("redis_mode:standalone") && info.contains("role:"), "{info}");
+        let master = "master0:name=default,status=ok,address=10.0.0.1:6379,slaves=1,sentinels=3";
+        assert!(machine.query("info sentinel").contains(master));
+        assert!(!machine.query("info").contains(master));
+    }
+    let mut sharded = Machine::member(Mode::Auto, FIRST);
+    assert!(ask(&mut sharded, "").contains("redis_mode:cluster"));
+    assert!(!sharded.query("info sentinel").contains("Sentinel"));
+}
+
+#[test]
+fn successor_reports_a_client_write_during_an_import() {
+    let client_writes = |machine: &mut Machine, id, line: &str| {
+        let mut commands = Vec::new();
+        if !line.is_empty() {
+            keyspace::write_command(&mut commands, line.split(' ').map(str::as_bytes));
+        }
+        let piece =
+            BatchPiece { id, commands: commands.into(), is_last: true, ..BatchPiece::default() };
+        machine.step(Input::Request(RequestId(1), CacheRequest::Import { store: 1, piece }));
+        match machine.answer.take() {
+            Some(CacheReply::Import(Ok(result))) => result.client_writes,
+            other => panic!("{other:?}"),
+        }
+    };
+    for (command, expected) in [("get b", 0), ("set b 2", 1)] {
+        let mode = Mode::Single;
+        let [mut primary, mut replica] = [FIRST, SECOND].map(|it| Machine::member(mode, it));
+        let client = link(&mut primary, &mut replica);
+        primary.query("set before 1");
+        client_writes(&mut primary, 7, "");
+        client_writes(&mut primary, 7, "SET b 1");
+        // The setting is a second note in the same part of the stream.
+        primary.query(&format!("{command}\r\nconfig set notify-keyspace-events Ex"));
+        exchange(&mut primary, &mut replica, client);
+        replica.promote(mode, SECOND);
+        assert_eq!(client_writes(&mut replica, 7, ""), expected, "{command}");
+        assert_eq!(client_writes(&mut replica, 8, ""), 0, "a later import");
+    }
 }
 
 #[test]

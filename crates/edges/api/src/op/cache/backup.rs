@@ -154,10 +154,17 @@ fn only_reply<T>(
     let reply = replies.pop().ok_or_else(|| unknown(cx, what, store))?.ok_or_else(no_answer)?;
     reply.map_err(|refusal| match refusal {
         KeysRefusal::NotServing(why) => not_serving(what, format!("store {store} refuses: {why}")),
+        KeysRefusal::Full(resource) => Problem::new(
+            409,
+            "cache-full",
+            what,
+            format!("store {store} refuses: its {resource} is full"),
+            "raise cache.max_memory or free disk space, and repeat the restore with --replace",
+        ),
         KeysRefusal::Failed(why) => Problem::conflict(
             what,
             format!("store {store} refuses: {why}"),
-            "make room if its memory is full, and repeat the restore with --replace",
+            "remove the cause, and repeat the restore with --replace",
         ),
     })
 }

@@ -3,12 +3,12 @@
 use super::{
     failures::{NOT_IMPORTED, REMOVE_UNSUPPORTED},
     memory::MemoryLimit,
+    meter::{Meter, Phase},
     rng,
 };
 use crate::{
     command::backup::now,
     problem::{Exit, Failure},
-    progress::Bar,
 };
 use aof::{ForeignFiles, Recovery};
 use keyspace::{Keyspace, LogError};
@@ -28,13 +28,13 @@ pub(super) fn load(path: &Path, memory: MemoryLimit) -> Result<Keyspace, Failure
     let now = now();
     let mut keyspace = Keyspace::new(now, rng()?);
     keyspace.is_loading = true;
-    let bar = Bar::of_bytes("reading the files", None);
+    let mut meter = Meter::new(Phase::Reading);
     while recovery.step(&mut keyspace).map_err(unreadable)? {
         // Frees the values that the log has replaced.
         keyspace.begin_turn(now);
         memory.check(keyspace.heap_size() as u64)?;
         let progress = recovery.progress();
-        bar.set(progress.done as usize, progress.total as usize);
+        meter.set(progress.done as usize, progress.total as usize);
     }
     // A crash leaves such an end, but so does an incomplete copy.
     if recovery.cut_bytes() > 0 {

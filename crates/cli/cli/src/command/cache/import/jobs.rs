@@ -3,6 +3,7 @@
 use super::{
     Import, count_keys,
     failures::{self, INCOMPLETE, MAKE_ROOM, REPEAT},
+    meter::{Meter, Phase},
     target::{self, Offer},
 };
 use crate::{
@@ -14,9 +15,7 @@ use crate::{
     },
     options::GlobalOptions,
     problem::{Exit, Failure},
-    progress::Bar,
 };
-use keyspace::SLOTS;
 use mirror::{Changes, Job, Note, Outcome, Summary};
 use std::{iter, time::Duration};
 use tokio::time::sleep;
@@ -50,7 +49,14 @@ struct Progress {
     retries: Retries,
     /// The last failure that was printed, until the cache answers again.
     problem: Option<String>,
-    bar: Option<Bar>,
+    meter: Option<Meter>,
+}
+
+impl Progress {
+    fn show(&mut self, phase: Phase, done: usize, total: usize) {
+        self.meter.take_if(|meter| meter.phase != phase);
+        self.meter.get_or_insert_with(|| Meter::new(phase)).set(done, total);
+    }
 }
 
 impl Import<'_> {
@@ -65,7 +71,8 @@ impl Import<'_> {
         let mut progress = Progress::default();
         if self.source.is_some() {
             Self::message("loading the keys of the source");
-            progress.bar = Some(Bar::of_bytes("loading", None));
+        } else {
+            Self::message(&describe(Note::Loaded(self.mirror.borrow().keyspace().len())));
         }
         loop {
             let failure = match self.run_with(&client, &mut progress).await {
@@ -99,7 +106,7 @@ impl Import<'_> {
     fn advise(&self, failure: Failure) -> Failure {
         match failure.code() {
             _ if !self.has_written.get() => failure,
-            "conflict" if failure.why().ends_with("is full") => failure.with_next(MAKE_ROOM),
+            "cache-full" => failure.with_next(MAKE_ROOM),
             "conflict" | "incomplete" => failure.with_next(REPEAT),
             _ => failure,
         }
@@ -204,15 +211,12 @@ impl Import<'_> {
         target.add(rewriter.finish().expect(VALID)).await
     }
 
-    /// Prints the notes, and moves the bar. Without `--follow`, it also stands in for the operator.
+    /// Prints the notes, and the progress. Without `--follow`, it also stands in for the operator.
     fn report_progress(&self, progress: &mut Progress) -> Result<(), Failure> {
         let mut mirror = self.mirror.borrow_mut();
         while let Some(note) = mirror.take_note() {
             match &note {
-                Note::Loaded(_) => {
-                    progress.bar = None;
-                    progress.is_source_unknown = true;
-                }
+                Note::Loaded(_) => progress.is_source_unknown = true,
                 Note::InSync if !self.args.follow => {
                     mirror.request_end();
                     continue;
@@ -230,16 +234,13 @@ impl Import<'_> {
             }
             Self::message(&describe(note));
         }
+        let keys = mirror.keyspace().len();
         if !mirror.has_all_keys() {
-            if let Some(bar) = &progress.bar {
-                bar.set(mirror.keyspace().heap_size(), 0);
-            }
-        } else if mirror.verified_slots() < SLOTS {
-            let bar =
-                progress.bar.get_or_insert_with(|| Bar::of_items("copying and comparing slots"));
-            bar.set(mirror.verified_slots(), SLOTS);
+            progress.show(Phase::Loading, keys, 0);
+        } else if let Some(left) = mirror.unverified_keys() {
+            progress.show(Phase::Copying, keys - left, keys);
         } else {
-            progress.bar = None;
+            progress.meter = None;
         }
         Ok(())
     }

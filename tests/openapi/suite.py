@@ -84,7 +84,7 @@ class GeneratedClient(unittest.TestCase):
         config = self.call("configs.get_config", "app.yaml", group="shop")
         self.assertEqual((config.content, config.type_), (CONTENT, "yaml"))
         explanation = self.call("configs.get_config_explain", "app.yaml", group="shop")
-        self.assertEqual(explanation.causes[0].values.md5, config.md5)
+        self.assertEqual(explanation.cause.values.md5, config.md5)
 
     def test_error_has_a_code(self) -> None:
         problem = generated("api.configs.get_config").sync("missing", client=self.client)

@@ -17,6 +17,7 @@ mod string;
 pub(crate) use bitmap::bitfield_len;
 pub(crate) use generic::sort_target;
 pub(crate) use stream::group_read_keys;
+pub(crate) use string::digest_of;
 
 use crate::command::Handler;
 

@@ -1,116 +1,93 @@
-//! Lets operators inspect keys. Inspecting a key does not count as an access to it.
+//! Lets operators inspect keys. Inspecting a key does not count as an access to it. Each function
+//! does a bounded amount of work, because clients wait meanwhile.
+
+mod elements;
+mod memory;
+
+pub use elements::Element;
+pub use memory::{LargeKey, MemoryUsage, PrefixUsage};
 
 use crate::{
-    double::format_double,
+    Database, Rights, Use,
     error::CommandError,
+    families::digest_of,
     glob,
     key_map::Cursor,
     keyspace::Keyspace,
-    location::KeyHasher,
-    object::Object as _,
     segment::{NEVER, Stored},
     usage::HotKey,
-    value::{Fields, Value},
 };
 use slots::SLOTS;
 
-/// A string value is shown only up to this length, in bytes.
-const SHOWN_BYTES_MAX: usize = 4096;
+/// A string, or the text of one element, is read in parts of this size.
+const PART_BYTES_MAX: usize = 128 << 10;
+/// A longer string has no digest, because each part would hash all of it.
+const DIGESTED_BYTES_MAX: usize = 16 << 20;
 /// A key is listed only up to this length, in bytes.
 const LISTED_BYTES_MAX: usize = 1024;
-/// Approximate number of elements in a page. A small hash or set has no cursor, and is always one
-/// page.
-const PAGE_LEN: usize = 100;
-/// An element, or its value, is shown only up to this length, in bytes.
-const ELEMENT_BYTES_MAX: usize = 256;
 
-/// A field and its value, an index and the item of a list, a member and its score, or a member of a
-/// set.
-type Element = (Vec<u8>, Option<Vec<u8>>);
-
-fn ttl_ms(expires_at: u64, now_ms: u64) -> Option<u64> {
-    (expires_at != NEVER).then(|| expires_at.saturating_sub(now_ms))
+/// Consecutive bytes of a text.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Excerpt {
+    /// The bytes.
+    pub bytes: Vec<u8>,
+    /// Position of the rest in the text. `None` if the excerpt reaches the end.
+    pub rest: Option<usize>,
 }
 
-/// Cuts a long text off, and ends it with `…`.
-fn shortened(text: &[u8], bytes_max: usize) -> Vec<u8> {
-    let (shown, rest) = text.split_at(text.len().min(bytes_max));
-    [shown, if rest.is_empty() { "" } else { "…" }.as_bytes()].concat()
-}
-
-/// The fields of a stream's entry as `name=value name=value`, as far as they are shown.
-fn fields_text(fields: rdb::EntryFields<'_>) -> Vec<u8> {
-    let mut text = Vec::new();
-    for (index, scalar) in fields.scalars().enumerate() {
-        if text.len() > ELEMENT_BYTES_MAX {
-            break;
-        }
-        text.extend((index > 0).then_some(b" ="[index % 2]));
-        text.extend(scalar.text(&mut itoa::Buffer::new()).iter().take(ELEMENT_BYTES_MAX));
+impl Excerpt {
+    /// Takes up to `bytes_max` bytes from `start` on. It does not end inside a UTF-8 character.
+    fn of(text: &[u8], start: usize, bytes_max: usize) -> Self {
+        let start = start.min(text.len());
+        let longest = text.len().min(start + bytes_max);
+        let is_boundary = |end: &usize| text.get(*end).is_none_or(|byte| byte & 0xc0 != 0x80);
+        let end = (start..=longest).rev().take(4).find(is_boundary).unwrap_or(longest);
+        Self { bytes: text[start..end].to_vec(), rest: (end < text.len()).then_some(end) }
     }
-    text
 }
 
-/// The elements of a collection from a cursor on, and the next cursor. For a list or a sorted set,
-/// it is the rank. For a stream, it is the rank of a node.
-fn page(value: &Value, cursor: u64, hasher: KeyHasher, now: u64) -> (Vec<Element>, Option<u64>) {
-    let mut elements = Vec::new();
-    let mut add = |name: &[u8], value: Option<&[u8]>| {
-        let shown = |text| shortened(text, ELEMENT_BYTES_MAX);
-        elements.push((shown(name), value.map(shown)));
-    };
-    let ranks = |len: usize| {
-        let start = usize::try_from(cursor).map_or(len, |cursor| cursor.min(len));
-        let end = len.min(start + PAGE_LEN);
-        (start..end, if end < len { end as u64 } else { 0 })
-    };
-    let next = match value {
-        Value::Text(_) => 0,
-        Value::Stream(stream) => {
-            let (nodes, mut rank, mut len) = (&stream.entries.nodes, cursor as usize, 0);
-            while len < PAGE_LEN
-                && let Some(node) = nodes.at(rank)
-            {
-                node.iter().for_each(|(id, fields)| add(&id.text(), Some(&fields_text(fields))));
-                (rank, len) = (rank + 1, len + node.len());
-            }
-            if rank < nodes.len() { rank as u64 } else { 0 }
-        }
-        Value::Hash(hash) => {
-            Fields { hash: Some(hash), hasher, now }
-                .scan(cursor, PAGE_LEN, |field| add(&field.key, Some(&field.value)))
-        }
-        Value::Set(set) => set.scan(cursor, PAGE_LEN, &hasher, |member| add(&member, None)),
-        Value::List(list) => {
-            let (ranks, next) = ranks(list.len());
-            ranks.for_each(|index| add(index.to_string().as_bytes(), list.get(index).as_deref()));
-            next
-        }
-        Value::SortedSet(set) => {
-            let (ranks, next) = ranks(set.len());
-            set.range(ranks)
-                .for_each(|(member, score)| add(&member, Some(format_double(score).as_bytes())));
-            next
-        }
-    };
-    (elements, (next != 0).then_some(next))
+/// The part of a value that an operator reads. The default is the first one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ValuePart {
+    /// The page of a collection.
+    pub cursor: u64,
+    /// Position in that page of the only element to read.
+    pub element: Option<usize>,
+    /// Position of the first byte, in a string or in the text of that element.
+    pub start: usize,
 }
 
-/// A key and its value.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// The time at which a key expires.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct KeyExpiry {
+    /// Milliseconds since 1970.
+    pub unix_ms: u64,
+    /// Milliseconds from now.
+    pub ttl_ms: u64,
+}
+
+impl KeyExpiry {
+    fn of(unix_ms: u64, now_ms: u64) -> Option<Self> {
+        (unix_ms != NEVER).then(|| Self { unix_ms, ttl_ms: unix_ms.saturating_sub(now_ms) })
+    }
+}
+
+/// A key and a part of its value.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct KeyView {
     /// Type, as `TYPE` shows it.
     pub kind: &'static str,
-    /// Time until the key expires; `None` if it does not.
-    pub ttl_ms: Option<u64>,
+    /// `None` if the key does not expire.
+    pub expiry: Option<KeyExpiry>,
     /// Length of a string in bytes, or number of elements of a collection.
     pub len: usize,
     /// Memory of key and value, as `MEMORY USAGE` shows it.
     pub bytes: usize,
-    /// The beginning of a string. `None` for collections.
-    pub value: Option<Vec<u8>>,
-    /// One page of a collection: fields with values, indexes with items, members with scores, ids
-    /// with fields, or members alone.
+    /// A part of a string, or of the requested element. `None` if there is no such element.
+    pub value: Option<Excerpt>,
+    /// The result of `DIGEST`. `None` for collections and very long strings.
+    pub digest: Option<String>,
+    /// One page of a collection, or only the requested element.
     pub elements: Vec<Element>,
     /// Cursor of the next page.
     pub next: Option<u64>,
@@ -119,43 +96,65 @@ pub struct KeyView {
 /// A key in a list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ListedKey {
-    /// The key. Bytes that are not UTF-8 are replaced.
-    pub name: String,
+    /// The beginning of the key.
+    pub name: Excerpt,
     /// Type, as `TYPE` shows it.
     pub kind: &'static str,
     /// Memory of key and value.
     pub bytes: usize,
-    /// Time until the key expires; `None` if it does not.
-    pub ttl_ms: Option<u64>,
+    /// `None` if the key does not expire.
+    pub expiry: Option<KeyExpiry>,
+}
+
+/// The bytes of a string. `None` for a collection.
+fn string_of<'a>(value: &Stored<'a, crate::value::Value>) -> Option<&'a [u8]> {
+    match *value {
+        Stored::Bytes(text) => Some(text),
+        Stored::Object(value) => value.as_bytes(),
+    }
 }
 
 impl Keyspace {
-    /// Describes a key and its value. The first page of a collection has the cursor 0. Returns
+    /// Describes a key, with one page of its elements. The first page has the cursor 0. Returns
     /// `None` if the key does not exist.
     pub fn view_key(&mut self, key: &[u8], cursor: u64) -> Option<KeyView> {
-        let (now_ms, hasher) = (self.now.unix_ms, self.keys.hasher());
-        let entry = self.peek(self.locate(key), key)?;
-        let text = match entry.value {
-            Stored::Bytes(text) => Some(text),
-            Stored::Object(value) => value.as_bytes(),
-        };
-        let (elements, next) = match entry.value {
-            Stored::Bytes(_) => (Vec::new(), None),
-            Stored::Object(value) => page(value, cursor, hasher, now_ms),
-        };
-        Some(KeyView {
-            elements,
-            next,
-            kind: entry.value.type_name(),
-            ttl_ms: ttl_ms(entry.expires_at, now_ms),
-            len: text.map_or_else(|| entry.value.elements(), <[u8]>::len),
-            bytes: entry.heap_size(),
-            value: text.map(|text| text[..text.len().min(SHOWN_BYTES_MAX)].to_vec()),
-        })
+        self.view_part(key, ValuePart { cursor, ..ValuePart::default() })
     }
 
-    /// Examines about `limit` keys, beginning at a cursor. Returns the keys that match a pattern,
-    /// and the next cursor. A long key is cut off, and ends with `…`.
+    /// Like [`Self::view_key`], for any part of the value.
+    pub fn view_part(&mut self, key: &[u8], part: ValuePart) -> Option<KeyView> {
+        let (now_ms, hasher) = (self.now.unix_ms, self.keys.hasher());
+        let entry = self.peek(self.locate(key), key)?;
+        let mut view = KeyView {
+            kind: entry.value.type_name(),
+            expiry: KeyExpiry::of(entry.expires_at, now_ms),
+            len: entry.value.elements(),
+            bytes: entry.heap_size(),
+            ..KeyView::default()
+        };
+        if let Some(text) = string_of(&entry.value) {
+            view.len = text.len();
+            view.value =
+                part.element.is_none().then(|| Excerpt::of(text, part.start, PART_BYTES_MAX));
+            view.digest = (text.len() <= DIGESTED_BYTES_MAX).then(|| digest_of(text));
+        } else if let Stored::Object(collection) = entry.value {
+            elements::add_page(&mut view, collection, part, hasher, now_ms);
+        }
+        Some(view)
+    }
+
+    /// The databases that have a key of this name.
+    #[must_use]
+    pub fn databases_with(&self, key: &[u8]) -> Vec<Database> {
+        let at = self.locate(key);
+        let holders = self.key_maps().filter(|(_, keys)| {
+            keys.find(at, key).is_some_and(|found| found.entry().expires_at > self.now.unix_ms)
+        });
+        holders.map(|(database, _)| database).collect()
+    }
+
+    /// Examines about `limit` keys, beginning at a cursor. Returns those that match a pattern and
+    /// that a user may read, and the next cursor.
     ///
     /// # Errors
     /// If the pattern is too long, or takes too many steps.
@@ -164,15 +163,21 @@ impl Keyspace {
         pattern: &[u8],
         cursor: u64,
         limit: usize,
+        rights: &Rights,
     ) -> Result<(Vec<ListedKey>, Option<u64>), CommandError> {
         let (search, mut found) = (glob::Search::new(pattern)?, Vec::new());
         let next = self.keys.scan(Cursor::from_number(cursor), limit, |entry| {
-            if entry.expires_at > self.hidden_until() && search.matches(entry.key) {
+            // The rights come first, because the failure of a slow pattern reveals something about
+            // the keys that it has met.
+            if entry.expires_at > self.hidden_until()
+                && rights.allow(entry.key, Use::READ)
+                && search.matches(entry.key)
+            {
                 found.push(ListedKey {
-                    name: String::from_utf8_lossy(&shortened(entry.key, LISTED_BYTES_MAX)).into(),
+                    name: Excerpt::of(entry.key, 0, LISTED_BYTES_MAX),
                     kind: entry.value.type_name(),
                     bytes: entry.heap_size(),
-                    ttl_ms: ttl_ms(entry.expires_at, self.now.unix_ms),
+                    expiry: KeyExpiry::of(entry.expires_at, self.now.unix_ms),
                 });
             }
         });

@@ -45,6 +45,8 @@ pub struct Keyspace {
     pub(crate) changes: u64,
     /// Number of calls of [`Self::clear`].
     pub(crate) flushes: u64,
+    /// See [`Self::flushed_keys`].
+    pub(crate) flushed_keys: usize,
     /// See [`Self::dropped_version`].
     pub(crate) dropped_version: u64,
     pub(crate) observers: Observers,
@@ -122,6 +124,7 @@ impl Keyspace {
             access: Access::default(),
             changes: 0,
             flushes: 0,
+            flushed_keys: 0,
             dropped_version: 0,
             observers: Observers::default(),
             waiting: Waiting::default(),
@@ -279,7 +282,7 @@ impl Keyspace {
         let (changes, lookups) = (self.changes, self.usage.lookups);
         let is_replayed = self.is_loading || self.is_replica && command.is_write;
         if !is_replayed {
-            self.usage.record(command, args, &self.keys.foreign, &mut self.rng);
+            self.usage.record(command, args, caller.database, &self.keys.foreign, &mut self.rng);
         }
         self.is_writing = command.is_write;
         self.access.is_kept = caller.keeps_access;
@@ -556,6 +559,12 @@ impl Keyspace {
             self.keys.clear().for_each(|tables| self.trash.add(tables));
             self.sweep.restart();
         }
+    }
+
+    /// Number of keys that the last `FLUSHDB` or `FLUSHALL` has removed.
+    #[must_use]
+    pub fn flushed_keys(&self) -> usize {
+        self.flushed_keys
     }
 
     pub(crate) fn count_flush(&mut self) {

@@ -57,7 +57,9 @@ pub use error::CommandError;
 pub use eviction::EvictionPolicy;
 pub use glob::{PATTERN_BYTES_MAX, check as check_pattern, matches as matches_glob};
 pub use growth::{Forecast, KEY_BYTES_DEFAULT};
-pub use inspect::{KeyView, ListedKey};
+pub use inspect::{
+    Element, Excerpt, KeyExpiry, KeyView, LargeKey, ListedKey, MemoryUsage, PrefixUsage, ValuePart,
+};
 pub use key_map::KeyLocation;
 pub use keyspace::Keyspace;
 pub use libraries::{Libraries, Library, Owner};

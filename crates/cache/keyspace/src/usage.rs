@@ -1,7 +1,7 @@
 //! Statistics about the use of keys: counts of hits and misses, and samples from which the most
 //! used keys are estimated.
 
-use crate::{arguments::Arguments, command::Command};
+use crate::{Database, arguments::Arguments, command::Command};
 use base::Rng;
 use slots::SlotSet;
 use std::collections::{BTreeMap, VecDeque};
@@ -19,7 +19,7 @@ pub(crate) struct Usage {
     pub lookups: Lookups,
     /// Number of commands until the next sample.
     countdown: u64,
-    samples: VecDeque<Box<[u8]>>,
+    samples: VecDeque<(Database, Box<[u8]>)>,
 }
 
 /// Counts of key lookups: hits and misses. Lookups by write commands are not counted.
@@ -34,6 +34,8 @@ pub struct Lookups {
 /// A key that clients use often.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HotKey {
+    /// Its database.
+    pub database: Database,
     /// The key.
     pub key: Box<[u8]>,
     /// Number of samples with this key.
@@ -47,18 +49,26 @@ impl Usage {
         &mut self,
         command: &Command,
         args: Arguments<'_>,
+        database: Database,
         foreign: &SlotSet,
         rng: &mut Rng,
     ) {
         if self.countdown > 0 {
             self.countdown -= 1;
         } else {
-            self.sample(command, args, foreign, rng);
+            self.sample(command, args, database, foreign, rng);
         }
     }
 
     #[cold]
-    fn sample(&mut self, command: &Command, args: Arguments<'_>, foreign: &SlotSet, rng: &mut Rng) {
+    fn sample(
+        &mut self,
+        command: &Command,
+        args: Arguments<'_>,
+        database: Database,
+        foreign: &SlotSet,
+        rng: &mut Rng,
+    ) {
         // The interval is random. With a fixed interval, a repeating sequence of commands could
         // always yield the same sample.
         self.countdown = rng.below(2 * SAMPLE_INTERVAL - 1);
@@ -68,17 +78,21 @@ impl Usage {
             if self.samples.len() == SAMPLES_MAX {
                 self.samples.pop_front();
             }
-            self.samples.push_back(key.into());
+            self.samples.push_back((database, key.into()));
         }
     }
 
     /// Returns the total number of samples, and up to `limit` keys that were sampled most often.
     pub fn hot_keys(&self, limit: usize) -> (usize, Vec<HotKey>) {
-        let mut counts: BTreeMap<&[u8], usize> = BTreeMap::new();
-        for key in &self.samples {
-            *counts.entry(key).or_default() += 1;
+        let mut counts: BTreeMap<(Database, &[u8]), usize> = BTreeMap::new();
+        for (database, key) in &self.samples {
+            *counts.entry((*database, key)).or_default() += 1;
         }
-        let hot = |(key, samples): (&[u8], usize)| HotKey { key: key.into(), samples };
+        let hot = |((database, key), samples): ((Database, &[u8]), usize)| HotKey {
+            database,
+            key: key.into(),
+            samples,
+        };
         let mut keys: Vec<HotKey> = counts.into_iter().map(hot).collect();
         keys.sort_by_key(|key| std::cmp::Reverse(key.samples));
         keys.truncate(limit);

@@ -1,6 +1,7 @@
-//! Events of Redis clients for the audit log: logins, denials, administrative commands and changes
-//! of function libraries.
+//! Events of Redis clients for the audit log: logins, denials, administrative commands, flushes
+//! and changes of function libraries.
 
+mod flushes;
 mod libraries;
 
 pub(crate) use libraries::change_libraries;
@@ -96,12 +97,19 @@ pub(crate) struct AuditQueue {
     repeatable: BTreeMap<(Event, Outcome), u64>,
     /// Number of libraries that each user has recently changed.
     library_changes: RateWindow<Arc<str>>,
+    /// Number of recent flushes of each user.
+    flushes: RateWindow<Arc<str>>,
 }
 
 impl AuditQueue {
     pub(crate) fn new(port: u16) -> Self {
-        let library_changes = RateWindow::new(libraries::WINDOW);
-        Self { port, ordered: VecDeque::new(), repeatable: BTreeMap::new(), library_changes }
+        Self {
+            port,
+            ordered: VecDeque::new(),
+            repeatable: BTreeMap::new(),
+            library_changes: RateWindow::new(libraries::WINDOW),
+            flushes: RateWindow::new(flushes::WINDOW),
+        }
     }
 
     /// Checks that the event of a command fits, so that no command runs without one.

@@ -8,6 +8,7 @@ mod functions;
 mod host;
 mod limits;
 mod logins;
+mod operators;
 mod pipelines;
 mod replication;
 mod rights;

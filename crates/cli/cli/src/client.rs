@@ -81,6 +81,13 @@ impl Call {
         self
     }
 
+    /// Marks a call that contains this key or value, if it is quoted. A server of 0.4.0 then
+    /// rejects the call, instead of taking the quotes literally.
+    pub(crate) fn with_text(self, text: &str) -> Self {
+        let is_marked = self.query.iter().any(|(name, _)| *name == "quoted");
+        self.with("quoted", (!is_marked && api_types::is_quoted(text)).then_some(true))
+    }
+
     pub(crate) fn header(mut self, name: header::HeaderName, value: String) -> Self {
         self.headers.push((name, value));
         self
@@ -106,12 +113,14 @@ impl Call {
         format!("{} {} at {server}", self.method, self.path)
     }
 
-    fn target(&self) -> String {
-        if self.query.is_empty() {
+    /// Path and query. A call under /v1/cache also names the `cache`.
+    fn target(&self, cache: Option<&str>) -> String {
+        let cache = cache.filter(|_| self.path.split('/').nth(2) == Some("cache"));
+        if self.query.is_empty() && cache.is_none() {
             return self.path.clone();
         }
         let mut query = form_urlencoded::Serializer::new(String::new());
-        query.extend_pairs(&self.query);
+        query.extend_pairs(&self.query).extend_pairs(cache.map(|name| ("cache", name)));
         format!("{}?{}", self.path, query.finish())
     }
 }
@@ -140,6 +149,8 @@ pub(crate) struct Client {
     tls: Option<TlsClient>,
     stored: StoredParts,
     timeout: Duration,
+    /// The cache that calls under /v1/cache are about. `None` leaves the choice to the server.
+    cache: Option<String>,
 }
 
 impl Client {
@@ -188,6 +199,7 @@ impl Client {
             tls: None,
             stored: StoredParts::default(),
             timeout: Duration::from_secs(10),
+            cache: None,
         }
     }
 
@@ -215,6 +227,7 @@ impl Client {
             tls,
             stored,
             timeout: global.timeout,
+            cache: None,
         })
     }
 
@@ -275,6 +288,16 @@ impl Client {
 
     pub(crate) fn with_token(self, token: String) -> Self {
         Self { token: Some(token), ..self.without_fallback() }
+    }
+
+    /// The same client for the cache with this name.
+    pub(crate) fn with_cache(self, cache: Option<String>) -> Self {
+        Self { cache, ..self }
+    }
+
+    /// The name of the cache that the user has chosen.
+    pub(crate) fn cache(&self) -> Option<&str> {
+        self.cache.as_deref()
     }
 
     /// The same client with a longer timeout.
@@ -370,7 +393,7 @@ impl Client {
         let location = &call.location(server);
         let mut request = Request::builder()
             .method(call.method.clone())
-            .uri(call.target())
+            .uri(call.target(self.cache()))
             .header(header::HOST, server.authority())
             .header(header::USER_AGENT, concat!("trine/", env!("CARGO_PKG_VERSION")));
         if let Some(token) = self.token.as_deref().filter(|_| call.login) {
@@ -518,7 +541,9 @@ mod tests {
             .query(vec![("namespace", "a&b".to_owned())])
             .with("limit", Some(5))
             .with("before", None::<u64>);
-        assert_eq!(call.target(), "/v1/configs/a%2Fb%20c?namespace=a%26b&limit=5");
+        assert_eq!(call.target(Some("queue")), "/v1/configs/a%2Fb%20c?namespace=a%26b&limit=5");
+        assert_eq!(Call::get(&["v1", "cache"]).target(Some("queue")), "/v1/cache?cache=queue");
+        assert_eq!(Call::get(&["v1", "caches"]).target(Some("queue")), "/v1/caches");
     }
 
     #[test]

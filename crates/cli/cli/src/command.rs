@@ -73,9 +73,8 @@ pub enum Command {
     /// Show, approve and reject the change requests of protected namespaces
     #[command(subcommand)]
     Review(review::Verb),
-    /// Show the cache and its keys
-    #[command(subcommand)]
-    Cache(cache::Verb),
+    /// Show the caches and their keys
+    Cache(cache::Args),
     /// Acquire and release locks with fencing tokens
     #[command(subcommand)]
     Lock(lock::Verb),
@@ -163,8 +162,8 @@ pub(crate) async fn run(
         Command::Logout => login::logout(global).await,
         Command::Health(args) => health::run(global, args).await,
         Command::Login(args) => login::login(global, args).await,
-        Command::Cache(verb @ cache::Verb::Restart { .. }) => {
-            cache::run(global, &client_of_one_node(global)?, verb).await
+        Command::Cache(args @ cache::Args { verb: cache::Verb::Restart { .. }, .. }) => {
+            cache::run(global, client_of_one_node(global)?, args).await
         }
         Command::Status => status::run(&Client::new(global)?, format).await,
         Command::Service(verb) => {
@@ -187,7 +186,7 @@ pub(crate) async fn run(
             let result = config::run(&client, format, verb).await;
             shared::similar::suggest(&client, wanted, result).await
         }
-        Command::Cache(verb) => cache::run(global, &Client::new(global)?, verb).await,
+        Command::Cache(args) => cache::run(global, Client::new(global)?, args).await,
         Command::Review(verb) => review::run(&Client::new(global)?, format, verb).await,
         Command::Ns(verb) => ns::run(&Client::new(global)?, format, verb).await,
         Command::Whoami => whoami::run(&Client::new(global)?, format).await,

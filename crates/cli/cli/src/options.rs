@@ -79,6 +79,14 @@ impl ConsistencyOption {
     }
 }
 
+/// Option for the choice of a cache.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct CacheOption {
+    /// Name of the cache; default: the only one, or else the one named default
+    #[arg(long, global = true, value_name = "NAME")]
+    pub(crate) cache: Option<String>,
+}
+
 /// Option for a past time.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct PastOption {

@@ -99,8 +99,13 @@ fn displayed_content(content: &str) -> String {
 /// Prints text unchanged, so it must not come from users. If writing fails, exits the process. The
 /// exit code is 0 if the reader has only closed the pipe, as `| head` does.
 pub(crate) fn text(text: &str) {
+    bytes(text.as_bytes());
+}
+
+/// Like [`text`]. Bytes from users must only go to a pipe or a file.
+pub(crate) fn bytes(bytes: &[u8]) {
     let mut out = io::stdout().lock();
-    let write = || out.write_all(text.as_bytes()).and_then(|()| out.flush());
+    let write = || out.write_all(bytes).and_then(|()| out.flush());
     let Err(error) = progress::suspend(write) else { return };
     if error.kind() == io::ErrorKind::BrokenPipe {
         std::process::exit(Exit::Done.code().into());

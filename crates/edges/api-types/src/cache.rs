@@ -1,8 +1,46 @@
-//! The cache and its keys. Invalid UTF-8 in keys and values is shown as replacement characters.
+//! The cache and its keys. Keys and values are texts as in the module `cache_text`.
 
-use super::CacheStore;
+use super::{CacheStore, Time};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+/// A cache of the cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Cache {
+    /// Its name, for the parameter `cache`.
+    pub name: String,
+    /// Its mode.
+    #[schemars(extend("enum" = ["single", "auto", "manual"]))]
+    pub mode: String,
+    /// The nodes that run its stores. They may be down.
+    pub nodes: Vec<String>,
+    /// Whether requests without the parameter `cache` use it.
+    pub default: bool,
+    /// Number of its databases.
+    pub databases: usize,
+    /// Whether the user may list keys in it.
+    pub readable: bool,
+}
+
+/// The memory of one store.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct StoreMemory {
+    /// Name of the store.
+    pub store: String,
+    /// Memory of its keys and values.
+    pub memory_bytes: u64,
+    /// Limit of `memory_bytes`.
+    pub memory_bytes_max: u64,
+}
+
+/// A database that has keys.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct DatabaseKeys {
+    /// Number of the database.
+    pub db: usize,
+    /// Number of its keys.
+    pub keys: u64,
+}
 
 /// Statistics of the cache, summed over the stores of all nodes. Counters are totals since each
 /// store started.
@@ -12,10 +50,17 @@ pub struct CacheStatus {
     pub node: String,
     /// Number of keys. In a Redis Cluster, the copies on replicas are not counted.
     pub keys: u64,
-    /// Memory of keys and values.
+    /// The same number for each database that has keys.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub databases: Vec<DatabaseKeys>,
+    /// Memory of keys and values, including the copies on replicas.
     pub memory_bytes: u64,
-    /// Limit of `memory_bytes`; 0 means no limit.
+    /// Sum of the limits of all stores, including replicas and spares; 0 means no limit.
     pub memory_bytes_max: u64,
+    /// The primary that uses the largest share of its limit. This share tells how full the cache
+    /// is. Absent if a primary has no limit, or runs 0.4.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fullest: Option<StoreMemory>,
     /// Eviction policy, named as in Redis. If the stores have different policies, all of them,
     /// separated by commas.
     pub eviction: String,
@@ -44,9 +89,10 @@ pub struct CacheStatus {
 }
 
 /// One page of a scan of the keys.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheKeys {
-    /// Keys that match the pattern. A page can be empty although further pages follow.
+    /// Keys that match, and that the user may read. A page can be empty although further pages
+    /// follow.
     pub keys: Vec<String>,
     /// Type, size and expiry of each key, in the same order.
     #[serde(default)]
@@ -74,6 +120,12 @@ pub struct CacheKeyDetails {
     /// Time until the key expires, in milliseconds. Absent if it does not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl_ms: Option<u64>,
+    /// Time at which the key expires. Absent if it does not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_at: Option<Time>,
+    /// Whether the key has more than 1024 bytes. It is then cut off, and ends with `…`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub cut: bool,
 }
 
 /// Request to let a key expire.
@@ -84,11 +136,15 @@ pub struct CacheExpiry {
     pub ttl_ms: u64,
 }
 
-/// Key of the cache with its value.
+/// Key of the cache with its value. Keys and values that are not text are in double quotes, with the
+/// escapes of `redis-cli`: `"\xac\xed"`. Requests accept that form if it has at least one `\xNN`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheKey {
     /// The key.
     pub key: String,
+    /// Number of its database.
+    #[serde(default)]
+    pub db: usize,
     /// `string`, `hash`, `list`, `set`, `zset` or `stream`.
     #[serde(rename = "type")]
     pub kind: String,
@@ -99,13 +155,26 @@ pub struct CacheKey {
     /// Time until the key expires, in milliseconds. Absent if it does not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl_ms: Option<u64>,
+    /// Time at which the key expires. Absent if it does not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_at: Option<Time>,
     /// Length of a string in bytes, or number of elements in a collection.
     pub length: usize,
     /// Memory of key and value.
     pub bytes: usize,
-    /// Content of a string, cut off after 4 KiB.
+    /// Version of a string for `If-Match`. Absent for a string of more than 16 MiB.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub etag: Option<String>,
+    /// Up to 128 KiB of a string. With `element`, of the value of that element, or of the member
+    /// of a set or sorted set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
+    /// Whether `value` is quoted and escaped.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub binary: bool,
+    /// The `start` of the rest of `value`. Absent if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_start: Option<usize>,
     /// One page of a collection, of about 100 elements.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub elements: Vec<CacheElement>,
@@ -124,6 +193,9 @@ pub struct CacheElement {
     /// Value of the field, item of the list, or score. Absent for a set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
+    /// Whether the name or the value is cut off. The parameter `element` reads the whole text.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub cut: bool,
 }
 
 /// Request to store a string under a key.
@@ -132,7 +204,8 @@ pub struct CacheElement {
 pub struct CacheValue {
     /// The string.
     pub value: String,
-    /// Time until the key expires, in milliseconds. The default is never.
+    /// Time until the key expires, in milliseconds. The default is never, and with `If-Match` the
+    /// present expiry.
     #[serde(default)]
     pub ttl_ms: Option<u64>,
 }
@@ -140,7 +213,7 @@ pub struct CacheValue {
 /// Keys that clients use most, according to a sample of the newest commands.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HotKeys {
-    /// Number of sampled commands, at most 1024 per store.
+    /// Number of sampled commands on keys that the user may read, at most 1024 per store.
     pub samples: usize,
     /// The most frequent keys in the sampled commands.
     pub keys: Vec<HotKey>,
@@ -154,6 +227,9 @@ pub struct HotKeys {
 pub struct HotKey {
     /// The key.
     pub key: String,
+    /// Number of its database. Absent if its node runs 0.4.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub db: Option<usize>,
     /// Number of sampled commands with this key.
     pub samples: usize,
     /// Hash slot.

@@ -1,6 +1,6 @@
 //! Stores of the cache. A store is what Redis calls a node.
 
-use super::KeyAmount;
+use super::{DatabaseKeys, KeyAmount};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -78,8 +78,14 @@ pub enum StoreHealth {
 pub struct StoreNumbers {
     /// Number of keys.
     pub keys: u64,
+    /// The same number for each database that has keys.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub databases: Vec<DatabaseKeys>,
     /// Memory of keys and values.
     pub memory_bytes: u64,
+    /// Limit of `memory_bytes`. Absent if there is none, or if its node runs 0.4.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub memory_bytes_max: Option<u64>,
     /// Part of its memory limit that is in use, in percent. Absent unless writes fail at the limit,
     /// with `noeviction`.
     #[serde(default, skip_serializing_if = "Option::is_none")]

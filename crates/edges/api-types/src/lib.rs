@@ -11,9 +11,11 @@ mod audit;
 mod backup;
 mod cache;
 mod cache_backup;
+mod cache_memory;
 mod cache_shards;
 mod cache_stores;
 mod cache_switch;
+mod cache_text;
 mod cause;
 mod change_requests;
 mod change_sets;
@@ -66,13 +68,14 @@ pub use api_tokens::{ApiToken, ApiTokenOptions, NewApiToken};
 pub use audit::{AuditRecord, AuditRecords};
 pub use backup::{BackupPosition, BackupProgress};
 pub use cache::{
-    CacheElement, CacheExpiry, CacheKey, CacheKeyDetails, CacheKeys, CacheSlots, CacheStatus,
-    CacheValue, HotKey, HotKeys, SlotKeys, SlotRange,
+    Cache, CacheElement, CacheExpiry, CacheKey, CacheKeyDetails, CacheKeys, CacheSlots,
+    CacheStatus, CacheValue, DatabaseKeys, HotKey, HotKeys, SlotKeys, SlotRange, StoreMemory,
 };
 pub use cache_backup::{
     Base64, CacheActivity, CacheBatch, CacheBatchResult, CacheCapacity, CacheExport, CacheKeyName,
     CacheKeySelection, CacheOwner, CacheOwners,
 };
+pub use cache_memory::{CacheMemory, KeyPrefix, LargeKey};
 pub use cache_shards::{
     CachePlan, CachePolicy, CacheShard, CacheShards, KeyAmount, PromotionCause, ShardChange,
     ShardFailover, ShardLosses, ShardPrimary, ShardPromotion, ShardReplica, ShardState, SlotMove,
@@ -81,6 +84,7 @@ pub use cache_shards::{
 };
 pub use cache_stores::{CacheStore, MovingKeys, StoreHealth, StoreNumbers, StoreRole};
 pub use cache_switch::{CacheSwitch, CacheSwitches};
+pub use cache_text::{is_quoted, key_text, text_bytes, value_text};
 pub use cause::{
     Advice, CallerCause, Cause, ConfigCause, Doubt, EventGap, Finding, ListedCause, LockCause,
     MissingCause, Time, Trigger,

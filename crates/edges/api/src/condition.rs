@@ -43,6 +43,24 @@ impl HttpRequest {
         Ok(Some(md5.into()))
     }
 
+    /// Takes `If-Match` as the digest of a string in the cache, which its store checks.
+    pub(crate) fn if_match_digest(&mut self) -> Result<Option<Box<str>>, Problem> {
+        if !self.headers.contains_key(IF_MATCH) {
+            return Ok(None);
+        }
+        let is_digest =
+            |tag: &&str| tag.len() == 16 && tag.bytes().all(|it| it.is_ascii_hexdigit());
+        let digest = self.entity_tag().filter(is_digest).map(Box::from).ok_or_else(|| {
+            Problem::invalid(
+                "the header If-Match is invalid",
+                "it must be one version of the string, in double quotes",
+                "read the key, and send its field `etag`",
+            )
+        })?;
+        self.headers.remove(IF_MATCH);
+        Ok(Some(digest))
+    }
+
     /// Takes `If-None-Match: *` as the condition that this object does not exist.
     pub(crate) fn if_none_match(&mut self, object: Object) -> Result<(), Problem> {
         if self.creates_only()? {
@@ -141,12 +159,12 @@ pub(crate) fn no_longer_exists(object: &Object) -> Problem {
     conflict(format!("{object} no longer exists"))
 }
 
-fn conflict(why: String) -> Problem {
+pub(crate) fn conflict(why: String) -> Problem {
     let next = "read it again, and repeat the change if it is still right";
     Problem::new(412, "cas-conflict", NOTHING, why, next)
 }
 
-pub(crate) fn already_exists(object: &Object) -> Problem {
+pub(crate) fn already_exists(object: &impl std::fmt::Display) -> Problem {
     let why = format!("{object} already exists");
     let next = "choose another name, or change the existing one";
     Problem::new(412, "already-exists", "nothing was created", why, next)

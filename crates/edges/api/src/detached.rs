@@ -2,6 +2,7 @@
 
 use crate::{
     ConsoleFacts, auth,
+    op::cache::Cache,
     operation::{Api, Context, Next},
     problem::Problem,
 };
@@ -17,6 +18,7 @@ pub(crate) struct DetachedContext {
     principal: Principal,
     token: Option<Box<str>>,
     requirement: Requirement,
+    cache: Option<Cache>,
     logged_in: Cell<Option<Arc<str>>>,
     read_index: Cell<LogIndex>,
 }
@@ -35,6 +37,7 @@ impl Detach for Api {
             principal: cx.principal.clone(),
             token: cx.token.map(Into::into),
             requirement: cx.requirement.clone(),
+            cache: cx.cache.cloned(),
             logged_in: Cell::new(None),
             read_index: Cell::new(LogIndex(0)),
         }
@@ -61,6 +64,7 @@ impl Detach for Api {
             principal: &copy.principal,
             token: copy.token.as_deref(),
             requirement: &copy.requirement,
+            cache: copy.cache.as_ref(),
             logged_in: &copy.logged_in,
             read_index: &copy.read_index,
         })

@@ -1,7 +1,10 @@
 //! Common parts of all operations. An operation first parses its HTTP request into a `Plan`, and
 //! then runs as a chain of [`edge::Step`]s.
 
-use crate::{ConsoleFacts, params::Params, problem::Problem, review::ReviewChoice, stream::Watch};
+use crate::{
+    ConsoleFacts, op::cache::Cache, params::Params, problem::Problem, review::ReviewChoice,
+    stream::Watch,
+};
 use access::Principal;
 use api_types::WriteResult;
 use base::{Demand, LogIndex, Now};
@@ -155,6 +158,8 @@ pub(crate) struct Context<'a> {
     /// The token of the request, if it has one.
     pub(crate) token: Option<&'a str>,
     pub(crate) requirement: &'a Requirement,
+    /// The cache that the request is about, if it is about exactly one.
+    pub(crate) cache: Option<&'a Cache>,
     /// Receives the name of the user if the step completes a login.
     pub(crate) logged_in: &'a Cell<Option<Arc<str>>>,
     /// Receives the log index of the views that a step on a worker thread has read.

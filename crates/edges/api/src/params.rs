@@ -14,7 +14,7 @@ const PAGE_ITEMS_MAX: usize = 1_000;
 const SHORT_PAGE_ITEMS_MAX: usize = 100;
 
 /// Query parameters of a request. The route takes them out one by one.
-#[derive(Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Params {
     given: BTreeMap<String, String>,
     known: Vec<&'static str>,
@@ -96,6 +96,21 @@ impl Params {
     /// The remaining parameters, encoded as a query string.
     pub(crate) fn encode(&self) -> String {
         form_urlencoded::Serializer::new(String::new()).extend_pairs(&self.given).finish()
+    }
+
+    /// A path with the remaining parameters.
+    pub(crate) fn with_path(&self, path: &str) -> String {
+        if self.given.is_empty() { path.to_owned() } else { format!("{path}?{}", self.encode()) }
+    }
+
+    /// The values of the remaining parameters.
+    pub(crate) fn values(&self) -> impl Iterator<Item = &String> {
+        self.given.values()
+    }
+
+    /// Adds or replaces a parameter, for a request to another node.
+    pub(crate) fn set(&mut self, name: &str, value: &str) {
+        self.given.insert(name.to_owned(), value.to_owned());
     }
 
     /// Takes a parameter that must be sent. `form` describes a valid value.

@@ -494,6 +494,9 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Release a lock")
         .query("token=41")
         .returns::<WriteResult>(),
+    light(Method::GET, "/v1/caches", op::cache::list::parse)
+        .summary("List the caches with their modes and nodes")
+        .returns::<List<api_types::Cache>>(),
     light(Method::GET, "/v1/cache", op::cache::status::parse)
         .summary("Show the numbers and stores of the cache")
         .returns::<CacheStatus>(),
@@ -504,6 +507,8 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Show a key of the cache")
         .returns::<CacheKey>(),
     light(Method::PUT, "/v1/cache/keys/{}", op::cache::write::set)
+        .if_match("`etag` of the string, in double quotes; the key then keeps its expiry")
+        .creates("key")
         .summary("Store a string in the cache")
         .body::<CacheValue>(r#"{"value": "blue", "ttl_ms": 60000}"#)
         .returns::<WriteResult>(),
@@ -542,6 +547,9 @@ pub(crate) static ROUTES: &[Route] = &[
     light(Method::GET, "/v1/cache/hot", op::cache::hot::parse)
         .summary("List the keys of the cache that clients use most")
         .returns::<HotKeys>(),
+    light(Method::GET, "/v1/cache/memory", op::cache::memory::parse)
+        .summary("Find the largest keys and prefixes of the cache, part by part")
+        .returns::<api_types::CacheMemory>(),
     light(Method::GET, "/v1/cache/shards", op::cache::shards::list)
         .summary("Show the shards of the cache in the mode auto")
         .returns::<CacheShards>(),

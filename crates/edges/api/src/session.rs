@@ -8,7 +8,10 @@ use crate::{
     ConsoleFacts, Input, Output,
     auth::{self, Identity},
     condition,
-    op::node::node_read,
+    op::{
+        cache::{Cache, choice},
+        node::node_read,
+    },
     operation::{Api, Context, Done, HttpRequest, HttpResponse, Next, Plan, Start, Step, relay},
     params::Params,
     problem::Problem,
@@ -114,6 +117,8 @@ pub(crate) struct Call {
     /// Set for the write of a user.
     authorization: Option<Authorization>,
     pub(crate) requirement: Requirement,
+    /// See [`Context::cache`].
+    cache: Option<Cache>,
     cost: Cost,
     review: Option<ReviewChoice>,
     /// The conditions for the call's first write, until that is sent.
@@ -285,21 +290,23 @@ impl Session {
         let other_node = node.filter(|node| *node != self.facts.connection.node);
         // A watch begins on this thread, because it would miss the changes during a worker's step.
         let cost = if other_node.is_some() || params.is_watch() { Cost::Light } else { route.cost };
-        let plan = match other_node {
+        choice::mark_quoted(route.path, &segments, &mut params);
+        let (plan, cache) = match other_node {
             Some(node) => {
                 params.refuse_watch()?;
                 let uri = format!("{}?{}", head.uri.path(), params.encode()).into();
                 let address = Some(Arc::clone(&address));
                 let read = NodeRead { uri, principal: principal.clone(), seen, address };
                 // The other node checks the rights.
-                Plan::new(Right::Everyone, move |cx| {
+                let plan = Plan::new(Right::Everyone, move |cx| {
                     node_read::ask(cx, node, read, |_, response| relay(response))
-                })
+                });
+                (plan, None)
             }
             None => {
                 let (headers, uri) = (head.headers, head.uri);
                 let conditions = Vec::new();
-                let mut request = HttpRequest {
+                let request = HttpRequest {
                     call,
                     segments,
                     params,
@@ -309,13 +316,7 @@ impl Session {
                     node_only,
                     conditions,
                 };
-                let plan = route.plan(&mut request)?;
-                request.params.finish()?;
-                if plan.conditions.is_empty() || condition::are_logged(views) {
-                    plan
-                } else {
-                    plan.with_consistency(Demand::AtLeast(Consistency::Linearizable))
-                }
+                self.plan(views, route, request)?
             }
         };
 
@@ -327,6 +328,7 @@ impl Session {
             principal,
             authorization: authorization.filter(|_| !head.method.is_safe()),
             requirement: plan.requirement,
+            cache,
             cost,
             review: plan.review,
             conditions: plan.conditions,
@@ -338,6 +340,23 @@ impl Session {
             dropped: false,
         });
         Ok((call, plan.start))
+    }
+
+    /// Parses a request that this node answers. Also returns the cache that it is about.
+    fn plan(
+        &self,
+        views: &dyn Views,
+        route: &route::Route,
+        mut request: HttpRequest,
+    ) -> Result<(Plan, Option<Cache>), Problem> {
+        let cache = choice::choose(route.path, &mut request, views, self.facts.connection.node)?;
+        let mut plan = route.plan(&mut request)?;
+        request.params.finish()?;
+        choice::bind(&mut plan, cache.as_ref());
+        if !plan.conditions.is_empty() && !condition::are_logged(views) {
+            plan = plan.with_consistency(Demand::AtLeast(Consistency::Linearizable));
+        }
+        Ok((plan, cache))
     }
 
     fn check_capacity(&self, views: &dyn Views) -> Result<(), Problem> {
@@ -440,6 +459,7 @@ impl Session {
             principal,
             token,
             requirement,
+            cache: call.cache.as_ref(),
             logged_in,
             read_index,
         });

@@ -50,8 +50,10 @@ impl Observer<'_> {
         let networks = self.views.server().cache_anonymous_from;
         found.extend(node::of_anonymous_cache(this(), &networks));
         let access = self.views.access();
-        let shows_keys = self.reader.is_some_and(|it| CacheUse::List.check(&access, it).is_ok());
         let shards = self.views.shards();
+        let shows_keys = self.reader.is_some_and(|reader| {
+            shards.map.caches.keys().all(|it| CacheUse::List.check_in(it, &access, reader).is_ok())
+        });
         found.extend(shards::of_shards(status.node, &shards, &status.cluster, shows_keys));
         found
     }

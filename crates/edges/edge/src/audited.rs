@@ -182,6 +182,7 @@ fn of_store(request: &CacheRequest) -> Option<Event> {
         | R::Import { .. }
         | R::Status
         | R::Keys { .. }
+        | R::Memory { .. }
         | R::Key { .. }
         | R::Write { .. }
         | R::HotKeys { .. }

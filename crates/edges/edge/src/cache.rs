@@ -12,7 +12,9 @@ pub use stores::{
 
 use base::Instant;
 use bytes::Bytes;
-use keyspace::{ListedKey, OwnedArguments};
+use keyspace::{
+    Database, HotKey, KeyView, ListedKey, MemoryUsage, OwnedArguments, Rights, ValuePart,
+};
 use std::sync::Arc;
 
 /// A request to the stores of this node. One that names a store goes to that store; every other
@@ -25,24 +27,45 @@ pub enum CacheRequest {
     Keys {
         /// Number of the store on its node, from 1.
         store: usize,
+        /// The database to scan.
+        database: Database,
         /// Pattern, as in `SCAN`.
-        pattern: Arc<str>,
+        pattern: Bytes,
         /// Position in the order of all keys; 0 for the first one.
         cursor: u64,
         /// Number of keys to examine.
         limit: usize,
+        /// The reply has only keys that these rights allow to read.
+        rights: Arc<Rights>,
+    },
+    /// The memory of some keys, in all databases.
+    Memory {
+        /// Number of the store on its node, from 1.
+        store: usize,
+        /// Only keys that begin with these bytes count.
+        prefix: Bytes,
+        /// Position in the order of all keys; 0 for the first one.
+        cursor: u64,
+        /// Number of keys to examine.
+        limit: usize,
+        /// Only keys that these rights allow to read count.
+        rights: Arc<Rights>,
     },
     /// A key with its value.
     Key {
+        /// Database of the key.
+        database: Database,
         /// The key.
-        key: Arc<str>,
-        /// Position in a collection; 0 for the first page.
-        cursor: u64,
+        key: Bytes,
+        /// The part of the value to read.
+        part: ValuePart,
     },
     /// Change a key.
     Write {
+        /// Database of the key.
+        database: Database,
         /// The key.
-        key: Arc<str>,
+        key: Bytes,
         /// The change.
         write: KeyWrite,
     },
@@ -50,6 +73,8 @@ pub enum CacheRequest {
     HotKeys {
         /// Largest number of keys.
         limit: usize,
+        /// Only keys that these rights allow to read count.
+        rights: Arc<Rights>,
     },
     /// The hash slots with the most keys.
     Slots {
@@ -86,8 +111,11 @@ pub enum KeyWrite {
     Set {
         /// The new value.
         value: Bytes,
-        /// Time until the key expires; `None` if it does not.
+        /// Time until the key expires. With `None`, it does not, except that
+        /// [`KeyCondition::Digest`] keeps the present expiry.
         ttl_ms: Option<u64>,
+        /// The state that the key must have.
+        condition: Option<KeyCondition>,
     },
     /// Let the key expire after this many milliseconds.
     Expire(u64),
@@ -97,16 +125,37 @@ pub enum KeyWrite {
     Delete,
 }
 
+/// Condition of a write, which the store checks in the same command.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum KeyCondition {
+    /// The key does not exist.
+    Absent,
+    /// The key is a string with this [`KeyView::digest`].
+    Digest(Box<str>),
+}
+
 impl KeyWrite {
     /// The Redis command that makes the change, and that the operator must be allowed to run.
     #[must_use]
-    pub fn command(&self, key: &str) -> OwnedArguments {
-        let key = key.as_bytes();
+    pub fn command(&self, key: &[u8]) -> OwnedArguments {
         let words = |words: &[&[u8]]| words.iter().copied().collect();
         match self {
-            Self::Set { value, ttl_ms: None } => words(&[b"set", key, value]),
-            Self::Set { value, ttl_ms: Some(ttl_ms) } => {
-                words(&[b"set", key, value, b"px", ttl_ms.to_string().as_bytes()])
+            Self::Set { value, ttl_ms, condition } => {
+                let ttl_ms = ttl_ms.map(|ttl_ms| ttl_ms.to_string());
+                let mut set: Vec<&[u8]> = vec![b"set", key, value];
+                match condition {
+                    None => {}
+                    Some(KeyCondition::Absent) => set.push(b"nx"),
+                    Some(KeyCondition::Digest(digest)) => {
+                        set.extend([&b"ifdeq"[..], digest.as_bytes()])
+                    }
+                }
+                if let Some(ttl_ms) = &ttl_ms {
+                    set.extend([&b"px"[..], ttl_ms.as_bytes()]);
+                } else if matches!(condition, Some(KeyCondition::Digest(_))) {
+                    set.push(b"keepttl");
+                }
+                words(&set)
             }
             Self::Expire(ttl_ms) => words(&[b"pexpire", key, ttl_ms.to_string().as_bytes()]),
             Self::Persist => words(&[b"persist", key]),
@@ -116,17 +165,26 @@ impl KeyWrite {
 }
 
 /// Effect of a [`KeyWrite`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum KeyWritten {
     /// The key was changed.
     Changed,
     /// The key already was as requested.
     Unchanged,
     /// The key does not exist.
-    Missing,
+    Missing(MissingKey),
+    /// The [`KeyCondition`] does not hold.
+    Unmet,
 }
 
-/// Reply to a [`CacheRequest`]. Bytes of keys and values that are not UTF-8 are replaced.
+/// A key that does not exist in the requested database.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct MissingKey {
+    /// The databases that have a key of this name.
+    pub elsewhere: Vec<Database>,
+}
+
+/// Reply to a [`CacheRequest`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CacheReply {
     /// Reply to `Status`.
@@ -135,12 +193,14 @@ pub enum CacheReply {
     Keys(Vec<ListedKey>, Option<u64>),
     /// Reply to `Keys` if the pattern takes too many steps.
     SlowPattern,
-    /// Reply to `Key`. `None` if the key does not exist.
-    Key(Option<CacheKey>),
+    /// Reply to `Memory`.
+    Memory(MemoryUsage),
+    /// Reply to `Key`.
+    Key(Result<Box<KeyView>, MissingKey>),
     /// Reply to `Write`, with the error of the command.
     Write(Result<KeyWritten, String>),
     /// Reply to `HotKeys`: number of sampled commands, and the most frequent keys.
-    HotKeys(usize, Vec<HotCacheKey>),
+    HotKeys(usize, Vec<HotKey>),
     /// Reply to `Slots`: the state of the store, and slots with their numbers of keys, largest
     /// first.
     Slots(Box<StoreOverview>, Vec<(u16, usize)>),
@@ -263,37 +323,4 @@ impl CacheStatus {
     pub fn has_lease(&self, now: Instant) -> bool {
         self.lease_end.is_none_or(|end| now < end)
     }
-}
-
-/// A key that clients use often.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct HotCacheKey {
-    /// The key.
-    pub key: String,
-    /// Hash slot.
-    pub slot: u16,
-    /// Number of sampled commands with this key.
-    pub samples: usize,
-}
-
-/// A key of the cache.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CacheKey {
-    /// Type, as `TYPE` shows it.
-    pub kind: &'static str,
-    /// Time until the key expires; `None` if it does not.
-    pub ttl_ms: Option<u64>,
-    /// Hash slot.
-    pub slot: u16,
-    /// Bytes of a string, or elements of a collection.
-    pub len: usize,
-    /// Memory of key and value.
-    pub bytes: usize,
-    /// Beginning of a string.
-    pub value: Option<String>,
-    /// One page of a collection: fields with values, indexes with items, members with scores, or
-    /// members alone.
-    pub elements: Vec<(String, Option<String>)>,
-    /// Cursor of the next page.
-    pub next: Option<u64>,
 }

@@ -1,8 +1,9 @@
 //! Converts between the permissions of the access plane and the ACL rules of Redis. All ports
 //! decide about keys of the cache with the result of [`cache_rights`].
 
-use crate::KeyWrite;
+use crate::{KeyWrite, Right};
 use access::{Action, Denied, Principal};
+use bytes::Bytes;
 use keyspace::{OwnedArguments, Rights, RuleError, Selector, Use, command};
 use std::{fmt, sync::Arc};
 
@@ -86,33 +87,60 @@ pub fn cache_rights(view: &access::View, cache: &str, user: &str) -> Option<Arc<
         .then(|| Arc::new(Rights { user: user.into(), is_administrator: false, selectors }))
 }
 
+/// Like [`cache_rights`], for a client of another protocol than that of Redis.
+///
+/// # Errors
+/// If the client is not logged in as an enabled user.
+pub fn principal_rights(
+    view: &access::View,
+    cache: &str,
+    principal: &Principal,
+) -> Result<Arc<Rights>, Denied> {
+    match principal {
+        Principal::Open => Ok(Rights::all()),
+        Principal::Anonymous | Principal::Guest => Err(Denied::NotLoggedIn),
+        Principal::User(user) => cache_rights(view, cache, user).ok_or(Denied::NotLoggedIn),
+    }
+}
+
 /// Use of the cache through another protocol than that of Redis.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CacheUse {
     /// Reads a key of any type, like `DUMP`.
-    Read(Arc<str>),
+    Read(Bytes),
     /// Changes a key.
-    Write(Arc<str>, KeyWrite),
-    /// Reads the names of all keys, like `SCAN`.
+    Write(Bytes, KeyWrite),
+    /// Reads the names of all keys.
     List,
+    /// Reads the names of the keys that the user may read, like `SCAN`. The operation must leave
+    /// out the others.
+    ListOwn,
 }
 
-impl CacheUse {
+/// The right to a use of one cache.
+#[derive(Clone, Debug)]
+pub struct CacheRight {
+    /// Name of the cache. While it is empty, only permissions that cover all caches count.
+    pub cache: Arc<str>,
+    /// The use.
+    pub usage: CacheUse,
+}
+
+impl CacheRight {
     /// Whether the use reads or writes.
     #[must_use]
     pub fn action(&self) -> Action {
-        if matches!(self, Self::Write(..)) { Action::Write } else { Action::Read }
+        if matches!(self.usage, CacheUse::Write(..)) { Action::Write } else { Action::Read }
     }
+}
 
-    /// Like [`Self::check_in`], but counts only the permissions that cover all caches.
-    ///
-    /// # Errors
-    /// The reason why the use is denied.
-    pub fn check(&self, view: &access::View, principal: &Principal) -> Result<(), Denied> {
-        // No cache has an empty name.
-        self.check_in("", view, principal)
+impl From<CacheUse> for Right {
+    fn from(usage: CacheUse) -> Self {
+        Self::Cache(CacheRight { cache: "".into(), usage })
     }
+}
 
+impl CacheUse {
     /// Checks whether the principal may run the corresponding command of Redis in the cache with
     /// this name.
     ///
@@ -124,19 +152,16 @@ impl CacheUse {
         view: &access::View,
         principal: &Principal,
     ) -> Result<(), Denied> {
-        let rights = match principal {
-            Principal::Open => return Ok(()),
-            Principal::Anonymous | Principal::Guest => return Err(Denied::NotLoggedIn),
-            Principal::User(user) => cache_rights(view, cache, user).ok_or(Denied::NotLoggedIn)?,
-        };
+        let rights = principal_rights(view, cache, principal)?;
         let may_run = |args: OwnedArguments| {
             let command = command::find(&args.borrow()[0]).expect("a command of Redis");
             rights.check(command, args.borrow()).is_ok()
         };
         let is_allowed = match self {
-            Self::Read(key) => may_run(["dump", key].into_iter().map(str::as_bytes).collect()),
+            Self::Read(key) => may_run([&b"dump"[..], key].into_iter().collect()),
             Self::Write(key, write) => may_run(write.command(key)),
             Self::List => rights.allow_reading_all_keys(b"scan"),
+            Self::ListOwn => may_run([&b"scan"[..], b"0"].into_iter().collect()),
         };
         if is_allowed { Ok(()) } else { Err(Denied::NotPermitted) }
     }
@@ -176,7 +201,10 @@ mod tests {
             let (view, user) = (view(resource, action), Principal::User("u".into()));
             let uses = [
                 CacheUse::Read("a:b:c".into()),
-                CacheUse::Write("a:b:c".into(), KeyWrite::Set { value: "".into(), ttl_ms: None }),
+                CacheUse::Write(
+                    "a:b:c".into(),
+                    KeyWrite::Set { value: "".into(), ttl_ms: None, condition: None },
+                ),
                 CacheUse::List,
             ];
             let allowed = uses.map(|it| it.check_in("queue", &view, &user).is_ok());

@@ -60,15 +60,15 @@ mod status;
 mod views;
 
 pub use self::cache::{
-    BatchPiece, BatchResult, CacheDisk, CacheKey, CacheReply, CacheRequest, CacheStatus,
-    ExportPart, ExportRequest, ExportScope, HotCacheKey, KeyOrSlot, KeyRedirect, KeyWrite,
-    KeyWritten, KeysRefusal, MovingKeys, OwnerChange, ShardProgress, SlotState, StoreDescription,
+    BatchPiece, BatchResult, CacheDisk, CacheReply, CacheRequest, CacheStatus, ExportPart,
+    ExportRequest, ExportScope, KeyCondition, KeyOrSlot, KeyRedirect, KeyWrite, KeyWritten,
+    KeysRefusal, MissingKey, MovingKeys, OwnerChange, ShardProgress, SlotState, StoreDescription,
     StoreHealth, StoreOverview, WriteObstacle,
 };
 pub use anonymous_client::AnonymousClient;
 pub use audited::{config_event, is_repeatable, with_identity};
 pub use backup::{Backup, BackupParts, BackupRefusal};
-pub use cache_rights::{CacheUse, UserAcl, cache_rights};
+pub use cache_rights::{CacheRight, CacheUse, UserAcl, cache_rights, principal_rights};
 pub use client::{
     CallId, ConnectedClient, HostPort, HttpRegistration, Login, MoveClients, QuotaOwner,
     ServiceInstances, login_nonce,
@@ -93,7 +93,10 @@ pub use identity::{
 };
 pub use job::{Compute, Job, JobResult};
 pub use json::{JsonExcess, check_json};
-pub use keyspace::{ListedKey, slot as key_slot};
+pub use keyspace::{
+    DATABASES, Database, Element, Excerpt, HotKey, KeyExpiry, KeyView, LargeKey, ListedKey,
+    MemoryUsage, PrefixUsage, Rights, ValuePart, slot as key_slot,
+};
 pub use load::{Load, LoadMinute};
 pub use names::{NameRule, is_invisible, shell_word, shorten_error};
 pub use node_read::{NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse, NodeWrite};

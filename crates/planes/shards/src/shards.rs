@@ -261,11 +261,15 @@ impl Shards {
         let mut view = View { map: self.map.clone(), ..View::default() };
         for (node, Peer { is_up, announcement, .. }) in &self.peers {
             let Announcement { stores, is_leaving, failures, unfit, .. } = announcement;
-            if let Some(stores) = stores.clone().filter(|stores| !self.map.is_manual(stores)) {
-                view.nodes.insert(
-                    *node,
-                    NodeView { stores, is_up: *is_up, is_leaving: *is_leaving, unfit: *unfit },
-                );
+            match stores.clone() {
+                Some(stores) if self.map.is_manual(&stores) => {
+                    view.manual.insert(*node, stores.cache);
+                }
+                Some(stores) => {
+                    let (is_up, is_leaving, unfit) = (*is_up, *is_leaving, *unfit);
+                    view.nodes.insert(*node, NodeView { stores, is_up, is_leaving, unfit });
+                }
+                None => {}
             }
             if !is_up || *failures == Failures::default() {
                 continue;

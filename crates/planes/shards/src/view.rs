@@ -15,8 +15,10 @@ use std::{
 pub struct View {
     /// The newest map that this node knows, from the log or from another node.
     pub map: Arc<Map>,
-    /// The nodes that have announced stores.
+    /// The nodes that have announced stores, except those in [`Self::manual`].
     pub nodes: BTreeMap<NodeId, NodeView>,
+    /// The nodes whose stores are in the mode `manual`, each with the name of its cache.
+    pub manual: BTreeMap<NodeId, Arc<str>>,
     /// For each reported primary, the voters that report it.
     pub reports: BTreeMap<ShardId, BTreeSet<NodeId>>,
     /// The shards of this node that stay without a primary, each with the stores that it waits for.

@@ -8,6 +8,7 @@ mod options;
 mod range;
 mod set;
 
+pub(crate) use condition::digest_of;
 pub(super) use options::TimeUnit;
 
 use crate::command::Handler;

@@ -132,7 +132,8 @@ fn large_stream_is_saved_moved_and_freed_in_parts() {
     assert_eq!(content(&mut target), expected);
     let view = target.view_key(b"s", 1).expect("it exists");
     assert_eq!((view.kind, view.len, view.next), ("stream", 8000, Some(2)));
-    assert_eq!(view.elements[0], (b"101-0".to_vec(), Some(b"field=abc".to_vec())));
+    assert_eq!(view.elements[0].name.bytes, b"101-0");
+    assert_eq!(view.elements[0].value.as_ref().expect("fields").bytes, b"field=abc");
     send(&mut target, "del s");
     target.begin_turn(target.now());
     assert_eq!((target.heap_size(), target.deadline().is_some()), (store().heap_size(), true));

@@ -133,10 +133,10 @@ impl Cluster {
         let can_commit = member.may_read(now) && !role.lacks_replica();
         match request {
             CacheRequest::Key { key, .. } => {
-                member.is_paused(slots::slot(key.as_bytes()))
-                    || pauses.holds_writes() && keyspace.key_may_have_expired(key.as_bytes())
+                member.is_paused(slots::slot(key))
+                    || pauses.holds_writes() && keyspace.key_may_have_expired(key)
             }
-            CacheRequest::Keys { .. } => {
+            CacheRequest::Keys { .. } | CacheRequest::Memory { .. } => {
                 member.may_have_stale_slots() || member.view.slots_len > 0 && !can_commit
             }
             _ => false,

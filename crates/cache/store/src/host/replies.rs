@@ -305,7 +305,9 @@ impl Replies {
                 CacheReply::Write(Ok(_)) | CacheReply::Import(Ok(_)) => true,
                 CacheReply::Key(_) => is_linearizable,
                 // A shard that is down to its last copy can still be backed up.
-                CacheReply::Keys(..) | CacheReply::Export(_) => is_linearizable && may_acknowledge,
+                CacheReply::Keys(..) | CacheReply::Memory(_) | CacheReply::Export(_) => {
+                    is_linearizable && may_acknowledge
+                }
                 _ => false,
             };
             let is_barred = confirms_write && progress.bars_writes();

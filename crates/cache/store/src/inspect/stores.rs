@@ -18,7 +18,18 @@ impl Store {
         let slow_writer = self.state.scripts.slow_writer.user().map(|user| user.to_string());
         let ignored_files = self.state.persistence.ignored_files();
         let (myself, others) = self.describe_stores();
-        StoreOverview { status, link_failure, slow_writer, ignored_files, myself, others, progress }
+        let databases = self.state.keyspace.database_sizes();
+        let databases = databases.map(|(database, keys, _)| (database, keys as u64)).collect();
+        StoreOverview {
+            status,
+            databases,
+            link_failure,
+            slow_writer,
+            ignored_files,
+            myself,
+            others,
+            progress,
+        }
     }
 
     /// This store, and the others that it knows.
@@ -35,7 +46,7 @@ impl Store {
 
     pub(super) fn slot_state(&self, subject: &KeyOrSlot) -> SlotState {
         let slot = match subject {
-            KeyOrSlot::Key(key) => slots::slot(key.as_bytes()),
+            KeyOrSlot::Key(key) => slots::slot(key),
             KeyOrSlot::Slot(slot) => *slot,
         };
         let state = &self.state;
@@ -99,8 +110,8 @@ pub(super) fn redirect(
 ) -> Option<KeyRedirect> {
     let member = cluster.member()?;
     let (key, writes) = match request {
-        CacheRequest::Key { key, .. } => (key.as_bytes(), false),
-        CacheRequest::Write { key, .. } => (key.as_bytes(), true),
+        CacheRequest::Key { key, .. } => (key, false),
+        CacheRequest::Write { key, .. } => (key, true),
         _ => return None,
     };
     let slot = slots::slot(key);

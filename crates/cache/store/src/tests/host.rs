@@ -357,7 +357,10 @@ fn replayed_commands_make_no_key_hot() {
     drop(machine);
     let mut machine = Machine::on(&directory, Persist::Always);
     assert_eq!(machine.host.status().cache.keys, 1);
-    machine.step(Input::Request(base::RequestId(1), edge::CacheRequest::HotKeys { limit: 1 }));
+    machine.step(Input::Request(
+        base::RequestId(1),
+        edge::CacheRequest::HotKeys { limit: 1, rights: keyspace::Rights::all() },
+    ));
     assert_eq!(machine.answer, Some(edge::CacheReply::HotKeys(0, Vec::new())));
 }
 

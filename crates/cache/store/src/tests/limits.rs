@@ -346,10 +346,12 @@ fn operators_see_only_the_start_of_a_long_key() {
             pattern: pattern.into(),
             cursor: 0,
             limit: 1000,
-            store: Default::default(),
+            store: 1,
+            database: keyspace::Database::FIRST,
+            rights: keyspace::Rights::all(),
         })
     };
-    let shown = format!("{}…", "a".repeat(1024));
+    let shown = keyspace::Excerpt { bytes: vec![b'a'; 1024], rest: Some(1024) };
     assert!(
         matches!(list("*".into()), CacheReply::Keys(keys, _) if keys.len() == 1 && keys[0].name == shown)
     );

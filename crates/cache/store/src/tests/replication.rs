@@ -250,8 +250,9 @@ fn old_primary_continues_behind_promoted_replica() {
     pair.catch_up();
     assert!(pair.replica.ask("set b 1").starts_with("-READONLY "));
     let by_operator = CacheRequest::Write {
+        database: keyspace::Database::FIRST,
         key: "b".into(),
-        write: edge::KeyWrite::Set { value: "1".into(), ttl_ms: None },
+        write: edge::KeyWrite::Set { value: "1".into(), ttl_ms: None, condition: None },
     };
     let refused = pair.replica.clients.answer(by_operator);
     assert!(matches!(refused, CacheReply::Write(Err(error)) if error.starts_with("READONLY ")));

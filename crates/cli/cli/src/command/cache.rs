@@ -1,81 +1,66 @@
-//! `trine cache info|get|hot|slots|restart`. The commands for keys and shards have their own
+//! `trine cache list|info|hot|slots|restart`. The commands for keys and shards have their own
 //! modules.
 
+mod get;
 mod import;
 mod keys;
+mod memory;
 pub(crate) mod moves;
 pub(crate) mod shards;
 mod switch;
 
 use crate::{
     client::{Call, Client},
-    options::{GlobalOptions, duration},
+    options::{CacheOption, GlobalOptions, duration},
     output::{self, Format, Rows},
     problem::Failure,
 };
 use api_types::{
-    CacheKey, CacheSlots, CacheStatus, CacheStore, HotKeys, StoreHealth, StoreRole, WriteResult,
+    Cache, CacheSlots, CacheStatus, CacheStore, HotKeys, List, StoreHealth, StoreRole, WriteResult,
 };
 use clap::Subcommand;
 use http::Method;
+use keys::KeyArgs;
 use std::{ops::Range, time::Duration};
 
 /// Number of hash slots.
 const SLOTS: u16 = 16384;
 
+#[derive(clap::Args, Debug)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    pub(crate) choice: CacheOption,
+    #[command(subcommand)]
+    pub(crate) verb: Verb,
+}
+
 /// Commands for the cache.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
+    /// List the caches with their modes and nodes
+    List,
     /// Show memory, hit rate and clients of the cache, and its stores
     Info,
     /// Show a key with its type, lifetime, size and value; a collection is shown in pages
-    Get {
-        /// The key
-        key: String,
-        /// Show the page of a collection that an earlier page has named
-        #[arg(long)]
-        cursor: Option<u64>,
-    },
+    Get(get::Args),
     /// Store a string
-    Set {
-        /// The key
-        key: String,
-        /// The string
-        value: String,
-        /// Time until the key expires; default: never
-        #[arg(long, value_parser = duration, value_name = "DURATION")]
-        ttl: Option<Duration>,
-    },
+    Set(keys::SetArgs),
     /// Delete a key
-    Delete {
-        /// The key
-        key: String,
-    },
+    Delete(KeyArgs),
     /// Let a key expire
     Expire {
-        /// The key
-        key: String,
+        #[command(flatten)]
+        key: KeyArgs,
         /// Time until the key expires, such as 30s or 2h
         #[arg(value_parser = duration, value_name = "DURATION")]
         ttl: Duration,
     },
     /// Remove the expiry of a key
-    Persist {
-        /// The key
-        key: String,
-    },
+    Persist(KeyArgs),
     /// Print the keys that match a pattern
-    Scan {
-        /// Pattern with * for any text, such as user:*
-        #[arg(default_value = "*")]
-        pattern: String,
-        /// Stop after about this many keys
-        #[arg(long, default_value_t = 1000, value_name = "COUNT")]
-        limit: usize,
-        /// Also show the type, size and expiry of each key
-        #[arg(short, long)]
-        long: bool,
-    },
+    Scan(keys::ScanArgs),
+    /// Show the largest keys, and the prefixes that use the most memory
+    Memory(memory::Args),
     /// Copy all keys from the files of Redis or Valkey, or from a running server, and compare them
     Import(import::Args),
     /// Show the keys that clients use most, from a sample of the newest commands
@@ -142,13 +127,14 @@ pub(crate) enum Verb {
     },
 }
 
-pub(crate) async fn run(
-    global: &GlobalOptions,
-    client: &Client,
-    verb: Verb,
-) -> Result<(), Failure> {
+pub(crate) async fn run(global: &GlobalOptions, client: Client, args: Args) -> Result<(), Failure> {
     let format = global.output;
-    match verb {
+    let client = &client.with_cache(args.choice.cache);
+    match args.verb {
+        Verb::List => {
+            let caches: List<Cache> = client.call(Call::get(&["v1", "caches"])).await?;
+            output::write(format, &caches, || cache_rows(&caches.items));
+        }
         Verb::Info => {
             let status: CacheStatus = client.call(Call::get(&["v1", "cache"])).await?;
             output::write(format, &status, || status_rows(&status));
@@ -158,27 +144,17 @@ pub(crate) async fn run(
             }
             output::require_answers(&status.silent)?;
         }
-        Verb::Get { key, cursor } => {
-            let call = Call::get(&["v1", "cache", "keys", &key]).with("cursor", cursor);
-            let found: CacheKey = client.call(call).await?;
-            output::write(format, &found, || key_rows(&found));
-        }
-        Verb::Set { key, value, ttl } => keys::set(client, &key, value, ttl).await?,
-        Verb::Delete { key } => keys::delete(client, &key).await?,
+        Verb::Get(args) => get::run(client, &args).await?,
+        Verb::Set(args) => keys::set(client, args).await?,
+        Verb::Delete(key) => keys::delete(client, &key).await?,
         Verb::Expire { key, ttl } => keys::expire(client, &key, ttl).await?,
-        Verb::Persist { key } => keys::persist(client, &key).await?,
-        Verb::Scan { pattern, limit, long } => keys::list(client, &pattern, limit, long).await?,
+        Verb::Persist(key) => keys::persist(client, &key).await?,
+        Verb::Scan(args) => keys::list(client, &args).await?,
+        Verb::Memory(args) => memory::run(client, &args).await?,
         Verb::Import(args) => Box::pin(import::run(global, client, &args)).await?,
         Verb::Hot => {
             let hot: HotKeys = client.call(Call::get(&["v1", "cache", "hot"])).await?;
-            output::write(format, &hot, || {
-                let mut rows = Rows::new(&["KEY", "COMMANDS", "OF STORE"]);
-                for key in &hot.keys {
-                    let share = percent(key.samples as u64, key.store_samples as u64);
-                    rows.push([key.key.clone(), share, key.store.clone()]);
-                }
-                rows
-            });
+            output::write(format, &hot, || hot_rows(&hot));
             output::require_answers(&hot.silent)?;
         }
         Verb::Slots => {
@@ -220,13 +196,46 @@ async fn restart(
     Ok(())
 }
 
+fn cache_rows(caches: &[Cache]) -> Rows {
+    let mut rows = Rows::new(&["CACHE", "MODE", "NODES"]);
+    for cache in caches {
+        rows.push([cache.name.clone(), cache.mode.clone(), cache.nodes.join(",")]);
+    }
+    rows
+}
+
+fn hot_rows(hot: &HotKeys) -> Rows {
+    let mut rows = Rows::new(&["KEY", "COMMANDS", "OF STORE", "DB"]);
+    for key in &hot.keys {
+        let share = percent(key.samples as u64, key.store_samples as u64);
+        let database = key.db.map_or("-".to_owned(), |db| db.to_string());
+        rows.push([key.key.clone(), share, key.store.clone(), database]);
+    }
+    rows
+}
+
+/// How full the cache is. The sum of all stores cannot tell, because it includes replicas and
+/// spares.
+fn memory_usage(status: &CacheStatus) -> String {
+    let total = mebibytes(status.memory_bytes);
+    let share = |used, limit| format!("{} of {}", percent(used, limit), mebibytes(limit));
+    match &status.fullest {
+        _ if status.memory_bytes_max == 0 => format!("{total}, no limit"),
+        _ if status.stores.len() == 1 => {
+            format!("{total}, {}", share(status.memory_bytes, status.memory_bytes_max))
+        }
+        Some(fullest) => format!(
+            "{} on {}, the fullest primary; {total} in all stores",
+            share(fullest.memory_bytes, fullest.memory_bytes_max),
+            fullest.store
+        ),
+        None => format!("{total} in all stores"),
+    }
+}
+
 fn status_rows(status: &CacheStatus) -> Rows {
     let mut rows = Rows::new(&["FIELD", "VALUE"]);
     let mut row = |field: &str, value: String| rows.push([field.to_owned(), value]);
-    let limit = match status.memory_bytes_max {
-        0 => "no limit".to_owned(),
-        limit => format!("{} of {}", percent(status.memory_bytes, limit), mebibytes(limit)),
-    };
     if !is_redis_cluster(&status.stores) {
         row("node", status.node.clone());
         if let Some(store) = status.stores.iter().find(|store| is_standalone_replica(store)) {
@@ -234,7 +243,12 @@ fn status_rows(status: &CacheStatus) -> Rows {
         }
     }
     row("keys", status.keys.to_string());
-    row("memory", format!("{}, {limit}", mebibytes(status.memory_bytes)));
+    if status.databases.iter().any(|database| database.db != 0) {
+        for database in &status.databases {
+            row(&format!("database {}", database.db), format!("{} keys", database.keys));
+        }
+    }
+    row("memory", memory_usage(status));
     row("eviction", format!("{}, {} keys evicted", status.eviction, status.evicted));
     let disk = match status.disk.as_str() {
         "off" => "keys are only in memory".to_owned(),
@@ -246,30 +260,6 @@ fn status_rows(status: &CacheStatus) -> Rows {
     row("hit rate", percent(status.hits, status.hits + status.misses));
     row("commands", status.commands.to_string());
     row("clients", status.connections.to_string());
-    rows
-}
-
-fn key_rows(key: &CacheKey) -> Rows {
-    let mut rows = Rows::new(&["FIELD", "VALUE"]);
-    let mut row = |field: &str, value: String| rows.push([field.to_owned(), value]);
-    let unit = if key.kind == "string" { "B" } else { "elements" };
-    row("key", key.key.clone());
-    row("type", key.kind.clone());
-    row("length", format!("{} {unit}", key.length));
-    row("memory", format!("{} B", key.bytes));
-    row("slot", key.slot.to_string());
-    row("store", key.store.clone());
-    row("expires", keys::expiry(key.ttl_ms));
-    if let Some(value) = &key.value {
-        row("value", value.clone());
-    }
-    for element in &key.elements {
-        let value = element.value.as_ref().map_or_else(String::new, |value| format!(": {value}"));
-        row("element", format!("{}{value}", element.name));
-    }
-    if let Some(next) = &key.next {
-        row("more", format!("--cursor {next}"));
-    }
     rows
 }
 

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     client::{Call, Client},
-    options::{ConsistencyOption, PastOption, ScopeOptions},
+    options::{CacheOption, ConsistencyOption, PastOption, ScopeOptions},
     output::{self, Format},
     problem::Failure,
 };
@@ -76,11 +76,15 @@ pub(crate) enum Target {
     Key {
         /// The key
         key: String,
+        #[command(flatten)]
+        cache: CacheOption,
     },
     /// Explain which store of the cache owns a hash slot, and why writes to it are refused
     Slot {
         /// Number of the slot, from 0 to 16383
         slot: u16,
+        #[command(flatten)]
+        cache: CacheOption,
     },
 }
 
@@ -103,8 +107,13 @@ pub(crate) async fn run(client: &Client, format: Format, target: Target) -> Resu
         Target::Lock { name, past, consistency } => Call::get(&["v1", "locks", name, "explain"])
             .with("at", past.at.as_ref())
             .with("consistency", consistency.level()),
-        Target::Key { key } => Call::get(&["v1", "cache", "keys", key, "explain"]),
-        Target::Slot { slot } => Call::get(&["v1", "cache", "slots", &slot.to_string(), "explain"]),
+        Target::Key { key, cache } => Call::get(&["v1", "cache", "keys", key, "explain"])
+            .with_text(key)
+            .with("cache", cache.cache.as_ref()),
+        Target::Slot { slot, cache } => {
+            Call::get(&["v1", "cache", "slots", &slot.to_string(), "explain"])
+                .with("cache", cache.cache.as_ref())
+        }
     };
     let mut explanation: Explanation = client.call(call.clone()).await?;
     if let Target::Instance { cluster: None, .. } = target

@@ -6,7 +6,7 @@ use crate::{
     output::{self, Format, Rows},
     problem::Failure,
 };
-use api_types::{CacheStatus, Status, Warning, Warnings};
+use api_types::{Cache, CacheStatus, List, Status, Warning, Warnings};
 use serde::Serialize;
 
 /// Status of the node, with the conditions of the whole cluster.
@@ -38,6 +38,12 @@ pub(crate) async fn run(client: &Client, format: Format) -> Result<(), Failure> 
 async fn describe_cache(client: &Client, status: &Status) -> String {
     if let Some(member) = status.cluster.members.iter().find(|member| member.cache) {
         return format!("on {}", member.node);
+    }
+    if let Ok(List::<Cache> { items, .. }) = client.call(Call::get(&["v1", "caches"])).await
+        && items.len() > 1
+    {
+        let caches = items.iter().map(|cache| format!("{} ({})", cache.name, cache.mode));
+        return caches.collect::<Vec<_>>().join(", ");
     }
     match client.call(Call::get(&["v1", "cache"])).await {
         Ok(CacheStatus { stores, .. }) => {

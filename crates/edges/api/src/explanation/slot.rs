@@ -25,7 +25,9 @@ pub(crate) fn explain_slot(subject: &KeyOrSlot, store: &str, state: &SlotState) 
 
 pub(super) fn opening(subject: &KeyOrSlot, slot: u16) -> String {
     match subject {
-        KeyOrSlot::Key(key) => format!("key {key} is in slot {slot}, which "),
+        KeyOrSlot::Key(key) => {
+            format!("key {} is in slot {slot}, which ", api_types::key_text(key))
+        }
         KeyOrSlot::Slot(_) => format!("slot {slot} "),
     }
 }

@@ -1,14 +1,16 @@
-//! /v1/cache: the cache and its keys.
+//! /v1/cache: the caches and their keys. `choice` decides which cache a request is about.
 //!
-//! Any node accepts reads. With `cluster = "single"`, it forwards them to the node that runs the
-//! cache. In a Redis Cluster, it forwards them to all nodes. Each node then queries its own stores,
-//! and the node that received the request merges the responses. In the mode `auto`, it merges only
-//! those of its own cache.
+//! Any node accepts reads. It forwards them to the node of a cache without replicas, or else to all
+//! nodes. Each node then queries its own stores, and the node that received the request merges the
+//! responses of the chosen cache's nodes.
 
 pub(crate) mod backup;
+pub(crate) mod choice;
 pub(crate) mod explain;
 pub(crate) mod hot;
 pub(crate) mod key;
+pub(crate) mod list;
+pub(crate) mod memory;
 pub(crate) mod removal;
 pub(crate) mod restart;
 pub(crate) mod scan;
@@ -16,40 +18,72 @@ pub(crate) mod shards;
 pub(crate) mod slots;
 pub(crate) mod status;
 pub(crate) mod stores;
+mod text;
+mod walk;
 pub(crate) mod write;
+
+pub(crate) use list::Cache;
 
 use super::node::node_read;
 use crate::{
     all_nodes::{self, Responses},
+    auth,
     operation::{Api, Context, HttpRequest, Next, Plan, Step, relay},
     problem::Problem,
 };
 use base::{LogIndex, NodeId};
-use edge::{CacheUse, NodeRead, NodeResponse, Right, Then, ask::Ask};
+use edge::{CacheUse, NodeRead, NodeResponse, Right, Rights, Then, ask::Ask};
 use serde::de::DeserializeOwned;
 use std::{collections::BTreeSet, sync::Arc};
 
-/// Plan of a read that all stores answer. `of_node` builds the response of one node from the
-/// replies of its stores, and `merge` that for the client from the responses of all nodes.
-fn read<T>(
+/// Plan of a read that all stores answer. `request` checks the read, and builds it. `of_node`
+/// builds the response of one node from the replies of its stores, and `merge` that for the client
+/// from the responses of all nodes.
+fn read<T, A: Ask<Answer = Vec<Option<T>>>>(
     http: &HttpRequest,
     right: Right,
-    request: impl Ask<Answer = Vec<Option<T>>> + Send,
+    request: impl FnOnce(&Context<'_>) -> Result<A, Problem> + Send + 'static,
     of_node: impl FnOnce(&Context<'_>, StoreReplies<T>) -> Next + Send + 'static,
     merge: impl FnOnce(&Context<'_>, NodeResponses) -> Next + Send + 'static,
 ) -> Plan {
     let uri = http.all_nodes();
-    Plan::new(right, |cx| match (uri, single_owner(cx)) {
-        (Some(uri), None) => all_nodes::read(cx, uri, |cx, mut all| {
-            let has_answered = |node: &NodeId| all.found.iter().any(|(it, _)| it == node);
-            all.silent.extend(all_nodes::stopped_nodes(cx.views).filter(|it| !has_answered(it)));
-            merge(cx, NodeResponses::new(cx, all)?)
-        }),
-        (Some(uri), Some(node)) if node != cx.facts.connection.node => {
-            read_at(cx, node, uri, |_, response| relay(response))
+    Plan::new(right, |cx| {
+        let request = request(cx)?;
+        match (uri, single_owner(cx)) {
+            (Some(uri), None) => all_nodes::read(cx, uri, |cx, mut all| {
+                let has_answered = |node: &NodeId| all.found.iter().any(|(it, _)| it == node);
+                let stopped = all_nodes::stopped_nodes(cx.views);
+                all.silent.extend(stopped.filter(|it| !has_answered(it)));
+                merge(cx, NodeResponses::new(cx, all)?)
+            }),
+            (Some(uri), Some(node)) if node != cx.facts.connection.node => {
+                read_at(cx, node, uri, move |cx, response| pass_on(cx, node, response))
+            }
+            _ => Step::ask(request, |cx, replies| of_node(cx, StoreReplies::new(cx, replies)?)),
         }
-        _ => Step::ask(request, |cx, replies| of_node(cx, StoreReplies::new(cx, replies)?)),
     })
+}
+
+/// Whether a node has rejected a forwarded request that this node has accepted, because its release
+/// lacks the route or a parameter.
+fn is_too_new(response: &NodeResponse) -> bool {
+    const OPENINGS: [&str; 2] = ["unknown parameter", "there is no route"];
+    let problem = serde_json::from_slice::<api_types::Problem>(response.body.as_bytes());
+    problem.is_ok_and(|it| OPENINGS.iter().any(|opening| it.what.starts_with(opening)))
+}
+
+/// Responds as another node has responded to a forwarded request.
+fn pass_on(cx: &Context<'_>, node: NodeId, response: NodeResponse) -> Next {
+    if !is_too_new(&response) {
+        return relay(response);
+    }
+    Err(Problem::new(
+        409,
+        "old-node",
+        "nothing was read or changed",
+        format!("{} runs an older release, which lacks this feature", cx.names().of(node)),
+        "finish the upgrade, or use a Redis client",
+    ))
 }
 
 fn read_at(
@@ -101,9 +135,8 @@ impl NodeResponses {
         let has_answered = |node: &NodeId| responses.iter().any(|(it, _)| it == node);
         let absent = nodes_with_stores(cx).into_iter().filter(|node| !has_answered(node));
         let mut silent: BTreeSet<NodeId> = absent.chain(silent).collect();
-        let foreign = nodes_of_other_caches(cx);
-        silent.retain(|node| !foreign.contains(node));
-        responses.retain(|(node, _)| !foreign.contains(node));
+        silent.retain(|node| is_in_cache(cx, *node));
+        responses.retain(|(node, _)| is_in_cache(cx, *node));
         responses.retain(|(_, response)| problem_code(response).as_deref() != Some("no-cache"));
         // While one node runs the single cache, the stores of the others stand by, and answer
         // nothing.
@@ -152,24 +185,21 @@ pub(crate) fn single_owner(cx: &Context<'_>) -> Option<NodeId> {
     cx.views.cluster()?.cache
 }
 
-/// Whether the cache that this node shows has the mode `auto`.
+/// Whether the map places the stores of the chosen cache, or without a choice those of any cache.
 fn is_auto(cx: &Context<'_>) -> bool {
-    !cx.views.shards().nodes.is_empty()
+    cx.cache.map_or_else(|| !cx.views.shards().nodes.is_empty(), Cache::has_map)
 }
 
-/// Each cache of the mode `auto` has all slots, so a response covers only one: that of this node,
-/// or else the first by name.
-fn nodes_of_other_caches(cx: &Context<'_>) -> BTreeSet<NodeId> {
-    let view = cx.views.shards();
-    let caches = || view.nodes.iter().map(|(id, node)| (*id, &node.stores.cache));
-    let shown = caches().min_by_key(|(id, cache)| (*id != cx.facts.connection.node, *cache));
-    caches().filter(|(_, cache)| shown.is_some_and(|it| it.1 != *cache)).map(|it| it.0).collect()
+/// Whether the stores of a node, if it has any, belong to the chosen cache.
+fn is_in_cache(cx: &Context<'_>, node: NodeId) -> bool {
+    cx.cache.is_none_or(|cache| cache.includes(node))
 }
 
-/// The nodes that run stores by their settings, in any mode. They may be down.
+/// The nodes that run stores of the chosen cache by their settings, in any mode. They may be down.
 fn nodes_with_stores(cx: &Context<'_>) -> Vec<NodeId> {
     let view = cx.views.cluster();
-    view.iter().flat_map(|view| view.with_stores.iter().chain(&view.cache)).copied().collect()
+    let nodes = view.iter().flat_map(|view| view.with_stores.iter().chain(&view.cache));
+    nodes.copied().filter(|node| is_in_cache(cx, *node)).collect()
 }
 
 pub(crate) fn runs_stores(cx: &Context<'_>, node: NodeId) -> bool {
@@ -180,8 +210,17 @@ fn store_name(node: &str, number: usize) -> String {
     format!("{node}/{number}")
 }
 
-fn all_keys() -> Right {
-    Right::Cache(CacheUse::List)
+/// The right to list the keys that the client may read. [`client_rights`] tells which these are.
+fn own_keys() -> Right {
+    CacheUse::ListOwn.into()
+}
+
+/// The client's rights in the chosen cache.
+fn client_rights(cx: &Context<'_>) -> Result<Arc<Rights>, Problem> {
+    let cache = cx.cache.map_or(list::DEFAULT_NAME, |cache| &cache.name);
+    edge::principal_rights(&cx.views.access(), cache, cx.principal).map_err(|denied| {
+        auth::refusal(cx.principal, &edge::NotAdmitted::Right(access::Action::Read, denied))
+    })
 }
 
 fn no_cache(why: String) -> Problem {

@@ -4,9 +4,9 @@ use super::scripts::{Conversation, call_id};
 use crate::{Input, Output};
 use base::NodeId;
 use edge::{
-    CacheDisk, CacheKey, CacheReply, CacheStatus, HostReply, HotCacheKey, KeyRedirect, Login,
-    NodeRead, NodeResponse, OwnerChange, SessionEvent, SlotState, StoreDescription, StoreHealth,
-    StoreOverview, WriteObstacle,
+    CacheDisk, CacheReply, CacheStatus, Database, Element, Excerpt, HostReply, HotKey, KeyExpiry,
+    KeyRedirect, KeyView, KeyWritten, Login, MissingKey, NodeRead, NodeResponse, OwnerChange,
+    SessionEvent, SlotState, StoreDescription, StoreHealth, StoreOverview, WriteObstacle,
 };
 use journal::{FailoverObstacle, OwnerCause};
 use std::sync::Arc;
@@ -45,6 +45,11 @@ fn respond(
     shards: &Arc<shards::View>,
     answers: &str,
 ) -> NodeResponse {
+    if answers == "old release" {
+        let problem = api_types::Problem::new(400, "invalid", "unknown parameter `db`", "", "", "");
+        let body = serde_json::to_string(&problem).expect("JSON");
+        return NodeResponse { status: 400, headers: Vec::new(), body };
+    }
     let mut conversation = Conversation::new(Login::Required);
     conversation.session.facts.connection.node = node;
     conversation.views.shards = Arc::clone(shards);
@@ -70,16 +75,6 @@ fn respond(
 }
 
 fn reply(name: &str) -> CacheReply {
-    let key = || CacheKey {
-        kind: "string",
-        ttl_ms: Some(9_000),
-        slot: 12_182,
-        len: 4,
-        bytes: 4,
-        value: Some("blue".to_owned()),
-        elements: Vec::new(),
-        next: None,
-    };
     match name.split(' ').collect::<Vec<_>>()[..] {
         ["status"] => CacheReply::Status(single()),
         ["status", "of", store] => CacheReply::Status(member(store)),
@@ -94,17 +89,20 @@ fn reply(name: &str) -> CacheReply {
         ["slots", "of", store] => CacheReply::Slots(member(store), vec![(7, 1)]),
         ["keys"] => CacheReply::Keys(vec![listed("user:1")], Some(77)),
         ["last", "keys"] => CacheReply::Keys(vec![listed("user:2")], None),
-        ["key"] => CacheReply::Key(Some(key())),
-        ["hash"] => {
-            let elements = vec![("colour".to_owned(), Some("blue".to_owned()))];
-            CacheReply::Key(Some(CacheKey {
-                kind: "hash",
-                value: None,
-                elements,
-                next: Some(u64::MAX),
-                ..key()
-            }))
+        ["key"] => CacheReply::Key(Ok(Box::new(key()))),
+        ["binary", "key"] => {
+            let value = Some(Excerpt { bytes: b"\xac\xed".to_vec(), rest: Some(2) });
+            CacheReply::Key(Ok(Box::new(KeyView { value, ..key() })))
         }
+        ["hash"] => CacheReply::Key(Ok(Box::new(KeyView {
+            kind: "hash",
+            value: None,
+            digest: None,
+            elements: vec![Element { name: whole("colour"), value: Some(whole("blue")) }],
+            next: Some(u64::MAX),
+            ..key()
+        }))),
+        ["memory"] => CacheReply::Memory(memory()),
         ["status", side @ ("exporting" | "importing")] => {
             let (mut state, is_target) = (single(), side == "importing");
             let (keys, bytes) = if is_target { (10, 1000) } else { (40, 4000) };
@@ -114,14 +112,17 @@ fn reply(name: &str) -> CacheReply {
                 edge::ShardProgress { lags: vec![(replica, keys)], moving: Some(moving) };
             CacheReply::Status(state)
         }
-        ["without", "key"] => CacheReply::Key(None),
+        ["without", "key"] => CacheReply::Key(Err(MissingKey::default())),
+        ["key", "elsewhere"] => CacheReply::Key(Err(elsewhere())),
+        ["missing", "here"] => CacheReply::Write(Ok(KeyWritten::Missing(elsewhere()))),
+        ["unmet"] => CacheReply::Write(Ok(KeyWritten::Unmet)),
         ["export"] => CacheReply::Export(Ok(edge::ExportPart::default())),
         ["import"] => CacheReply::Import(Ok(edge::BatchResult::default())),
-        ["set"] => CacheReply::Write(Ok(edge::KeyWritten::Changed)),
+        ["set"] => CacheReply::Write(Ok(KeyWritten::Changed)),
         ["full"] => CacheReply::Write(Err("OOM command not allowed".to_owned())),
         ["hot", "keys"] => CacheReply::HotKeys(
             10,
-            vec![HotCacheKey { key: "user:1".to_owned(), slot: 12_182, samples: 7 }],
+            vec![HotKey { database: Database::FIRST, key: b"user:1"[..].into(), samples: 7 }],
         ),
         ["moved", "to", owner] => CacheReply::Redirect(KeyRedirect::Moved(12_182, store(owner))),
         ["migrating"] => CacheReply::Redirect(KeyRedirect::Migrating(12_182, store("redis"))),
@@ -153,6 +154,7 @@ fn single() -> Box<StoreOverview> {
     let myself = StoreDescription { address, slots, ..StoreDescription::default() };
     Box::new(StoreOverview {
         status,
+        databases: vec![(Database::FIRST, 3)],
         link_failure: None,
         slow_writer: None,
         ignored_files: Vec::new(),
@@ -245,5 +247,36 @@ fn obstacle(word: &str) -> WriteObstacle {
 }
 
 fn listed(name: &str) -> edge::ListedKey {
-    edge::ListedKey { name: name.to_owned(), kind: "string", bytes: 4, ttl_ms: Some(9000) }
+    edge::ListedKey { name: whole(name), kind: "string", bytes: 4, expiry: key().expiry }
+}
+
+fn whole(text: &str) -> Excerpt {
+    Excerpt { bytes: text.into(), rest: None }
+}
+
+fn key() -> KeyView {
+    KeyView {
+        kind: "string",
+        expiry: Some(KeyExpiry { unix_ms: 1_795_232_704_000, ttl_ms: 9_000 }),
+        len: 4,
+        bytes: 4,
+        value: Some(whole("blue")),
+        digest: Some("00000000000000b1".to_owned()),
+        ..KeyView::default()
+    }
+}
+
+fn elsewhere() -> MissingKey {
+    MissingKey { elsewhere: vec![Database::new(5).expect("a database")] }
+}
+
+fn memory() -> edge::MemoryUsage {
+    let (database, name) = (Database::FIRST, whole("user:1"));
+    edge::MemoryUsage {
+        keys: 1,
+        bytes: 60,
+        largest: vec![edge::LargeKey { database, name, kind: "string", len: 4, bytes: 60 }],
+        prefixes: vec![edge::PrefixUsage { database, prefix: "user:".into(), keys: 1, bytes: 60 }],
+        next: None,
+    }
 }

@@ -76,7 +76,8 @@ fn moved(from: u16, to: u16) -> Move {
     Move { from, to, slots: vec![(12_000, 12_999)], purpose: Purpose::Load }
 }
 
-/// Reports, waiting, heat, moves and `without` concern the last shard.
+/// Reports, waiting, heat, moves and `without` concern the last shard. `rename` makes the last shard
+/// of the default cache a `single` cache of its own.
 fn change(view: &mut View, name: &str, value: &str) {
     let last = view.map.shards.len().saturating_sub(1) as u16;
     let mut set_policy = |change: &dyn Fn(&mut Policy)| {
@@ -103,6 +104,19 @@ fn change(view: &mut View, name: &str, value: &str) {
                 "primary" => Arc::make_mut(shard).primary = None,
                 _ => panic!("unknown part {value}"),
             }
+        }
+        "rename" => {
+            let map = Arc::make_mut(&mut view.map);
+            let shard = Arc::make_mut(
+                map.shards.values_mut().rfind(|it| &*it.cache == "default").expect("a shard"),
+            );
+            shard.cache = value.into();
+            shard.slots = vec![(0, SLOTS - 1)];
+            for store in &shard.stores {
+                view.nodes.get_mut(&store.node).expect("a node").stores.cache = value.into();
+            }
+            map.caches.insert(value.into(), Policy { is_single: true, ..Policy::default() });
+            map.caches.retain(|name, _| map.shards.values().any(|it| it.cache == *name));
         }
         "waiting" => view.waiting.entry(last).or_default().push(store(value)),
         _ => {

@@ -75,6 +75,7 @@ fn success(request: &Request) -> &'static str {
         Request::Host(HostRequest::Cache(request)) => match request {
             CacheRequest::Status => "cache status",
             CacheRequest::Keys { .. } => "cache keys",
+            CacheRequest::Memory { .. } => "cache memory",
             CacheRequest::Key { .. } => "cache key",
             CacheRequest::Write { .. } => "cache set",
             CacheRequest::Export { .. } => "cache export",

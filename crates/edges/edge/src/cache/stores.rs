@@ -1,14 +1,17 @@
 //! Stores of the cache and their hash slots, as one store sees them.
 
 use super::CacheStatus;
+use bytes::Bytes;
 use journal::{FailoverObstacle, OwnerCause};
-use std::sync::Arc;
+use keyspace::Database;
 
 /// A store, and the other members of its Redis Cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoreOverview {
     /// Statistics of the store.
     pub status: CacheStatus,
+    /// The databases that have keys, each with their number.
+    pub databases: Vec<(Database, u64)>,
     /// Why a replica does not receive the stream of its primary, if an attempt has failed.
     pub link_failure: Option<String>,
     /// The user whose script has written, and has blocked the store for long.
@@ -94,7 +97,7 @@ pub enum KeyRedirect {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum KeyOrSlot {
     /// The slot of this key.
-    Key(Arc<str>),
+    Key(Bytes),
     /// The slot with this number, which is below 16384.
     Slot(u16),
 }

@@ -7,7 +7,7 @@
 //! This is the only place that compares the freshness of a read with its floor ([`Demand::floor`]),
 //! for all edges.
 
-use crate::{CacheUse, Views};
+use crate::{CacheRight, Views};
 use access::{Action, Denied, Principal, Resource, TokenError};
 use base::{Consistency, Demand, Freshness, LogIndex, Now};
 use naming::ServiceKey;
@@ -26,7 +26,7 @@ pub enum Right {
     /// others.
     List(Resource),
     /// The right to the corresponding command of Redis.
-    Cache(CacheUse),
+    Cache(CacheRight),
 }
 
 impl Right {
@@ -37,7 +37,7 @@ impl Right {
             Self::Everyone => None,
             Self::To(action, _) | Self::ToAll(action, _) => Some(*action),
             Self::List(_) => Some(Action::Read),
-            Self::Cache(usage) => Some(usage.action()),
+            Self::Cache(right) => Some(right.action()),
         }
     }
 
@@ -66,7 +66,7 @@ impl Right {
         let access = views.access();
         let allowed = match self {
             Self::List(scope) => access.allows_listing(principal, scope),
-            Self::Cache(usage) => usage.check(&access, principal),
+            Self::Cache(right) => right.usage.check_in(&right.cache, &access, principal),
             _ => self.resources().iter().try_for_each(|it| access.allows(principal, action, it)),
         };
         allowed.map_err(|denied| NotAdmitted::Right(action, denied))

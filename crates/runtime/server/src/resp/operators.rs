@@ -44,6 +44,7 @@ pub(crate) fn pass_operator_requests(
 fn send(stores: &[StoreAccess], request: &CacheRequest) -> Vec<oneshot::Receiver<CacheReply>> {
     let receives = |number| match request {
         CacheRequest::Keys { store, .. }
+        | CacheRequest::Memory { store, .. }
         | CacheRequest::Restart { store }
         | CacheRequest::Export { store, .. }
         | CacheRequest::Import { store, .. } => *store == number,

@@ -77,12 +77,14 @@ pub fn flush(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     if !is_valid {
         return Err(CommandError::Syntax);
     }
+    let before = call.keyspace.len();
     if call.name == "flushall" {
         call.keyspace.clear();
     } else {
         call.keyspace.remove_all();
         call.keyspace.count_flush();
     }
+    call.keyspace.flushed_keys = before - call.keyspace.len();
     call.reply.ok();
     Ok(())
 }

@@ -60,8 +60,8 @@ impl<'a> Condition<'a> {
     }
 }
 
-fn digest_of(value: &[u8]) -> Vec<u8> {
-    format!("{:0DIGEST_LEN$x}", xxh3_64(value)).into_bytes()
+pub fn digest_of(value: &[u8]) -> String {
+    format!("{:0DIGEST_LEN$x}", xxh3_64(value))
 }
 
 fn has_digest(value: Option<&[u8]>, digest: &[u8]) -> Result<bool, CommandError> {
@@ -69,13 +69,13 @@ fn has_digest(value: Option<&[u8]>, digest: &[u8]) -> Result<bool, CommandError>
     if digest.len() != DIGEST_LEN {
         return Err("ERR must be exactly 16 hexadecimal characters".into());
     }
-    Ok(digest_of(value).eq_ignore_ascii_case(digest))
+    Ok(digest_of(value).as_bytes().eq_ignore_ascii_case(digest))
 }
 
 /// `DIGEST KEY` of Redis 8.4.
 pub fn digest(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let digest = call.keyspace.string(call.at, &call.args[1])?.map(digest_of);
-    call.reply.optional(digest.as_deref());
+    call.reply.optional(digest.as_deref().map(str::as_bytes));
     Ok(())
 }
 

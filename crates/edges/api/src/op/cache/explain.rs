@@ -17,14 +17,14 @@ use crate::{
     problem::Problem,
 };
 use access::{Action, Resource};
-use api_types::{Cause, Explanation, History, NoFailover, SlotCause};
+use api_types::{Cause, Explanation, History, NoFailover, SlotCause, text_bytes};
 use edge::{KeyOrSlot, Right, SlotState, ask};
 use journal::Subject;
 
 /// Explains the slot of a key. Requires no permission for the key, because the explanation contains
 /// only facts about the slot.
 pub(crate) fn of_key(request: &mut HttpRequest) -> Result<Plan, Problem> {
-    Ok(plan(request, KeyOrSlot::Key(request.segment(0).into())))
+    Ok(plan(request, KeyOrSlot::Key(text_bytes(request.segment(0)).into())))
 }
 
 pub(crate) fn of_slot(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -37,10 +37,8 @@ pub(crate) fn of_slot(request: &mut HttpRequest) -> Result<Plan, Problem> {
 }
 
 fn plan(request: &HttpRequest, subject: KeyOrSlot) -> Plan {
-    let (right, ask) = (
-        Right::To(Action::Read, Resource::Server),
-        ask::cache::Explain { subject: subject.clone() },
-    );
+    let right = Right::To(Action::Read, Resource::Server);
+    let ask = ask::cache::Explain { subject: subject.clone() };
     let of_node = move |cx: &Context<'_>, stores: StoreReplies<Box<SlotState>>| {
         let parts = stores.replies.into_iter().map(|(store, mut state)| {
             if let Some(owner) = &mut state.owner {
@@ -50,11 +48,17 @@ fn plan(request: &HttpRequest, subject: KeyOrSlot) -> Plan {
         });
         json(&choose(parts.collect(), stores.silent))
     };
-    super::read(request, right, ask, of_node, |cx, responses| {
-        responses
-            .parts()
-            .map_or_else(relay, |(parts, silent)| add_events(cx, choose(parts, silent)))
-    })
+    super::read(
+        request,
+        right,
+        |_| Ok(ask),
+        of_node,
+        |cx, responses| {
+            responses
+                .parts()
+                .map_or_else(relay, |(parts, silent)| add_events(cx, choose(parts, silent)))
+        },
+    )
 }
 
 /// Responds with the journal events of the slot's shard, if it has one.

@@ -1,20 +1,20 @@
 //! GET /v1/cache/hot: the keys that clients use most.
 
-use super::all_keys;
+use super::{client_rights, own_keys};
 use crate::{
     operation::{HttpRequest, Next, Plan, json, relay},
     problem::Problem,
 };
-use api_types::{HotKey, HotKeys};
-use edge::{HotCacheKey, ask};
+use api_types::{HotKey, HotKeys, key_text};
+use edge::ask;
 use std::cmp::Reverse;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let limit = request.params.limit(20, 1000)?;
     Ok(super::read(
         request,
-        all_keys(),
-        ask::cache::HotKeys { limit },
+        own_keys(),
+        move |cx| Ok(ask::cache::HotKeys { limit, rights: client_rights(cx)? }),
         move |_, stores| {
             respond(limit, stores.replies.into_iter().map(of_store).collect(), stores.silent)
         },
@@ -24,11 +24,12 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     ))
 }
 
-fn of_store((store, (store_samples, keys)): (String, (usize, Vec<HotCacheKey>))) -> HotKeys {
-    let keys = keys.into_iter().map(|HotCacheKey { key, slot, samples }| HotKey {
-        key,
+fn of_store((store, (store_samples, keys)): (String, (usize, Vec<edge::HotKey>))) -> HotKeys {
+    let keys = keys.into_iter().map(|edge::HotKey { database, key, samples }| HotKey {
+        key: key_text(&key),
+        db: Some(database.index()),
         samples,
-        slot,
+        slot: edge::key_slot(&key),
         store: store.clone(),
         store_samples,
     });

@@ -2,7 +2,7 @@
 //! and nodes. Each node answers from its own view, so these routes also work while other nodes or
 //! stores do not answer.
 
-use super::status;
+use super::{Cache, is_in_cache, status};
 use crate::{
     all_nodes, names,
     operation::{Context, HttpRequest, Next, Plan, Step, json},
@@ -14,7 +14,7 @@ use api_types::{
     SlotMoveStart, store_name,
 };
 use edge::{Right, Unavailable, ask};
-use shards::{Epoch, Refusal, SLOTS, ShardId, StoreName, View};
+use shards::{Action as Planned, Epoch, Refusal, SLOTS, ShardId, StoreName, View};
 
 const NOT_MOVED: &str = "no slot has moved";
 const UNCHANGED: &str = "the primary has not changed";
@@ -28,7 +28,7 @@ pub(crate) fn list(request: &mut HttpRequest) -> Result<Plan, Problem> {
     }
     Ok(plan(Action::Read, move |_| {
         Step::ask(ask::shards::Loads {}, move |cx, loads| {
-            let mut map = CacheShards::of(&cx.views.shards(), &cx.names());
+            let mut map = describe(cx);
             for shard in &mut map.shards {
                 shard.memory_bytes = loads.get(&shard.id).map(|load| load.bytes);
                 shard.cpu_percent = loads.get(&shard.id).map(|load| load.cpu_ns / 10_000_000);
@@ -36,14 +36,48 @@ pub(crate) fn list(request: &mut HttpRequest) -> Result<Plan, Problem> {
             if !wants_progress {
                 return json(&map);
             }
-            all_nodes::read(cx, status::PATH.into(), move |cx, responses| {
-                if let Ok(Some(status)) = status::of_responses(cx, responses) {
-                    map.add_progress(&status);
+            all_nodes::read(cx, status::uri(cx), move |cx, responses| {
+                for cache in Cache::all(cx.views).iter().filter(|it| is_chosen(cx, &it.name)) {
+                    let cx = cx.with_cache(Some(cache));
+                    if let Ok(Some(status)) = status::of_responses(&cx, responses.clone()) {
+                        map.add_progress(&status);
+                    }
                 }
                 json(&map)
             })
         })
     }))
+}
+
+/// Whether a request is about this cache. Without a choice, it is about all.
+fn is_chosen(cx: &Context<'_>, name: &str) -> bool {
+    cx.cache.is_none_or(|cache| &*cache.name == name)
+}
+
+/// The map, or its part that belongs to the chosen cache.
+fn describe(cx: &Context<'_>) -> CacheShards {
+    let mut map = CacheShards::of(&cx.views.shards(), &cx.names());
+    let Some(cache) = cx.cache.filter(|cache| !cache.is_alone) else { return map };
+    let nodes = cx.names().of_all(&cache.nodes);
+    let is_own = |name: &String| nodes.iter().any(|it| name.split('/').next() == Some(it));
+    map.caches.retain(|it| is_chosen(cx, &it.name));
+    map.shards.retain(|it| is_chosen(cx, &it.cache));
+    map.spares.retain(is_own);
+    map.draining.retain(is_own);
+    map.moves.retain(|moved| map.shards.iter().any(|it| it.id == moved.from || it.id == moved.to));
+    map
+}
+
+/// Fails if a shard belongs to another cache than the chosen one.
+fn check_shard(cx: &Context<'_>, id: ShardId) -> Result<(), Problem> {
+    match cx.views.shards().map.shards.get(&id) {
+        Some(shard) if !is_chosen(cx, &shard.cache) => Err(Problem::conflict(
+            "nothing was changed",
+            format!("shard {id} belongs to the cache {}", shard.cache),
+            "`trine cache shards` lists the shards",
+        )),
+        Some(_) | None => Ok(()),
+    }
 }
 
 pub(crate) fn begin_move(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -56,7 +90,8 @@ pub(crate) fn begin_move(request: &mut HttpRequest) -> Result<Plan, Problem> {
             "name slots from 0 to 16383, the lower one first",
         ));
     }
-    Ok(plan(Action::Write, move |_| {
+    Ok(plan(Action::Write, move |cx| {
+        check_shard(cx, to)?;
         Step::ask(ask::shards::Move { slots: (first, last), to }, |cx, it| {
             show_map(cx, NOT_MOVED, it)
         })
@@ -74,6 +109,7 @@ pub(crate) fn end_drain(request: &mut HttpRequest) -> Result<Plan, Problem> {
 fn drain(name: String, is_draining: bool) -> Plan {
     plan(Action::Write, move |cx| {
         let node = names::member(&name, cx.views)?;
+        cx.cache.map_or(Ok(()), |cache| cache.check_node(cx.views, node))?;
         Step::ask(ask::shards::Drain { node, is_draining }, |cx, it| {
             show_map(cx, "the drain has not changed", it)
         })
@@ -90,7 +126,9 @@ pub(crate) fn release(_: &mut HttpRequest) -> Result<Plan, Problem> {
 
 /// The response has the version from before the switch, even if that has already ended.
 fn switch(is_adoption: bool) -> Plan {
-    Plan::new(Right::To(Action::Write, Resource::Server), move |_| {
+    Plan::new(Right::To(Action::Write, Resource::Server), move |cx| {
+        // The plane changes the cache of this node.
+        cx.cache.map_or(Ok(()), |cache| cache.check_node(cx.views, cx.facts.connection.node))?;
         Step::ask(ask::shards::Switch { is_adoption }, |_, answer| {
             let version = answer.map_err(|why| refusal("the mode has not changed", why))?.0;
             json(&CacheSwitches { version, last: None })
@@ -107,22 +145,35 @@ pub(crate) fn switches(_: &mut HttpRequest) -> Result<Plan, Problem> {
 /// Answers a request whose effect the map will show.
 fn show_map(cx: &Context<'_>, what: &str, answer: Result<Epoch, Refusal>) -> Next {
     answer.map_err(|why| refusal(what, why))?;
-    json(&CacheShards::of(&cx.views.shards(), &cx.names()))
+    json(&describe(cx))
 }
 
 pub(crate) fn steps(_: &mut HttpRequest) -> Result<Plan, Problem> {
     Ok(plan(Action::Read, |_| {
         Step::ask(ask::shards::Plan {}, |cx, steps| {
             let names = cx.names();
-            let steps = steps.iter().map(|step| step.describe(|node| names.of(node))).collect();
+            let steps = steps.iter().filter(|step| concerns_chosen(cx, &step.action));
+            let steps = steps.map(|step| step.describe(|node| names.of(node))).collect();
             json(&CachePlan { steps })
         })
     }))
 }
 
+fn concerns_chosen(cx: &Context<'_>, action: &Planned) -> bool {
+    match action {
+        Planned::Create { cache, .. }
+        | Planned::SetPolicy { cache, .. }
+        | Planned::AddShard { cache, .. }
+        | Planned::EndResize(cache) => is_chosen(cx, cache),
+        Planned::EndDrain(node) => is_in_cache(cx, *node),
+        of_shards => of_shards.shards().into_iter().all(|id| check_shard(cx, id).is_ok()),
+    }
+}
+
 pub(crate) fn failover(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (shard, ShardFailover { to }) = (shard(request)?, request.json()?);
     Ok(plan(Action::Write, move |cx| {
+        check_shard(cx, shard)?;
         let to = to.map(|to| store(cx, &to)).transpose()?;
         Step::ask(ask::shards::HandOver { shard, to }, move |cx, it| respond(cx, shard, to, it))
     }))
@@ -134,7 +185,8 @@ pub(crate) fn promote(request: &mut HttpRequest) -> Result<Plan, Problem> {
         let why = "a promotion loses the writes that only silent stores have";
         return Err(Problem::invalid(UNCHANGED, why, "start those stores, or set `accept_loss`"));
     }
-    Ok(plan(Action::Write, move |_| {
+    Ok(plan(Action::Write, move |cx| {
+        check_shard(cx, shard)?;
         Step::ask(ask::shards::AcceptLoss { shard }, move |cx, it| respond(cx, shard, None, it))
     }))
 }
@@ -142,7 +194,8 @@ pub(crate) fn promote(request: &mut HttpRequest) -> Result<Plan, Problem> {
 pub(crate) fn acknowledge_loss(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let shard = shard(request)?;
     let epoch = request.params.take_as("epoch", "a number")?.map(base::LogIndex);
-    Ok(plan(Action::Write, move |_| {
+    Ok(plan(Action::Write, move |cx| {
+        check_shard(cx, shard)?;
         Step::ask(ask::shards::AcknowledgeLoss { shard, epoch }, move |cx, answer| {
             let epoch = answer.map_err(|why| refusal("the loss was not acknowledged", why))?;
             let view = cx.views.shards();
@@ -163,14 +216,14 @@ fn is_used(view: &View) -> bool {
 
 fn plan(action: Action, start: impl FnOnce(&Context<'_>) -> Next + Send + 'static) -> Plan {
     Plan::new(Right::To(action, Resource::Server), |cx| {
-        if is_used(&cx.views.shards()) {
+        if is_used(&cx.views.shards()) && cx.cache.is_none_or(|it| it.is_alone || it.has_map()) {
             return start(cx);
         }
         Err(Problem::new(
             404,
             "not-auto",
             "there are no shards",
-            "no node runs a cache in the mode `auto`",
+            "no node runs this cache in the mode `auto`",
             "start nodes with `--cache-cluster auto`; for `manual`, see `trine cache slots` and `trine cache adopt`",
         ))
     })

@@ -15,7 +15,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     Ok(super::read(
         request,
         Right::To(Action::Read, Resource::Server),
-        ask::cache::Slots { limit },
+        move |_| Ok(ask::cache::Slots { limit }),
         move |cx, stores| of_node(cx, limit, stores),
         move |cx, responses| merge(cx, limit, responses),
     ))

@@ -1,6 +1,6 @@
 //! GET /v1/cache: statistics of the cache, and its stores.
 
-use super::{NodeResponses, StoreReplies, is_auto, nodes_with_stores, stores};
+use super::{Cache, NodeResponses, StoreReplies, is_auto, nodes_with_stores, stores};
 use crate::{
     all_nodes::Responses,
     operation::{Context, HttpRequest, Plan, json, relay},
@@ -8,8 +8,9 @@ use crate::{
     warnings,
 };
 use access::{Action, Resource};
-use api_types::{CacheStatus, Warnings};
+use api_types::{CacheStatus, CacheStore, DatabaseKeys, StoreMemory, Warning, Warnings};
 use edge::{CacheDisk, NodeResponse, Right, StoreOverview, ask};
+use std::{collections::BTreeMap, sync::Arc};
 
 pub(crate) const PATH: &str = "/v1/cache";
 
@@ -22,10 +23,17 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     Ok(super::read(
         request,
         Right::To(Action::Read, Resource::Server),
-        ask::cache::Status {},
+        |_| Ok(ask::cache::Status {}),
         |cx, stores| json(&of_node(cx, stores)),
         |cx, responses| of_cluster(cx, responses).map_or_else(relay, |status| json(&status)),
     ))
+}
+
+/// The request for the status that [`of_responses`] needs from all nodes.
+pub(crate) fn uri(cx: &Context<'_>) -> Arc<str> {
+    let name = cx.cache.and_then(|cache| cache.forwarded_name(cx.views));
+    // Names need no percent-encoding.
+    name.map_or(PATH.into(), |name| format!("{PATH}?cache={name}").into())
 }
 
 pub(super) fn of_node(
@@ -46,8 +54,9 @@ pub(super) fn of_cluster(
     Ok(status)
 }
 
-/// Merges the responses of all nodes to `GET /v1/cache`. `Ok(None)` if no node is known to run a
-/// store, and `Err` with the names of the nodes that do if none of their stores has answered.
+/// Merges the responses of the chosen cache's nodes to `GET /v1/cache`. `Ok(None)` if no node is
+/// known to run a store, and `Err` with the names of the nodes that do if none of their stores has
+/// answered.
 pub(crate) fn of_responses(
     cx: &Context<'_>,
     responses: Responses,
@@ -71,28 +80,55 @@ fn is_local_trial(cx: &Context<'_>, status: &CacheStatus) -> bool {
         && cx.views.cluster().is_some_and(|view| view.members.iter().all(is_local))
 }
 
-/// Adds the warnings about the cache. `responses` are the responses of all nodes to
+/// Adds the warnings about each cache. `responses` are the responses of all nodes to
 /// `GET /v1/cache`.
 pub(crate) fn add_warnings(cx: &Context<'_>, responses: Responses, warnings: &mut Warnings) {
-    let has_peers = cx.views.cluster().is_some_and(|view| view.members.len() > 1);
     warnings.silent.extend(cx.names().of_all(&responses.silent));
-    match of_responses(cx, responses) {
-        Ok(Some(status)) => {
-            warnings.items.extend(warnings::cache::of_cache(&status));
-            // A store without a node runs outside this cluster, so on another machine.
-            let is_spread = has_peers || status.stores.iter().any(|store| store.node.is_none());
-            // The mode `auto` has other rules: see `warnings::shards::of_shards`.
-            if is_spread && !is_auto(cx) && !is_local_trial(cx, &status) {
-                warnings.items.extend(warnings::cache_layout::of_layout(&status.stores));
-            }
-            warnings.silent.extend(status.silent);
+    match &Cache::all(cx.views)[..] {
+        caches @ ([] | [_]) => {
+            let found =
+                warnings_of(&cx.with_cache(caches.first()), responses, &mut warnings.silent);
+            warnings.items.extend(found);
         }
-        Ok(None) => {}
-        Err(nodes) => warnings.items.push(warnings::cache::cache_silent(nodes)),
+        caches => {
+            for cache in caches {
+                let cx = cx.with_cache(Some(cache));
+                let found = warnings_of(&cx, responses.clone(), &mut warnings.silent);
+                warnings.items.extend(found.into_iter().map(|it| name_cache(it, &cache.name)));
+            }
+        }
     }
-
     warnings.silent.sort_unstable();
     warnings.silent.dedup();
+}
+
+/// The warnings about the chosen cache. Adds its stores that did not answer to `silent`.
+fn warnings_of(cx: &Context<'_>, responses: Responses, silent: &mut Vec<String>) -> Vec<Warning> {
+    let status = match of_responses(cx, responses) {
+        Ok(Some(status)) => status,
+        Ok(None) => return Vec::new(),
+        Err(nodes) => return vec![warnings::cache::cache_silent(nodes)],
+    };
+    let mut found = warnings::cache::of_cache(&status);
+    let has_peers = cx.views.cluster().is_some_and(|view| view.members.len() > 1);
+    // A store without a node runs outside this cluster, so on another machine.
+    let is_spread = has_peers || status.stores.iter().any(|store| store.node.is_none());
+    // The mode `auto` has other rules: see `warnings::shards::of_shards`.
+    if is_spread && !is_auto(cx) && !is_local_trial(cx, &status) {
+        found.extend(warnings::cache_layout::of_layout(&status.stores));
+    }
+    silent.extend(status.silent);
+    found
+}
+
+/// Makes a warning, and its command, name one of several caches.
+fn name_cache(mut warning: Warning, name: &str) -> Warning {
+    const COMMANDS: [&str; 2] = ["trine cache ", "trine explain slot "];
+    warning.text = format!("{} (cache {name})", warning.text);
+    if COMMANDS.iter().any(|opening| warning.command.starts_with(opening)) {
+        warning.command = format!("{} --cache {name}", warning.command);
+    }
+    warning.with("cache", name)
 }
 
 fn of_store(cx: &Context<'_>, name: String, state: StoreOverview) -> CacheStatus {
@@ -100,6 +136,8 @@ fn of_store(cx: &Context<'_>, name: String, state: StoreOverview) -> CacheStatus
     CacheStatus {
         node: cx.node_name(),
         keys: status.keys,
+        databases: Vec::new(),
+        fullest: None,
         memory_bytes: status.memory_bytes,
         memory_bytes_max: status.memory_bytes_max,
         eviction: status.eviction.to_owned(),
@@ -124,10 +162,39 @@ fn sum(
     let mut total = parts.into_iter().reduce(add).expect("a store has answered");
     total.node = cx.node_name();
     total.stores = stores::merge(total.stores);
-    let owners = total.stores.iter().filter(|store| stores::has_own_keys(store));
-    total.keys = owners.filter_map(|store| store.numbers.as_ref()).map(|it| it.keys).sum();
+    let owners: Vec<_> = total.stores.iter().filter(|store| stores::has_own_keys(store)).collect();
+    total.keys = owners.iter().filter_map(|store| store.numbers.as_ref()).map(|it| it.keys).sum();
+    total.databases = databases(&owners);
+    total.fullest = fullest(&owners);
     total.silent.extend(silent);
     total
+}
+
+fn databases(primaries: &[&CacheStore]) -> Vec<DatabaseKeys> {
+    let mut sums = BTreeMap::new();
+    for numbers in primaries.iter().filter_map(|store| store.numbers.as_ref()) {
+        for DatabaseKeys { db, keys } in &numbers.databases {
+            *sums.entry(*db).or_default() += keys;
+        }
+    }
+    sums.into_iter().map(|(db, keys)| DatabaseKeys { db, keys }).collect()
+}
+
+/// `None` if a primary that has answered names no limit.
+fn fullest(primaries: &[&CacheStore]) -> Option<StoreMemory> {
+    let mut all = Vec::new();
+    for store in primaries {
+        let Some(numbers) = &store.numbers else { continue };
+        all.push(StoreMemory {
+            store: store.name.clone(),
+            memory_bytes: numbers.memory_bytes,
+            memory_bytes_max: numbers.memory_bytes_max?,
+        });
+    }
+    let share = |it: &StoreMemory| {
+        (u128::from(it.memory_bytes) << 64).checked_div(it.memory_bytes_max.into())
+    };
+    all.into_iter().max_by_key(share)
 }
 
 fn add(one: CacheStatus, other: CacheStatus) -> CacheStatus {
@@ -141,6 +208,8 @@ fn add(one: CacheStatus, other: CacheStatus) -> CacheStatus {
     CacheStatus {
         node: one.node,
         keys: one.keys + other.keys,
+        databases: Vec::new(),
+        fullest: None,
         memory_bytes: one.memory_bytes + other.memory_bytes,
         memory_bytes_max: if limits.contains(&0) { 0 } else { limits[0].saturating_add(limits[1]) },
         eviction: policies.join(", "),

@@ -2,7 +2,8 @@
 
 use crate::operation::Context;
 use api_types::{
-    CacheStore, KeyAmount, MovingKeys, StoreHealth, StoreNumbers, StoreRole, store_name,
+    CacheStore, DatabaseKeys, KeyAmount, MovingKeys, StoreHealth, StoreNumbers, StoreRole,
+    store_name,
 };
 use base::Instant;
 use data_encoding::HEXLOWER;
@@ -16,6 +17,7 @@ pub(super) const SLOTS: u16 = 16384;
 pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreOverview) -> Vec<CacheStore> {
     let StoreOverview {
         status,
+        databases,
         link_failure,
         slow_writer,
         ignored_files,
@@ -27,6 +29,10 @@ pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreOverview) -> 
     add_host(cx, &mut myself);
     let numbers =
         StoreNumbers {
+            databases: databases
+                .into_iter()
+                .map(|(db, keys)| DatabaseKeys { db: db.index(), keys })
+                .collect(),
             link_failure,
             slow_writer,
             ignored_files,
@@ -55,6 +61,7 @@ pub(crate) fn numbers(status: &CacheStatus, now: Instant) -> StoreNumbers {
     StoreNumbers {
         keys: status.keys,
         memory_bytes: status.memory_bytes,
+        memory_bytes_max: Some(status.memory_bytes_max).filter(|limit| *limit > 0),
         full_percent: status.full_percent(),
         eviction: Some(status.eviction.to_owned()),
         out_of_memory: status.is_full(now),

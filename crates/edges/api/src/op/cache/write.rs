@@ -6,31 +6,59 @@
 //! most once, and never repeated.
 
 use super::{
-    NodeResponses, StoreReplies, is_auto,
-    key::{decisive, no_key, no_primary, refusal},
-    single_owner, status,
+    NodeResponses, StoreReplies, is_auto, is_in_cache,
+    key::{decisive, no_primary, refusal},
+    pass_on, single_owner, status,
+    text::{KeyName, QUOTED, check_database},
 };
 use crate::{
-    all_nodes, names,
+    all_nodes, condition, names,
     operation::{Context, HttpRequest, Next, Plan, Step, relay, written},
+    params::Params,
     problem::Problem,
 };
-use api_types::{CacheExpiry, CacheStore, CacheValue};
+use api_types::{CacheExpiry, CacheStore, CacheValue, is_quoted, text_bytes};
 use base::NodeId;
 use bytes::Bytes;
-use edge::{CacheUse, KeyRedirect, KeyWrite, KeyWritten, NodeWrite, Right, ask};
+use edge::{CacheUse, KeyCondition, KeyRedirect, KeyWrite, KeyWritten, NodeWrite, ask};
 use http::Method;
 use std::sync::Arc;
 
 const NOT_CHANGED: &str = "the key was not changed";
+/// Parameter that carries a condition to another node, because nodes forward no headers. A node of
+/// 0.4.0 rejects it.
+const CONDITION: &str = "condition";
+const ABSENT: &str = "absent";
 
 pub(crate) fn set(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let CacheValue { value, ttl_ms } = request.json()?;
-    Ok(plan(request, Method::PUT, KeyWrite::Set { value: value.into(), ttl_ms }))
+    let condition = take_condition(request)?;
+    let mut added = Vec::from_iter(is_quoted(&value).then_some((QUOTED, "true")));
+    added.extend(condition.as_ref().map(|condition| match condition {
+        KeyCondition::Absent => (CONDITION, ABSENT),
+        KeyCondition::Digest(digest) => (CONDITION, &**digest),
+    }));
+    let value = text_bytes(&value).into();
+    let write = KeyWrite::Set { value, ttl_ms, condition: condition.clone() };
+    plan(request, Method::PUT, write, &added)
+}
+
+fn take_condition(request: &mut HttpRequest) -> Result<Option<KeyCondition>, Problem> {
+    if request.node_only && request.params.has(CONDITION) {
+        return Ok(request.params.take(CONDITION).map(|text| match &*text {
+            ABSENT => KeyCondition::Absent,
+            digest => KeyCondition::Digest(digest.into()),
+        }));
+    }
+    // With both headers, `If-Match` remains, and the request is refused.
+    if request.creates_only()? {
+        return Ok(Some(KeyCondition::Absent));
+    }
+    Ok(request.if_match_digest()?.map(KeyCondition::Digest))
 }
 
 pub(crate) fn delete(request: &mut HttpRequest) -> Result<Plan, Problem> {
-    Ok(plan(request, Method::DELETE, KeyWrite::Delete))
+    plan(request, Method::DELETE, KeyWrite::Delete, &[])
 }
 
 pub(crate) fn expire(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -39,42 +67,78 @@ pub(crate) fn expire(request: &mut HttpRequest) -> Result<Plan, Problem> {
         let why = "an expiry of 0 would delete the key at once";
         return Err(Problem::invalid(NOT_CHANGED, why, "choose a longer time, or delete the key"));
     }
-    Ok(plan(request, Method::PUT, KeyWrite::Expire(ttl_ms)))
+    plan(request, Method::PUT, KeyWrite::Expire(ttl_ms), &[])
 }
 
 pub(crate) fn persist(request: &mut HttpRequest) -> Result<Plan, Problem> {
-    Ok(plan(request, Method::DELETE, KeyWrite::Persist))
+    plan(request, Method::DELETE, KeyWrite::Persist, &[])
 }
 
-fn plan(request: &HttpRequest, method: Method, write: KeyWrite) -> Plan {
-    let key: Arc<str> = request.segment(0).into();
-    let right = Right::Cache(CacheUse::Write(Arc::clone(&key), write.clone()));
+/// `added` are further parameters for the case that the request is forwarded.
+fn plan(
+    request: &mut HttpRequest,
+    method: Method,
+    write: KeyWrite,
+    added: &[(&str, &str)],
+) -> Result<Plan, Problem> {
+    let name = KeyName::take(request)?;
+    let right = CacheUse::Write(name.key.clone(), write.clone()).into();
+    let mut params = Params::parse(request.uri.query().unwrap_or_default())?;
+    for (name, value) in added {
+        params.set(name, value);
+    }
     let original = OriginalRequest {
         method,
-        uri: request.uri.path().into(),
+        uri: params.with_path(request.uri.path()).into(),
         body: request.body.clone(),
         is_forwarded: request.node_only,
     };
-    Plan::new(right, |cx| run(cx, key, write, original))
+    Ok(Plan::new(right, |cx| run(cx, name, write, original)))
 }
 
-fn run(cx: &Context<'_>, key: Arc<str>, write: KeyWrite, original: OriginalRequest) -> Next {
-    if let Some(node) = single_owner(cx).filter(|node| *node != cx.facts.connection.node) {
+fn run(cx: &Context<'_>, name: KeyName, write: KeyWrite, original: OriginalRequest) -> Next {
+    check_database(cx, name.database())?;
+    let me = cx.facts.connection.node;
+    if let Some(node) = single_owner(cx).filter(|node| *node != me) {
         return original.forward(cx, node);
     }
-    let is_deletion = write == KeyWrite::Delete;
-    Step::ask(ask::cache::Write { key: Arc::clone(&key), write }, move |cx, replies| {
+    let unknown_owner = KeyRedirect::Unassigned(edge::key_slot(&name.key));
+    if !is_in_cache(cx, me) {
+        return original.follow(cx, unknown_owner);
+    }
+    let (database, key) = (name.database(), name.key.clone());
+    Step::ask(ask::cache::Write { database, key, write: write.clone() }, move |cx, replies| {
         if replies.is_empty() {
-            return original.follow(cx, KeyRedirect::Unassigned(edge::key_slot(key.as_bytes())));
+            return original.follow(cx, unknown_owner);
         }
         match decisive(StoreReplies::new(cx, replies)?)?.1 {
-            Ok(Ok(KeyWritten::Missing)) if !is_deletion => Err(no_key(&key)),
-            Ok(Ok(effect)) => written(effect == KeyWritten::Changed),
+            Ok(Ok(effect)) => respond(&name, &write, effect),
             Ok(Err(why)) => Err(Problem::conflict(NOT_CHANGED, why, "correct it and try again")),
             Err(redirect @ KeyRedirect::Moved(..)) => original.follow(cx, redirect),
             Err(redirect) => Err(refusal(cx, NOT_CHANGED, &redirect)),
         }
     })
+}
+
+fn respond(name: &KeyName, write: &KeyWrite, effect: KeyWritten) -> Next {
+    match (effect, write) {
+        (KeyWritten::Changed, _) => written(true),
+        (KeyWritten::Unchanged, _) => written(false),
+        // A deletion may be repeated. But a client that names no database has probably meant the
+        // key in another one, which still exists.
+        (KeyWritten::Missing(missing), KeyWrite::Delete)
+            if name.named_database.is_some() || missing.elsewhere.is_empty() =>
+        {
+            written(false)
+        }
+        (KeyWritten::Missing(missing), _) => Err(name.not_found(&missing)),
+        (KeyWritten::Unmet, KeyWrite::Set { condition: Some(KeyCondition::Absent), .. }) => {
+            Err(condition::already_exists(&"the key"))
+        }
+        (KeyWritten::Unmet, _) => {
+            Err(condition::conflict("the string has changed, or no longer exists".to_owned()))
+        }
+    }
 }
 
 /// The request as it has arrived.
@@ -89,7 +153,7 @@ struct OriginalRequest {
 impl OriginalRequest {
     /// Finds the node that runs the slot's owner, and forwards the request to it.
     fn follow(self, cx: &Context<'_>, redirect: KeyRedirect) -> Next {
-        all_nodes::read(cx, status::PATH.into(), move |cx, responses| {
+        all_nodes::read(cx, status::uri(cx), move |cx, responses| {
             let stores = match status::of_cluster(cx, NodeResponses::new(cx, responses)?) {
                 Ok(status) => status.stores,
                 Err(response) => return relay(response),
@@ -122,8 +186,8 @@ impl OriginalRequest {
             principal: cx.principal.clone(),
             address: Arc::clone(cx.address),
         });
-        Step::ask(ask::Write { by: cx.quota_owner(), to, write }, move |_, response| {
-            relay(response.ok_or_else(|| no_response(&name))?)
+        Step::ask(ask::Write { by: cx.quota_owner(), to, write }, move |cx, response| {
+            pass_on(cx, to, response.ok_or_else(|| no_response(&name))?)
         })
     }
 }

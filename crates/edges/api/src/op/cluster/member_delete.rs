@@ -82,7 +82,16 @@ fn check_and_remove(
         return remove(node, forced);
     }
     all_nodes::read(cx, cache::status::PATH.into(), move |cx, responses| {
-        check_slots(cx, node, responses)?;
+        match cache::Cache::of_node(cx.views, node) {
+            // Gossip has forgotten the node, so its stores may belong to any cache.
+            None if cache::runs_stores(cx, node) => {
+                for cache in &cache::Cache::all(cx.views) {
+                    check_slots(&cx.with_cache(Some(cache)), node, responses.clone())?;
+                }
+            }
+            None if !cache::Cache::all(cx.views).is_empty() => {}
+            own => check_slots(&cx.with_cache(own.as_ref()), node, responses)?,
+        }
         remove(node, forced)
     })
 }

@@ -44,10 +44,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
                 return json(&check.run(cx, accepts_pause));
             }
             all_nodes::read(cx, cache::status::PATH.into(), move |cx, responses| {
-                match cache::status::of_responses(cx, responses) {
-                    Ok(Some(status)) => check.check_manual_stores(cx, &status.stores),
-                    Ok(None) | Err(_) => check.reasons.push("the cache does not answer".to_owned()),
-                }
+                check.check_manual_caches(cx, &responses);
                 json(&check.run(cx, accepts_pause))
             })
         })
@@ -220,6 +217,19 @@ impl Check {
             && !shards.nodes.contains_key(&node)
         {
             self.pauses.push(format!("{} has the only copy of the cache", cluster.names.of(node)));
+        }
+    }
+
+    /// `responses` are those of all nodes to `GET /v1/cache`.
+    fn check_manual_caches(&mut self, cx: &Context<'_>, responses: &Responses) {
+        let manual = self.stopping.iter().filter(|node| runs_manual_stores(cx, **node));
+        let caches = manual.filter_map(|node| cache::Cache::of_node(cx.views, *node));
+        let caches: BTreeMap<_, _> = caches.map(|cache| (cache.name.clone(), cache)).collect();
+        for cache in caches.values() {
+            match cache::status::of_responses(&cx.with_cache(Some(cache)), responses.clone()) {
+                Ok(Some(status)) => self.check_manual_stores(cx, &status.stores),
+                Ok(None) | Err(_) => self.reasons.push("the cache does not answer".to_owned()),
+            }
         }
     }
 

@@ -35,7 +35,14 @@ fn durable_epoch() -> Leading {
 }
 
 fn list_keys() -> CacheRequest {
-    CacheRequest::Keys { store: 1, pattern: "*".into(), cursor: 0, limit: 10 }
+    CacheRequest::Keys {
+        store: 1,
+        database: edge::Database::FIRST,
+        pattern: "*".into(),
+        cursor: 0,
+        limit: 10,
+        rights: edge::Rights::all(),
+    }
 }
 
 /// A store with the settings of an eventual cache, which the map must override.
@@ -280,7 +287,8 @@ fn source_shows_no_slot_that_may_have_a_new_owner() {
     pair.hold("set b 1");
     pair.commit();
     pair.export_slot();
-    for request in [CacheRequest::Key { key: "b".into(), cursor: 0 }, list_keys()] {
+    let (database, part) = Default::default();
+    for request in [CacheRequest::Key { database, key: "b".into(), part }, list_keys()] {
         assert_eq!(pair.ask_as_operator(request), Some(CacheReply::Unavailable));
     }
     let readers = ["get b", "keys *", "scan 0", "dbsize", "randomkey"].map(|it| pair.hold(it));

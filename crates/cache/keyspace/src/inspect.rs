@@ -14,8 +14,10 @@ use crate::{
     glob,
     key_map::Cursor,
     keyspace::Keyspace,
+    object::Object as _,
     segment::{NEVER, Stored},
     usage::HotKey,
+    value::Value,
 };
 use slots::SLOTS;
 
@@ -107,7 +109,7 @@ pub struct ListedKey {
 }
 
 /// The bytes of a string. `None` for a collection.
-fn string_of<'a>(value: &Stored<'a, crate::value::Value>) -> Option<&'a [u8]> {
+fn string_of<'a>(value: &Stored<'a, Value>) -> Option<&'a [u8]> {
     match *value {
         Stored::Bytes(text) => Some(text),
         Stored::Object(value) => value.as_bytes(),

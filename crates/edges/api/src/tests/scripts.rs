@@ -753,8 +753,10 @@ testkit::scripts! {
         backup
         bad_requests
         cache
+        cache_choice
         cache_cluster
         cache_explain
+        cache_keys
         cache_shards
         cluster
         conditions

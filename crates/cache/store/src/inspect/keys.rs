@@ -82,7 +82,7 @@ impl Store {
         let before = writes(keyspace);
         keyspace.run(command, args, at, &caller, &mut output);
         keyspace.serve_waiting();
-        self.state.backups.client_writes += writes(keyspace) - before;
+        self.state.replication.client_writes.add(writes(keyspace) - before);
         self.deliver();
         match &output[..] {
             // Of these commands, only a conditional `SET` depends on the type of the key.

@@ -32,7 +32,7 @@ pub struct CacheOwners {
 /// Slots of one cache, and the store that serves them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheOwner {
-    /// Name of the cache; `default` outside of the mode `auto`.
+    /// Name of the cache.
     pub cache: String,
     /// First and last slot of each range.
     pub slots: Vec<[u16; 2]>,

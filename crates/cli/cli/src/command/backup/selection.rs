@@ -40,7 +40,7 @@ pub(super) struct Matches<'a> {
 }
 
 fn pattern_matches(pattern: &str, key: &[u8]) -> bool {
-    keyspace::matches_glob(pattern.as_bytes(), key)
+    keyspace::matches_glob(&api_types::text_bytes(pattern), key)
 }
 
 impl<'a> Matches<'a> {
@@ -74,7 +74,7 @@ impl<'a> Matches<'a> {
             }
             Outcome::Lasting | Outcome::Expiring(_) => {
                 if self.count < LISTED_KEYS_MAX as u64 {
-                    let _ = write!(self.listed, "\n  db {database}  {}", key.escape_ascii());
+                    let _ = write!(self.listed, "\n  db {database}  {}", api_types::key_text(key));
                 }
                 self.count += 1;
             }

@@ -31,6 +31,9 @@ use std::{
 };
 use target::Offer;
 
+/// The cache that is used without `--cache`, if there are several.
+const DEFAULT_CACHE: &str = "default";
+
 /// The keys to import, and their destination.
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
@@ -47,9 +50,6 @@ pub(crate) struct Args {
     /// Begin even if the keys are not expected to fit into the cache, or into this machine's memory
     #[arg(long)]
     skip_size_check: bool,
-    /// Cache to write, if the cluster has several
-    #[arg(long, value_name = "CACHE")]
-    into: Option<String>,
     #[command(flatten)]
     options: SourceOptions,
 }
@@ -97,8 +97,8 @@ pub(super) async fn run(
         return Err(Failure::usage(NOT_IMPORTED, "--follow needs a running server", next));
     }
     let running = owners::running(client, NOT_IMPORTED).await?;
-    let (named, place) = (args.into.as_deref(), ("cluster", "--into"));
-    let cache = &owners::choose(&running, named, Some("default"), place, NOT_IMPORTED)?;
+    let (named, place) = (client.cache(), ("cluster", "--cache"));
+    let cache = &owners::choose(&running, named, Some(DEFAULT_CACHE), place, NOT_IMPORTED)?;
     let id = u64::from_le_bytes(random()?);
     let memory = MemoryLimit::new(args.skip_size_check);
     let (offer, source_lead_ms) = match &source {

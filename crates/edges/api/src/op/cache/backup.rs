@@ -2,8 +2,8 @@
 //! import concern one store of this node.
 
 use super::{
-    NodeResponses, is_auto, no_answer, nodes_with_stores, restart::number, single_owner, status,
-    store_name, stores::SLOTS,
+    Cache, NodeResponses, no_answer, restart::number, single_owner, status, store_name,
+    stores::SLOTS,
 };
 use crate::{
     all_nodes,
@@ -17,35 +17,38 @@ use api_types::{
 };
 use edge::{BatchPiece, ExportPart, ExportRequest, ExportScope, KeysRefusal, Right, ask};
 
-/// Name of the only cache of the modes `single` and `manual`.
-const DEFAULT_CACHE: &str = "default";
 const NOT_SAVED: &str = "the keys were not saved";
 const NOT_RESTORED: &str = "not all keys were restored";
 
 /// GET /v1/cache/owners
 pub(crate) fn owners(_: &mut HttpRequest) -> Result<Plan, Problem> {
     Ok(Plan::new(Right::To(Action::Read, Resource::Server), |cx| {
-        if let Some(node) = single_owner(cx) {
+        let caches = cx.cache.map_or_else(|| Cache::all(cx.views), |cache| vec![cache.clone()]);
+        if let Some((node, cache)) = single_owner(cx).zip(caches.first()) {
             let store = Some(store_name(&cx.names().of(node), 1));
-            return list(cx, [(DEFAULT_CACHE.to_owned(), vec![[0, SLOTS - 1]], store)]);
+            return list(cx, [(cache.name.to_string(), vec![[0, SLOTS - 1]], store)]);
         }
-        if is_auto(cx) || nodes_with_stores(cx).is_empty() {
-            let shards = CacheShards::of(&cx.views.shards(), &cx.names()).shards.into_iter();
-            return list(cx, shards.map(|it| (it.cache, it.slots, it.primary.map(|it| it.store))));
+        let (mapped, manual): (Vec<_>, Vec<_>) = caches.into_iter().partition(Cache::has_map);
+        let shards = CacheShards::of(&cx.views.shards(), &cx.names()).shards.into_iter();
+        let shards = shards.filter(|shard| mapped.iter().any(|cache| *cache.name == *shard.cache));
+        let mut owners: Vec<_> =
+            shards.map(|it| (it.cache, it.slots, it.primary.map(|it| it.store))).collect();
+        if manual.is_empty() {
+            return list(cx, owners);
         }
-        all_nodes::read(cx, status::PATH.into(), |cx, responses| {
-            status::of_cluster(cx, NodeResponses::new(cx, responses)?).map_or_else(
-                relay,
-                |status| {
-                    let stores = status.stores.into_iter();
-                    list(
-                        cx,
-                        stores.map(|it| {
-                            (DEFAULT_CACHE.to_owned(), it.slots, it.node.map(|_| it.name))
-                        }),
-                    )
-                },
-            )
+        // In the mode `manual`, only the stores know their slots.
+        all_nodes::read(cx, status::uri(cx), move |cx, responses| {
+            for cache in &manual {
+                let cx = cx.with_cache(Some(cache));
+                let responses = NodeResponses::new(&cx, responses.clone())?;
+                let stores = match status::of_cluster(&cx, responses) {
+                    Ok(status) => status.stores.into_iter(),
+                    Err(response) => return relay(response),
+                };
+                let name = || cache.name.to_string();
+                owners.extend(stores.map(|it| (name(), it.slots, it.node.map(|_| it.name))));
+            }
+            list(cx, owners)
         })
     }))
 }

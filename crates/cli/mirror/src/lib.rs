@@ -26,7 +26,7 @@
 //! | the source flushes or swaps a database, or sends a new full sync | all slots are unverified |
 //! | a store restarts, fails over, is flushed, or gains slots | these slots are unverified |
 //! | a write to the target fails | its slots are unverified |
-//! | the target evicts a key, or a client writes to it, even just before a failover | an [`Error`] |
+//! | a store evicts a key, or a client writes to it or to its predecessor | an [`Error`] |
 //!
 //! # Invariants
 //!

@@ -69,7 +69,7 @@ pub(crate) enum Verb {
     },
     /// Create the data directory of a new cluster from a backup
     Restore(RestoreArgs),
-    /// Write the keys of a backup, or some of them, to running caches with any number of shards
+    /// Write all or some keys of a backup to running caches, with any number of shards
     RestoreKeys(keys::Args),
     /// Write configs of a backup to an archive for `config import`; needs no server
     ExportConfigs(configs::Args),

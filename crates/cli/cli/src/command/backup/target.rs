@@ -130,7 +130,7 @@ impl<'a> Target<'a> {
         self.client_of(owner.ok_or_else(|| not_serving(format!("store {store} has no slots")))?)
     }
 
-    /// If the node of `--server` has all stores of the cache, its advertised address need not be reachable.
+    /// If the node of `--server` has the whole cache, its advertised address need not be reachable.
     fn client_of(&self, owner: &CacheOwner) -> Result<Client, Failure> {
         let owners = self.owners.owners.iter().filter(|it| it.cache == self.cache);
         let mut stores = owners.filter_map(|it| it.store.as_deref());

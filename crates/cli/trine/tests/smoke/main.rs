@@ -4,6 +4,7 @@
 
 mod audit_log;
 mod cache_import;
+mod cache_keys;
 mod conditions;
 mod config_archives;
 mod environments;
@@ -16,6 +17,7 @@ mod keys;
 mod lists;
 mod old_data;
 mod open_files;
+mod partial_restore;
 mod planes;
 mod reload;
 mod request_log;

@@ -2,13 +2,14 @@
 //! of every route.
 
 use super::{
+    names::operation_id,
     openapi,
     parameters::{self, QueryParameter},
     parse_example,
 };
 use crate::route::{ROUTES, Route};
 use http::{HeaderMap, header};
-use std::path::Path;
+use std::{collections::BTreeMap, path::Path};
 
 /// Lists the missing parts of a route's description, and how to add them.
 fn missing(route: &Route) -> Vec<String> {
@@ -61,6 +62,19 @@ fn every_route_is_described() {
     assert!(all.is_empty(), "{}", all.join("\n"));
 }
 
+#[test]
+fn every_operation_has_an_id_of_its_own() {
+    let mut paths = BTreeMap::new();
+    for route in ROUTES {
+        let (id, path) = (operation_id(route), route.path);
+        if let Some(other) = paths.insert(id.clone(), path) {
+            panic!("{other} and {path} are both {id}: add the newer to `EXCEPTIONS` in names.rs");
+        }
+    }
+    assert_eq!(paths["putConfig"], "/v1/configs/{}");
+    assert_eq!(paths["postServiceInstanceDrain"], "/v1/services/{}/instances/{}/drain");
+}
+
 /// A write must either describe a condition and pass it on, or refuse it.
 #[test]
 fn no_write_ignores_a_condition() {
@@ -68,11 +82,12 @@ fn no_write_ignores_a_condition() {
         let description = &route.description;
         let example = description.body.as_ref().map_or("", |body| body.example);
         for (name, value, is_described) in [
-            (header::IF_MATCH, "\"7\"", description.header.is_some()),
+            (header::IF_MATCH, "\"0000000000000007\"", description.header.is_some()),
             (header::IF_NONE_MATCH, "*", description.creates.is_some()),
         ] {
-            // The registry has a command for this creation.
-            let is_command = name == header::IF_NONE_MATCH && route.path == "/v1/services/{}";
+            // The registry has a command for this creation, and the cache for both conditions.
+            let is_command = name == header::IF_NONE_MATCH && route.path == "/v1/services/{}"
+                || route.path == "/v1/cache/keys/{}";
             let headers = HeaderMap::from_iter([(name, value.parse().expect("plain"))]);
             let taken =
                 parse_example(route, example, headers).map(|(plan, _)| plan.conditions.len());

@@ -5,6 +5,7 @@ mod failures;
 mod files;
 mod jobs;
 mod memory;
+mod meter;
 mod source;
 mod target;
 
@@ -30,6 +31,9 @@ use std::{
 };
 use target::Offer;
 
+/// The cache that is used without `--cache`, if there are several.
+const DEFAULT_CACHE: &str = "default";
+
 /// The keys to import, and their destination.
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
@@ -46,9 +50,6 @@ pub(crate) struct Args {
     /// Begin even if the keys are not expected to fit into the cache, or into this machine's memory
     #[arg(long)]
     skip_size_check: bool,
-    /// Cache to write, if the cluster has several
-    #[arg(long, value_name = "CACHE")]
-    into: Option<String>,
     #[command(flatten)]
     options: SourceOptions,
 }
@@ -95,7 +96,9 @@ pub(super) async fn run(
         let next = "leave it out, or name the server: redis://HOST:PORT";
         return Err(Failure::usage(NOT_IMPORTED, "--follow needs a running server", next));
     }
-    let cache = &owners::choose_target(client, args.into.as_deref(), None, NOT_IMPORTED).await?;
+    let running = owners::running(client, NOT_IMPORTED).await?;
+    let (named, place) = (client.cache(), ("cluster", "--cache"));
+    let cache = &owners::choose(&running, named, Some(DEFAULT_CACHE), place, NOT_IMPORTED)?;
     let id = u64::from_le_bytes(random()?);
     let memory = MemoryLimit::new(args.skip_size_check);
     let (offer, source_lead_ms) = match &source {

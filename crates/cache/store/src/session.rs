@@ -280,9 +280,7 @@ impl Session {
         {
             self.last_command = command.name;
             let started = state.timing.begin(command, args.len());
-            if state.keyspace.run(command, args, at, &self.caller, output) {
-                self.waits = Some(Waits::Key);
-            }
+            self.run_on_keys(command, args, at, state, output);
             if let Some(started) = started {
                 self.end_timing(command, args, started, state);
             }
@@ -540,10 +538,27 @@ impl Session {
             }
             return result;
         }
+        self.run_on_keys(command, args, at, state, output);
+        Ok(())
+    }
+
+    /// Runs a command that the keyspace implements.
+    #[inline]
+    fn run_on_keys(
+        &mut self,
+        command: &'static Command,
+        args: Arguments<'_>,
+        at: KeyLocation,
+        state: &mut StoreState,
+        output: &mut Vec<u8>,
+    ) {
+        let flushes = state.keyspace.flushes();
         if state.keyspace.run(command, args, at, &self.caller, output) {
             self.waits = Some(Waits::Key);
         }
-        Ok(())
+        if state.keyspace.flushes() != flushes {
+            state.audit.record_flush(self, command, &state.keyspace);
+        }
     }
 
     /// Checks whether the connection may send this command now.

@@ -50,7 +50,7 @@ pub struct CacheStatus {
     pub node: String,
     /// Number of keys. In a Redis Cluster, the copies on replicas are not counted.
     pub keys: u64,
-    /// The same number for each database that has keys.
+    /// The same number for each database that has keys. Only for users who may read all keys.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub databases: Vec<DatabaseKeys>,
     /// Memory of keys and values, including the copies on replicas.

@@ -78,7 +78,7 @@ pub enum StoreHealth {
 pub struct StoreNumbers {
     /// Number of keys.
     pub keys: u64,
-    /// The same number for each database that has keys.
+    /// The same number for each database that has keys. Only for users who may read all keys.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub databases: Vec<DatabaseKeys>,
     /// Memory of keys and values.

@@ -125,6 +125,9 @@ fn operation(route: &Route, schemas: &mut SchemaGenerator) -> Value {
     if route.can_ask_node() {
         parameters.extend(QueryParameter::find("node").map(|node| node.document(false, None)));
     }
+    if route.path.split('/').nth(2) == Some("cache") {
+        parameters.extend(QueryParameter::find("cache").map(|cache| cache.document(false, None)));
+    }
     let header = description.header.map(|(name, text)| (name, text.to_owned()));
     let creates = |object| ("If-None-Match", format!("`*` fails if the {object} exists"));
     for (name, text) in header.into_iter().chain(description.creates.map(creates)) {

@@ -4,6 +4,7 @@
 
 mod audit_log;
 mod cache_import;
+mod cache_keys;
 mod conditions;
 mod config_archives;
 mod environments;

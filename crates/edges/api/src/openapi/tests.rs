@@ -68,11 +68,12 @@ fn no_write_ignores_a_condition() {
         let description = &route.description;
         let example = description.body.as_ref().map_or("", |body| body.example);
         for (name, value, is_described) in [
-            (header::IF_MATCH, "\"7\"", description.header.is_some()),
+            (header::IF_MATCH, "\"0000000000000007\"", description.header.is_some()),
             (header::IF_NONE_MATCH, "*", description.creates.is_some()),
         ] {
-            // The registry has a command for this creation.
-            let is_command = name == header::IF_NONE_MATCH && route.path == "/v1/services/{}";
+            // The registry has a command for this creation, and the cache for both conditions.
+            let is_command = name == header::IF_NONE_MATCH && route.path == "/v1/services/{}"
+                || route.path == "/v1/cache/keys/{}";
             let headers = HeaderMap::from_iter([(name, value.parse().expect("plain"))]);
             let taken =
                 parse_example(route, example, headers).map(|(plan, _)| plan.conditions.len());

@@ -25,25 +25,21 @@ const NOT_RESTORED: &str = "not all keys were restored";
 /// GET /v1/cache/owners
 pub(crate) fn owners(_: &mut HttpRequest) -> Result<Plan, Problem> {
     Ok(Plan::new(Right::To(Action::Read, Resource::Server), |cx| {
+        let name = cx.cache.map_or(DEFAULT_CACHE, |cache| &cache.name).to_owned();
         if let Some(node) = single_owner(cx) {
             let store = Some(store_name(&cx.names().of(node), 1));
-            return list(cx, [(DEFAULT_CACHE.to_owned(), vec![[0, SLOTS - 1]], store)]);
+            return list(cx, [(name, vec![[0, SLOTS - 1]], store)]);
         }
         if is_auto(cx) || nodes_with_stores(cx).is_empty() {
             let shards = CacheShards::of(&cx.views.shards(), &cx.names()).shards.into_iter();
             return list(cx, shards.map(|it| (it.cache, it.slots, it.primary.map(|it| it.store))));
         }
-        all_nodes::read(cx, status::PATH.into(), |cx, responses| {
+        all_nodes::read(cx, status::uri(cx), move |cx, responses| {
             status::of_cluster(cx, NodeResponses::new(cx, responses)?).map_or_else(
                 relay,
                 |status| {
                     let stores = status.stores.into_iter();
-                    list(
-                        cx,
-                        stores.map(|it| {
-                            (DEFAULT_CACHE.to_owned(), it.slots, it.node.map(|_| it.name))
-                        }),
-                    )
+                    list(cx, stores.map(|it| (name.clone(), it.slots, it.node.map(|_| it.name))))
                 },
             )
         })
@@ -60,7 +56,8 @@ fn list(
         let member = cluster.as_ref()?.members.iter().find(|it| names.of(it.node) == node)?;
         member.api.as_ref().map(ToString::to_string)
     };
-    let owners = owners.into_iter().filter(|(_, slots, _)| !slots.is_empty());
+    let is_chosen = |name: &str| cx.cache.is_none_or(|cache| &*cache.name == name);
+    let owners = owners.into_iter().filter(|(name, slots, _)| is_chosen(name) && !slots.is_empty());
     let owners = owners.map(|(cache, slots, store)| CacheOwner {
         cache,
         slots,

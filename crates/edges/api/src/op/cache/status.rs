@@ -1,6 +1,8 @@
 //! GET /v1/cache: statistics of the cache, and its stores.
 
-use super::{Cache, NodeResponses, StoreReplies, is_auto, nodes_with_stores, stores};
+use super::{
+    Cache, NodeResponses, StoreReplies, client_rights, is_auto, nodes_with_stores, stores,
+};
 use crate::{
     all_nodes::Responses,
     operation::{Context, HttpRequest, Plan, json, relay},
@@ -131,7 +133,10 @@ fn name_cache(mut warning: Warning, name: &str) -> Warning {
     warning.with("cache", name)
 }
 
-fn of_store(cx: &Context<'_>, name: String, state: StoreOverview) -> CacheStatus {
+fn of_store(cx: &Context<'_>, name: String, mut state: StoreOverview) -> CacheStatus {
+    if !client_rights(cx).is_ok_and(|rights| rights.allow_reading_all_keys(b"scan")) {
+        state.databases.clear();
+    }
     let status = state.status;
     CacheStatus {
         node: cx.node_name(),

@@ -1,16 +1,16 @@
 //! Walks through the keys of a cache in parts, one primary store after the other.
 
 use super::{
-    NodeResponses, StoreReplies, pass_on, read_at, single_owner, status, store_name, stores,
-    text::QUOTED,
+    NodeResponses, StoreReplies, is_auto, pass_on, read_at, single_owner, status, store_name,
+    stores, text::QUOTED,
 };
 use crate::{
     all_nodes,
-    operation::{Context, HttpRequest, Next, Step, json, relay},
+    operation::{Api, Context, HttpRequest, Next, Step, json, relay},
     params::Params,
     problem::Problem,
 };
-use api_types::{CacheStatus, is_quoted};
+use api_types::{CacheStatus, CacheStore, is_quoted};
 use edge::{Then, ask};
 use serde::{Serialize, de::DeserializeOwned};
 
@@ -32,7 +32,7 @@ pub(super) trait Query: Send + 'static {
         self,
         cx: &Context<'_>,
         span: Span,
-        then: impl Then<crate::operation::Api, (Self::Part, Option<u64>)>,
+        then: impl Then<Api, (Self::Part, Option<u64>)>,
     ) -> Next;
 
     /// The store and the cursor at which a response continues.
@@ -97,7 +97,10 @@ impl Walk {
     }
 
     fn visit_primaries<Q: Query>(self, cx: &Context<'_>, query: Q, status: CacheStatus) -> Next {
-        let (mut names, mut missing) = (Vec::new(), status.silent);
+        // A silent replica or spare has no keys of its own.
+        let is_complete = is_auto(cx) && leased_slots(&status) == usize::from(stores::SLOTS);
+        let mut missing = if is_complete { Vec::new() } else { status.silent };
+        let mut names = Vec::new();
         for store in status.stores.into_iter().filter(stores::has_own_keys) {
             if store.node.is_some() {
                 names.push(store.name);
@@ -177,4 +180,12 @@ impl Walk {
             "begin again without `store` and `cursor`",
         )
     }
+}
+
+/// Number of the slots whose primaries have answered, and have not been replaced.
+fn leased_slots(status: &CacheStatus) -> usize {
+    let has_lease = |store: &&CacheStore| {
+        store.numbers.as_ref().and_then(|it| it.lease_ms).is_some_and(|lease_ms| lease_ms > 0)
+    };
+    status.stores.iter().filter(has_lease).map(CacheStore::slots_len).sum()
 }

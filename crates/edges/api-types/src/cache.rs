@@ -136,8 +136,8 @@ pub struct CacheExpiry {
     pub ttl_ms: u64,
 }
 
-/// Key of the cache with its value. Keys and values that are not text are in double quotes, with the
-/// escapes of `redis-cli`: `"\xac\xed"`. Requests accept that form if it has at least one `\xNN`.
+/// Key of the cache with its value. Keys and values that are not text are in double quotes, with
+/// the escapes of `redis-cli`: `"\xac\xed"`. Requests accept that form if it has a `\xNN`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheKey {
     /// The key.

@@ -74,7 +74,8 @@ impl Keyspace {
             let index = database.index() as u64;
             if index < first {
                 continue;
-            } else if index > first {
+            }
+            if index > first {
                 position = 0;
             }
             let left = limit.saturating_sub(examined);

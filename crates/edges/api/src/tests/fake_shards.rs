@@ -76,8 +76,8 @@ fn moved(from: u16, to: u16) -> Move {
     Move { from, to, slots: vec![(12_000, 12_999)], purpose: Purpose::Load }
 }
 
-/// Reports, waiting, heat, moves and `without` concern the last shard. `rename` makes the last shard
-/// of the default cache a `single` cache of its own.
+/// Reports, waiting, heat, moves and `without` concern the last shard. `rename` makes the last
+/// shard of the default cache a `single` cache of its own.
 fn change(view: &mut View, name: &str, value: &str) {
     let last = view.map.shards.len().saturating_sub(1) as u16;
     let mut set_policy = |change: &dyn Fn(&mut Policy)| {

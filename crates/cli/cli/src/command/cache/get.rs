@@ -10,6 +10,8 @@ use api_types::{CacheKey, key_text, rfc3339, text_bytes};
 use http::Method;
 use std::io::IsTerminal;
 
+const NOT_READ: &str = "the value was not read";
+
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
     #[command(flatten)]
@@ -66,8 +68,6 @@ async fn whole_value(client: &Client, call: &Call, first: CacheKey) -> Result<Ve
     }
     Ok(value)
 }
-
-const NOT_READ: &str = "the value was not read";
 
 /// A value on one line, with escapes for its control characters.
 fn one_line(value: &str) -> String {

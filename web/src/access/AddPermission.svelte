@@ -1,6 +1,8 @@
 <script lang="ts">
   import { path } from '../api/client'
+  import { readCaches } from '../api/caches'
   import { live } from '../api/live.svelte'
+  import { Loader } from '../api/load.svelte'
   import { t as reviewText } from '../lib/review_text'
   import { permissionText, resourceOf } from '../lib/roles'
   import { roleSubject } from '../lib/subjects'
@@ -16,12 +18,15 @@
   let kind = $state<'*' | 'naming' | 'config' | 'cache' | 'lock'>('*')
   /** Cache keys and locks belong to no namespace. */
   let pattern = $state('*')
+  /** Empty for all caches. A cache can be granted before it runs. */
+  let cache = $state('')
+  const caches = new Loader((signal) => (kind === 'cache' ? readCaches(signal) : undefined))
   let action = $state('r')
   /** The permissions of the review are prefixes of a pattern. */
   const isForReview = $derived(action.endsWith('/'))
   const resource = $derived(
     kind === 'cache' || kind === 'lock'
-      ? `${kind}/${pattern}`
+      ? `${kind === 'cache' && cache.trim() ? `cache@${cache.trim()}` : kind}/${pattern}`
       : (isForReview ? action : '') + resourceOf(namespace, group, kind),
   )
   const hasConfigs = $derived(kind === '*' || kind === 'config')
@@ -52,6 +57,20 @@
       <option value="lock">{t('nav.locks')}</option>
     </select>
   </label>
+  {#if kind === 'cache'}
+    <label>
+      {t('nav.cache')}<input
+        bind:value={cache}
+        list="cache-names"
+        pattern="[^\/*]*"
+        placeholder={t('roles.all_caches')}
+        spellcheck="false"
+      />
+    </label>
+    <datalist id="cache-names">
+      {#each caches.data ?? [] as { name } (name)}<option value={name}></option>{/each}
+    </datalist>
+  {/if}
   {#if kind === 'cache' || kind === 'lock'}
     <label>{t('roles.pattern')}<input bind:value={pattern} required spellcheck="false" /></label>
   {:else}

@@ -1,5 +1,6 @@
 <!-- The shards of the mode `auto`, their moves, and the plan. Nothing in other modes. -->
 <script lang="ts">
+  import { inCache } from '../api/caches'
   import { get } from '../api/client'
   import { ALWAYS, Loader } from '../api/load.svelte'
   import type { CachePlan, CacheShard, CacheShards, ShardReplica, Warnings } from '../api/types'
@@ -15,25 +16,31 @@
   const INTERVAL_MS = 2000
   /** Every node answers this read. */
   const WARNINGS_INTERVAL_MS = 10_000
-  const ANY_NODE = { node: undefined }
+
+  let props: { cache: string } = $props()
+  // Derived, so that the same name causes no new request.
+  const cache = $derived(props.cache)
 
   const map = new Loader(
-    (signal) => get<CacheShards>('v1/cache/shards', { ...ANY_NODE, progress: true }, signal),
+    (signal) => get<CacheShards>('v1/cache/shards', { ...inCache(cache), progress: true }, signal),
     INTERVAL_MS,
     ALWAYS,
   )
   const isAuto = $derived(map.data !== undefined)
   const plan = new Loader(
-    (signal) => (isAuto ? get<CachePlan>('v1/cache/plan', ANY_NODE, signal) : undefined),
+    (signal) => (isAuto ? get<CachePlan>('v1/cache/plan', inCache(cache), signal) : undefined),
     INTERVAL_MS,
     ALWAYS,
   )
   const warnings = new Loader(
-    (signal) => (isAuto ? get<Warnings>('v1/warnings', ANY_NODE, signal) : undefined),
+    (signal) => (isAuto ? get<Warnings>('v1/warnings', { node: undefined }, signal) : undefined),
     WARNINGS_INTERVAL_MS,
     ALWAYS,
   )
-  const losses = $derived(warnings.data?.items.filter(({ kind }) => kind === 'data-loss') ?? [])
+  const ids = $derived(map.data?.shards.map(({ id }) => String(id)) ?? [])
+  const losses = $derived(
+    warnings.data?.items.filter(({ kind, values }) => kind === 'data-loss' && ids.includes(values!.shard)) ?? [],
+  )
   const problem = $derived(map.problem ?? plan.problem ?? warnings.problem)
 
   function stateOf({ id, state }: CacheShard) {
@@ -62,7 +69,6 @@
 
 {#if problem && problem.code !== 'not-auto'}<ProblemView {problem} />{/if}
 {#if map.data}
-  {const hasNames = $derived(map.data.caches.length > 1)}
   {#each losses as { values, command }}
     <p class="notice" role="alert">
       <span>{t('shards.loss', { shard: values!.shard, at: time(values!.time) })} <code>{command}</code></span>
@@ -72,7 +78,7 @@
     {#each map.data.shards as shard (shard.id)}
       {const [tone, state] = $derived(stateOf(shard))}
       <Row>
-        {#snippet name()}{shard.id}{hasNames ? ` · ${shard.cache}` : ''}{/snippet}
+        {#snippet name()}{shard.id}{/snippet}
         <span role="cell">
           {#if shard.primary}<StoreName store={shard.primary.store} />{:else}–{/if}
         </span>

@@ -23,6 +23,7 @@
     if (member.state === 'left') return t('member.stopped')
     if (cluster.apart.includes(member.node)) return t(member.state === 'suspect' ? 'member.suspect' : 'member.apart')
     if (member.leader) return 'Leader'
+    if (member.never_votes && member.role === 'learner') return t('member.never_votes')
     return member.role === 'voter' ? 'Follower' : member.role === 'learner' ? 'Learner' : t('member.joining')
   }
 </script>

@@ -40,7 +40,8 @@ export function roundTrip(microseconds: number): string {
 export function bytes(size: number): string {
   if (size < 1024) return `${size}\u00a0B`
   if (size < 1024 * 1024) return `${(size / 1024).toFixed(1)}\u00a0KiB`
-  return `${(size / 1024 / 1024).toFixed(1)}\u00a0MiB`
+  if (size < 1024 ** 3) return `${(size / 1024 ** 2).toFixed(1)}\u00a0MiB`
+  return `${(size / 1024 ** 3).toFixed(1)}\u00a0GiB`
 }
 
 /** Word as a shell reads it. Commands are copied and run, and names can be hostile. */

@@ -32,8 +32,6 @@ class Rights {
   /** Whether the user may change the cluster. */
   server = $derived(this.#me === undefined || this.#me.server === 'write')
   locks = $derived(this.#me === undefined || this.#me.locks === 'write')
-  /** Whether the user may change any cache key. The server decides about each one. */
-  cacheKeys = $derived(this.#me === undefined || this.#me.admin || this.#me.permissions.some(mayWriteKeys))
   /** Whether the user may change any service of the current namespace. Some roles allow it only for some groups. */
   services = $derived(this.#mayChangeSome('naming', router.namespace))
   configs = $derived(this.#mayChangeSome('config', router.namespace))
@@ -65,6 +63,9 @@ class Rights {
   }
 
   mayWriteDirectly = (namespace: string) => allowsSomeDirectWrite(this.#me?.permissions ?? [], namespace)
+  /** Whether the user may change any key of a cache. The server decides about each one. */
+  mayChangeKeys = (cache: string) =>
+    this.#me === undefined || this.#me.admin || this.#me.permissions.some((one) => mayWriteKeys(one, cache))
   mayChangeService = (group: string, name: string) => this.#mayChange(group, 'naming', name)
   mayChangeConfig = (group: string, dataId: string, namespace?: string) =>
     this.#mayChange(group, 'config', dataId, namespace)

@@ -4,10 +4,13 @@ import type { Permission } from '../api/types'
 
 export type Kind = 'naming' | 'config'
 
+/** Resources that are not services or configs. */
+const OTHER_KINDS = /^(approve|direct|lock|cache|cache-acl|cache@[^/]+)\//
+
 /** Patterns that start with `:` are about the default namespace, as in Nacos. */
 const patterns = (permissions: Permission[]) =>
   permissions
-    .filter(({ action, resource }) => action.includes('w') && !/^(approve|direct)\//.test(resource))
+    .filter(({ action, resource }) => action.includes('w') && !OTHER_KINDS.test(resource))
     .map(({ resource }) => (resource.startsWith(':') ? `public${resource}` : resource))
 
 /** Whether a pattern, in which `*` stands for any text, matches the whole text. */
@@ -57,6 +60,8 @@ export function allowsSomeDirectWrite(permissions: Permission[], namespace: stri
 export const coversNamespace = (resource: string, namespace: string): boolean =>
   matches(resource.split(':')[0] || 'public', namespace)
 
-/** Whether a permission can allow changes of cache keys. */
-export const mayWriteKeys = ({ resource, action }: Permission): boolean =>
-  resource.startsWith('cache-acl/') || (resource.startsWith('cache/') && action.includes('w'))
+/** Whether a permission can allow changes of keys in this cache. */
+export function mayWriteKeys({ resource, action }: Permission, cache: string): boolean {
+  const coversCache = resource.startsWith('cache/') || resource.startsWith(`cache@${cache}/`)
+  return resource.startsWith('cache-acl/') || (coversCache && action.includes('w'))
+}

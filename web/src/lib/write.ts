@@ -28,7 +28,8 @@ const isOutcomeUnknown = ({ code, status }: Problem) =>
 
 export async function write<Reply = unknown>(method: Method, path: string, options: Write): Promise<Written<Reply>> {
   const where = `${method} /${path}`
-  const key = JSON.stringify([where, options.query?.namespace, options.query?.group, options.condition.object])
+  const { namespace, group, cache, db } = options.query ?? {}
+  const key = JSON.stringify([where, namespace, group, cache, db, options.condition.object])
   hasClickWritten = true
   try {
     const response = await send(method, path, options)

@@ -8,7 +8,7 @@
   import { partlyHealthy, withStopped } from './overview'
   import { link } from '../lib/router.svelte'
   import { t } from '../lib/text'
-  import { isOfCache, isRisk } from './warnings'
+  import { cacheLink, isOfCache, isRisk } from './warnings'
   import Say from '../components/Say.svelte'
   import WarningText from './WarningText.svelte'
 
@@ -33,7 +33,9 @@
         <a
           href={service
             ? link('service', [service.group, service.name], { namespace: service.namespace })
-            : link(isOfCache(warning) ? 'cache' : 'cluster')}
+            : isOfCache(warning)
+              ? cacheLink(warning)
+              : link('cluster')}
         >
           <i class={['mark', { bad: !isRisk(warning) }]}></i>
           <span>

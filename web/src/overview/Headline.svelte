@@ -8,7 +8,7 @@
   import { count, span, time } from '../lib/format'
   import { link } from '../lib/router.svelte'
   import { t } from '../lib/text'
-  import { anyFault, cacheOutage, worstRisk } from './warnings'
+  import { anyFault, cacheLink, cacheOutage, worstRisk } from './warnings'
   import BrokenLinks from '../components/BrokenLinks.svelte'
   import Say from '../components/Say.svelte'
   import WarningText from './WarningText.svelte'
@@ -82,7 +82,7 @@
   {/if}
   {#if live.lostAt !== undefined}<!-- Nothing else is known. -->
   {:else if outage}
-    <p class="then"><a class="button" href={link('cache')}>{t('headline.cache_details')}</a></p>
+    <p class="then"><a class="button" href={cacheLink(outage)}>{t('headline.cache_details')}</a></p>
   {:else if !isCalm}
     <p class="then"><a class="button" href={link('cluster')}>{t('headline.details')}</a></p>
   {:else if risk}

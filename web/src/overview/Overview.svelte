@@ -1,8 +1,9 @@
 <script lang="ts">
+  import { inCache, readCaches } from '../api/caches'
   import { get } from '../api/client'
   import { readable } from '../api/lists'
   import { ALWAYS, Loader } from '../api/load.svelte'
-  import type { CacheStatus, Cluster, ConfigSummary, Load, ServiceSummary, Warnings } from '../api/types'
+  import type { CacheInfo, CacheStatus, Cluster, ConfigSummary, Load, ServiceSummary, Warnings } from '../api/types'
   import Attention from './Attention.svelte'
   import ClusterPicture from './ClusterPicture.svelte'
   import Icon from '../components/Icon.svelte'
@@ -30,8 +31,13 @@
     STATE_INTERVAL_MS,
     ALWAYS,
   )
-  const cache = new Loader((signal) => get<CacheStatus>('v1/cache', { node: undefined }, signal), LISTS_INTERVAL_MS)
-  const shards = new Loader((signal) => get('v1/cache/shards', { node: undefined }, signal), LOAD_INTERVAL_MS)
+  const caches = new Loader(async (signal) => {
+    const read = async ({ name, mode }: CacheInfo) => ({
+      mode,
+      ...(await get<CacheStatus>('v1/cache', inCache(name), signal)),
+    })
+    return Promise.all((await readCaches(signal)).map(read))
+  }, LISTS_INTERVAL_MS)
   const members = new Loader(
     (signal) => get<Cluster>('v1/cluster/members', { clients: true }, signal),
     LISTS_INTERVAL_MS,
@@ -63,22 +69,28 @@
 
   /** Old data of a failed read is not shown as the current state. */
   const known = $derived(warnings.problem ? undefined : warnings.data)
-  const stores = $derived(cache.problem ? undefined : cache.data)
-  const cacheFigures = $derived<[string, string][]>([
-    [t('figure.keys', { n: stores?.keys ?? 0 }), stores ? count(stores.keys) : '–'],
-    [t('figure.memory'), stores ? bytes(stores.memory_bytes) : '–'],
-    [t('figure.stores', { n: stores?.stores.length ?? 0 }), stores ? count(stores.stores.length) : '–'],
-  ])
+  const statuses = $derived(caches.problem ? [] : (caches.data ?? []))
+  const cacheFigures = $derived.by((): [string, string][] => {
+    const sum = (of: (cache: CacheStatus) => number) => statuses.reduce((sum, cache) => sum + of(cache), 0)
+    const keys = sum((cache) => cache.keys)
+    const stores = sum((cache) => cache.stores.length)
+    const figures: [string, string][] = [
+      figure('figure.keys', keys),
+      [t('figure.memory'), bytes(sum((cache) => cache.memory_bytes))],
+      statuses.length > 1 ? figure('figure.caches', statuses.length) : figure('figure.stores', stores),
+    ]
+    return statuses.length > 0 ? figures : figures.map(([text]) => [text, '–'])
+  })
   const cacheText = $derived.by((): TextKey => {
     if (cacheOutage(known?.items ?? [])) return 'headline.cache_down'
-    if (cache.problem?.code === 'no-cache') return 'plane.cache_none'
-    return stores && known ? 'plane.cache_serves' : 'plane.cache_unknown'
+    if (!caches.problem && caches.data?.length === 0) return 'plane.cache_none'
+    return statuses.length > 0 && known ? 'plane.cache_serves' : 'plane.cache_unknown'
   })
-  /** A Redis Cluster whose shards are not in the consensus log runs the cluster bus. */
+  /** A store without an id has no failover. In the mode `manual`, the cluster bus decides about it. */
   const cacheProtocol = $derived.by(() => {
-    if (!cache.data?.stores.some(({ id }) => id)) return undefined
-    if (shards.problem?.code === 'not-auto') return t('plane.cache_failover', { protocol: 'gossip' })
-    return shards.data ? t('plane.cache_failover', { protocol: cluster.engine }) : undefined
+    const replicated = caches.data?.filter(({ stores }) => stores.some(({ id }) => id)) ?? []
+    const protocols = new Set(replicated.map(({ mode }) => (mode === 'manual' ? 'gossip' : cluster.engine)))
+    return protocols.size > 0 ? t('plane.cache_failover', { protocol: [...protocols].join(', ') }) : undefined
   })
 
   showCommand(() => ({ cli: 'trine status', curl: curl('v1/status') }))

@@ -4,8 +4,12 @@
   import { warningText } from './warnings'
   import Say from '../components/Say.svelte'
 
+  /** The only cache of most clusters needs no name. */
+  const DEFAULT_CACHE = 'default'
+
   let { warning }: { warning: Warning } = $props()
   const text = $derived(warningText(warning))
+  const cache = $derived(warning.values?.cache)
   const values = $derived(
     Object.fromEntries(
       Object.entries(warning.values ?? {}).map(([name, value]) => [
@@ -16,7 +20,7 @@
   )
 </script>
 
-{#if text}<Say
+{#if text}{#if cache && cache !== DEFAULT_CACHE}<b>{cache}</b>{' · '}{/if}<Say
     {text}
     values={{ ...values, nodes: { nodes: warning.nodes ?? [] }, service: { bold: warning.service?.name ?? '' } }}
   />{:else}{warning.text}{/if}

@@ -1,6 +1,7 @@
 // Warnings of the server: their texts in the user's language, and how bad they are.
 
 import type { Warning } from '../api/types'
+import { link } from '../lib/router.svelte'
 import type { TextKey } from '../lib/text'
 import { texts } from '../lib/texts'
 
@@ -60,6 +61,8 @@ const first = (warnings: Warning[], kinds: string[]) =>
 
 export const isOfCache = ({ kind, values }: Warning) =>
   CACHE_OUTAGES.includes(kind) || CACHE_RISKS.includes(kind) || kind === 'data-loss' || values?.limit === 'cache_memory'
+/** The page of the cache that a warning is about. */
+export const cacheLink = ({ values }: Warning) => link('cache', [], values?.cache ? { cache: values.cache } : {})
 export const isRisk = ({ kind }: Warning) => RISKS.includes(kind)
 export const cacheOutage = (warnings: Warning[]) => first(warnings, CACHE_OUTAGES)
 export const worstRisk = (warnings: Warning[]) => first(warnings, RISKS)

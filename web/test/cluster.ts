@@ -62,31 +62,26 @@ export class Cluster {
     return createInterface({ input: child.stdout! })
   }
 
-  async #startNode(node: number, mode: string) {
-    const founders = Array.from({ length: NODES }, (_, node) => ['--join', address(node)]).flat()
-    const files = [
-      '--file',
-      this.#path('trine.toml'),
-      '--cluster-secret-file',
-      this.#path('secret'),
-      '--admin-password-file',
-      this.#path('password'),
-    ]
+  #startNode(node: number, mode: string) {
     const cache = node === 0 || mode === 'auto' ? ['--cache-cluster', mode] : []
-    const lines = this.#run(node, [
-      BINARY,
-      'server',
-      '--name',
-      `n${node + 1}`,
-      '--memory',
-      '--preserve-hold-time',
-      '30s',
-      '--expect',
-      `${NODES}`,
-      ...founders,
-      ...files,
-      ...cache,
-    ])
+    const files = ['--admin-password-file', this.#path('password')]
+    return this.#startServer(node, `n${node + 1}`, ['--expect', `${NODES}`, ...files, ...cache])
+  }
+
+  /** Starts a further cache beside two nodes, in processes that never vote. Their names are `NAME-1` and `NAME-2`. */
+  async addCache(name: string, options: string[] = []) {
+    const ports = ['--listen-api=[::]:8858', '--listen-peer=[::]:7858', '--listen-redis=[::]:6389']
+    const cache = ['--cache-cluster=single', '--cache-replicas=1', `--cache-name=${name}`, ...options]
+    await Promise.all(
+      [1, 2].map((node) => this.#startServer(node, `${name}-${node}`, ['--voter=false', ...ports, ...cache])),
+    )
+  }
+
+  async #startServer(node: number, name: string, options: string[]) {
+    const founders = Array.from({ length: NODES }, (_, node) => ['--join', address(node)]).flat()
+    const files = ['--file', this.#path('trine.toml'), '--cluster-secret-file', this.#path('secret')]
+    const common = ['--name', name, '--memory', '--preserve-hold-time', '30s', ...founders, ...files]
+    const lines = this.#run(node, [BINARY, 'server', ...common, ...options])
     await new Promise<void>((resolve, reject) => {
       lines.on('line', (line) => line.trim().startsWith('ready') && resolve())
       lines.on('close', () => reject(new Error(`${BINARY} did not start`)))
@@ -119,6 +114,18 @@ export class Cluster {
     const reply: string = (await lines.next()).value
     socket.destroy()
     return reply.startsWith('-MOVED') ? this.redis(command, reply.split(' ')[2].split(':') as [string, string]) : reply
+  }
+
+  /** Runs commands whose replies have one line, on one connection to the first node. Fails if one of them does. */
+  async redisAll(commands: string[]): Promise<string[]> {
+    const socket = connect(6379, address(0))
+    socket.write([`auth nacos ${PASSWORD}`, ...commands, ''].join('\r\n'))
+    const replies: string[] = []
+    for await (const line of createInterface({ input: socket })) if (replies.push(line) > commands.length) break
+    socket.destroy()
+    const error = replies.find((reply) => reply.startsWith('-'))
+    if (error) throw new Error(error)
+    return replies.slice(1)
   }
 
   /** Registers a persistent instance. */

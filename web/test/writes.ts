@@ -272,6 +272,18 @@ export const WRITES: Record<string, Write> = {
     button: 'Deregister',
     result: [INSTANCE, 404],
   },
+  'cache-edit': {
+    before: [['PUT cache/keys/*', { value: 'stock=1' }]],
+    place: ['/cache?pattern=*', '*', 'Edit value'],
+    fields: { Value: 'stock=2' },
+    button: 'Save',
+    result: ['cache/keys/*', { value: 'stock=2' }],
+    colleague: {
+      calls: [['PUT cache/keys/*', { value: 'stock=0' }]],
+      shown: ['stock=1 → stock=0'],
+      anyway: 'Save anyway',
+    },
+  },
   'lock-release': {
     before: [lock('first')],
     place: ['/locks', '*', 'Release'],

@@ -12,7 +12,9 @@ const HEIGHT = 1100
 /** As Spring's default `RedisTemplate` writes the key `cart`. */
 const JAVA_KEY = String.raw`"\xac\xed\x00\x05t\x00\x04cart"`
 
-const [cluster, browser] = await Promise.all([Cluster.start('single', { withTeam: false }), launch()])
+// A cache without replicas allows no second one.
+const options = { withTeam: false, cacheOptions: ['--cache-replicas=1'] }
+const [cluster, browser] = await Promise.all([Cluster.start('single', options), launch()])
 const tab = await openTab(browser, cluster.url, WIDTHS[0], HEIGHT)
 const { page } = tab
 await logIn(tab)
@@ -58,6 +60,7 @@ async function openAs(user: string) {
 
 test('list has pages, and a refresh stays on its page', async () => {
   const keys = Array.from({ length: 250 }, (_, number) => `user:${1000 + number}`)
+  await expect.poll(() => cluster.redis(`set ${keys[0]} 1`), PATIENCE).toBe('+OK')
   await cluster.redisAll(keys.map((key) => `set ${key} 1`))
   await openPlace(tab, ['/cache'])
   await names().toEqual(keys.slice(0, 100))
@@ -248,7 +251,7 @@ test('overview counts the caches, and a warning leads to its cache', async () =>
   await page.unroute(/v1\/warnings/)
 })
 
-test('permission for one cache shows only that cache', async () => {
+test('permission for one cache leads to its keys, and to no others', async () => {
   await cluster.call('PUT', 'v1/users/worker', { password: PASSWORD })
   await cluster.call('PUT', 'v1/roles/jobs/users/worker')
   await openPlace(tab, ['/access?role=jobs', 'Add a permission'])
@@ -263,6 +266,8 @@ test('permission for one cache shows only that cache', async () => {
   await other.page.getByRole('button', { name: 'twin' }).click()
   await other.page.getByRole('button', { name: 'Edit value' }).waitFor()
   expect(await other.page.locator('pre').innerText()).toBe('done')
+  await other.page.getByRole('tab', { name: 'default' }).click()
+  await other.page.getByText('no permission to read keys').waitFor()
   await other.page.close()
 })
 

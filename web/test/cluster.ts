@@ -29,7 +29,10 @@ export class Cluster {
   #processes: ChildProcess[] = []
 
   /** With `single`, the first node runs the cache. */
-  static async start(cache: 'single' | 'auto' = 'single', { withTeam = true } = {}): Promise<Cluster> {
+  static async start(
+    cache: 'single' | 'auto' = 'single',
+    { withTeam = true, cacheOptions = [] as string[] } = {},
+  ): Promise<Cluster> {
     const cluster = new Cluster()
     createNetworks(NODES)
     cluster.#write('password', PASSWORD)
@@ -40,7 +43,7 @@ export class Cluster {
       'trine.toml',
       `[webhooks.chat]\nurl = 'http://127.0.0.1:9'\nsecret_file = '${cluster.#path('signing-key')}'\nnamespaces = ['announced']`,
     )
-    await Promise.all(Array.from({ length: NODES }, (_, node) => cluster.#startNode(node, cache)))
+    await Promise.all(Array.from({ length: NODES }, (_, node) => cluster.#startNode(node, cache, cacheOptions)))
     const login = await cluster.call('POST', 'v1/login', { username: 'nacos', password: PASSWORD })
     cluster.#token = login.token
     if (withTeam) await createTeam(cluster)
@@ -62,8 +65,8 @@ export class Cluster {
     return createInterface({ input: child.stdout! })
   }
 
-  #startNode(node: number, mode: string) {
-    const cache = node === 0 || mode === 'auto' ? ['--cache-cluster', mode] : []
+  #startNode(node: number, mode: string, cacheOptions: string[]) {
+    const cache = node === 0 || mode === 'auto' ? ['--cache-cluster', mode, ...cacheOptions] : []
     const files = ['--admin-password-file', this.#path('password')]
     return this.#startServer(node, `n${node + 1}`, ['--expect', `${NODES}`, ...files, ...cache])
   }

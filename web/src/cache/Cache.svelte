@@ -26,7 +26,9 @@
   const cache = $derived(caches.find((cache) => cache.name === name))
 
   $effect(() => {
-    firstChoice ??= (caches.find((cache) => cache.default) ?? caches.at(0))?.name
+    const readable = caches.filter((cache) => cache.readable)
+    const candidates = readable.length > 0 ? readable : caches
+    firstChoice ??= (candidates.find((cache) => cache.default) ?? candidates.at(0))?.name
     if (hasSeveral && name && !router.route.query.has('cache')) router.update({ cache: name })
   })
 

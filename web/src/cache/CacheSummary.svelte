@@ -1,6 +1,6 @@
 <!-- The figures of a cache, and its stores. -->
 <script lang="ts">
-  import type { CacheInfo, CacheStatus, HotKey } from '../api/types'
+  import type { Cache, CacheStatus, HotKey } from '../api/types'
   import NodeName from '../components/NodeName.svelte'
   import { cluster } from '../lib/cluster.svelte'
   import { devCluster } from '../lib/faults.svelte'
@@ -15,7 +15,7 @@
   import StoreList from './StoreList.svelte'
 
   interface Props {
-    cache: CacheInfo
+    cache: Cache
     status: CacheStatus
     hot: HotKey[]
     /** Slot to mark in the map. */

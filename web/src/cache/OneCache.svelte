@@ -3,7 +3,7 @@
   import { inCache } from '../api/caches'
   import { get } from '../api/client'
   import { ALWAYS, Loader } from '../api/load.svelte'
-  import type { CacheInfo, CacheStatus, Explanation, HotKeys } from '../api/types'
+  import type { Cache, CacheStatus, Explanation, HotKeys } from '../api/types'
   import CauseLine from '../components/CauseLine.svelte'
   import ProblemView from '../components/ProblemView.svelte'
   import Say from '../components/Say.svelte'
@@ -24,14 +24,14 @@
   const TABS = { keys: 'cache.keys', hot: 'cache.hot', memory: 'memory.title' } as const
   type Tab = keyof typeof TABS
 
-  let { cache, hasSeveral }: { cache: CacheInfo; hasSeveral: boolean } = $props()
+  let { cache, hasSeveral }: { cache: Cache; hasSeveral: boolean } = $props()
 
   // Derived, so that a new object with the same name causes no request.
-  const name = $derived(cache.name)
+  const { name, readable: isReadable } = $derived(cache)
   const browser = new KeyBrowser(() => ({ cache, hasSeveral }))
   const status = new Loader((signal) => get<CacheStatus>('v1/cache', inCache(name), signal), INTERVAL_MS, ALWAYS)
   const hot = new Loader(
-    (signal) => get<HotKeys>('v1/cache/hot', { ...inCache(name), limit: HOT_LIMIT }, signal),
+    (signal) => (isReadable ? get<HotKeys>('v1/cache/hot', { ...inCache(name), limit: HOT_LIMIT }, signal) : undefined),
     INTERVAL_MS,
     ALWAYS,
   )
@@ -69,8 +69,9 @@
 {#if status.problem}<ProblemView problem={status.problem} retry={status.reload} />
 {:else if status.data}<CacheSummary {cache} status={status.data} hot={hot.data?.keys ?? []} marked={location?.slot} />
 {:else}<Skeleton />{/if}
-<!-- A failed read of the state must not close a key that the user is editing. -->
-{#if status.data}
+{#if !isReadable}<p class="quiet">{t('cache.not_readable')}</p>
+{:else if status.data}
+  <!-- This part stays after a failed read of the state, because the user may be editing a key. -->
   <Tabs
     label={t('cache.keys')}
     choices={tabs.map((value) => ({ value, text: t(TABS[value]) }))}

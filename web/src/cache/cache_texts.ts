@@ -27,6 +27,7 @@ export const texts = {
     'No key matches so far, but the search is not complete.',
     '目前没有匹配的键，但搜索尚未完成。',
   ],
+  'cache.not_readable': ['You have no permission to read keys of this cache.', '你没有读取该缓存中键的权限。'],
   'cache.choose': ['Caches', '缓存列表'],
   'cache.named': ['Cache {name}', '缓存 {name}'],
   'cache.unknown': ['There is no cache named {name}', '没有名为 {name} 的缓存'],

@@ -215,6 +215,10 @@ export const texts = {
     '{nodes} cannot reach {instances} of the persistent instances that other nodes reach. Check its routes and firewall rules',
     '{nodes} 无法访问 {instances} 个持久化实例，而其他节点可以访问。请检查它的路由和防火墙规则',
   ],
+  'warning.voters_on_one_host': [
+    '{nodes} vote on the same machine, {host}: its loss stops changes of configs and locks',
+    '投票节点 {nodes} 位于同一台机器 {host}：该机器故障时，配置和锁都将无法修改',
+  ],
   'warning.two_voters': [
     'The loss of one of {nodes} stops changes of configs and locks: add a third node',
     '{nodes} 中任一节点故障，配置和锁都将无法修改：请添加第三个节点',
@@ -248,6 +252,7 @@ export const texts = {
     'These cipher- configs have no data key, and are probably stored in plain text: {configs}',
     '以下 cipher- 配置没有数据密钥，很可能以明文存储：{configs}',
   ],
+  'warning.cache_shared': ['Some users may use every cache: {users}', '部分用户可以使用所有缓存：{users}'],
   'warning.cache_anonymous': [
     'Anyone in {addresses} can read and change all cache keys at {nodes}',
     '{addresses} 中的任何人都可以读写 {nodes} 上的全部缓存键',

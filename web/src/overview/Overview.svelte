@@ -3,7 +3,7 @@
   import { get } from '../api/client'
   import { readable } from '../api/lists'
   import { ALWAYS, Loader } from '../api/load.svelte'
-  import type { CacheInfo, CacheStatus, Cluster, ConfigSummary, Load, ServiceSummary, Warnings } from '../api/types'
+  import type { Cache, CacheStatus, Cluster, ConfigSummary, Load, ServiceSummary, Warnings } from '../api/types'
   import Attention from './Attention.svelte'
   import ClusterPicture from './ClusterPicture.svelte'
   import Icon from '../components/Icon.svelte'
@@ -32,7 +32,7 @@
     ALWAYS,
   )
   const caches = new Loader(async (signal) => {
-    const read = async ({ name, mode }: CacheInfo) => ({
+    const read = async ({ name, mode }: Cache) => ({
       mode,
       ...(await get<CacheStatus>('v1/cache', inCache(name), signal)),
     })

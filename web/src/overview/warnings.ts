@@ -43,6 +43,7 @@ const RISKS = [
   'certificate-expiring',
   'clock-wrong',
   'two-voters',
+  'voters-on-one-host',
   'join-missing',
   'import-remains',
   'limit-filling',
@@ -53,6 +54,7 @@ const RISKS = [
   ...CACHE_RISKS,
   'configs-unencrypted',
   'cache-anonymous',
+  'cache-shared',
   'upgrade-pending',
 ]
 

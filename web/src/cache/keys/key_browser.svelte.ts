@@ -1,11 +1,11 @@
 // What the lists of keys share: their cache, the open key, and when to read again.
 
-import type { CacheInfo } from '../../api/types'
+import type { Cache } from '../../api/types'
 import { t } from '../cache_text'
 import type { KeyName } from './requests'
 
 interface Choice {
-  cache: CacheInfo
+  cache: Cache
   /** Whether the user sees other caches, too. */
   hasSeveral: boolean
 }
@@ -14,7 +14,7 @@ export class KeyBrowser {
   open = $state.raw<KeyName>()
   /** Lists and the open key are read again when this changes. */
   refreshes = $state(0)
-  readonly cache: CacheInfo
+  readonly cache: Cache
   /** Unlike `cache`, it stays the same when the list of caches is read again. */
   readonly name: string
   readonly #hasSeveral: boolean

@@ -20,7 +20,7 @@
   )
 </script>
 
-{#if text}{#if cache && cache !== DEFAULT_CACHE}<b>{cache}</b>{' · '}{/if}<Say
+{#if text}{#if cache && cache !== DEFAULT_CACHE}<b>{`${cache} · `}</b>{/if}<Say
     {text}
     values={{ ...values, nodes: { nodes: warning.nodes ?? [] }, service: { bold: warning.service?.name ?? '' } }}
   />{:else}{warning.text}{/if}

@@ -36,7 +36,7 @@
     label={t('cache.hot')}
     columns={[{ text: t('cache.key') }, { text: t('cache.use'), isEnd: true }]}
   >
-    {#each shown.keys.slice(0, SHOWN) as { key, db = 0, samples, store_samples }}
+    {#each shown.keys.slice(0, SHOWN) as { key, db = 0, samples, store_samples }, at (at)}
       <KeyRow {browser} {db} {key} namesDb><span role="cell" class="end">{share(samples, store_samples)}</span></KeyRow>
     {/each}
   </Table>

@@ -40,15 +40,15 @@
 <table aria-label={t('contents.title')}>
   <thead>
     <tr>
-      {#each heads as head}<th>{t(head)}</th>{/each}
+      {#each heads as head (head)}<th>{t(head)}</th>{/each}
     </tr>
   </thead>
   <tbody class="mono">
-    {#each page.elements ?? [] as element, position}
+    {#each page.elements ?? [] as element, position (position)}
       {const texts = $derived(element.value === undefined ? [element.name] : [element.name, element.value])}
       {const isOpen = $derived(open === position)}
       <tr>
-        {#each texts as text, at}
+        {#each texts as text, at (at)}
           <td>
             {showInLine(text)}{#if element.cut && at === texts.length - 1}<button
                 aria-expanded={isOpen}

@@ -50,7 +50,7 @@ pub struct CacheStatus {
     pub node: String,
     /// Number of keys. In a Redis Cluster, the copies on replicas are not counted.
     pub keys: u64,
-    /// The same number for each database that has keys.
+    /// The same number for each database that has keys. Only for users who may read all keys.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub databases: Vec<DatabaseKeys>,
     /// Memory of keys and values, including the copies on replicas.
@@ -136,8 +136,8 @@ pub struct CacheExpiry {
     pub ttl_ms: u64,
 }
 
-/// Key of the cache with its value. Keys and values that are not text are in double quotes, with the
-/// escapes of `redis-cli`: `"\xac\xed"`. Requests accept that form if it has at least one `\xNN`.
+/// Key of the cache with its value. Keys and values that are not text are in double quotes, with
+/// the escapes of `redis-cli`: `"\xac\xed"`. Requests accept that form if it has a `\xNN`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheKey {
     /// The key.

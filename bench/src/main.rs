@@ -114,7 +114,8 @@ struct Cli {
     /// Run only these scenarios of cache
     #[arg(long, value_enum, value_delimiter = ',', conflicts_with = "charts")]
     scenarios: Vec<Scenario>,
-    /// Run only the routes whose name matches one of these patterns, in which * is a wildcard
+    /// Run only the routes, or the floods of three-heavy, that match one of these patterns, in
+    /// which * is a wildcard
     #[arg(long, value_name = "PATTERNS", value_delimiter = ',')]
     routes: Vec<String>,
     /// Set when the program has restarted itself in its own namespaces
@@ -203,7 +204,8 @@ fn report(cli: &Cli) -> Result<bool, Problem> {
     if !cli.scenarios.is_empty() && !cli.workload.contains(&Workload::Cache) {
         return Err(Problem::UnusedFlag { flag: "--scenarios", workload: "cache" });
     }
-    if !cli.routes.is_empty() && !cli.workload.contains(&Workload::Routes) {
+    let has_routes = |it: &Workload| matches!(it, Workload::Routes | Workload::ThreeHeavy);
+    if !cli.routes.is_empty() && !cli.workload.iter().any(has_routes) {
         return Err(Problem::UnusedFlag { flag: "--routes", workload: "routes" });
     }
     if cli.isolated {
@@ -291,6 +293,7 @@ async fn measure(turn: Turn, source: &ServerSource, cli: &Cli) -> Result<Vec<Row
         Workload::Read => workload::read::run(&source.server().await?, length, !cli.train).await,
         Workload::Search => workload::search::run(&source.server().await?).await,
         Workload::Routes => workload::routes::run(source, &cli.routes).await,
+        Workload::Ratios => workload::ratios::run(source).await,
         Workload::Stall => workload::stall::run(&source.server().await?, length).await,
         Workload::Instructions => {
             workload::instructions::operations::run(source, &cli.recorded).await
@@ -310,7 +313,7 @@ async fn measure(turn: Turn, source: &ServerSource, cli: &Cli) -> Result<Vec<Row
         Workload::ThreeCost => workload::three::cost(source, Network::Loopback, length).await,
         Workload::ThreeShaped => workload::three::cost(source, Network::Shaped, length).await,
         Workload::ThreeBurst => workload::burst::run(&source.cluster().await?).await,
-        Workload::ThreeHeavy => workload::heavy::run(source, length).await,
+        Workload::ThreeHeavy => workload::heavy::run(source, length, &cli.routes).await,
         Workload::Linearizable => workload::linearizable::run(source, length).await,
         Workload::ThreeListed => workload::three::listed(&source.cluster().await?, length).await,
         Workload::ThreePush => {

@@ -5,6 +5,8 @@ use std::{os::unix::fs::MetadataExt, time::Duration};
 
 /// Unit of `utime` and `stime`. USER_HZ is 100 on every Linux.
 const TICK: Duration = Duration::from_millis(10);
+/// Time for a server's threads to go to sleep, which is when the kernel adds up their CPU time.
+const SETTLE: Duration = Duration::from_millis(2);
 
 fn read(pid: u32, file: &str) -> Result<String, Problem> {
     std::fs::read_to_string(format!("/proc/{pid}/{file}"))
@@ -25,8 +27,13 @@ pub(crate) fn cpu(pid: u32) -> Result<Duration, Problem> {
         .ok_or_else(|| unreadable(pid, "stat has no utime and stime"))
 }
 
-/// CPU time of the living threads of a process. Unlike [`cpu`], it is exact enough for one request.
-pub(crate) fn cpu_of_threads(pid: u32) -> Result<Duration, Problem> {
+/// CPU time of the living threads of processes. Unlike [`cpu`], it is exact enough for one request.
+pub(crate) async fn settled_cpu(pids: &[u32]) -> Result<Duration, Problem> {
+    tokio::time::sleep(SETTLE).await;
+    pids.iter().copied().map(cpu_of_threads).sum()
+}
+
+fn cpu_of_threads(pid: u32) -> Result<Duration, Problem> {
     let problem = |source| Problem::Process { pid, source };
     let mut nanos = 0;
     for thread in std::fs::read_dir(format!("/proc/{pid}/task")).map_err(problem)? {
@@ -74,6 +81,12 @@ pub(crate) fn memory(pid: u32) -> Result<Memory, Problem> {
 pub(crate) fn peak_rss_bytes(pid: u32) -> Result<u64, Problem> {
     status_bytes(&read(pid, "status")?, "VmHWM:")
         .ok_or_else(|| unreadable(pid, "status has no VmHWM"))
+}
+
+/// Lowers the peak to the current resident memory.
+pub(crate) fn reset_peak_rss(pid: u32) -> Result<(), Problem> {
+    std::fs::write(format!("/proc/{pid}/clear_refs"), "5")
+        .map_err(|source| Problem::Process { pid, source })
 }
 
 fn status_bytes(status: &str, label: &str) -> Option<u64> {

@@ -19,6 +19,7 @@ pub(crate) mod naming;
 pub(crate) mod publish_http;
 pub(crate) mod push;
 pub(crate) mod query_grpc;
+pub(crate) mod ratios;
 pub(crate) mod read;
 pub(crate) mod read_http;
 pub(crate) mod register;
@@ -64,6 +65,8 @@ pub(crate) enum Workload {
     /// Every route and reading command of the CLI at two sizes, by cost and by growth; only for
     /// Trine
     Routes,
+    /// Operations that can grow with the data, against their cheap counterparts; only for Trine
+    Ratios,
     /// Longest wait of a registration while configs of 10 MiB are published
     Stall,
     /// Instructions for each operation; needs valgrind
@@ -179,6 +182,7 @@ impl Workload {
                     | Self::Scale
                     | Self::Search
                     | Self::Routes
+                    | Self::Ratios
                     | Self::Linearizable
                     | Self::Disk
                     | Self::Soak

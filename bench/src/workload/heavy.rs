@@ -117,7 +117,11 @@ impl Client {
     }
 }
 
-pub(crate) async fn run(source: &ServerSource, length: Duration) -> Result<Vec<Row>, Problem> {
+pub(crate) async fn run(
+    source: &ServerSource,
+    length: Duration,
+    only: &[String],
+) -> Result<Vec<Row>, Problem> {
     let folder = server::data_folder()?;
     let password = folder.path().join("password");
     std::fs::write(&password, PASSWORD)
@@ -132,7 +136,7 @@ pub(crate) async fn run(source: &ServerSource, length: Duration) -> Result<Vec<R
     add_users(leader.api, &admin).await?;
     let _providers = add_instances(leader.grpc, &admin).await?;
 
-    let floods = Floods { cluster: &cluster, admin: &admin, length };
+    let floods = Floods { cluster: &cluster, admin: &admin, length, only };
     let mut rows = Vec::new();
     for (name, user, path, text) in READS {
         let read = async move |client: &mut Client, _| {
@@ -159,6 +163,8 @@ struct Floods<'a> {
     cluster: &'a Cluster,
     admin: &'a str,
     length: Duration,
+    /// Patterns of the floods to run; empty for all.
+    only: &'a [String],
 }
 
 impl Floods<'_> {
@@ -170,7 +176,10 @@ impl Floods<'_> {
         count: usize,
         token: &str,
         request: impl AsyncFn(&mut Client, u64) -> Result<bool, WrongReply> + Copy + 'static,
-    ) -> Result<[Row; 2], Problem> {
+    ) -> Result<Vec<Row>, Problem> {
+        if !super::routes::is_selected(name, self.only) {
+            return Ok(Vec::new());
+        }
         let leader = &self.cluster.nodes[self.cluster.expect_leader().await?];
         let (api, pid) = (leader.api, leader.pid);
         let term_before = burst::term(self.cluster).await?;
@@ -208,7 +217,7 @@ impl Floods<'_> {
         if longest >= AIM {
             wait.check(Err(WrongReply::new(format!("not below the aim of {AIM:?}"))));
         }
-        Ok([wait, burst::elections(self.cluster, name, term_before).await?])
+        Ok(vec![wait, burst::elections(self.cluster, name, term_before).await?])
     }
 }
 

@@ -2,7 +2,7 @@
 //! ten times its size.
 
 mod caller;
-mod installation;
+pub(super) mod installation;
 mod table;
 
 use crate::{
@@ -20,8 +20,6 @@ use table::{Case, Recipe};
 const CALLS: usize = 5;
 /// A route gets fewer calls once they have taken this much CPU time.
 const ROUTE_CPU_MAX: Duration = Duration::from_secs(1);
-/// Time for the server's threads to go to sleep, which is when the kernel adds up their CPU time.
-const SETTLE: Duration = Duration::from_millis(2);
 /// The growth of cheaper routes is noise.
 const GROWING_CPU_MIN: Duration = Duration::from_millis(2);
 const GROWTH_ROWS: usize = 20;
@@ -31,9 +29,7 @@ type Cost = Result<Duration, WrongReply>;
 /// Returns the costs in the large installation, and then their growth, each the highest first.
 pub(crate) async fn run(source: &ServerSource, only: &[String]) -> Result<Vec<Row>, Problem> {
     let mut cases = table::cases()?;
-    if !only.is_empty() {
-        cases.retain(|case| only.iter().any(|it| base::matches_pattern(it, &case.route)));
-    }
+    cases.retain(|case| is_selected(&case.route, only));
     for Case { route, recipe } in &cases {
         if let Err(reason) = recipe {
             eprintln!("not timed: {route}: {reason}");
@@ -62,6 +58,11 @@ pub(crate) async fn run(source: &ServerSource, only: &[String]) -> Result<Vec<Ro
     }
     rows.extend(growth.into_iter().take(GROWTH_ROWS));
     Ok(rows)
+}
+
+/// Whether `--routes` selects this name.
+pub(super) fn is_selected(name: &str, only: &[String]) -> bool {
+    only.is_empty() || only.iter().any(|pattern| base::matches_pattern(pattern, name))
 }
 
 async fn costs(
@@ -96,10 +97,7 @@ async fn cost(
     (route, recipe): (&str, &Recipe),
     user: User,
 ) -> Result<Option<Cost>, Problem> {
-    let cpu = async || {
-        tokio::time::sleep(SETTLE).await;
-        process::cpu_of_threads(pid)
-    };
+    let cpu = async || process::settled_cpu(&[pid]).await;
     let mut times = Vec::new();
     while times.len() < CALLS && times.iter().sum::<Duration>() < ROUTE_CPU_MAX {
         let call = match caller.prepare(route, recipe).await {

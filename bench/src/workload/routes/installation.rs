@@ -13,10 +13,10 @@ use crate::{
 };
 use http::Method;
 use serde_json::{Value, json};
-use std::{fs, path::PathBuf};
+use std::{fs, net::SocketAddr, path::PathBuf};
 
 /// The user with `PERMISSIONS`, each for one service or config.
-pub(super) const RESTRICTED_USER: &str = "user-0";
+pub(crate) const RESTRICTED_USER: &str = "user-0";
 
 // These numbers are multiplied by the scale.
 const CLIENTS: usize = 50;
@@ -32,19 +32,20 @@ const NAMESPACES: [&str; 4] = ["public", "staging", "test", "dev"];
 const KEYS_PER_CONFIG: usize = 30;
 const ITEMS_PER_WRITE: usize = 250;
 
-pub(super) struct Installation {
-    pub(super) server: Server,
+pub(crate) struct Installation {
+    pub(crate) server: Server,
+    pub(crate) dns: SocketAddr,
     pub(super) binary: PathBuf,
     pub(super) scale: usize,
     /// Has the files `password`, `token` and `app-0.yaml`, for the CLI.
     pub(super) folder: tempfile::TempDir,
-    pub(super) token: String,
+    pub(crate) token: String,
     /// Their connections keep the instances, subscriptions and listeners.
     _clients: Vec<Grpc>,
 }
 
 impl Installation {
-    pub(super) async fn create(source: &ServerSource, scale: usize) -> Result<Self, Problem> {
+    pub(crate) async fn create(source: &ServerSource, scale: usize) -> Result<Self, Problem> {
         let ServerSource::Binary { kind, path, .. } = source else {
             return Err(Problem::NoCluster);
         };
@@ -54,12 +55,13 @@ impl Installation {
             fs::write(&path, text).map_err(|source| Problem::System { what: name, source })?;
             Ok::<_, Problem>(path.display().to_string())
         };
-        let (api, redis) = (server::reserve_address(), server::reserve_address());
+        let [api, redis, dns] = [(); 3].map(|()| server::reserve_address());
         let flags = [
             ("--auth", "on".to_owned()),
             ("--admin-password-file", write("password", PASSWORD)?),
             ("--cache-cluster", "single".to_owned()),
             ("--listen-redis", redis.to_string()),
+            ("--listen-dns", dns.to_string()),
         ];
         let mut server = server::launch(*kind, &[path], server::data_folder()?, api, &flags)?;
         server.wait_open().await?;
@@ -79,12 +81,12 @@ impl Installation {
         }
         let binary = std::path::absolute(path)
             .map_err(|source| Problem::Start { path: path.clone(), source })?;
-        Ok(Self { server, binary, scale, folder, token, _clients: clients })
+        Ok(Self { server, dns, binary, scale, folder, token, _clients: clients })
     }
 }
 
 /// About 1 KB of YAML, in which one value depends on the `variant`.
-pub(super) fn content(variant: &str, number: usize) -> String {
+pub(crate) fn content(variant: &str, number: usize) -> String {
     let line = |key| format!("  setting-{key}: value-{number}-of-{key}\n");
     format!("app:\n  variant: {variant}\n{}", (0..KEYS_PER_CONFIG).map(line).collect::<String>())
 }

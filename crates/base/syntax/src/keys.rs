@@ -9,6 +9,7 @@ pub(crate) use flatten::flatten;
 pub(crate) use names::{item_labels, relaxed};
 pub use names::{property_of, without_document};
 use std::{
+    cell::LazyCell,
     collections::{BTreeMap, BTreeSet},
     ops::Range,
 };
@@ -155,7 +156,8 @@ impl Keys<'_> {
                 changes.push(Change { key: &new.key, before: old, after: Some(new) });
             }
         }
-        let [old_parents, new_parents] = [self.parents(), after.parents()];
+        let (old_parents, new_parents) =
+            (LazyCell::new(|| self.parents()), LazyCell::new(|| after.parents()));
         let is_filled = |old: &Entry| {
             old.is_empty(self.format)
                 && new_parents.contains(&*old.key)

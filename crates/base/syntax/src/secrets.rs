@@ -124,10 +124,12 @@ fn can_be_secret(value: &str) -> bool {
 
 pub(crate) fn names_secret(key: &str) -> bool {
     let start = key.char_indices().nth_back(NAME_CHARS_MAX - 1).map_or(0, |(at, _)| at);
-    let segments = key[start..].rsplit(['.', '[']).map(|segment| (segment, words(segment)));
+    let (key, lower) = (&key[start..], key[start..].to_ascii_lowercase());
+    let segments = key.rsplit(['.', '[']).zip(lower.rsplit(['.', '[']));
+    let segments = segments.map(|(written, lower)| (lower, words(written, lower)));
     let mut segments = segments.filter(|(_, words)| !words.is_empty() && *words != ["value"]);
     let Some((_, own)) = segments.next() else { return false };
-    if matches!(&*own[0], "max" | "min")
+    if matches!(own[0], "max" | "min")
         || own.last().is_some_and(|word| PROPERTIES.contains(&singular(word)))
     {
         return false;
@@ -136,33 +138,34 @@ pub(crate) fn names_secret(key: &str) -> bool {
     let is_kind = |word: &str| KEY_KINDS.contains(&word);
     let has_kind = own.iter().any(|word| is_kind(word))
         || (own.len() == 1 && parent_words.last().is_some_and(|word| is_kind(word)));
-    let is_secret_word = |word: &String| match singular(word).strip_suffix("key") {
-        Some("") => has_kind && !own.iter().any(|word| word == "public"),
+    let is_secret_word = |word: &&str| match singular(word).strip_suffix("key") {
+        Some("") => has_kind && !own.contains(&"public"),
         Some(kind) => is_kind(kind),
         None => {
-            SECRET_WORDS.contains(&word.as_str())
+            SECRET_WORDS.contains(word)
                 || SECRET_ENDINGS
                     .iter()
                     .any(|end| word.ends_with(end) || singular(word).ends_with(end))
         }
     };
-    own.iter().any(is_secret_word) || GROUPS.iter().any(|group| parent.eq_ignore_ascii_case(group))
+    own.iter().any(is_secret_word) || GROUPS.contains(&parent)
 }
 
 fn singular(word: &str) -> &str {
     word.strip_suffix('s').unwrap_or(word)
 }
 
-/// The words of `accessKey2`, `access-key` or `ACCESS_KEY`, in lower case.
-fn words(name: &str) -> Vec<String> {
-    let mut words: Vec<String> = Vec::new();
-    let mut previous = ' ';
-    for c in name.chars() {
-        let continues = previous.is_alphabetic() && !(previous.is_lowercase() && c.is_uppercase());
-        match words.last_mut() {
-            _ if !c.is_alphabetic() => {}
-            Some(word) if continues => word.push(c.to_ascii_lowercase()),
-            _ => words.push(c.to_ascii_lowercase().into()),
+/// The words of `accessKey2`, `access-key` or `ACCESS_KEY`, as parts of the name in lower case.
+fn words<'a>(written: &str, lower: &'a str) -> Vec<&'a str> {
+    let mut words = Vec::new();
+    let (mut start, mut previous) = (0, ' ');
+    for (at, c) in written.char_indices().chain([(written.len(), ' ')]) {
+        let is_hump = previous.is_lowercase() && c.is_uppercase();
+        if !previous.is_alphabetic() {
+            start = at;
+        } else if !c.is_alphabetic() || is_hump {
+            words.push(&lower[start..at]);
+            start = at;
         }
         previous = c;
     }

@@ -33,7 +33,10 @@ pub fn lines(format: Option<Format>, text: &str) -> impl Iterator<Item = Line<'_
     let mut start = 0;
     std::iter::from_fn(move || {
         let rest = &text[start..];
-        let (length, end) = rest.match_indices(breaks).next().unwrap_or((rest.len(), ""));
+        // Comparing bytes is much faster, and most lines have only printable ASCII.
+        let plain = rest.bytes().take_while(|byte| (b' '..=b'~').contains(byte)).count();
+        let found = rest[plain..].match_indices(breaks).next();
+        let (length, end) = found.map_or((rest.len(), ""), |(at, end)| (plain + at, end));
         let end = if rest[length..].starts_with("\r\n") { "\r\n" } else { end };
         let line = Line { start, text: &rest[..length], end };
         start = line.next_start();

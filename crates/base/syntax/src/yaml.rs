@@ -40,7 +40,9 @@ pub(crate) fn read(text: &str) -> Result<Vec<Member>, Error> {
 }
 
 fn check_text(text: &str) -> Result<(), Error> {
-    if let Some((offset, _)) = text.match_indices(INDICATORS).nth(ITEMS_MAX) {
+    if text.len() > ITEMS_MAX
+        && let Some((offset, _)) = text.match_indices(INDICATORS).nth(ITEMS_MAX)
+    {
         return Err(error(text, offset, Reason::TooMany(ITEMS_MAX, "tokens")));
     }
     let start = content_start(text);

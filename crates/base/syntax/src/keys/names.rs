@@ -26,14 +26,17 @@ const LABEL_BYTES_MAX: usize = 100;
 /// formats, `a.b` and `a[0]` do mean the same as their nested forms.
 pub(super) fn child(format: Format, path: &str, name: &str) -> String {
     let is_flat = format.is_of_spring();
-    let is_odd =
-        |c: char| c.is_whitespace() || "\"=!<".contains(c) || (!is_flat && ".[".contains(c));
+    let is_odd = |c: char| {
+        c.is_whitespace()
+            || matches!(c, '"' | '=' | '!' | '<')
+            || (!is_flat && matches!(c, '.' | '['))
+    };
     if name.is_empty() || name.contains(is_odd) {
         format!("{path}{}{}", if path.is_empty() { "" } else { "." }, quoted(name))
     } else if path.is_empty() || name.starts_with('[') {
-        format!("{path}{name}")
+        [path, name].concat()
     } else {
-        format!("{path}.{name}")
+        [path, ".", name].concat()
     }
 }
 
@@ -58,8 +61,10 @@ pub(crate) fn item_labels(items: &[Member]) -> Option<Vec<String>> {
 pub(super) fn document_label(format: Format, entries: &[Entry], number: usize) -> Option<String> {
     let mut by_condition = CONDITIONS.map(|_| Vec::new());
     for entry in entries.iter().filter(|it| format.is_of_spring() && !it.is_empty(format)) {
-        let key = relaxed(entry.key.split('[').next().unwrap_or_default());
-        let Some(condition) = CONDITIONS.iter().position(|it| *it == key) else { continue };
+        let key = || relaxed_chars(&entry.key).take_while(|c| *c != '[');
+        let Some(condition) = CONDITIONS.iter().position(|it| key().eq(it.chars())) else {
+            continue;
+        };
         let list = entry.value.strip_prefix('[').and_then(|it| it.strip_suffix(']'));
         let profiles = list.map_or_else(|| entry.value.clone(), |it| it.replace(", ", ","));
         by_condition[condition].push(profiles.replace('"', ""));
@@ -87,7 +92,11 @@ fn without_index(part: &str) -> &str {
 
 /// Spring binds `pool-size`, `pool_size` and `poolSize` to the same property.
 pub(crate) fn relaxed(key: &str) -> String {
-    key.replace(['-', '_'], "").to_ascii_lowercase()
+    relaxed_chars(key).collect()
+}
+
+fn relaxed_chars(key: &str) -> impl Iterator<Item = char> {
+    key.chars().filter(|c| !matches!(c, '-' | '_')).map(|c| c.to_ascii_lowercase())
 }
 
 /// A key without the label of its document: `port` for `[prod] port`.

@@ -4,7 +4,7 @@ use crate::{
     secrets,
     tree::{Node, Value},
 };
-use std::ops::Range;
+use std::{borrow::Cow, ops::Range};
 
 /// Without quotes, these are no strings in at least one format.
 const KEYWORDS: [&str; 13] =
@@ -29,17 +29,20 @@ impl Shown {
             || (is_item && (text.is_empty() || text.contains([',', '"'])));
         let quote = if is_quoted { "\"" } else { "" };
         // In a list, a quote must not pass for the end of the item.
-        let escaped = |part: &str| part.replace('"', if is_item { "\"\"" } else { "\"" });
+        let escaped = |part: Range<usize>| match &text[part] {
+            part if is_item => Cow::Owned(part.replace('"', "\"\"")),
+            part => Cow::Borrowed(part),
+        };
         self.text.push_str(quote);
         let mut next = 0;
         for secret in secrets {
-            self.text.push_str(&escaped(&text[next..secret.start]));
+            self.text.push_str(&escaped(next..secret.start));
             let start = self.text.len();
-            self.text.push_str(&escaped(&text[secret.clone()]));
+            self.text.push_str(&escaped(secret.clone()));
             self.secrets.push(start..self.text.len());
             next = secret.end;
         }
-        self.text.extend([&escaped(&text[next..]), quote]);
+        self.text.extend([&*escaped(next..text.len()), quote]);
     }
 }
 

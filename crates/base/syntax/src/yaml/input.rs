@@ -19,12 +19,13 @@ pub(super) fn prepare<'a>(text: &'a str, padding: &Padding) -> (String, Offsets<
         input.extend([line.text, end]);
         chars += line.text.chars().count() + end.len();
     }
-    (input, Offsets { text, inserted, chars: 0, bytes: start })
+    (input, Offsets { text, is_ascii: text.is_ascii(), inserted, chars: 0, bytes: start })
 }
 
 /// Converts the parser's positions, which count characters, by walking from the previous one.
 pub(super) struct Offsets<'a> {
     text: &'a str,
+    is_ascii: bool,
     /// Positions of the spaces that the content does not have.
     inserted: Vec<usize>,
     chars: usize,
@@ -34,6 +35,9 @@ pub(super) struct Offsets<'a> {
 impl Offsets<'_> {
     pub(super) fn of(&mut self, marker: Marker) -> usize {
         let wanted = marker.index() - self.inserted.partition_point(|at| *at < marker.index());
+        if self.is_ascii {
+            return wanted.min(self.text.len());
+        }
         for c in self.text[self.bytes..].chars().take(wanted.saturating_sub(self.chars)) {
             self.chars += 1;
             self.bytes += c.len_utf8();

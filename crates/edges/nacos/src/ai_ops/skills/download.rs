@@ -4,7 +4,7 @@
 use super::index::{self, Index};
 use crate::{
     ai_ops::store,
-    operation::{Context, Operation, respond},
+    operation::{Context, Next, Operation, Step, respond},
     wire::{
         error::ApiError,
         form::Form,
@@ -13,8 +13,14 @@ use crate::{
 };
 use access::Action;
 use base64::{Engine, engine::general_purpose::STANDARD};
-use config::ConfigKey;
+use bytes::Bytes;
+use config::{ConfigKey, Entry};
+use edge::Compute;
 use http::StatusCode;
+use std::sync::Arc;
+
+/// Longer archives are decoded on a worker thread, so that other connections do not wait.
+const INLINE_BYTES_MAX: usize = 64 << 10;
 
 #[derive(Debug)]
 struct DownloadSkill {
@@ -38,9 +44,7 @@ pub(crate) fn from_admin(form: &Form) -> Result<Operation, ApiError> {
 
 impl DownloadSkill {
     fn into_operation(self) -> Operation {
-        Operation::new(store::guard(Action::Read, &self.key), move |context| {
-            respond(self.download(context)?)
-        })
+        Operation::new(store::guard(Action::Read, &self.key), move |context| self.run(context))
     }
 
     fn new(key: ConfigKey, form: &Form) -> Self {
@@ -49,27 +53,43 @@ impl DownloadSkill {
         Self { key, version: owned("version"), label, md5: owned("md5") }
     }
 
-    fn download(&self, context: &Context<'_>) -> Result<Response, ApiError> {
+    fn run(self, context: &Context<'_>) -> Next {
         let index = Index::read(context, &self.key)?;
         let version = match &self.version {
-            Some(version) => &index.version(version)?.version,
-            None => &index.labeled(&self.label)?.version,
+            Some(version) => index.version(version)?.version.clone(),
+            None => index.labeled(&self.label)?.version.clone(),
         };
-        let key = index::archive_key(&self.key, version);
+        let key = index::archive_key(&self.key, &version);
         let entry = store::read(context, &key)?;
         let entry = entry.ok_or_else(|| store::damaged(&key, "it is missing"))?;
-        let mut response = if self.md5.as_deref() == Some(&*entry.md5) {
-            response::http(StatusCode::NOT_MODIFIED, None, "")
-        } else {
-            let zip = STANDARD.decode(&*entry.content);
-            let zip = zip.map_err(|_| store::damaged(&key, "it is not Base64"))?;
-            response::http(StatusCode::OK, Some("application/zip"), zip)
-        };
+        if self.md5.as_deref() == Some(&*entry.md5) {
+            let response = response::http(StatusCode::NOT_MODIFIED, None, "");
+            return self.respond(response, &entry, &version);
+        }
+        let text = Arc::clone(&entry.content);
+        if text.len() <= INLINE_BYTES_MAX {
+            return self.send(decode(&text), &entry, &version);
+        }
+        Step::ask(Compute::new(move |_| decode(&text)), move |_, zip| {
+            self.send(zip, &entry, &version)
+        })
+    }
+
+    fn send(&self, zip: Option<Bytes>, entry: &Entry, version: &str) -> Next {
+        let zip = zip.ok_or_else(|| store::damaged(&entry.key, "it is not Base64"))?;
+        self.respond(response::http(StatusCode::OK, Some("application/zip"), zip), entry, version)
+    }
+
+    fn respond(&self, mut response: http::Response<Bytes>, entry: &Entry, version: &str) -> Next {
         let disposition = format!("attachment;filename={}.zip", self.key.data_id);
         add_header(&mut response, "content-disposition", &disposition);
         add_header(&mut response, "etag", &format!("\"{}\"", entry.md5));
         add_header(&mut response, "x-nacos-skill-md5", &entry.md5);
         add_header(&mut response, "x-nacos-skill-resolved-version", version);
-        Ok(Response::Http(response))
+        respond(Response::Http(response))
     }
+}
+
+fn decode(text: &str) -> Option<Bytes> {
+    STANDARD.decode(text).ok().map(Bytes::from)
 }

@@ -48,6 +48,7 @@ mod attempt;
 mod forward_age;
 mod message;
 mod pending;
+mod window;
 
 pub use attempt::{Attempt, LargeWrite};
 pub use message::{ProposalMessage, ProposalRefusal};
@@ -66,6 +67,7 @@ use edge::{Reply, Unavailable};
 use forward_age::SentTimes;
 use pending::{ExpiredProposal, Pending, SentProposal, is_awaited, may_be_sent};
 use std::collections::{BTreeMap, VecDeque};
+use window::{WaitingWrite, Window};
 
 /// If an entry of this size is late, the bandwidth is the likely cause, and not a passing fault.
 const SLOW_ENTRY_BYTES_MIN: usize = 64 << 10;
@@ -149,6 +151,8 @@ pub(crate) struct Proposals {
     applied_term: Term,
     /// As origin: writes without an outcome.
     pending: Pending,
+    /// As origin: large writes that are not sent yet.
+    window: Window,
     /// As origin: the linked nodes, each with the newest hybrid time received from it.
     peers: BTreeMap<NodeId, HybridTime>,
     /// As leader: origin and origin's id of each forwarded write, by the id under which consensus
@@ -177,6 +181,7 @@ impl Proposals {
             entry_bytes_max,
             applied_term: Term(0),
             pending: Pending::new(len_max, generation),
+            window: Window::default(),
             peers: BTreeMap::new(),
             forwarded: BTreeMap::new(),
             sent_times: SentTimes::default(),
@@ -228,6 +233,9 @@ impl Proposals {
             }
             Input::Wake => self.expire(now),
         }
+        while let Some(write) = self.window.pop(now, self.pending.large_bytes()) {
+            self.send(now, write.id, write.began, write.waiter, write.entry);
+        }
     }
 
     pub(crate) fn poll(&mut self) -> Option<Output> {
@@ -235,12 +243,12 @@ impl Proposals {
     }
 
     pub(crate) fn deadline(&self) -> Option<Instant> {
-        self.pending.deadline(self.leader.is_some())
+        self.pending.deadline(self.leader.is_some()).into_iter().chain(self.window.deadline()).min()
     }
 
     /// Number of this node's writes without an outcome.
     pub(crate) fn len(&self) -> usize {
-        self.pending.len()
+        self.pending.len() + self.window.len()
     }
 
     /// Whether this node created the entry in its current run.
@@ -290,6 +298,9 @@ impl Proposals {
             self.refuse(waiter, Unavailable::TooLarge);
         } else if after == Some(Failure::Late) && !may_be_sent(now, began) {
             self.refuse(waiter, Unavailable::SlowLink);
+        } else if entry.is_large() && after.is_none() && !self.is_sole_voter {
+            // The reads of a sole voter wait for no entries.
+            self.window.push(WaitingWrite { id, began, waiter, entry });
         } else if !needs_new_term {
             self.send(now, id, began, waiter, entry);
         } else if self.pending.hold(id, began, waiter, entry).is_err() {
@@ -314,7 +325,9 @@ impl Proposals {
         // Keeps a copy of the entry, to send it again if the leader changes. A sole voter needs no
         // copy, because it stays the leader.
         let copy = (!self.is_sole_voter).then(|| entry.clone());
-        let sent = SentProposal { waiter, began, sent_at: now, term, remote, entry: copy };
+        let large_bytes = if entry.is_large() { entry.len() } else { 0 };
+        let sent =
+            SentProposal { waiter, began, sent_at: now, term, remote, large_bytes, entry: copy };
         if self.pending.sent(id, sent).is_err() {
             self.refuse(waiter, Unavailable::Overloaded);
         } else if remote {

@@ -44,6 +44,8 @@ pub(super) struct SentProposal {
     /// Whether the leader is another node. If so, the local consensus reports nothing about the
     /// proposal.
     pub(super) remote: bool,
+    /// Size of the entry if it is large, and otherwise 0.
+    pub(super) large_bytes: usize,
     /// Copy of the entry. It is sent again only if the log certainly does not contain the proposal.
     pub(super) entry: Option<Data>,
 }
@@ -62,6 +64,7 @@ pub(super) struct Pending {
     /// Sent proposals by their request. Those without a client share one.
     sent_for: BTreeSet<(Waiter, ProposalId)>,
     kept_bytes: usize,
+    large_bytes: usize,
     /// Proposals that wait for a leader, with their entries.
     held: BTreeMap<(Instant, ProposalId), (Waiter, Data)>,
     held_bytes: usize,
@@ -81,6 +84,7 @@ impl Pending {
             sent_since: BTreeSet::new(),
             sent_for: BTreeSet::new(),
             kept_bytes: 0,
+            large_bytes: 0,
             held: BTreeMap::new(),
             held_bytes: 0,
         }
@@ -102,6 +106,7 @@ impl Pending {
         let room = KEPT_BYTES_MAX - self.kept_bytes;
         sent.entry = sent.entry.filter(|entry| entry.len() <= room);
         self.kept_bytes += sent.entry.as_ref().map_or(0, |entry| entry.len());
+        self.large_bytes += sent.large_bytes;
         self.sent_since.insert((sent.began, id));
         self.sent_for.insert((sent.waiter, id));
         self.sent.insert(id, sent);
@@ -150,6 +155,7 @@ impl Pending {
     /// Removes a sent proposal.
     pub(super) fn take_sent(&mut self, id: ProposalId) -> Option<SentProposal> {
         let sent = self.sent.remove(&id)?;
+        self.large_bytes -= sent.large_bytes;
         self.sent_since.remove(&(sent.began, id));
         self.sent_for.remove(&(sent.waiter, id));
         self.kept_bytes -= sent.entry.as_ref().map_or(0, |entry| entry.len());
@@ -202,6 +208,11 @@ impl Pending {
         sent.into_iter().chain(held).min()
     }
 
+    /// Size of the large entries that were sent.
+    pub(super) fn large_bytes(&self) -> usize {
+        self.large_bytes
+    }
+
     pub(super) fn len(&self) -> usize {
         self.sent.len() + self.held.len()
     }
@@ -230,7 +241,15 @@ mod tests {
     fn sent(began: Instant, entry_bytes: usize) -> SentProposal {
         let waiter = Waiter { to: crate::NO_CLIENT, id: base::RequestId(1) };
         let entry = Some(vec![0; entry_bytes].into());
-        SentProposal { waiter, began, sent_at: began, term: Term(1), remote: true, entry }
+        SentProposal {
+            waiter,
+            began,
+            sent_at: began,
+            term: Term(1),
+            remote: true,
+            large_bytes: 0,
+            entry,
+        }
     }
 
     #[test]

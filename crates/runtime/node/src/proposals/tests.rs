@@ -1,4 +1,4 @@
-//! Forwarded writes that reach the leader too late.
+//! Forwarded writes that reach the leader too late, and floods of large writes.
 
 use super::*;
 use crate::planes::Command;
@@ -58,4 +58,46 @@ fn only_a_small_write_is_repeated_near_its_deadline() {
     let large = refuse_as_late(SLOW_ENTRY_BYTES_MIN, 2_600);
     assert_eq!(large, (1, Reply::Unavailable(Unavailable::SlowLink)));
     assert_eq!(refuse_as_late(10, 2_600), (2, Reply::Unavailable(Unavailable::OutcomeUnknown)));
+}
+
+/// Steps a leader, and returns the proposals that it passes to consensus.
+fn proposed(proposals: &mut Proposals, now: Instant, input: Input) -> Vec<ProposalId> {
+    proposals.step(now, input);
+    let mut ids = Vec::new();
+    while let Some(output) = proposals.poll() {
+        match output {
+            Output::Encode(write) => {
+                let crate::Input::Encoded(encoded) = write.encode(&|_, _| None) else {
+                    panic!("not an encoded write")
+                };
+                proposals.step(now, Input::Encoded(encoded));
+            }
+            Output::Propose(id, _) => ids.push(id),
+            Output::Reply(..) | Output::Send(..) => panic!("no write is refused or forwarded"),
+        }
+    }
+    ids
+}
+
+#[test]
+fn flood_of_large_writes_waits_outside_of_the_log() {
+    let (node, generation, now) = (NodeId(1), HybridTime(1), Instant::START);
+    let mut proposals = Proposals::new(node, generation, PROPOSALS_MAX, usize::MAX);
+    proposals.step(now, Input::Leader(Some(node), Term(1)));
+    let mut write = |bytes| {
+        let waiter = Waiter { to: crate::NO_CLIENT, id: RequestId(1) };
+        let input = Input::Write(waiter, publish(bytes).into(), Requester::default());
+        proposed(&mut proposals, now, input)
+    };
+    let sent = Vec::from_iter((0..10).flat_map(|_| write(window::WINDOW_BYTES / 4)));
+    assert_eq!(sent.len(), 4);
+    assert_eq!(write(10).len(), 1, "a small write passes");
+
+    let origin = Origin { node, generation, proposal: sent[0] };
+    let applied = Input::Applied { proposal: Some(sent[0]), origin, outcome: None };
+    assert_eq!(proposed(&mut proposals, now, applied), [sent[3].next()]);
+
+    let due = now.after(window::WAIT_MAX);
+    assert_eq!(proposals.deadline(), Some(due));
+    assert_eq!(proposed(&mut proposals, due, Input::Wake).len(), 5);
 }

@@ -136,6 +136,21 @@ fn further_page_of_a_comparison_parses_only_its_own_pairs() {
 }
 
 #[test]
+fn comparison_allocates_little_for_each_key() {
+    const KEYS: u64 = 1_000;
+    let mut server = Server::start();
+    for (namespace, port) in [("dev", 1), ("public", 2)] {
+        let lines: String = (0..KEYS).map(|key| format!("  pool-size-{key}: value\n")).collect();
+        let line = format!("PUT /v1/configs/app.yaml?namespace={namespace}");
+        server.succeed([Call::http(line, format!("app:\n{lines}  port: {port}\n"))]);
+    }
+    let (cost, page) = get(&mut server, "/v1/config-comparison?from=dev&to=public");
+    assert_eq!(parse(&page)["items"][0]["keys"][0]["key"], "app.port");
+    let per_key = cost.count_total / (2 * KEYS);
+    assert!(per_key < 20, "{per_key} allocations for each key");
+}
+
+#[test]
 fn export_allocates_no_compressor_for_each_config() {
     const CONFIGS: u64 = 100;
     let mut server = Server::start();

@@ -72,8 +72,7 @@ pub(crate) enum Task {
     Pack(Vec<(Arc<str>, Arc<str>)>),
     ReadBackup(Backup),
     Job(Job, Arc<ViewStore>),
-    Step(HeavyStep),
-    ForwardedStep(HeavyStep),
+    Step(HeavyStep, WorkLane),
     Secrets { token_key: access::Secret, password: String, cost: u32, salt: [u8; 16] },
     NodeRead(ForwardedRequest),
     Compute(Deferred<Box<Computed>>),
@@ -93,24 +92,28 @@ pub(crate) struct ForwardedRequest {
 pub enum WorkLane {
     /// Password hashes, parts of backups, the node's own jobs, and the start of forwarded requests.
     General,
-    /// Syntax checks of publishes.
+    /// Long computations of light operations, such as the syntax check of a publish.
     Checks,
     /// Steps of heavy operations, and archives.
     Heavy,
-    /// Heavy steps for other nodes, which wait only for `node::REPLY_TIMEOUT`.
+    /// Heavy steps of requests that a client has sent to this node through another one. That node
+    /// waits only for `node::REPLY_TIMEOUT`.
     Forwarded,
+    /// Heavy steps for this node's part of a list that is merged from all nodes. They have the same
+    /// timeout, and a forwarded comparison would make this node look silent to all clients.
+    Parts,
 }
 
 impl WorkLane {
-    const ALL: [Self; 4] = [Self::General, Self::Checks, Self::Heavy, Self::Forwarded];
+    const ALL: [Self; 5] = [Self::General, Self::Checks, Self::Heavy, Self::Forwarded, Self::Parts];
 }
 
 impl Task {
     fn lane(&self) -> WorkLane {
         match self {
             Self::Job(..) => WorkLane::Checks,
-            Self::Step(_) | Self::Inspect(_) | Self::Pack(_) => WorkLane::Heavy,
-            Self::ForwardedStep(_) => WorkLane::Forwarded,
+            Self::Inspect(_) | Self::Pack(_) => WorkLane::Heavy,
+            Self::Step(_, lane) => *lane,
             Self::Verify(_)
             | Self::Hash { .. }
             | Self::ReadBackup(_)
@@ -123,8 +126,9 @@ impl Task {
     /// Whether the job continues a request that has had a turn before.
     fn is_continuation(&self) -> bool {
         match self {
-            Self::Step(step) => !step.is_first,
-            Self::ForwardedStep(_) => true,
+            Self::Step(step, WorkLane::Heavy) => !step.is_first,
+            // It has begun on another node.
+            Self::Step(..) => true,
             _ => false,
         }
     }
@@ -145,7 +149,7 @@ impl WorkQueue {
             WorkLane::General | WorkLane::Checks => {
                 FairQueue::new(limits::PASSWORD_CHECKS, settings.limits.work_len_max)
             }
-            WorkLane::Heavy | WorkLane::Forwarded => {
+            WorkLane::Heavy | WorkLane::Forwarded | WorkLane::Parts => {
                 FairQueue::new(limits::HEAVY_REQUESTS, HEAVY_LEN_MAX)
             }
         };
@@ -221,7 +225,7 @@ impl FairQueue {
     /// continuations, which go first, so that few requests are in progress at once.
     fn push(&mut self, source: Option<IpAddr>, work: Work) -> Result<(), Limit> {
         let owner = match &work.task {
-            Task::Step(step) | Task::ForwardedStep(step) => Some(step.owner.clone()),
+            Task::Step(step, _) => Some(step.owner.clone()),
             _ => None,
         };
         let queue = self.queues.entry((source, owner)).or_default();
@@ -325,7 +329,7 @@ impl Work {
             }
             Task::Compute(computation) => TaskResult::Computed(computation.into_value()),
             Task::NodeRead(read) => TaskResult::NodeRead(read),
-            Task::Step(step) | Task::ForwardedStep(step) => TaskResult::Step(step),
+            Task::Step(step, _) => TaskResult::Step(step),
         };
         WorkResult { owner: self.owner, result }
     }
@@ -351,8 +355,7 @@ impl std::fmt::Debug for Task {
             Self::ReadBackup(_) => "ReadBackup(..)",
             Self::Compute(_) => "Compute(..)",
             Self::Job(..) => "Job(..)",
-            Self::Step(_) => "Step(..)",
-            Self::ForwardedStep(_) => "ForwardedStep(..)",
+            Self::Step(..) => "Step(..)",
             Self::Secrets { .. } => "Secrets(..)",
             Self::NodeRead(_) => "NodeRead(..)",
         })

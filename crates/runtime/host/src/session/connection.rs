@@ -2,7 +2,7 @@
 
 use super::streams::{StreamLimits, Streams};
 use crate::{
-    Signal,
+    Signal, WorkLane,
     mutex::{Mutex, MutexGuard, lock},
 };
 use access::Principal;
@@ -102,6 +102,8 @@ pub(crate) struct Connection {
     /// Ids of the forwarding node and of its query, if this connection exists only to answer a
     /// forwarded read.
     pub(crate) answers: Option<(NodeId, QueryId)>,
+    /// Where the steps of its heavy operations wait.
+    pub(crate) heavy_lane: WorkLane,
 }
 
 impl Connection {
@@ -115,13 +117,18 @@ impl Connection {
             closing: AtomicBool::new(false),
             close_reason: OnceLock::new(),
             answers: None,
+            heavy_lane: WorkLane::Heavy,
         }
     }
 
     /// Creates a connection without a socket, to answer a read that another node has forwarded. The
     /// connection ends once the response is produced.
-    pub(crate) fn of_node_read(facts: ConnectionFacts, query: (NodeId, QueryId)) -> Self {
-        Self { answers: Some(query), ..Self::new(facts, StreamLimits::default()) }
+    pub(crate) fn of_node_read(
+        facts: ConnectionFacts,
+        query: (NodeId, QueryId),
+        heavy_lane: WorkLane,
+    ) -> Self {
+        Self { answers: Some(query), heavy_lane, ..Self::new(facts, StreamLimits::default()) }
     }
 
     pub(crate) fn is_closing(&self) -> bool {

@@ -6,7 +6,7 @@ use super::{
     connection::{Connection, ConnectionFacts, Sending},
     slot::{AnySlot, HostedSession},
 };
-use crate::work::ForwardedRequest;
+use crate::work::{ForwardedRequest, WorkLane};
 use access::Principal;
 use base::{ConnectionId, NodeId, Now};
 use bytes::Bytes;
@@ -34,7 +34,7 @@ impl Sessions {
             login: Login::Required,
             is_client: false,
         };
-        let connection = Connection::of_node_read(facts, query);
+        let connection = Connection::of_node_read(facts, query, heavy_lane(&request));
         let call = CallId(1);
         match request {
             Forwarded::Read(read) if nacos::serves(&read.uri) => {
@@ -100,5 +100,29 @@ impl Sessions {
             body: text(response.body()),
         };
         self.lanes.push(Input::ClientsReply { to, id, reply: QueryReply::Response(response) });
+    }
+}
+
+fn heavy_lane(request: &Forwarded) -> WorkLane {
+    match request {
+        // Only a request that is passed on as a whole has the address of its client.
+        Forwarded::Read(read) if read.address.is_none() => WorkLane::Parts,
+        Forwarded::Read(_) | Forwarded::Write(_) => WorkLane::Forwarded,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn forwarded_request_does_not_share_the_lane_of_parts() {
+        let lane = |address| {
+            let (uri, seen) = ("/v1/warnings".into(), base::LogIndex(0));
+            let read = edge::NodeRead { uri, principal: Principal::Open, seen, address };
+            heavy_lane(&Forwarded::Read(read))
+        };
+        assert_eq!(lane(Some("127.0.0.1".into())), WorkLane::Forwarded);
+        assert_eq!(lane(None), WorkLane::Parts);
     }
 }

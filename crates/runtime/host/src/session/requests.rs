@@ -93,10 +93,7 @@ impl RequestRouter {
             HostRequest::Pack(files) => Task::Pack(files),
             HostRequest::ReadBackup(backup) => Task::ReadBackup(backup),
             HostRequest::Compute(job) => Task::Job(job, Arc::clone(&self.views)),
-            HostRequest::HeavyStep(step) if slot.connection().answers.is_some() => {
-                Task::ForwardedStep(step)
-            }
-            HostRequest::HeavyStep(step) => Task::Step(step),
+            HostRequest::HeavyStep(step) => Task::Step(step, slot.connection().heavy_lane),
             HostRequest::Hash(password) => self.hash_task(password, None),
             HostRequest::Rehash { password, current } => self.hash_task(password, Some(current)),
             HostRequest::NewId => {

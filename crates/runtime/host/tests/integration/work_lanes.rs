@@ -176,6 +176,33 @@ fn sdk_calls_for_a_known_mcp_server_wait_for_no_worker() {
 }
 
 #[test]
+fn only_a_large_skill_is_decoded_by_a_worker() {
+    let mut server = Server::start();
+    for (name, lines, needs_worker) in [("small", 1, false), ("large", 20_000, true)] {
+        let text: String = (0..lines).map(|it| config::md5_hex(&it.to_string())).collect();
+        let manifest = format!("---\nname: {name}\ndescription: d\n---\n");
+        let files = [("SKILL.md", manifest), ("data", text)];
+        let zip = archive::pack(&files.map(|(name, text)| (name.into(), text.into())));
+        let head = b"--xx\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a\"\r\n\r\n";
+        let upload = [head, &zip[..], b"\r\n--xx--\r\n"].concat();
+        server.succeed([Call::http("POST /nacos/v3/admin/ai/skills/upload", upload)]);
+
+        let line = format!("GET /nacos/v3/client/ai/skills?name={name}");
+        let download = server.send(Call::http(line, ""));
+        if needs_worker {
+            assert!(!has_response(&server, download));
+            server.host.work_done(server.now, server.take_work(WorkLane::Checks).run());
+        }
+        let Some(Sending::Http { response, .. }) = server.host.connections.take_sending(download)
+        else {
+            panic!("no response for {name}");
+        };
+        let zip = archive::Archive::inspect(response.into_body()).expect("a zip file");
+        assert_eq!(zip.names().count(), 2);
+    }
+}
+
+#[test]
 fn logout_ends_a_heavy_read_that_waits() {
     let mut server = Server::start();
     for line in LISTS {
@@ -232,10 +259,10 @@ fn forwarded_read_has_its_own_lane_and_expires() {
         server.now = server.now.after(delay);
         server.host.work_done(server.now, server.take_work(WorkLane::General).run());
         assert!(server.host.work.take_from(WorkLane::Heavy).is_none());
-        let step = server.take_work(WorkLane::Forwarded);
+        let step = server.take_work(WorkLane::Parts);
         server.now = server.now.after(delay);
         server.host.work_done(server.now, step.run());
-        let next = server.host.work.take_from(WorkLane::Forwarded);
+        let next = server.host.work.take_from(WorkLane::Parts);
         assert_eq!(next.is_some(), succeeds);
         if let Some(step) = next {
             server.finish_work(step);
@@ -250,7 +277,7 @@ fn light_forwarded_read_does_not_wait_for_a_heavy_one() {
     server.send(Call::http("GET /v1/warnings", ""));
     run_heavy_job(&server);
     server.host.work_done(server.now, server.take_work(WorkLane::General).run());
-    let _running = server.take_work(WorkLane::Forwarded);
+    let _running = server.take_work(WorkLane::Parts);
     let light = server.send(Call::http("GET /v1/cluster/agreement", ""));
     server.host.work_done(server.now, server.take_work(WorkLane::General).run());
     server.response(light).expect("the agreement");

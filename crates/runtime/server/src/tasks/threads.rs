@@ -60,6 +60,7 @@ impl Threads {
             (WorkLane::Checks, "checks", cores / 4),
             (WorkLane::Heavy, "heavy", cores / 2),
             (WorkLane::Forwarded, "forwarded", cores / 4),
+            (WorkLane::Parts, "parts", cores / 4),
         ] {
             for number in 0..count.max(1) {
                 let name = format!("{name}-{number}");

@@ -151,7 +151,7 @@ test('edit keeps carriage returns, and text that looks escaped', async () => {
 })
 
 test('long string says that it is cut, and is shown, saved and edited whole', async () => {
-  const text = `${'订单 order '.repeat(20_000)}end`
+  const text = `${'äöü order '.repeat(20_000)}end`
   await cluster.call('PUT', 'v1/cache/keys/report:long', { value: text })
   await openPlace(tab, ['/cache?pattern=report', 'report:long'])
   await page.getByText(/Only the first 128.0\sKiB of 253.9\sKiB/).waitFor()

@@ -122,14 +122,7 @@ pub(crate) async fn run(
     length: Duration,
     only: &[String],
 ) -> Result<Vec<Row>, Problem> {
-    let folder = server::data_folder()?;
-    let password = folder.path().join("password");
-    std::fs::write(&password, PASSWORD)
-        .map_err(|source| Problem::System { what: "the password", source })?;
-    let flags = |_| {
-        vec![("--auth", "on".into()), ("--admin-password-file", password.display().to_string())]
-    };
-    let cluster = source.cluster_with(&flags).await?;
+    let cluster = cluster_with_logins(source).await?;
     let leader = &cluster.nodes[cluster.expect_leader().await?];
     let admin = log_in(leader.api, ADMIN).await?;
     add_configs(leader.api, &admin).await?;
@@ -157,6 +150,18 @@ pub(crate) async fn run(
     };
     rows.extend(floods.observe("Nacos publishes of 100 kB", PUBLISHERS, &admin, publish).await?);
     Ok(rows)
+}
+
+/// The nodes read the password only when they start.
+pub(super) async fn cluster_with_logins(source: &ServerSource) -> Result<Cluster, Problem> {
+    let folder = server::data_folder()?;
+    let password = folder.path().join("password");
+    std::fs::write(&password, PASSWORD)
+        .map_err(|source| Problem::System { what: "the password", source })?;
+    let flags = |_| {
+        vec![("--auth", "on".into()), ("--admin-password-file", password.display().to_string())]
+    };
+    source.cluster_with(&flags).await
 }
 
 struct Floods<'a> {
@@ -241,7 +246,7 @@ async fn probe(
     Ok(longest)
 }
 
-async fn log_in(api: SocketAddr, user: &str) -> Result<String, WrongReply> {
+pub(super) async fn log_in(api: SocketAddr, user: &str) -> Result<String, WrongReply> {
     Ok(Session::open(api, 0, user).await?.token().to_owned())
 }
 

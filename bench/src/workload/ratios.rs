@@ -3,9 +3,9 @@
 
 use super::{
     cache::store::{Persistence, Store},
-    naming,
+    heavy, naming,
     routes::installation::{self, Installation, RESTRICTED_USER},
-    soak::client::Session,
+    soak::client::{ADMIN, Session},
 };
 use crate::{
     grpc::Grpc,
@@ -176,21 +176,23 @@ async fn import(
 
 /// Every node takes part in the list with clients, so the reference is a plain list from each.
 async fn instances_in_a_cluster(source: &ServerSource) -> Result<[Row; 3], Problem> {
-    let cluster = source.cluster().await?;
+    let cluster = heavy::cluster_with_logins(source).await?;
+    let token = &heavy::log_in(cluster.nodes[1].api, ADMIN).await?;
     let pids = cluster.processes();
-    let mut provider = Grpc::with_login(tcp::connect(cluster.nodes[1].grpc).await?, "").await?;
+    let mut provider = Grpc::with_login(tcp::connect(cluster.nodes[1].grpc).await?, token).await?;
     naming::register_hosts(&mut provider, "large", CLUSTER_INSTANCES).await?;
     let last = format!(r#""port":{CLUSTER_INSTANCES},"#);
     let plain = async || {
         for node in &cluster.nodes {
-            get(node, "", "/v1/services/large", &last).await?;
+            get(node, token, "/v1/services/large", &last).await?;
         }
         Ok(())
     };
     let until = Instant::now() + REPLY_TIMEOUT;
     while plain().await.is_err() && Instant::now() < until {}
-    let merged =
-        async || get(&cluster.nodes[0], "", "/v1/services/large/instances", r#""silent":[]"#).await;
+    let merged = async || {
+        get(&cluster.nodes[0], token, "/v1/services/large/instances", r#""silent":[]"#).await
+    };
     let costs = [median_cost(&pids, merged).await?, median_cost(&pids, plain).await?];
     Ok(compare("instances with clients on three nodes", costs, 2.0))
 }

@@ -23,7 +23,7 @@ use slots::SLOTS;
 
 /// A string, or the text of one element, is read in parts of this size.
 const PART_BYTES_MAX: usize = 128 << 10;
-/// A longer string has no digest, because each part would hash all of it.
+/// A longer text has no digest, because each part would hash all of it.
 const DIGESTED_BYTES_MAX: usize = 16 << 20;
 /// A key is listed only up to this length, in bytes.
 const LISTED_BYTES_MAX: usize = 1024;
@@ -87,7 +87,8 @@ pub struct KeyView {
     pub bytes: usize,
     /// A part of a string, or of the requested element. `None` if there is no such element.
     pub value: Option<Excerpt>,
-    /// The result of `DIGEST`. `None` for collections and very long strings.
+    /// Digest of the whole text that `value` is a part of, as `DIGEST` computes it. `None` for a
+    /// very long text, and for the entry of a stream, which never changes.
     pub digest: Option<String>,
     /// One page of a collection, or only the requested element.
     pub elements: Vec<Element>,
@@ -116,6 +117,10 @@ fn string_of<'a>(value: &Stored<'a, Value>) -> Option<&'a [u8]> {
     }
 }
 
+fn bounded_digest(text: &[u8]) -> Option<String> {
+    (text.len() <= DIGESTED_BYTES_MAX).then(|| digest_of(text))
+}
+
 impl Keyspace {
     /// Describes a key, with one page of its elements. The first page has the cursor 0. Returns
     /// `None` if the key does not exist.
@@ -138,7 +143,7 @@ impl Keyspace {
             view.len = text.len();
             view.value =
                 part.element.is_none().then(|| Excerpt::of(text, part.start, PART_BYTES_MAX));
-            view.digest = (text.len() <= DIGESTED_BYTES_MAX).then(|| digest_of(text));
+            view.digest = bounded_digest(text);
         } else if let Stored::Object(collection) = entry.value {
             elements::add_page(&mut view, collection, part, hasher, now_ms);
         }

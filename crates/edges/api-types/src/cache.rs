@@ -162,7 +162,8 @@ pub struct CacheKey {
     pub length: usize,
     /// Memory of key and value.
     pub bytes: usize,
-    /// Version of a string for `If-Match`. Absent for a string of more than 16 MiB.
+    /// Version of a string for `If-Match`. With `element`, the version of that element's text.
+    /// Absent for a text of more than 16 MiB, and for the entry of a stream.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub etag: Option<String>,
     /// Up to 128 KiB of a string. With `element`, of the value of that element, or of the member

@@ -1,6 +1,6 @@
 //! Pages of collections for operators.
 
-use super::{Excerpt, KeyView, PART_BYTES_MAX, ValuePart};
+use super::{Excerpt, KeyView, PART_BYTES_MAX, ValuePart, bounded_digest};
 use crate::{
     double::format_double,
     location::KeyHasher,
@@ -31,7 +31,8 @@ pub(super) fn add_page(
     now_ms: u64,
 ) {
     let has_members = matches!(collection, Value::Set(_) | Value::SortedSet(_));
-    let mut page = Page { view, part, has_members, len: 0 };
+    let has_whole_texts = !matches!(collection, Value::Stream(_));
+    let mut page = Page { view, part, has_members, has_whole_texts, len: 0 };
     let next = page.fill(collection, hasher, now_ms);
     view.next = (next != 0).then_some(next);
 }
@@ -41,6 +42,8 @@ struct Page<'a> {
     part: ValuePart,
     /// Whether the text of an element is its name.
     has_members: bool,
+    /// The text of a stream's entry is built only as far as it is shown.
+    has_whole_texts: bool,
     /// Number of elements so far, including those that were not requested.
     len: usize,
 }
@@ -109,6 +112,10 @@ impl Page<'_> {
             Some(requested) if requested == position => {
                 let text = value.filter(|_| !self.has_members).unwrap_or(name);
                 self.view.value = Some(Excerpt::of(text, self.part.start, PART_BYTES_MAX));
+                // Another element can take this position between the requests for two parts.
+                if self.has_whole_texts {
+                    self.view.digest = bounded_digest(text);
+                }
             }
             Some(_) => return,
         }

@@ -140,6 +140,20 @@ fn long_values_are_read_whole_in_parts_of_whole_characters() {
 }
 
 #[test]
+fn digest_reveals_that_another_element_has_taken_the_position() {
+    let mut operator = Operator::new();
+    let opening = "x".repeat(300);
+    operator.run(&format!("rpush l {opening}a {opening}b"));
+    let part = |start| ValuePart { cursor: 0, element: Some(0), start };
+    let first = operator.read(0, b"l", part(0)).expect("the key");
+    assert_eq!(operator.read(0, b"l", part(9)).expect("the key").digest, first.digest);
+    operator.run("lmove l l left right");
+    let other = operator.read(0, b"l", part(9)).expect("the key");
+    assert_eq!(other.elements, first.elements);
+    assert_ne!(other.digest, first.digest);
+}
+
+#[test]
 fn binary_key_is_found_only_in_its_database() {
     let mut operator = Operator::new();
     operator.run(r#"select 5; set "\xac\xed" "\xff""#);

@@ -7,7 +7,7 @@
   import Row from '../../components/Row.svelte'
   import Skeleton from '../../components/Skeleton.svelte'
   import Table from '../../components/Table.svelte'
-  import { curl, option, showCommand, trine } from '../../lib/command.svelte'
+  import { curl, showCommand, trine } from '../../lib/command.svelte'
   import { keepFocus } from '../../lib/focus'
   import { bytes, count } from '../../lib/format'
   import { link, router } from '../../lib/router.svelte'
@@ -78,7 +78,7 @@
   ]
 
   showCommand(() => ({
-    cli: trine('cache memory', [], [...(prefix ? option('--prefix', prefix) : []), ...cacheOptions(browser.cache)]),
+    cli: trine('cache memory', prefix ? [prefix] : [], cacheOptions(browser.cache)),
     curl: curl('v1/cache/memory', { ...cacheQuery(browser.cache), prefix: prefix || undefined }),
   }))
 </script>

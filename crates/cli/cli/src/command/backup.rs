@@ -98,6 +98,9 @@ pub(crate) struct CreateArgs {
     /// Leave out the keys of the cache
     #[arg(long)]
     no_keys: bool,
+    /// Save only the keys of this cache, for example while another is down; can be repeated
+    #[arg(long = "cache", value_name = "NAME", conflicts_with_all = ["no_keys", "follow"])]
+    caches: Vec<String>,
     #[command(flatten)]
     consistency: ConsistencyOption,
 }
@@ -214,6 +217,26 @@ async fn record(client: &Client) -> Result<WriteResult, Failure> {
     client.call(Call::new(Method::POST, &["v1", "backup", "record"])).await
 }
 
+/// The caches whose keys are saved.
+async fn choose_caches(client: &Client, args: &CreateArgs) -> Result<BTreeSet<String>, Failure> {
+    if args.no_keys {
+        return Ok(BTreeSet::new());
+    }
+    let all = owners::caches(&owners::list(client).await?);
+    if args.caches.is_empty() {
+        return Ok(all);
+    }
+    let (place, what) = (("cluster", "--cache"), "no backup was written");
+    let mut chosen = BTreeSet::new();
+    for name in &args.caches {
+        chosen.insert(owners::choose(&all, Some(name.as_str()), None, place, what)?);
+    }
+    for name in all.difference(&chosen) {
+        output::message(&format!("note: the keys of the cache {name} are left out"));
+    }
+    Ok(chosen)
+}
+
 async fn save(
     client: &Client,
     format: Format,
@@ -221,8 +244,7 @@ async fn save(
     file: &Path,
 ) -> Result<(), Failure> {
     let call = Call::get(&["v1", "backup"]).with("consistency", args.consistency.level());
-    let caches =
-        if args.no_keys { BTreeSet::new() } else { owners::caches(&owners::list(client).await?) };
+    let caches = choose_caches(client, args).await?;
     let write_error = |error: io::Error| write_error(file, &error);
     let mut sink = Sink::create(file, &args.recipients).map_err(write_error)?;
     let (header, keys, bytes) = Backup::new(client, file, &mut sink).save(call, &caches).await?;

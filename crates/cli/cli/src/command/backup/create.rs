@@ -59,9 +59,13 @@ impl<'a> Backup<'a> {
         if !caches.is_empty() {
             self.decoder.finish_state().map_err(|error| incomplete(&error))?;
             for cache in caches {
-                let next = "see `trine cache info`, and repeat the command; --no-keys saves all but the keys";
+                let others =
+                    if caches.len() > 1 { ", and --cache only the named caches" } else { "" };
+                let next = format!(
+                    "see `trine cache info`, and repeat the command; --no-keys saves all but the keys{others}"
+                );
                 self.save_cache(cache).await.map_err(|failure| match failure.code() {
-                    "incomplete" => failure.with_next(next),
+                    "incomplete" => failure.with_next(&next),
                     _ => failure,
                 })?;
             }

@@ -372,15 +372,28 @@ pub(super) async fn restore(client: &Client, args: &Args) -> Result<(), Failure>
         check_target(&into, &primaries, &needs, args)?;
         restores.push(Restore { from, into, needs, matches });
     }
-    for restore in &restores {
+    for (done, restore) in restores.iter().enumerate() {
         let changes = || {
             let reader = Reader::new(path, &file, "restoring keys")?;
             Ok(reader.changes(&saved, &restore.from, id))
         };
-        restore.write(client, id, changes).await?;
+        let written = restore.write(client, id, changes).await;
+        written.map_err(|failure| name_remaining(failure, &restores, done))?;
         restore.report(&saved);
     }
     Ok(())
+}
+
+/// Repeating the whole command would undo what clients have written to the finished caches since.
+fn name_remaining(failure: Failure, restores: &[Restore<'_>], done: usize) -> Failure {
+    if done == 0 {
+        return failure;
+    }
+    let names: Vec<&str> = restores[done..].iter().map(|it| it.from.as_str()).collect();
+    failure.with_detail(&format!(
+        "only these caches remain, so name each with --from: {}",
+        names.join(", ")
+    ))
 }
 
 impl Restore<'_> {

@@ -40,12 +40,18 @@ pub(crate) fn owners(_: &mut HttpRequest) -> Result<Plan, Problem> {
         all_nodes::read(cx, status::uri(cx), move |cx, responses| {
             for cache in &manual {
                 let cx = cx.with_cache(Some(cache));
-                let responses = NodeResponses::new(&cx, responses.clone())?;
-                let stores = match status::of_cluster(&cx, responses) {
-                    Ok(status) => status.stores.into_iter(),
-                    Err(response) => return relay(response),
-                };
                 let name = || cache.name.to_string();
+                let answered = NodeResponses::new(&cx, responses.clone());
+                let stores = match answered.map(|it| status::of_cluster(&cx, it)) {
+                    Ok(Ok(status)) => status.stores.into_iter(),
+                    // A cache that is down must neither hide the others, nor vanish from a backup.
+                    _ if !cache.is_alone => {
+                        owners.push((name(), vec![[0, SLOTS - 1]], None));
+                        continue;
+                    }
+                    Ok(Err(response)) => return relay(response),
+                    Err(problem) => return Err(problem),
+                };
                 owners.extend(stores.map(|it| (name(), it.slots, it.node.map(|_| it.name))));
             }
             list(cx, owners)

@@ -218,6 +218,10 @@ fn named_caches_are_restored_together_or_singly() {
     }
     let saved = json(&cluster, 0, "backup create backup")["keys"].to_string();
     assert_eq!(saved, r#"{"blue":1,"red":2}"#);
+    let saved = json(&cluster, 0, "backup create only-red --cache red")["keys"].to_string();
+    assert_eq!(saved, r#"{"red":2}"#);
+    let (code, _, errors) = super::run(&cluster, 0, "backup create typo --cache rde");
+    assert!(code == 2 && errors.contains("blue, red"), "{errors}");
     let restore = "backup restore-keys backup --replace";
     let (code, _, errors) = super::run(&cluster, 0, &format!("{restore} --match a"));
     assert!(code == 2 && errors.contains("blue, red"), "{errors}");

@@ -120,6 +120,13 @@ pub enum Command {
         /// How its keys compare.
         finding: Finding,
     },
+    /// Removes a cache that has no node left, with its losses.
+    RemoveCache {
+        /// Name of the cache.
+        cache: Arc<str>,
+        /// Version of the map. No shard of the cache may have changed since.
+        seen: LogIndex,
+    },
 }
 
 /// A shard of a new cache.
@@ -217,6 +224,7 @@ impl Map {
             Command::VerifyLoss { epoch, store, finding } => {
                 self.verify_loss(epoch, store, finding)?
             }
+            Command::RemoveCache { cache, seen } => self.remove_abandoned(index, &cache, seen)?,
             Command::AcknowledgeLoss { shard, seen } => {
                 let was_open = self.acknowledge_losses(shard, seen);
                 if !was_open {

@@ -18,6 +18,7 @@
 //! | `redundancy.rs` | every node with stores | which copies are complete, and when a start has ended |
 //! | `rejoin.rs` | a node with a new id | which shards get the keys that it has brought |
 //! | `loss.rs` | every node | whether a promotion has lost writes, and what an operator has yet to acknowledge |
+//! | `removal.rs` | the node that an operator asks | whether a cache has no node left, so that it may be removed |
 //! | `switch.rs` | the consensus leader | when a cache passes from the cluster bus to the map, or back |
 //! | `statistics.rs` | voters | which shards are too full or too busy |
 //! | `planner.rs`, `placement.rs` | the consensus leader | where stores and slots should be. No failover depends on it |
@@ -68,6 +69,7 @@ mod primary;
 mod publications;
 mod redundancy;
 mod rejoin;
+mod removal;
 mod request;
 mod rows;
 mod shards;

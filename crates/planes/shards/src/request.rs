@@ -20,7 +20,7 @@ pub enum Request {
         to: Option<StoreName>,
     },
     /// Promote the best store that answers, although only a silent store can have all keys of the
-    /// failed shard.
+    /// failed shard. If its cache has no node left, remove that cache.
     AcceptLoss(ShardId),
     /// End the warning about the losses of a shard up to an epoch, or else about the oldest one: a
     /// store may be waiting to set the keys of the next loss aside. The caller repeats this with
@@ -251,6 +251,7 @@ impl Shards {
         if !self.view.has_failed(id) {
             return Err(Refusal::Working(id));
         }
-        Ok((shard.epoch, Some(Change::AcceptLoss(id))))
+        let change = self.removal_of(&shard.cache).map_or(Change::AcceptLoss(id), Change::Propose);
+        Ok((shard.epoch, Some(change)))
     }
 }

@@ -295,15 +295,8 @@ impl Map {
         if !is_partition(released.members.iter().map(|member| &member.slots)) {
             return Err(Veto::Disagreement);
         }
-        let Self { caches, shards, moves, goals, switches, .. } = self;
-        caches.remove(&cache).ok_or(Veto::MapChanged)?;
-        shards.retain(|_, shard| shard.cache != cache);
-        moves.open.retain(|_, open| shards.contains_key(&open.to));
-        moves.ended.retain(|ended| shards.contains_key(&ended.moved.to));
-        goals.retiring.retain(|shard| shards.contains_key(shard));
-        goals.resizing.remove(&cache);
-        goals.version = released.index;
-        switches.released.insert(cache, released);
+        self.remove_cache(released.index, &cache).map_err(|_| Veto::MapChanged)?;
+        self.switches.released.insert(cache, released);
         Ok(())
     }
 }

@@ -13,6 +13,7 @@ mod moves;
 mod node;
 mod planner;
 mod readiness;
+mod removal;
 mod scale;
 mod seeds;
 mod store;

@@ -69,6 +69,18 @@ fn shard_without_living_nodes_is_reported_by_all() {
 }
 
 #[test]
+fn cache_without_nodes_is_told_how_to_be_removed() {
+    let mut view = fake_shards::view(&["3/1", "replicas=0", "reported=3"]);
+    view.nodes.clear();
+    let removed = [NodeId(3)].into();
+    let cluster = membership::View { cache: None, removed, ..fake::three_nodes() };
+    let found = warnings::shards::of_shards(NodeId(1), &view, &cluster, false);
+    let down = found.iter().find(|it| it.kind == WarningKind::ShardDown).expect("reported");
+    assert!(down.text.contains("remove the cache"), "{}", down.text);
+    assert_eq!(down.command, "trine cache promote 0 --accept-loss");
+}
+
+#[test]
 fn primary_that_no_majority_can_replace_is_reported() {
     let found = warnings("1/1,2/2 2/1,1/2 down=2 reported=1");
     assert!(found.contains(&"shard-down n2: trine cluster members".to_owned()), "{found:?}");

@@ -173,7 +173,14 @@ impl Layout<'_> {
         let awaited = self.view.waiting.get(&id);
         let stores = awaited.filter(|it| !it.is_empty()).unwrap_or(&shard.stores);
         let names = self.store_names(stores);
+        let is_abandoned = self.cluster.cache.is_none() && self.nodes_of(&shard.cache).is_empty();
         let (detail, command) = match awaited {
+            _ if is_abandoned => (
+                "all nodes of its cache were removed: add them again with their `cache*` \
+                 directories, or remove the cache with all its keys"
+                    .to_owned(),
+                format!("trine cache promote {id} --accept-loss"),
+            ),
             Some(awaited) if awaited.is_empty() => (
                 format!(
                     "none of {names} is known to have all its keys: restore their files, or give those keys up"

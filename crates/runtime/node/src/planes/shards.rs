@@ -25,6 +25,7 @@ impl Plane for Shards {
 
     fn command_protocol(command: &Command) -> u16 {
         match command {
+            Command::RemoveCache { .. } => 7,
             Command::VerifyLoss { .. }
             | Command::Change { change: ShardChange::PromoteSkipping(..), .. } => 4,
             Command::Create { .. }

@@ -94,7 +94,7 @@ pub enum CacheBalance {
 }
 
 /// Checked settings of the mode `auto`, and of `single` with replicas.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShardSettings {
     /// Nodes with the same name form one cache.
     pub name: Arc<str>,
@@ -102,6 +102,13 @@ pub struct ShardSettings {
     pub policy: Policy,
     /// Whether an existing cache keeps its number of replicas.
     pub keeps_replicas: bool,
+}
+
+impl Default for ShardSettings {
+    fn default() -> Self {
+        let name = Flags::default().cache_name().into();
+        Self { name, policy: Policy::default(), keeps_replicas: false }
+    }
 }
 
 impl ShardSettings {

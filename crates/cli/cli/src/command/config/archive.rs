@@ -1,5 +1,7 @@
 //! `trine config export|import`.
 
+mod progress;
+
 use crate::{
     client::{Call, Client},
     command::{
@@ -147,10 +149,11 @@ pub(super) async fn import(
         Policy::Overwrite => "overwrite",
     };
     let call = Call::new(Method::POST, &["v1", "config-archive"])
-        .with("namespace", Some(args.namespace.namespace))
+        .with("namespace", Some(&args.namespace.namespace))
         .with("policy", Some(policy))
         .body(archive.clone());
-    let sent = args.review.submit::<ImportResult>(client, call).await;
+    let import = Box::pin(args.review.submit::<ImportResult>(client, call));
+    let sent = progress::show_during(client, &args.namespace.namespace, &archive, import).await;
     let result = match sent.map_err(|failure| explain(format, failure))? {
         WriteResult::Written(result) => result,
         WriteResult::Requested(request) => {

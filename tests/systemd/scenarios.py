@@ -147,6 +147,7 @@ def backup(nodes):
 
 
 def further_cache(nodes):
+    """Adds a cache, uses it, and removes it."""
     for node in nodes:
         node.run(manual(CACHES_GUIDE, "Start the cache"))
     workstation(manual(CACHES_GUIDE, "Create the logins"))
@@ -155,7 +156,9 @@ def further_cache(nodes):
     assert "systemctl restart trine@queue" in nodes[0].run(f"dpkg --install {PACKAGE.name}")
     workstation(manual(CACHES_GUIDE, "Restart and upgrade"))
     assert "first" in workstation("trine cache get jobs --cache queue")
+    workstation(manual(CACHES_GUIDE, "Remove a cache"))
     retry(workstation, "trine cluster warnings |& tee /dev/stderr | grep 'nothing needs attention'")
+    workstation("trine backup create without-queue.backup")
 
 
 def package_upgrade(nodes):

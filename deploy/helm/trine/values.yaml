@@ -96,8 +96,6 @@ cache:
 #   TRINE_LISTEN_REDIS*. It does get all of `envFrom`, so keep the first cache's settings out of that.
 # - `resources`, `zones`, `nodeSelector`, `tolerations`, `topologySpreadConstraints` and `affinity`, which replace the
 #   release's values. Of the release's `affinity`, it gets only `nodeAffinity`.
-#
-# Do not delete an entry: the cluster would keep waiting for its cache, and backups would fail.
 extraCaches: []
 #  - name: queue
 #    consistency: linearizable

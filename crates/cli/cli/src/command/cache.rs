@@ -102,7 +102,8 @@ pub(crate) enum Verb {
         #[arg(long)]
         cancel: bool,
     },
-    /// Give a shard without a primary to the best store that answers, although it may lack writes
+    /// Give a shard without a primary to the best store that answers, although it may lack
+    /// writes; if all nodes of its cache were removed, remove that cache
     Promote {
         /// Number of the shard, as shown by `trine cache shards`
         shard: u16,

@@ -2,7 +2,7 @@ use crate::{
     databases::Database,
     key_map::{GROUP, KeyMap, Tables},
     keyspace::Keyspace,
-    segment::{Entry, NEVER, Segment},
+    segment::{Entry, NEVER, Segment, Stored},
     table::{IntoSegments, ReadCursor, Table},
     value::Value,
 };
@@ -151,5 +151,22 @@ fn write_entry(
         form.begin(file.output(), entry.value.elements());
         ReadCursor::default()
     });
-    entry.value.write_part(form, &mut cursor, file.output()).then_some(cursor)
+    let has_more = match entry.value {
+        Stored::Object(Value::Text(text)) => write_text(file, text.bytes(), &mut cursor),
+        _ => entry.value.write_part(form, &mut cursor, file.output()),
+    };
+    has_more.then_some(cursor)
+}
+
+/// Writes the next piece of a string, and returns whether more follows. In one piece, a very large
+/// string would exist a second time, and its `SET` is enough to start a rewrite of the log.
+fn write_text(file: &mut FileWriter, text: &[u8], cursor: &mut ReadCursor) -> bool {
+    let start = cursor.position as usize;
+    if start == 0 {
+        file.begin_string(text.len());
+    }
+    let end = text.len().min(start + PART_BYTES);
+    file.output().extend_from_slice(&text[start..end]);
+    cursor.position = end as u64;
+    end < text.len()
 }

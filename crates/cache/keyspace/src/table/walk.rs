@@ -13,7 +13,7 @@ use crate::{
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ReadCursor {
     /// For a table, the hash position at which the current segment begins. For a sequence, the
-    /// index of the next element.
+    /// index of the next element. For a string, that of the next byte.
     pub position: u64,
     /// Number of entries of the current segment that were already read.
     number: usize,

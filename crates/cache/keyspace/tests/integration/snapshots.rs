@@ -102,6 +102,27 @@ fn snapshot_ignores_later_changes() {
 }
 
 #[test]
+fn long_string_is_written_in_small_parts() {
+    const PART: usize = 64 * 1024;
+    for length in [PART - 1, PART, PART + 1, 2 * PART, 10 * PART + 7] {
+        let mut original = store(1);
+        let text: String = ('a'..='w').cycle().take(length).collect();
+        send(&mut original, &format!("set long {text} px 100000"));
+        send(&mut original, &format!("set other {text}"));
+        let expected = ["long", "other"].map(|key| content(&mut original, key));
+        let mut snapshot = original.snapshot(Dialect::Redis, &[("repl-offset", "7")]);
+        let mut file = Vec::new();
+        while let Some(part) = snapshot.next_part() {
+            assert!(part.len() < 3 * PART, "a part has {} bytes", part.len());
+            file.extend(part);
+            send(&mut original, &format!("setrange long {} !", length - 1));
+        }
+        let mut copy = load(&file, PART);
+        assert!(["long", "other"].map(|key| content(&mut copy, key)) == expected, "{length}");
+    }
+}
+
+#[test]
 fn damaged_snapshot_is_refused() {
     let mut original = store(1);
     fill(&mut original, 30);

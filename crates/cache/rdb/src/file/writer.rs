@@ -58,6 +58,11 @@ impl FileWriter {
         write_string(&mut self.output, key);
     }
 
+    /// Writes the length of a string value. Its bytes must be written to [`Self::output`] next.
+    pub fn begin_string(&mut self, length: usize) {
+        write_length(&mut self.output, length as u64);
+    }
+
     /// Buffer for the value of the current key.
     pub fn output(&mut self) -> &mut Vec<u8> {
         &mut self.output

@@ -78,3 +78,29 @@ fn large_value_stays_in_its_request_until_it_is_changed() {
         assert_eq!(machine.take(client), expected);
     }
 }
+
+#[test]
+fn rewrite_of_the_log_does_not_copy_a_large_value() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let mut machine = Machine::on(&directory, Persist::Always);
+    let client = machine.connect();
+    let rest = begin(&mut machine, client, &[b"SET", b"k", &value()]);
+    machine.step(Input::Received(client, &rest));
+    machine.run_disk();
+    assert_eq!(machine.take(client), "+OK");
+
+    let allocated = allocation_counter::measure(|| {
+        machine.ask(client, "BGREWRITEAOF");
+        machine.run_disk();
+        machine.run_disk();
+    });
+    assert!(allocated.bytes_total >= VALUE_BYTES as u64, "the value is written");
+    assert!(allocated.bytes_max < VALUE_BYTES as u64 / 8, "{} bytes at once", allocated.bytes_max);
+
+    let mut restarted = Machine::on(&directory, Persist::Always);
+    let client = restarted.connect();
+    restarted.step(Input::Received(client, b"GET k\r\n"));
+    restarted.run_disk();
+    let long = [format!("${VALUE_BYTES}\r\n").as_bytes(), &value(), b"\r\n"].concat();
+    assert!(restarted.raw[&client] == long);
+}

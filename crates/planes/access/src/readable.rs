@@ -1,11 +1,14 @@
 //! The services and configs that a principal may read, for requests that check many of them.
 
 use crate::{
-    Action, PUBLIC_NAMESPACE, Principal, View,
+    Action, Denied, PUBLIC_NAMESPACE, Principal, Resource, View,
     allow::Scope,
     pattern_set::{PatternSet, Position},
 };
 use std::cell::RefCell;
+
+/// Fewer resources are checked one by one, which costs less than preparing the permissions.
+const PREPARED_CHECKS_MIN: usize = 8;
 
 /// Decides like [`View::allows`], but the cost of a check does not grow with the number of
 /// permissions. Checks are fastest in the order of namespace and group.
@@ -16,12 +19,35 @@ impl View {
     /// Prepares the read permissions of a principal for many checks.
     #[must_use]
     pub fn readable(&self, principal: &Principal) -> Readable {
+        Readable(self.prepare(principal, Action::Read))
+    }
+
+    /// Checks an action on each resource, like [`Self::allows`]. The cost is the sum of the numbers
+    /// of permissions and of services or configs, not their product.
+    ///
+    /// # Errors
+    /// The reason why the action is denied on the first such resource.
+    pub fn allows_all(
+        &self,
+        principal: &Principal,
+        action: Action,
+        resources: &[Resource],
+    ) -> Result<(), Denied> {
+        let are_many = resources.len() >= PREPARED_CHECKS_MIN;
+        let prepared = if are_many { self.prepare(principal, action) } else { None };
+        let mut rest =
+            resources.iter().filter(|it| !prepared.as_ref().is_some_and(|names| covers(names, it)));
+        rest.try_for_each(|it| self.allows(principal, action, it))
+    }
+
+    /// The patterns for services and for configs. `None` if the principal needs no permissions.
+    fn prepare(&self, principal: &Principal, action: Action) -> Option<[Names; 2]> {
         let (mut services, mut configs) = (Names::new("naming"), Names::new("config"));
         match principal {
-            Principal::Open | Principal::Guest => return Readable(None),
-            Principal::User(user) if self.is_administrator(user) => return Readable(None),
+            Principal::Open | Principal::Guest => return None,
+            Principal::User(user) if self.is_administrator(user) => return None,
             Principal::User(user) if self.users.contains_key(user) => {
-                for scope in self.scopes(user, Action::Read) {
+                for scope in self.scopes(user, action) {
                     if let Scope::Services(pattern) | Scope::Nacos(pattern) = scope {
                         services.add(pattern);
                     }
@@ -32,7 +58,16 @@ impl View {
             }
             Principal::User(_) | Principal::Anonymous => {}
         }
-        Readable(Some([services, configs]))
+        Some([services, configs])
+    }
+}
+
+/// Whether the resource is a service or a config that one of the patterns matches.
+fn covers([services, configs]: &[Names; 2], resource: &Resource) -> bool {
+    match resource {
+        Resource::Service { namespace, group, name } => services.has(namespace, group, name),
+        Resource::Config { namespace, group, data_id } => configs.has(namespace, group, data_id),
+        _ => false,
     }
 }
 

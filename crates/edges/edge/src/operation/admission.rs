@@ -67,7 +67,7 @@ impl Right {
         let allowed = match self {
             Self::List(scope) => access.allows_listing(principal, scope),
             Self::Cache(right) => right.usage.check_in(&right.cache, &access, principal),
-            _ => self.resources().iter().try_for_each(|it| access.allows(principal, action, it)),
+            _ => access.allows_all(principal, action, self.resources()),
         };
         allowed.map_err(|denied| NotAdmitted::Right(action, denied))
     }

@@ -29,4 +29,33 @@ proptest! {
             }
         }
     }
+
+    #[test]
+    fn allows_all_agrees_with_allows(
+        granted in vec((PATTERN, "r|w|rw"), 0..6),
+        keys in vec((0..5_u8, "public|dev", "g|h", "[ab]{1,2}"), 1..4),
+    ) {
+        let mut view = view(&company()).clone();
+        let granted = granted.iter().map(|(resource, action)| permission(resource, action));
+        view.permissions.insert("devs".into(), granted.collect());
+        let resources = keys.iter().map(|(kind, id, group, name)| resource(*kind, id, group, name));
+        // Repeats a few resources, because many different ones are hardly ever all allowed.
+        let resources: Vec<_> = resources.cycle().take(20).collect();
+        let users = ["nacos", "dev", "guest", "removed"].map(|it| Principal::User(it.into()));
+        for who in users.iter().chain(&[Principal::Anonymous, Principal::Open, Principal::Guest]) {
+            for action in [Action::Read, Action::Write] {
+                let expected = resources.iter().try_for_each(|it| view.allows(who, action, it));
+                prop_assert_eq!(view.allows_all(who, action, &resources), expected);
+            }
+        }
+    }
+}
+
+fn resource(kind: u8, namespace: &str, group: &str, name: &str) -> Resource {
+    let (namespace, group, name) = (namespace.into(), group.into(), name.into());
+    match kind {
+        0 | 1 => Resource::Service { namespace, group, name },
+        2 | 3 => Resource::Config { namespace, group, data_id: name },
+        _ => Resource::Lock(name),
+    }
 }

@@ -62,8 +62,8 @@ impl PatternSet {
     }
 
     /// Moves a position over the next part of its text.
-    pub(crate) fn advance(&self, Position { literals, stars }: &mut Position, text: &str) {
-        for byte in text.bytes() {
+    pub(crate) fn advance(&self, Position { literals, stars }: &mut Position, text: &[u8]) {
+        for &byte in text {
             if literals.is_empty() && stars.is_empty() {
                 return;
             }
@@ -125,7 +125,7 @@ mod tests {
         fn set_matches_if_any_pattern_does(patterns in vec("[abé*]{0,5}", 0..5), text in "[abé*]{0,6}") {
             let set = set_of(&patterns);
             let mut position = set.start();
-            set.advance(&mut position, &text);
+            set.advance(&mut position, text.as_bytes());
             let expected = patterns.iter().any(|it| base::matches_pattern(it, &text));
             prop_assert_eq!(set.matches(&position), expected);
         }
@@ -136,8 +136,8 @@ mod tests {
         let patterns: Vec<_> = (0..1_000).map(|it| format!("*:*:naming/team-{it}-*")).collect();
         let set = set_of(&patterns);
         let mut position = set.start();
-        for character in "public:shop:naming/team-512-orders".chars() {
-            set.advance(&mut position, &character.to_string());
+        for byte in "public:shop:naming/team-512-orders".bytes() {
+            set.advance(&mut position, &[byte]);
             assert!(position.literals.len() + position.stars.len() <= 4, "{position:?}");
         }
         assert!(set.matches(&position));

@@ -11,7 +11,7 @@ use std::cell::RefCell;
 const PREPARED_CHECKS_MIN: usize = 8;
 
 /// Decides like [`View::allows`], but the cost of a check does not grow with the number of
-/// permissions. Checks are fastest in the order of namespace and group.
+/// permissions. Checks are fastest in the order of namespace, group and name.
 #[derive(Debug)]
 pub struct Readable(Option<[Names; 2]>);
 
@@ -93,12 +93,33 @@ struct Names {
     position: RefCell<Position>,
 }
 
-/// The position after `NAMESPACE:GROUP:TYPE/`, which the names of a group share.
+/// What the next check in the same group can reuse.
 #[derive(Debug)]
 struct Group {
     namespace: String,
     name: String,
-    position: Position,
+    /// The position after `NAMESPACE:GROUP:TYPE/`.
+    start: Position,
+    last_name: Vec<u8>,
+    /// The position after the first `shared_len` bytes of `last_name`.
+    shared: Position,
+    shared_len: usize,
+}
+
+impl Group {
+    /// Moves `shared` over the beginning that `name` has in common with the last name, and returns
+    /// the rest. In a sorted list, little is left.
+    fn skip_shared<'a>(&mut self, patterns: &PatternSet, name: &'a [u8]) -> &'a [u8] {
+        let len = self.last_name.iter().zip(name).take_while(|(last, new)| last == new).count();
+        if len < self.shared_len {
+            self.shared.copy_from(&self.start);
+            self.shared_len = 0;
+        }
+        patterns.advance(&mut self.shared, &name[self.shared_len..len]);
+        self.shared_len = len;
+        name.clone_into(&mut self.last_name);
+        &name[len..]
+    }
 }
 
 impl Names {
@@ -115,16 +136,21 @@ impl Names {
     fn has(&self, namespace: &str, group: &str, name: &str) -> bool {
         let (mut last, mut position) = (self.last_group.borrow_mut(), self.position.borrow_mut());
         last.take_if(|last| last.namespace != namespace || last.name != group);
-        position.copy_from(&last.get_or_insert_with(|| self.enter(namespace, group)).position);
-        self.patterns.advance(&mut position, name);
+        let last = last.get_or_insert_with(|| self.enter(namespace, group));
+        let rest = last.skip_shared(&self.patterns, name.as_bytes());
+        position.copy_from(&last.shared);
+        self.patterns.advance(&mut position, rest);
         self.patterns.matches(&position)
     }
 
     fn enter(&self, namespace: &str, group: &str) -> Group {
-        let mut position = self.patterns.start();
+        let mut start = self.patterns.start();
         for part in [namespace, ":", group, ":", self.kind, "/"] {
-            self.patterns.advance(&mut position, part);
+            self.patterns.advance(&mut start, part.as_bytes());
         }
-        Group { namespace: namespace.to_owned(), name: group.to_owned(), position }
+        let mut shared = Position::default();
+        shared.copy_from(&start);
+        let (namespace, name) = (namespace.to_owned(), group.to_owned());
+        Group { namespace, name, start, last_name: Vec::new(), shared, shared_len: 0 }
     }
 }

@@ -31,6 +31,22 @@ proptest! {
     }
 
     #[test]
+    fn check_does_not_depend_on_earlier_names(
+        patterns in vec("[aéè*]{1,4}", 1..4),
+        names in vec("[aéè]{0,4}", 1..20),
+    ) {
+        let mut view = view(&company()).clone();
+        let granted = patterns.iter().map(|it| permission(&format!("dev:g:naming/{it}"), "r"));
+        view.permissions.insert("devs".into(), granted.collect());
+        let who = Principal::User("dev".into());
+        let readable = view.readable(&who);
+        for name in &names {
+            let allowed = view.allows(&who, Action::Read, &resource(0, "dev", "g", name));
+            prop_assert_eq!(readable.has_service("dev", "g", name), allowed.is_ok());
+        }
+    }
+
+    #[test]
     fn allows_all_agrees_with_allows(
         granted in vec((PATTERN, "r|w|rw"), 0..6),
         keys in vec((0..5_u8, "public|dev", "g|h", "[ab]{1,2}"), 1..4),

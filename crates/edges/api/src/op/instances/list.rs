@@ -1,7 +1,9 @@
 //! GET /v1/services/{name}/instances: returns the instances of a service with their clients, from
 //! all nodes. With `at=`, returns them as the nodes listed them at this time, without clients.
 
+mod item;
 mod merged;
+mod own;
 
 use crate::{
     all_nodes,
@@ -11,16 +13,13 @@ use crate::{
     problem::Problem,
     stream::empty_service,
 };
-use access::{Action, Resource};
-use api_types::{Instance, ProvidedInstance, ProvidedInstances, Provider, rfc3339};
+use access::Action;
 use base::ConnectionId;
 use edge::{ConnectedClient, ask};
 use merged::MergedInstances;
-use naming::{ClientName, InstanceAddress, ServiceKey, limits::CLIENTS_PER_PAGE};
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use naming::{ClientName, ServiceKey, limits::CLIENTS_PER_PAGE};
+use own::OwnList;
+use std::collections::BTreeSet;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let name = request.segment(0).to_owned();
@@ -78,36 +77,7 @@ impl OwnInstances {
         // another node may have listed the service then.
         let view = view.or_else(|| self.at_ms.map(|_| empty_service(&self.service)));
         let view = view.ok_or_else(|| no_service(&self.service))?;
-        let clients: BTreeMap<ConnectionId, &ConnectedClient> =
-            clients.iter().map(|client| (client.connection, client)).collect();
-        let (names, node) = (cx.names(), cx.node_name());
-        let shows_users =
-            cx.views.access().allows(cx.principal, Action::Read, &Resource::Accounts).is_ok();
-        let by_http = cx.views.http_registrations(Some(&self.service)).into_iter();
-        let http_users: BTreeMap<_, _> =
-            by_http.map(|it| ((it.ip, it.port), Arc::from(it.users.join(", ")))).collect();
-        let user = |provider: &naming::Provider| match provider.client {
-            _ if !shows_users => None,
-            ClientName::Connection(id) => Some(clients.get(&id)?.users.join(", ").into())
-                .filter(|it: &Arc<str>| !it.is_empty()),
-            ClientName::Address { .. } => {
-                http_users.get(&(provider.address.ip.clone(), provider.address.port)).cloned()
-            }
-            ClientName::Persistent { .. } => None,
-        };
-        // Both lists are sorted by address, but either may have changed since the other was read.
-        let mut providers = self.providers.iter().peekable();
-        let items = view.instances.iter().map(|instance| {
-            let address = InstanceAddress::of(instance);
-            while providers.next_if(|it| it.address < address).is_some() {}
-            let provider = providers.next_if(|it| it.address == address);
-            ProvidedInstance {
-                instance: Instance::from(&**instance),
-                listed_by: vec![node.clone()],
-                provider: provider.map(|it| describe(cx, &names, it, &clients, user(it))),
-            }
-        });
-        json(&ProvidedInstances { items: items.collect(), silent: Vec::new() })
+        json(&OwnList::new(cx, &view, &self.providers, clients))
     }
 }
 
@@ -115,27 +85,5 @@ fn connection_of(provider: &naming::Provider) -> Option<ConnectionId> {
     match provider.client {
         ClientName::Connection(id) => Some(id),
         ClientName::Address { .. } | ClientName::Persistent { .. } => None,
-    }
-}
-
-fn describe(
-    cx: &Context<'_>,
-    names: &membership::Names,
-    provider: &naming::Provider,
-    clients: &BTreeMap<ConnectionId, &ConnectedClient>,
-    user: Option<Arc<str>>,
-) -> Provider {
-    let connection = connection_of(provider);
-    let client = connection.and_then(|id| clients.get(&id));
-    let last_beat =
-        provider.silent.map(|silent| cx.now.unix_ms.saturating_sub(silent.as_millis() as u64));
-    Provider {
-        owner: names.of(provider.owner),
-        since: rfc3339(provider.since_ms.min(cx.now.unix_ms)),
-        connection: connection.map(|id| id.to_string()),
-        sdk: client.map(|client| Arc::clone(&client.agent)),
-        application: client.map(|client| Arc::clone(&client.application)),
-        last_beat_at: last_beat.map(rfc3339),
-        user,
     }
 }

@@ -1,12 +1,8 @@
 //! Merges the lists of all nodes.
-//!
-//! These types have the JSON of [`api_types::ProvidedInstances`]. That type takes several times as
-//! long to parse, because its flattened fields are buffered, and its metadata become maps.
 
 use crate::all_nodes::Merge;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use std::ops::Not;
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct MergedInstances {
@@ -14,34 +10,7 @@ pub(super) struct MergedInstances {
     silent: Vec<String>,
 }
 
-#[derive(Clone, Serialize, Deserialize)]
-struct Item {
-    ip: String,
-    port: u16,
-    cluster: String,
-    weight: f64,
-    healthy: bool,
-    #[serde(default, skip_serializing_if = "Not::not")]
-    fallback: bool,
-    enabled: bool,
-    ephemeral: bool,
-    metadata: Box<RawValue>,
-    listed_by: Vec<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    owner: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    since: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    connection: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    sdk: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    application: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    last_beat_at: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    user: Option<String>,
-}
+type Item = super::item::Item<String, Box<RawValue>, Vec<String>>;
 
 impl Item {
     fn address(&self) -> (&str, u16, &str) {

@@ -39,18 +39,29 @@ impl Item {
 
 impl Merge for MergedInstances {
     fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
-        let mut items: Vec<_> = parts.into_iter().flat_map(|part| part.items).collect();
-        // The sort keeps the order of the nodes, and only has to merge their sorted lists.
-        items.sort_by(|a, b| a.address().cmp(&b.address()));
-        items.dedup_by(|later, first| {
-            let is_same = later.address() == first.address();
-            if is_same {
-                first.add(later);
-            }
-            is_same
-        });
-        Self { items, silent }
+        let items = parts.into_iter().map(|part| part.items).reduce(merge_lists);
+        Self { items: items.unwrap_or_default(), silent }
     }
+}
+
+/// Adds the list of a later node. Both lists are sorted by address.
+fn merge_lists(mut items: Vec<Item>, mut later: Vec<Item>) -> Vec<Item> {
+    // Usually all nodes list the same instances, and no item has to move.
+    if items.iter().map(Item::address).eq(later.iter().map(Item::address)) {
+        items.iter_mut().zip(&mut later).for_each(|(first, later)| first.add(later));
+        return items;
+    }
+    items.append(&mut later);
+    // The sort keeps the order of the nodes, and only has to merge their lists.
+    items.sort_by(|a, b| a.address().cmp(&b.address()));
+    items.dedup_by(|later, first| {
+        let is_same = later.address() == first.address();
+        if is_same {
+            first.add(later);
+        }
+        is_same
+    });
+    items
 }
 
 #[cfg(test)]
@@ -97,5 +108,23 @@ mod tests {
         let listed_by = ["n1", "n2", "n3"].map(str::to_owned).into();
         let expected = ProvidedInstance { listed_by, ..item("n2", Some("Go"), Some("ann")) };
         assert_eq!(serde_json::to_string(&merged).unwrap(), text(expected));
+    }
+
+    #[test]
+    fn instance_is_listed_by_the_nodes_that_have_it() {
+        let part = |(node, ports): (&str, [u16; 2])| -> MergedInstances {
+            let items = ports.map(|port| {
+                let mut item = item(node, None, None);
+                item.instance.port = port;
+                item
+            });
+            let list = ProvidedInstances { items: items.into(), silent: Vec::new() };
+            serde_json::from_str(&serde_json::to_string(&list).unwrap()).unwrap()
+        };
+        let parts = [("n1", [2, 3]), ("n2", [2, 3]), ("n3", [1, 3])].map(part);
+        let merged = MergedInstances::merge(parts.into(), Vec::new());
+        let line = |it: &Item| format!("{}: {}", it.port, it.listed_by.join(" "));
+        let lines: Vec<_> = merged.items.iter().map(line).collect();
+        assert_eq!(lines, ["1: n3", "2: n1 n2", "3: n1 n2 n3"]);
     }
 }

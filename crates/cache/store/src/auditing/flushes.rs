@@ -18,7 +18,7 @@ impl AuditQueue {
         let user = session.user.clone().unwrap_or_default();
         let action = format!("redis.{}", command.name);
         let event = Event::new(Category::Cache, &action, format_args!("port {}", self.port))
-            .by(&*user, ip_of(&session.address));
+            .by(&user, ip_of(&session.address));
         let scope = match command.name {
             "flushdb" => format!("database {}", session.caller.database),
             _ => "all databases".to_owned(),
